@@ -8,6 +8,7 @@ export interface DescribedDirectory {
   /** Absolute, as in Kafka. */
   readonly path: string
   readonly failed: boolean
+  readonly isCordoned?: boolean
   readonly totalBytes: number
   readonly freeBytes: number
   readonly logs: readonly {
@@ -69,5 +70,6 @@ async function describeDirectory(
       isFuture,
     })
   }
-  return { path: absolute(path), failed: false, totalBytes: total, freeBytes: free, logs: entries }
+  const isCordoned = logs.cordonedDirectories().includes(directory)
+  return { path: absolute(path), failed: false, isCordoned, totalBytes: total, freeBytes: free, logs: entries }
 }

@@ -1,13 +1,15 @@
 /**
- * Changes the log level of this broker, and refuses changes of another broker's settings and key stores that this
+ * Changes the log level of this broker, and refuses changes of another broker's settings and values that this
  * broker cannot use, before the rest of the request is forwarded to the controller.
  *
  * The settings of a broker are changed through that broker, as in Apache Kafka. Only the broker that receives the
- * request can check this. `complete` adds these results to the response of the controller. Source: Kafka's
+ * request can check this. Unlike in Kafka, any broker accepts that another one is cordoned as a whole, or not at all,
+ * because the other one may be lost. `complete` adds these results to the response of the controller. Source: Kafka's
  * ConfigAdminManager.preprocess.
  */
 import type { BrokerId } from "../../core/base/ids.js"
 import { Reader } from "../../core/base/reader.js"
+import { cordonSetting, namesNoPath } from "../../core/config/cordoned-directories.js"
 import { resourceTypes } from "../metadata/image.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { Api, RequestOf, ResponseOf } from "../../core/protocol/message.js"
@@ -64,6 +66,7 @@ export async function checkConfigRequest(
   }
 }
 
+const setOperation = 0
 const deleteOperation = 1
 
 const changesOf = ({ configs }: Resource): Map<string, string | null> =>
@@ -74,10 +77,17 @@ const changesOf = ({ configs }: Resource): Map<string, string | null> =>
     ]),
   )
 
+const cordonsWholeBroker = (change: Resource["configs"][number]): boolean =>
+  change.name === cordonSetting &&
+  "configOperation" in change &&
+  (change.configOperation === deleteOperation ||
+    (change.configOperation === setOperation && namesNoPath(change.value ?? "")))
+
 function refusal(resource: Resource, nodeId: BrokerId): [[Resource, Answer]] | undefined {
   const { resourceType, resourceName } = resource
   if (resourceType !== resourceTypes.broker || !/^\d+$/.test(resourceName) || Number(resourceName) === nodeId)
     return undefined
+  if (resource.configs.length === 1 && cordonsWholeBroker(resource.configs[0]!)) return undefined
   const errorMessage = `Unexpected broker id, expected ${nodeId}, but received ${resourceName}`
   return [[resource, { errorCode: Errors.INVALID_REQUEST, errorMessage, resourceType, resourceName }]]
 }

@@ -27,7 +27,7 @@ import {
 } from "../../core/config/describe.js"
 import { groupOverrideProblem, groupOverridesConflict } from "../../core/config/group-limits.js"
 import { type LogConfig, logConfigOf, topicConfigConflict } from "../../core/config/log-config.js"
-import { cordonProblem } from "../../core/config/ignored-settings.js"
+import { cordonedDirectories, cordonProblem, cordonSetting } from "../../core/config/cordoned-directories.js"
 import { overruledSettings, overruledText } from "../../core/config/overruled.js"
 import { parseConfig } from "../../core/config/parse.js"
 import { tieredTopicConflict } from "../../core/config/tiered-topics.js"
@@ -35,6 +35,7 @@ import type { ConfigRules } from "../controller/rules/configs.js"
 import type { TopicSettingsOf } from "../controller/rules/controller-view.js"
 import { invalidTopicName } from "../controller/rules/topics.js"
 import { copiedTopicsOf, copiedTopicsSetting, keepingQueues } from "../metadata/copied-queues.js"
+import { supportsCordons } from "../metadata/cordons.js"
 import { configOverrides, type MetadataImage, resourceTypes } from "../metadata/image.js"
 import { activeMirrorOf } from "../metadata/mirrors.js"
 import { queuesByTopic } from "../metadata/queues.js"
@@ -109,6 +110,11 @@ export class ConfigView {
 
   brokerText(name: string): string | null | undefined {
     return brokerConfigText(this.#layers(), name)
+  }
+
+  /** The members of `logDirs` that get no new replicas. */
+  cordonedDirectories(logDirs: readonly string[]): readonly string[] {
+    return supportsCordons(this.image()) ? cordonedDirectories(this.brokerText(cordonSetting) ?? "", logDirs) : []
   }
 
   brokerNumber(name: string, image: MetadataImage = this.image()): number {
@@ -236,8 +242,8 @@ export function configProblem(resourceType: number, name: string, value: string)
   }
   if (isKeySetting(name))
     return `These security configs can be dynamically updated only per-listener using the listener prefix: [${name}]`
-  if (name === "cordoned.log.dirs" && value.trim() !== "") return cordonProblem
   const parsed = parseConfig(entry, value)
+  if (parsed.ok && name === cordonSetting) return cordonProblem(value)
   if (parsed.ok && resourceType === resourceTypes.clientMetrics && name === "interval.ms") {
     const intervalMs = Number(parsed.text)
     if (intervalMs < 100 || intervalMs > 3_600_000)

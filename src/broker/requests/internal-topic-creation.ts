@@ -8,7 +8,8 @@
  */
 import type { BrokerId } from "../../core/base/ids.js"
 import { machinesOf } from "../controller/rules/replica-placer.js"
-import { hasOpenDirectory, isLeaving } from "../controller/rules/topic-assignment.js"
+import { isLeaving } from "../controller/rules/topic-assignment.js"
+import { hasOpenDirectory } from "../metadata/cordons.js"
 import type { Env } from "../../core/env/env.js"
 import type { MetadataImage } from "../metadata/image.js"
 import type { TopicCreation, TopicToCreate } from "./topic-creation.js"
@@ -70,7 +71,7 @@ export class InternalTopicCreation {
     if (!replicationFactorIsDefault) return replicationFactor
     const { brokers } = image()
     // A dead broker gets its replica too.
-    const able = [...brokers.values()].filter(hasOpenDirectory)
+    const able = [...brokers.values()].filter((broker) => hasOpenDirectory(image(), broker))
     const leaving = able.filter(isLeaving)
     const starting = voters().filter((id) => !brokers.has(id))
     // Two replicas on one machine are refused.

@@ -72,6 +72,8 @@ export interface LogManagerOptions {
   readonly producerIdExpirationCheckIntervalMs?: number
   /** The settings `log.cleaner.*`, which can change. */
   readonly cleanerSettings?: () => CleanerSettings
+  /** The paths of `directories` that get no new logs (`cordoned.log.dirs`). */
+  readonly cordoned?: () => readonly string[]
   /** A directory failed. Its logs are offline already. */
   readonly onDirectoryFailed?: (directory: LogDirectory, reason: string) => void
 }
@@ -98,7 +100,7 @@ const preferencesMax = 100_000
 export interface CreateLogOptions {
   readonly topicId: Uuid
   readonly config: LogConfig
-  /** The directory for the log. Default: the preferred one, or the online directory with the fewest logs. */
+  /** The directory for the log. Default: the preferred one, or the open directory with the fewest logs. */
   readonly directoryId?: Uuid
   /** See `neverInSyncFile`. */
   readonly neverInSync?: boolean
@@ -243,6 +245,11 @@ export class LogManager {
     return this.directories.some(({ hasLeftJournal }) => hasLeftJournal)
   }
 
+  cordonedDirectories(): LogDirectory[] {
+    const paths = this.options.cordoned?.() ?? []
+    return this.directories.filter(({ path }) => paths.includes(path))
+  }
+
   failedDirectoryIds(): Uuid[] {
     return this.directories
       .filter(({ failureReason }) => failureReason !== undefined)
@@ -342,14 +349,18 @@ export class LogManager {
     kind: "log" | "future" = "log",
   ): Promise<Log> {
     const online = this.directories.filter((directory) => directory.failureReason === undefined)
+    const cordoned = this.cordonedDirectories()
+    const open = online.filter((directory) => !cordoned.includes(directory))
+    // A replica that is assigned to this broker needs a log, also if all directories are cordoned.
+    const candidates = open.length > 0 ? open : online
     // Includes the logs that are being created, which may be thousands.
     const size = (directory: LogDirectory) => directory.logs.size + (this.#making.get(directory) ?? 0)
     const preferred = this.#preferred.get(topicPartitionName(topic, partition))
     this.#preferred.delete(topicPartitionName(topic, partition))
     const directory =
       online.find((candidate) => candidate.directoryId === options.directoryId) ??
-      online.find((candidate) => candidate === preferred) ??
-      online.reduce<LogDirectory | undefined>(
+      candidates.find((candidate) => candidate === preferred) ??
+      candidates.reduce<LogDirectory | undefined>(
         (best, candidate) => (best === undefined || size(candidate) < size(best) ? candidate : best),
         undefined,
       )

@@ -156,9 +156,10 @@ async function placed<Item extends ConfigResource, R>(
   items: readonly Item[],
   anywhere: (items: readonly Item[]) => Promise<readonly ItemOutcome<R>[]>,
   there: (items: readonly (Item & { readonly broker: number })[]) => Promise<readonly ItemOutcome<R>[]>,
+  isForAnyBroker: (item: Item) => boolean = () => false,
 ): Promise<ItemOutcome<R>[]> {
-  const isOwn = ({ type, name }: ConfigResource) =>
-    (type === "broker" || type === "broker-logger") && /^\d+$/.test(name)
+  const isOwn = (item: Item) =>
+    (item.type === "broker" || item.type === "broker-logger") && /^\d+$/.test(item.name) && !isForAnyBroker(item)
   const own = items.filter(isOwn).map((item) => ({ ...item, broker: Number(item.name) }))
   const [fromBrokers, others] = await Promise.all([there(own), anywhere(items.filter((item) => !isOwn(item)))])
   const isAtController =
@@ -194,6 +195,10 @@ export async function incrementalAlterConfigs(
       ({ errorCode, errorMessage }, item) => outcome(errorCode, textOf(item), {}, errorMessage),
     )
   const call = routing.begin(options)
+  // With Ottla, a broker that does not run is cordoned through another one.
+  const isCordon = ({ type, changes }: Item) =>
+    type === "broker" && changes.length === 1 && changes[0]!.name === "cordoned.log.dirs"
+  const running = resources.some(isCordon) ? await routing.runningBrokers(call) : []
   const outcomes = await placed(
     resources,
     (items) =>
@@ -204,6 +209,7 @@ export async function incrementalAlterConfigs(
       routing.byBroker(items, call, async (nodeId, batch) =>
         parse(batch, await routing.node(nodeId, incrementalAlterConfigsApi, requestOf(batch), call)),
       ),
+    (item) => isCordon(item) && !running.includes(Number(item.name)),
   )
   return results(
     resources.map(({ type, name }) => ({ type, name })),

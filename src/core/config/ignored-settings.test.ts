@@ -54,13 +54,6 @@ test("a policy class is refused on a controller, where Kafka would run it", () =
   }
 })
 
-test("a broker with cordoned directories is refused, because it would put partitions there", () => {
-  for (const layout of ["", onlyBroker])
-    assert.match(errorsOf(layout, "log.dirs=/a,/b", "cordoned.log.dirs=/a"), /^cordoned\.log\.dirs: .*remove/)
-  warningsOf(onlyController, "cordoned.log.dirs=*")
-  warningsOf("cordoned.log.dirs=")
-})
-
 test("log.dir beside another log.dirs is reported", () => {
   assert.match(warningsOf("log.dir=/a", "log.dirs=/b"), /^log\.dir=\/a has no effect.*\/b/)
   for (const lines of ["log.dir=/a", "log.dir=/a\nlog.dirs=/a"]) assert.equal(warningsOf(lines), "")

@@ -22,9 +22,6 @@ const policySettings: readonly string[] = ["create.topic.policy.class.name", "al
 const bitnamiPrefix = "cfg."
 const describesNode = /roles|zookeeper\.connect$|quorum|listener|sasl|ssl|authorizer|super\.users|log\.dirs?$/
 
-export const cordonProblem: string =
-  "cordoned.log.dirs: Ottla puts new partitions into every directory of log.dirs; remove this setting, and move partitions with kafka-reassign-partitions.sh"
-
 /** Adds a sentence to `errors` or `warnings` for each problem. */
 export function checkIgnoredSettings({ given, values, roles, errors, warnings }: Input): void {
   const separate = separateCluster(given)
@@ -35,7 +32,6 @@ export function checkIgnoredSettings({ given, values, roles, errors, warnings }:
         errors.push(
           `${name}: the Java class ${values.get(name)} cannot run in Ottla; remove the setting, and limit with ACLs who may create topics and change settings`,
         )
-  if (roles.includes("broker") && values.get("cordoned.log.dirs")) errors.push(cordonProblem)
   const [one, several] = [values.get("log.dir"), values.get("log.dirs")]
   if (one !== undefined && several !== undefined && one !== several)
     warnings.push(`log.dir=${one} has no effect, because log.dirs=${several} has priority`)

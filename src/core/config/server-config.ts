@@ -11,6 +11,7 @@ import { configEntry, configTables, type FixedName, isSupported } from "./config
 import { groupLimitErrors } from "./group-limits.js"
 import { type HttpAllowed, resolveHttpAllowed } from "./http-allowed.js"
 import { type HttpListener, resolveHttpListeners } from "./http-listeners.js"
+import { cordonProblem, cordonSetting } from "./cordoned-directories.js"
 import { checkIgnoredSettings } from "./ignored-settings.js"
 import { type Listeners, resolveListeners } from "./listeners.js"
 import { parseConfig } from "./parse.js"
@@ -150,6 +151,8 @@ export function loadServerConfig(input: {
     errors,
   )
   const logDirs = config.list(config.values.has("log.dirs") ? "log.dirs" : "log.dir")
+  const wrongCordon = roles.includes("broker") ? cordonProblem(values.get(cordonSetting) ?? "", logDirs) : undefined
+  if (wrongCordon !== undefined) errors.push(wrongCordon)
   if (roles.includes("broker") && listeners.advertised.length === 0 && errors.length === 0) {
     errors.push("listeners: a broker needs a listener that is not a controller listener (controller.listener.names)")
   }

@@ -33,6 +33,8 @@ export interface BrokerLifecycleOptions {
   /** Offset of the newest metadata that this broker has applied. */
   readonly metadataOffset: () => number
   readonly offlineDirectories: () => readonly Uuid[]
+  /** Null: the controller does not support them, or the metadata does not show that yet. */
+  readonly cordonedDirectories: () => readonly Uuid[] | null
   readonly faults: BrokerFaults
   /** The controller has registered this process. The broker epoch is not used before this resolves. */
   readonly onRegistered: (brokerEpoch: number) => Promise<void>
@@ -66,6 +68,8 @@ export class BrokerLifecycle {
   #unreachableTimeoutMs = 0
   /** The metadata up to this offset shows whether the broker was fenced during its last silence. */
   #afterSilenceOffset = -1
+  /** The cordoned directories in the last heartbeat. */
+  #reportedCordons = ""
   #onBeat: ((heartbeat: Heartbeat) => void)[] = []
 
   constructor(private readonly options: BrokerLifecycleOptions) {}
@@ -171,6 +175,11 @@ export class BrokerLifecycle {
     if (this.#brokerEpoch !== -1) this.#schedule(0)
   }
 
+  /** New metadata is applied. The controller learns at once if it has changed the cordoned directories. */
+  onMetadata(): void {
+    if ((this.options.cordonedDirectories()?.join() ?? "") !== this.#reportedCordons) this.beatNow()
+  }
+
   #until(condition: (heartbeat: Heartbeat) => boolean): Promise<void> {
     return new Promise((resolve) => {
       const check = (heartbeat: Heartbeat) => {
@@ -247,6 +256,8 @@ export class BrokerLifecycle {
   #request(lateMs: number): RequestInputOf<typeof brokerHeartbeat> {
     const { metadataOffset, offlineDirectories, faults } = this.options
     const report = faults.report()
+    const cordoned = this.options.cordonedDirectories()
+    this.#reportedCordons = cordoned?.join() ?? ""
     return {
       brokerId: this.#brokerId,
       brokerEpoch: this.#brokerEpoch,
@@ -254,6 +265,7 @@ export class BrokerLifecycle {
       wantFence: this.#wantsFence,
       wantShutDown: this.#wantsShutDown,
       offlineLogDirs: [...offlineDirectories()],
+      cordonedLogDirs: cordoned && [...cordoned],
       ...report,
       stalledMs: Math.round(Math.max(lateMs, report.stalledMs)),
       wallMs: this.options.env.clock.wallMs(),

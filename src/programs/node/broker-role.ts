@@ -13,10 +13,12 @@ import { idempotencyKeysTopic } from "../../broker/coordinator/keys/key-coordina
 import { transactionStateTopic } from "../../broker/coordinator/transaction/transaction-coordinator.js"
 import { shareStateTopic } from "../../broker/coordinator/share/contract.js"
 import { remoteLogMetadataTopic } from "../../broker/coordinator/tiered/segment-records.js"
+import { cordonProblem, cordonSetting } from "../../core/config/cordoned-directories.js"
 import { tieredStorageOf } from "../../core/config/tiered-storage.js"
 import { successorFencesAfterMs } from "../../core/config/timing-checks.js"
 import type { ServerConfig } from "../../core/config/server-config.js"
 import { resultWithin } from "../../core/env/waiting.js"
+import { supportsCordons } from "../../broker/metadata/cordons.js"
 import type { Endpoint, MetadataImage } from "../../broker/metadata/image.js"
 import { type ConnectPeer, type PeerAddress, PeerError } from "../../core/net/peer.js"
 import { Errors } from "../../core/protocol/errors.js"
@@ -133,6 +135,8 @@ export class BrokerRole {
       majoritySilenceMs,
       metadataOffset: () => this.#metadata.image.offset,
       offlineDirectories: () => logs.failedDirectoryIds(),
+      cordonedDirectories: () =>
+        supportsCordons(node.image()) ? logs.cordonedDirectories().map(({ directoryId }) => directoryId) : null,
       faults: this.faults,
       onRegistered: (brokerEpoch) => {
         const synced = topicsToSync(node.image(), (topic) => configs.logConfig(topic))
@@ -305,7 +309,8 @@ export class BrokerRole {
         // The check reads files, so a sender without the permission must not cause it.
         settingsProblem: async (changes, identity) =>
           accessOf(node, { identity, api: alterConfigs, clientId: null }).allowsCluster("alterConfigs")
-            ? options.certificates.problemWith(changes)
+            ? (cordonProblem(changes.get(cordonSetting) ?? "", config.logDirs) ??
+              options.certificates.problemWith(changes))
             : undefined,
         changeLogLevel: (request, sender) => changeBrokerLogLevel(node, request, sender),
         timeoutMs: config.int("controller.socket.timeout.ms"),
@@ -351,6 +356,7 @@ export class BrokerRole {
     if (image.nextProducerId < this.#metadata.image.nextProducerId)
       void this.#producerIds.onMetadata(image.nextProducerId)
     this.#metadata.publish(image)
+    this.#lifecycle.onMetadata()
     for (const part of this.#parts) part.onMetadata?.()
     this.#serveWhenApplied(image)
   }

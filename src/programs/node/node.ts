@@ -292,6 +292,7 @@ export class Node {
         backlogBytes: sizes.backlogBytes,
         ...(newClusterId !== undefined && { newClusterId }),
         configOf: (topic) => node!.#configs.logConfig(topic),
+        cordoned: () => node!.#configs.cordonedDirectories(config.logDirs),
         queuesOf: (topic) => keepingQueues(node!.#machine.head).get(topic),
         topicNameOf: (topicId) => topicById(node!.#machine.head, topicId)?.name,
         topicOf: (name) => knownTopic(node!.#machine.head, name),

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict"
 import { type TestContext, test } from "node:test"
 import { describeProducers } from "../../core/protocol/messages/describe-producers.js"
-import { incrementalAlterConfigs } from "../../core/protocol/messages/incremental-alter-configs.js"
 import { batchOf, type BrokerWorld, inBrokerWorld } from "./fixtures/broker-world.js"
 import { inSecuredWorld, isServed } from "./fixtures/secured-world.js"
 
@@ -155,17 +154,4 @@ test("a start with the largest max.connections ends a lock-out by a stored value
     assert.equal(await servedOf(t, 1), 0)
     await t.restart({ "max.connections": "2147483647" })
     assert.equal(await servedOf(t, 5), 5)
-  }))
-
-test("a directory cannot be cordoned while the broker runs, because it would still get partitions", () =>
-  inBrokerWorld(async (t) => {
-    const change = (value: string): Promise<unknown> =>
-      t.client.send(incrementalAlterConfigs, 1, {
-        validateOnly: false,
-        resources: [
-          { resourceType: 4, resourceName: "1", configs: [{ name: "cordoned.log.dirs", configOperation: 0, value }] },
-        ],
-      })
-    assert.match(JSON.stringify(await change("*")), /"errorCode":42.*cordoned\.log\.dirs: /)
-    assert.match(JSON.stringify(await change("")), /"errorCode":0/)
   }))

@@ -8,6 +8,7 @@
  * number that is too small is an error.
  */
 import type { ListenerEndpoint } from "../../core/config/listeners.js"
+import { cordonedDirectories, cordonSetting } from "../../core/config/cordoned-directories.js"
 import type { ServerConfig } from "../../core/config/server-config.js"
 import { hasPartitions } from "../node/log-directories.js"
 import { StartError } from "../node/start-checks.js"
@@ -109,6 +110,7 @@ export async function brokersOfMachine(env: Env, config: ServerConfig, count: nu
       }),
   }
   const clientListeners = own.filter(({ name }) => !listeners.controllerListenerNames.includes(name))
+  const cordoned = cordonedDirectories(config.values.get(cordonSetting) ?? "", config.logDirs)
   const others = Array.from({ length: count - 1 }, async (_, index): Promise<Overrides> => {
     const id = nodeId + (index + 1) * brokerIdStride
     const logDirs = await directoriesOf(env, config, id)
@@ -129,6 +131,9 @@ export async function brokersOfMachine(env: Env, config: ServerConfig, count: nu
       // This is the directory of the first broker. The others have the metadata log in their log directories.
       ...(config.values.has("metadata.log.dir") && { "metadata.log.dir": "" }),
       "log.dirs": logDirs.join(","),
+      ...(cordoned.length > 0 && {
+        [cordonSetting]: logDirs.filter((_, at) => cordoned.includes(config.logDirs[at]!)).join(","),
+      }),
     }
   })
   return [first, ...(await Promise.all(others))]

@@ -6,6 +6,9 @@
  * Source: Kafka's ReplicationControlManager; KIP-631, 841, 858, 966.
  */
 import type { BrokerId, Uuid } from "../../../core/base/ids.js"
+import { cordonSetting } from "../../../core/config/cordoned-directories.js"
+import { storedCordon } from "../../metadata/cordons.js"
+import { resourceTypes } from "../../metadata/image.js"
 import type { MetadataRecord } from "../../metadata/records.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import type { ControllerView } from "./controller-view.js"
@@ -144,7 +147,10 @@ export function cordonDirectories(
   return isSame ? [] : [registrationChange(brokerId, broker.brokerEpoch, { cordonedLogDirs: known })]
 }
 
-/** Removes the registration of a broker. Its replicas remain assigned to it until an operator moves them. */
+/**
+ * Removes the registration of a broker. Its replicas remain assigned to it until an operator moves them. Its cordon is
+ * removed too, because a later broker with this id would get no replicas.
+ */
 export function unregisterBroker(
   view: ControllerView,
   brokerId: BrokerId,
@@ -155,9 +161,16 @@ export function unregisterBroker(
       records: [],
       result: failure(Errors.BROKER_ID_NOT_REGISTERED, `Broker ID ${brokerId} is not currently registered`),
     }
+  const uncordon = {
+    resourceType: resourceTypes.broker,
+    resourceName: String(brokerId),
+    name: cordonSetting,
+    value: null,
+  }
   const records = [
     // The broker may return with its disks, so it remains an eligible leader.
     ...leaveIsrs(view, brokerId, keepsAll, false),
+    ...(storedCordon(view.image, brokerId) === undefined ? [] : [{ type: "ConfigRecord", value: uncordon } as const]),
     { type: "UnregisterBrokerRecord", value: { brokerId, brokerEpoch: broker.brokerEpoch } } as const,
   ]
   return { records, result: { ok: undefined } }

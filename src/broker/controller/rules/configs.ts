@@ -4,6 +4,8 @@
  * AlterConfigs replaces all settings of a resource, IncrementalAlterConfigs changes some. Both refuse the same invalid
  * values. Source: Kafka's ConfigurationControlManager; KIP-226, KIP-339.
  */
+import { cordonSetting } from "../../../core/config/cordoned-directories.js"
+import { supportsCordons } from "../../metadata/cordons.js"
 import { configKey, configOverrides, type MetadataImage, resourceTypes } from "../../metadata/image.js"
 import { queueSettingPrefix } from "../../metadata/queues.js"
 import type { MetadataRecord } from "../../metadata/records.js"
@@ -203,6 +205,11 @@ function brokerChangeFailure(
         `Cluster-level ${minInsyncReplicas} cannot be removed while ELR is enabled.`,
       )
   }
+  if (typeof changes.get(cordonSetting) === "string" && !supportsCordons(image))
+    return failure(
+      Errors.INVALID_CONFIG,
+      `The ${cordonSetting} configuration value cannot be set because it requires metadata.version >= 4.3-IV0`,
+    )
   const perBroker = isDefault ? [...changes.keys()].filter((name) => rules.isPerBroker(name)) : []
   return perBroker.length === 0
     ? undefined

@@ -87,7 +87,9 @@ export function onHeartbeat(
   }
   const state = nextState(current, wishes, view.index.leads(brokerId).size > 0, context)
   const result = { state, isCaughtUp }
-  if (state === "unfenced" && state !== current) return { records: unfenceBroker(view, brokerId), result }
+  const cordons = request.cordonedLogDirs === null ? [] : cordonDirectories(view, brokerId, request.cordonedLogDirs)
+  if (state === "unfenced" && state !== current)
+    return { records: [...cordons, ...unfenceBroker(view, brokerId)], result }
   if (state === "controlled-shutdown" && state !== current)
     return { records: beginControlledShutdown(view, brokerId), result }
   if (state !== current) return { records: fenceBroker(view, brokerId), result }
@@ -96,7 +98,7 @@ export function onHeartbeat(
   // the new state yet.
   const records = stepAside(view, brokerId)
   if (records.length === 0) records.push(...newlyOffline)
-  if (request.cordonedLogDirs !== null) records.push(...cordonDirectories(view, brokerId, request.cordonedLogDirs))
+  records.push(...cordons)
   return { records, result }
 }
 

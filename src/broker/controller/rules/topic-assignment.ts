@@ -6,6 +6,7 @@
  * Kafka's ReplicationControlManager.
  */
 import { type BrokerId, type Uuid, zeroUuid } from "../../../core/base/ids.js"
+import { hasOpenDirectory } from "../../metadata/cordons.js"
 import type { BrokerRegistration, MetadataImage } from "../../metadata/image.js"
 import type { MetadataRecord } from "../../metadata/records.js"
 import { Errors } from "../../../core/protocol/errors.js"
@@ -111,17 +112,21 @@ interface Usable {
   readonly brokers: readonly OrderedBroker[]
   readonly machines: number
   readonly someAreCordoned: boolean
+  /** The settings for which this holds. */
+  readonly configs: MetadataImage["configs"]
 }
 
 /** Images share their map of brokers until a registration changes. */
 const usableByBrokers = new WeakMap<MetadataImage["brokers"], Usable>()
 
-function usableOf(all: MetadataImage["brokers"]): Usable {
+function usableOf(image: MetadataImage): Usable {
+  const { brokers: all, configs } = image
   let usable = usableByBrokers.get(all)
-  if (usable === undefined) {
+  if (usable?.configs !== configs) {
     const registered = [...all.values()].filter((broker) => !isLeaving(broker))
-    const open = registered.filter(hasOpenDirectory)
-    usable = { brokers: inTurn(open), machines: machinesOf(open), someAreCordoned: open.length < registered.length }
+    const open = registered.filter((broker) => hasOpenDirectory(image, broker))
+    const someAreCordoned = open.length < registered.length
+    usable = { brokers: inTurn(open), machines: machinesOf(open), someAreCordoned, configs }
     usableByBrokers.set(all, usable)
   }
   return usable
@@ -135,7 +140,7 @@ export function place(
   defaults: TopicDefaults,
   load?: ReplicaLoad,
 ): Outcome<BrokerId[][]> {
-  const { brokers, machines, someAreCordoned } = usableOf(image.brokers)
+  const { brokers, machines, someAreCordoned } = usableOf(image)
   const impossible = (reason: string) =>
     failure(Errors.INVALID_REPLICATION_FACTOR, `Unable to replicate the partition ${factor} time(s): ${reason}`)
   if (factor <= 0) return impossible(`Invalid replication factor ${factor}: the replication factor must be positive.`)
@@ -161,10 +166,6 @@ export function place(
  */
 export const isLeaving = ({ inControlledShutdown, fenced }: BrokerRegistration): boolean =>
   inControlledShutdown && !fenced
-
-/** Cordoned directories get no new replicas (KIP-1066). */
-export const hasOpenDirectory = ({ logDirs, cordonedLogDirs }: BrokerRegistration): boolean =>
-  logDirs.length === 0 || logDirs.some((directory) => !cordonedLogDirs.includes(directory))
 
 /** The first active replica leads a new partition. The ISR has all active replicas. */
 export function newPartition(

@@ -4,7 +4,8 @@
  * Behaviour: the response comes when the move is accepted. The copy replaces the running replica when it has caught up
  *            (`replication/directory-moves.ts`). An unknown directory is LOG_DIR_NOT_FOUND; the present directory needs
  *            no move. A replica that the broker does not have is an error, but is later created in that directory.
- * Source: KIP-113.
+ *            A cordoned directory is INVALID_REPLICA_ASSIGNMENT.
+ * Source: KIP-113, KIP-1066.
  */
 import { alterReplicaLogDirs } from "../../../core/protocol/messages/alter-replica-log-dirs.js"
 import { handler } from "../services.js"

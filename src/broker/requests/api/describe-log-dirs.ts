@@ -4,7 +4,7 @@
  * Behaviour: null topics selects all. A failed directory returns KAFKA_STORAGE_ERROR. While a replica moves to another
  *            directory, its new copy is returned too, and the lag is the number of records that the copy still lacks.
  *            The lag of all other replicas is 0. Versions: v4+ has total and usable bytes (KIP-827), v5+ cordoned
- *            directories (KIP-1066), of which there are none here.
+ *            directories (KIP-1066).
  */
 import { Errors } from "../../../core/protocol/errors.js"
 import type { ResponseInputOf } from "../../../core/protocol/message.js"
@@ -43,6 +43,7 @@ export const describeLogDirsHandler = handler(describeLogDirs, async (services, 
       topics: [...byTopic].map(([name, partitions]) => ({ name, partitions })),
       totalBytes: directory.totalBytes,
       usableBytes: directory.freeBytes,
+      isCordoned: directory.isCordoned === true,
     })
   }
   return { errorCode: Errors.NONE, results }

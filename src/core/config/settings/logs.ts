@@ -19,8 +19,8 @@ export const logSettings = [
     text: "Level used when the broker compresses with zstd.",
     valid: "[-131072,...,22]",
   }),
-  none("cordoned.log.dirs", "list", "", {
-    text: "Log directories that get no new partitions.",
+  live("cordoned.log.dirs", "list", "", {
+    text: "Directories of `log.dirs` that get no new replicas; `*` means all. `ottla cluster drain` sets it.",
     nullAllowed: true,
     updateMode: "per-broker",
   }),

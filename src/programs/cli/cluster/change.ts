@@ -1,6 +1,7 @@
 /** `ottla cluster balance`, `drain` and `reassign`. Each has a --dry-run. */
 import { decodeText } from "../../../core/base/text-encoding.js"
 import type { BrokerId } from "../../../core/base/ids.js"
+import { allDirectories, cordonSetting } from "../../../core/config/cordoned-directories.js"
 import { table } from "../text.js"
 import type { Reassignment, TopicPartition } from "../../../client/index.js"
 import { CommandError, NotFoundError, UsageError } from "../errors.js"
@@ -43,8 +44,9 @@ export async function drain(session: Session, flags: MoveFlags, id: BrokerId): P
   expectBroker(state, id)
   const moves = await movesFor(session, state, { kind: "drain", broker: id })
   if (flags.dryRun) return { data: { dryRun: true, moves }, text: planText(moves) }
+  await cordon(session, id)
   const moved = await carryOut(session, state, moves, flags, ({ from }) => from.includes(id))
-  // New partitions may have been placed on the broker in the meantime.
+  // A cordon does not stop assignments that name the broker, and may have been refused.
   const left = (await readState(session.admin)).partitions.filter(({ replicas }) => replicas.includes(id))
   if (left.length > 0)
     throw new CommandError(
@@ -57,6 +59,17 @@ export async function drain(session: Session, flags: MoveFlags, id: BrokerId): P
       `stop it, then: ottla cluster remove-broker ${id}`,
     ],
   }
+}
+
+/** A refusal does not end the drain: older clusters have no cordons, and moves need fewer permissions. */
+async function cordon({ admin, say }: Session, id: BrokerId): Promise<void> {
+  const changes = [{ name: cordonSetting, value: allDirectories }]
+  const [result] = await admin.incrementalAlterConfigs([{ type: "broker", name: String(id), changes }])
+  say(
+    result!.error === undefined
+      ? `broker ${id} is cordoned and gets no new replicas. To undo this: ottla config unset broker/${id} ${cordonSetting}`
+      : `warning: broker ${id} could not be cordoned, so new topics can get replicas on it: ${result!.error.message}`,
+  )
 }
 
 export interface ReassignFlags extends MoveFlags {

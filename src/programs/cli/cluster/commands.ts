@@ -121,7 +121,7 @@ const drain = defineCommand({
   docs: {
     brief: "Move all partitions away from a broker",
     fullDescription:
-      "Moves all replicas of a broker to the others and waits until they are in sync. The command can be stopped and run again.\nExample: ottla cluster drain 3 --dry-run",
+      "Cordons a broker (cordoned.log.dirs=*), so that it gets no new replicas. Then moves its replicas to the others and waits until they are in sync. The broker need not run. The command can be stopped and run again.\nExample: ottla cluster drain 3 --dry-run",
   },
   parameters: { flags: moving, aliases, positional: nodeParameter("Id of the broker") },
   loader: async () => {

@@ -6,8 +6,8 @@ import { test } from "node:test"
 import { type ClusterWorld, inClusterWorld } from "../../node/fixtures/cluster-world.js"
 import { ClientCore } from "../../../client/core.js"
 import { ClientError } from "../../../client/errors.js"
-import { createTopics } from "../../../core/protocol/messages/create-topics.js"
 import { type ReassignFlags, balance, drain, reassign } from "./change.js"
+import { moving, operating, refusedWith, settings, voters } from "./fixtures/operating.js"
 import { addController, removeBroker, removeController } from "./members.js"
 import { readState } from "../../../client/admin/placement/read-state.js"
 import { setThrottles } from "../../../client/admin/placement/throttles.js"
@@ -17,46 +17,7 @@ import { commandFor, restartNodes } from "./restart-command.js"
 import { rollingRestart, type Step } from "./rolling-restart.js"
 import type { Session } from "./session.js"
 
-const voters = [1, 2, 3]
-const moving = { dryRun: false, concurrency: 5, timeout: 60 }
 const noWay: ReassignFlags = { ...moving, cancel: false, list: false }
-
-/** Three nodes that vote, another broker, a topic, and an operator. */
-async function operating(
-  story: (t: ClusterWorld, session: Session & { lines: string[] }) => Promise<void>,
-): Promise<void> {
-  await inClusterWorld([1, 2, 3, 4], async (t) => {
-    await t.startAll(settings(t), voters)
-    await t.start(4, { ...settings(t), "process.roles": "broker" })
-    const { env } = t.clients
-    const client = new ClientCore(env, { bootstrap: `${t.addressOf(1)}:9092` })
-    const admin = client.admin({ timeoutMs: 15_000 })
-    const lines: string[] = []
-    const created = await t.ask(1, createTopics, {
-      topics: [
-        {
-          name: "t",
-          numPartitions: 8,
-          replicationFactor: 3,
-          assignments: [],
-          configs: [{ name: "min.insync.replicas", value: "2" }],
-        },
-      ],
-      timeoutMs: 1000,
-    })
-    assert.equal(created.topics[0]!.errorCode, 0)
-    await story(t, { admin, env, say: (line) => lines.push(line), lines })
-    await client.close()
-  })
-}
-
-const settings = (t: ClusterWorld) => ({ "controller.quorum.bootstrap.servers": t.servers(voters) })
-
-const refusedWith = (work: Promise<unknown>, pattern: RegExp) =>
-  assert.rejects(
-    work,
-    (error: Error) => (error instanceof CommandError || error instanceof ClientError) && pattern.test(error.message),
-  )
 
 test("health reports brokers whose clocks differ, also if most of them have the same wrong time", async () => {
   await operating(async (t, session) => {

@@ -1,0 +1,58 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { readState } from "../../../client/admin/placement/read-state.js"
+import { Errors } from "../../../core/protocol/errors.js"
+import { incrementalAlterConfigs } from "../../../core/protocol/messages/incremental-alter-configs.js"
+import { controllerPort } from "../../node/fixtures/cluster-world.js"
+import { balance, drain } from "./change.js"
+import { moving, operating, settings, voters } from "./fixtures/operating.js"
+import type { Session } from "./session.js"
+
+/** Creates a topic, and returns the brokers of its replicas. */
+async function brokersOfNewTopic({ admin }: Session, name: string, replicationFactor: number): Promise<unknown> {
+  const [created] = await admin.createTopics([{ name, partitions: 8, replicationFactor }])
+  if (created!.error !== undefined) return created!.error.code
+  const partitions = (await readState(admin)).partitions.filter(({ topic }) => topic === name)
+  return [...new Set(partitions.flatMap(({ replicas }) => replicas))].sort()
+}
+
+test("a drained broker gets no replica of a new topic, also after its restart, until its cordon is removed", async () => {
+  await operating(async (t, session) => {
+    await drain(session, moving, 3)
+    assert.match(session.lines[0]!, /broker 3 is cordoned.*ottla config unset broker\/3 cordoned\.log\.dirs/)
+    assert.deepEqual(await brokersOfNewTopic(session, "a", 3), [1, 2, 4])
+    await t.stop(3)
+    await t.start(3, settings(t))
+    assert.deepEqual(await brokersOfNewTopic(session, "b", 3), [1, 2, 4])
+    assert.deepEqual((await balance(session, { ...moving, leadersOnly: false })).data, { moved: 0, elected: 0 })
+    const changes = [{ name: "cordoned.log.dirs", operation: "delete" } as const]
+    await session.admin.incrementalAlterConfigs([{ type: "broker", name: "3", changes }])
+    await t.passTime(100)
+    assert.deepEqual(await brokersOfNewTopic(session, "c", 4), [1, 2, 3, 4])
+  })
+})
+
+test("a broker that is drained while it is down is cordoned at once, and when it returns", async () => {
+  await operating(async (t, session) => {
+    t.crash(4)
+    await drain(session, moving, 4)
+    assert.match(session.lines[0]!, /broker 4 is cordoned/)
+    assert.equal(await brokersOfNewTopic(session, "a", 4), "INVALID_REPLICATION_FACTOR")
+    await t.start(4, { ...settings(t), "process.roles": "broker" })
+    assert.deepEqual(await brokersOfNewTopic(session, "b", 3), voters)
+  })
+})
+
+test("a request that goes directly to a controller can remove a cordon, but not set one", async () => {
+  await operating(async (t, session) => {
+    const { leaderId } = await session.admin.describeQuorum()
+    const set = async (value: string) => {
+      const configs = [{ name: "cordoned.log.dirs", configOperation: 0, value }]
+      const request = { validateOnly: false, resources: [{ resourceType: 4, resourceName: "4", configs }] }
+      return (await t.ask(leaderId, incrementalAlterConfigs, request, { port: controllerPort })).responses[0]!.errorCode
+    }
+    assert.equal(await set("/data"), Errors.INVALID_CONFIG)
+    await drain(session, moving, 4)
+    assert.deepEqual([await set("*"), await set("")], [Errors.NONE, Errors.NONE])
+  })
+})
