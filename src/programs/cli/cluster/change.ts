@@ -12,6 +12,7 @@ import { some } from "../../../client/admin/diagnosis/health.js"
 import { reassignAll } from "../../../client/admin/placement/reassign.js"
 import { expectBroker } from "./members.js"
 import { carryOut, type MoveFlags } from "./moves.js"
+import { afterDrain, readMembers } from "./next-steps.js"
 import { target } from "../../../client/admin/placement/layout.js"
 import { type Goal, type Move, planMoves } from "../../../client/admin/placement/plan.js"
 import { readUsage } from "../../../client/admin/placement/usage.js"
@@ -47,7 +48,8 @@ export async function drain(session: Session, flags: MoveFlags, id: BrokerId): P
   await cordon(session, id)
   const moved = await carryOut(session, state, moves, flags, ({ from }) => from.includes(id))
   // A cordon does not stop assignments that name the broker, and may have been refused.
-  const left = (await readState(session.admin)).partitions.filter(({ replicas }) => replicas.includes(id))
+  const { partitions, quorum } = await readState(session.admin)
+  const left = partitions.filter(({ replicas }) => replicas.includes(id))
   if (left.length > 0)
     throw new CommandError(
       `broker ${id} has received ${some(left.length, "partition")} in the meantime (${left.slice(0, 3).map(nameOf).join(", ")}): run the command again`,
@@ -56,7 +58,7 @@ export async function drain(session: Session, flags: MoveFlags, id: BrokerId): P
     data: { broker: id, moved },
     text: [
       `broker ${id} has no partitions left (${some(moved, "partition")} moved)`,
-      `stop it, then: ottla cluster remove-broker ${id}`,
+      ...afterDrain(await readMembers(session.admin), quorum, id),
     ],
   }
 }

@@ -172,7 +172,7 @@ const removeBroker = defineCommand({
   docs: {
     brief: "Remove a broker that is stopped and has no partitions",
     fullDescription:
-      "A broker joins the cluster by starting; `ottla cluster balance` then gives it partitions. To remove a broker: drain it, stop it, remove it.\nExample: ottla cluster drain 3 && systemctl stop ottla@3 && ottla cluster remove-broker 3",
+      "A broker joins the cluster by starting; `ottla cluster balance` then gives it partitions. To remove a broker: drain it, stop it, remove it. A node that is also a voter needs `remove-controller` too.\nExample: ottla cluster drain 3 && systemctl stop ottla@3 && ottla cluster remove-broker 3",
   },
   parameters: { flags: { ...common, dryRun }, aliases, positional: nodeParameter("Id of the broker") },
   loader: async () => {
@@ -186,7 +186,7 @@ const addController = defineCommand({
   docs: {
     brief: "Make a controller a voter of the metadata quorum",
     fullDescription:
-      "Start the node first, with process.roles=controller and controller.quorum.bootstrap.servers; `ottla cluster quorum` then lists it as an observer. With controller.quorum.auto.join.enable=true the node becomes a voter automatically.\nExample: ottla cluster add-controller 4 --at CONTROLLER://10.0.0.4:9093",
+      "Start the node first, with controller.quorum.bootstrap.servers; `ottla cluster quorum` then lists it as an observer. If it is only a broker, the command prints the settings that it needs. A controller that lists itself in controller.quorum.voters, or has controller.quorum.auto.join.enable=true, becomes a voter automatically.\nExample: ottla cluster add-controller 4 --at CONTROLLER://10.0.0.4:9093",
   },
   parameters: {
     flags: {
@@ -195,7 +195,8 @@ const addController = defineCommand({
       at: {
         kind: "parsed",
         parse: String,
-        brief: "Address of its controller listener",
+        brief: "Address of its controller listener; default for a node that is also a broker: from its settings",
+        optional: true,
         placeholder: "name://host:port",
       },
     },
@@ -204,7 +205,7 @@ const addController = defineCommand({
   },
   loader: async () => {
     const [{ runCommand }, members] = await Promise.all([import("./session.js"), import("./members.js")])
-    return (io: Io, flags: ClusterFlags & { readonly at: string; readonly dryRun: boolean }, id: number) =>
+    return (io: Io, flags: ClusterFlags & { readonly at?: string; readonly dryRun: boolean }, id: number) =>
       runCommand(io, flags, (session) => members.addController(session, flags, id))
   },
 })

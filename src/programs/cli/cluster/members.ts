@@ -4,6 +4,14 @@ import { lagging, some } from "../../../client/admin/diagnosis/health.js"
 import { nameOf, readQuorum, readState } from "../../../client/admin/placement/read-state.js"
 import type { BrokerId } from "../../../core/base/ids.js"
 import { CommandError, NotFoundError, UsageError } from "../errors.js"
+import {
+  afterAddedVoter,
+  afterRemovedBroker,
+  afterRemovedVoter,
+  becomingController,
+  controllerListenerOf,
+  readMembers,
+} from "./next-steps.js"
 import type { CommandResult, Session } from "./session.js"
 
 export function expectBroker(state: ClusterState, id: BrokerId): void {
@@ -26,24 +34,23 @@ export async function removeBroker(
     )
   if (state.brokers.some((broker) => broker.id === id && !broker.fenced))
     throw new CommandError(`broker ${id} is running: stop it first, otherwise it registers again`)
+  const next = afterRemovedBroker(await readMembers(admin), state.quorum, id)
   if (!flags.dryRun) await admin.unregisterBroker(id)
   return {
     data: { removed: id, dryRun: flags.dryRun },
-    text: [`broker ${id} ${flags.dryRun ? "would be" : "is"} removed`],
+    text: [`broker ${id} ${flags.dryRun ? "would be" : "is"} removed`, ...next],
   }
 }
+
+const addressAdvice = "write the address of its controller listener, such as CONTROLLER://10.0.0.4:9093"
 
 /** Makes a controller that follows the quorum a voter. */
 export async function addController(
   { admin }: Session,
-  flags: { readonly at: string; readonly dryRun: boolean },
+  flags: { readonly at?: string; readonly dryRun: boolean },
   id: BrokerId,
 ): Promise<CommandResult> {
-  const match = /^(?:([A-Za-z0-9_.-]+):\/\/)?(?:\[([^\]]+)\]|([^:/]+)):(\d{1,5})$/.exec(flags.at)
-  if (match === null)
-    throw new UsageError(
-      `--at ${flags.at}: write the address of its controller listener, such as CONTROLLER://10.0.0.4:9093`,
-    )
+  const given = flags.at === undefined ? undefined : endpointOf(flags.at)
   const quorum = await readQuorum(admin)
   if (typeof quorum === "string") throw new CommandError(quorum)
   if (quorum.voters.some((voter) => voter.id === id)) throw new CommandError(`node ${id} is a voter already`)
@@ -52,12 +59,31 @@ export async function addController(
     throw new NotFoundError(
       `node ${id} does not follow the quorum: start it with controller.quorum.bootstrap.servers first`,
     )
-  const endpoint = { name: match[1] ?? "CONTROLLER", host: match[2] ?? match[3]!, port: Number(match[4]) }
+  const members = await readMembers(admin)
+  const change = becomingController(members, quorum, id)
+  if (change !== undefined) {
+    // With fixed voters, a node that lists itself would disagree with the others about the majority.
+    const isFixed = !(await admin.describeFeatures()).some(({ name, level }) => name === "kraft.version" && level > 0)
+    const upgrade = "the voters are fixed, so first run `kafka-features.sh upgrade --feature kraft.version=1`"
+    throw new CommandError(`node ${id} is not a controller: ${isFixed ? upgrade : change}`)
+  }
+  const listener = controllerListenerOf(members, id)
+  const endpoint = given ?? (listener === undefined ? undefined : endpointOf(listener))
+  if (endpoint === undefined) throw new UsageError(`node ${id} needs --at: ${addressAdvice}`)
   if (!flags.dryRun) await admin.addVoter({ id, directoryId: observer.directoryId, endpoint })
   return {
     data: { added: id, directoryId: observer.directoryId, dryRun: flags.dryRun },
-    text: [`node ${id} ${flags.dryRun ? "would be a voter" : "is a voter"}`],
+    text: [
+      `node ${id} ${flags.dryRun ? "would be a voter" : "is a voter"}`,
+      ...afterAddedVoter(members, [...quorum.voters, { id, endpoint }]),
+    ],
   }
+}
+
+function endpointOf(text: string): { name: string; host: string; port: number } {
+  const match = /^(?:([A-Za-z0-9_.-]+):\/\/)?(?:\[([^\]]+)\]|([^:/]+)):(\d{1,5})$/.exec(text)
+  if (match === null) throw new UsageError(`--at ${text}: ${addressAdvice}`)
+  return { name: match[1] ?? "CONTROLLER", host: match[2] ?? match[3]!, port: Number(match[4]) }
 }
 
 /** Removes a voter, running or lost. */
@@ -84,9 +110,10 @@ export async function removeController(
       `without node ${id} the quorum has ${left.length} voters and needs ${majority}, but only ${ready} are ready: start ${late.filter((each) => each !== id).join(", ") || "another voter"} first`,
     )
   const directoryId = flags.directory ?? voter.directoryId
+  const next = afterRemovedVoter(await readMembers(admin), quorum, id)
   if (!flags.dryRun) await admin.removeVoter({ id, directoryId })
   return {
     data: { removed: id, directoryId, dryRun: flags.dryRun },
-    text: [`node ${id} ${flags.dryRun ? "would not be" : "is not"} a voter any more`],
+    text: [`node ${id} ${flags.dryRun ? "would not be" : "is not"} a voter any more`, ...next],
   }
 }

@@ -4,6 +4,7 @@ import * as fs from "node:fs"
 import { basename, dirname, join } from "node:path"
 import * as v from "valibot"
 import { decodeText } from "../../../core/base/text-encoding.js"
+import { propertiesText } from "../../../core/config/properties.js"
 import type { KeyAndCertificate } from "../../../core/security/tls/issue-certificates.js"
 import { CommandError, NotFoundError } from "../errors.js"
 import type { PlannedNode } from "./nodes.js"
@@ -43,6 +44,10 @@ export function readCluster(folder: string): Cluster {
     nodes: read("nodes.json", (text) => v.parse(nodeList, JSON.parse(text))),
   }
 }
+
+/** Undefined: the file does not exist, for example because the folder of its node was moved to its host. */
+export const readProperties = (path: string): string | undefined =>
+  fs.existsSync(path) ? propertiesText(fs.readFileSync(path)) : undefined
 
 export function createFolder(folder: string, files: Files): void {
   if (fs.existsSync(folder) && fs.readdirSync(folder).length > 0)

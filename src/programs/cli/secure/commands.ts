@@ -52,9 +52,43 @@ const renew = defineCommand({
 })
 
 const addNode = defineCommand({
-  docs: { brief: "Create the folder of a further broker", fullDescription: "Example: ottla security add-node kafka4" },
-  parameters: { flags, positional: one("host", "Name or IP address, with an optional port") },
+  docs: {
+    brief: "Create the folder of a further node",
+    fullDescription:
+      "The node gets the settings on which the files of the other nodes in --dir agree.\nExamples:\n  ottla security add-node kafka4\n  ottla security add-node kafka4 --controller",
+  },
+  parameters: {
+    flags: { ...flags, controller: { kind: "boolean", brief: "The node is also a controller", default: false } },
+    positional: one("host", "Name or IP address, with an optional port"),
+  },
   loader: async () => (await import("./secure.js")).addNode,
+})
+
+const ofNode = {
+  flags: { dir: flags.dir },
+  positional: {
+    kind: "tuple",
+    parameters: [{ parse: wholeNumber("the node id", 0, 2 ** 31 - 1), brief: "Id of the node", placeholder: "id" }],
+  },
+} as const
+
+const makeController = defineCommand({
+  docs: {
+    brief: "Change the settings of a broker so that it is a controller too",
+    fullDescription: "The node becomes a voter when you restart it.\nExample: ottla security make-controller 4",
+  },
+  parameters: ofNode,
+  loader: async () => (await import("./secure.js")).makeController,
+})
+
+const removeNode = defineCommand({
+  docs: {
+    brief: "Remove a node from the list of nodes and from the settings of the others",
+    fullDescription:
+      "The last step after `ottla cluster remove-broker`. It does not delete the folder of the node.\nExample: ottla security remove-node 3",
+  },
+  parameters: ofNode,
+  loader: async () => (await import("./secure.js")).removeNode,
 })
 
 const addClient = defineCommand({
@@ -68,9 +102,9 @@ const addClient = defineCommand({
 })
 
 export const securityRoutes = buildRouteMap({
-  routes: { init, renew, addNode, addClient },
+  routes: { init, renew, addNode, makeController, removeNode, addClient },
   docs: {
-    brief: "Create a secured cluster and renew its certificates",
+    brief: "Create a secured cluster, change its nodes and renew its certificates",
     fullDescription: "Example: ottla security init --hosts kafka1,kafka2,kafka3",
   },
 })

@@ -27,6 +27,10 @@ export const addressOf = ({ host, port }: PlannedNode, listener: ListenerName): 
 export const addressesOf = (nodes: readonly PlannedNode[], listener: ListenerName): string =>
   nodes.map((node) => addressOf(node, listener)).join(",")
 
+/** The value of `controller.quorum.voters`. */
+export const votersOf = (nodes: readonly PlannedNode[]): string =>
+  nodes.flatMap((node) => (node.isController ? [`${node.id}@${addressOf(node, "CONTROLLER")}`] : [])).join(",")
+
 /** A node listens on all addresses, because its name can have another address on its own machine than on others. */
 export const boundAddressOf = (node: PlannedNode, listener: ListenerName): string =>
   addressOf(isLoopbackHost(node.host) ? node : { ...node, host: isIPv6(node.host) ? "::" : "0.0.0.0" }, listener)

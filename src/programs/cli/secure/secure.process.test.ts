@@ -1,11 +1,22 @@
 import assert from "node:assert/strict"
 import { X509Certificate } from "node:crypto"
-import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs"
+import {
+  appendFileSync,
+  chmodSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { after, test } from "node:test"
 import { loadServerConfig } from "../../../core/config/server-config.js"
 import { runOttla, runProgram } from "../fixtures/command.js"
+import { settingsOf, withSettings } from "./node-settings.js"
 import { addressesOf, planNodes } from "./nodes.js"
 
 const root = mkdtempSync(join(tmpdir(), "ottla-secure-"))
@@ -29,6 +40,59 @@ test("the settings of first and further nodes are valid, and each listener authe
     assert.ok(read(`node-${id}/server.properties`).includes(`delegation.token.secret.key=${read("token.key")}`))
     assert.equal(config!.quorum.voters.length, 3)
   }
+})
+
+/** A new folder with three nodes, and the settings of a node in it. */
+async function threeNodes(name: string) {
+  const dir = join(root, name)
+  await security("init", "--hosts", "a.test,b.test,c.test", "--out", dir)
+  const fileOf = (id: number): string => join(dir, `node-${id}/server.properties`)
+  const settings = (id: number) => {
+    const properties = readFileSync(fileOf(id), "utf8")
+    assert.deepEqual(loadServerConfig({ properties }).errors, [])
+    return settingsOf(properties)
+  }
+  return { dir, fileOf, settings, run: (...args: string[]) => security(...args, "--dir", dir) }
+}
+
+test("a new node gets the settings on which the others agree, and the command names those that it cannot know", async () => {
+  const { fileOf, settings, run } = await threeNodes("inherit")
+  for (const id of [1, 2, 3]) {
+    const without = withSettings(readFileSync(fileOf(id), "utf8"), new Map([["min.insync.replicas", undefined]]))
+    writeFileSync(fileOf(id), `${without}log.retention.hours=\\\n  5\nbroker.rack=r\nnum.partitions=${id}\n`)
+  }
+  const { out } = await run("add-node", "d.test")
+  assert.match(out, /other nodes: log\.retention\.hours\.\n.*check them in .*: broker\.rack, num\.partitions\./)
+  const names = ["log.retention.hours", "broker.rack", "num.partitions", "min.insync.replicas", "ottla.initial.users"]
+  assert.deepEqual(
+    names.map((name) => settings(4).get(name)),
+    ["5", undefined, undefined, undefined, undefined],
+  )
+  for (const id of [1, 2, 3, 4]) rmSync(fileOf(id))
+  assert.match((await run("add-node", "e.test")).out, /files of the other nodes are not in/)
+})
+
+test("all files have the same voters after controllers are added and removed, and keep their other lines", async () => {
+  const { dir, fileOf, settings, run } = await threeNodes("voters")
+  appendFileSync(fileOf(1), "# mine\n")
+  await run("add-node", "d.test")
+  await run("add-node", "e.test", "--controller")
+  await run("make-controller", "4")
+  await run("remove-node", "2")
+  for (const id of [1, 3, 4, 5]) {
+    assert.equal(
+      settings(id).get("controller.quorum.voters"),
+      "1@a.test:9093,3@c.test:9093,4@d.test:9093,5@e.test:9093",
+    )
+    for (const name of ["process.roles", "default.replication.factor", "ottla.initial.users"])
+      assert.equal(settings(id).get(name), settings(1).get(name))
+  }
+  assert.match(readFileSync(fileOf(1), "utf8"), /\n# mine\n$/)
+  assert.doesNotMatch(readFileSync(join(dir, "admin.properties"), "utf8") + (await run("renew")).out, /b\.test/)
+  assert.match((await run("make-controller", "4")).err, /is a controller already/)
+  assert.equal((await run("remove-node", "2")).code, 3)
+  for (const id of ["3", "4", "5"]) await run("remove-node", id)
+  assert.match((await run("remove-node", "1")).err, /is the only controller/)
 })
 
 test("only the owner can read secrets, and only admin.properties has the password", () => {

@@ -10,13 +10,29 @@ import {
   issueCertificate,
   type KeyAndCertificate,
 } from "../../../core/security/tls/issue-certificates.js"
-import { CommandError, UsageError } from "../errors.js"
+import { CommandError, NotFoundError, UsageError } from "../errors.js"
 import type { Io } from "../io.js"
 import { printLines } from "../output.js"
 import { runToExitCode } from "../session.js"
-import { type Cluster, createFolder, type Files, nodesText, readCluster, replaceFile } from "./cluster-folder.js"
-import { addressesOf, addressOf, nextNode, type PlannedNode, planNodes } from "./nodes.js"
-import { adminProperties, clientProperties, initialUsers, nodeName, serverProperties } from "./settings-files.js"
+import {
+  type Cluster,
+  createFolder,
+  type Files,
+  nodesText,
+  readCluster,
+  readProperties,
+  replaceFile,
+} from "./cluster-folder.js"
+import { inherit, settingsOf, withSettings } from "./node-settings.js"
+import { addressesOf, addressOf, nextNode, type PlannedNode, planNodes, votersOf } from "./nodes.js"
+import {
+  adminProperties,
+  clientProperties,
+  controllerSettings,
+  initialUsers,
+  nodeName,
+  serverProperties,
+} from "./settings-files.js"
 
 interface InitFlags {
   readonly hosts: string
@@ -30,6 +46,8 @@ interface Flags {
 }
 
 const authorityDays = 20 * 365
+const votersSetting = "controller.quorum.voters"
+const usersSetting = "ottla.initial.users"
 
 export const init = (io: Io, { hosts, out, days }: InitFlags): Promise<number> =>
   report(io, async () => {
@@ -76,19 +94,115 @@ export const renew = (io: Io, { dir, days }: Flags): Promise<number> =>
     return ["If a node runs in a copy of its folder, copy node.pem there. A restart is not needed."]
   })
 
-export const addNode = (io: Io, { dir, days }: Flags, host: string): Promise<number> =>
+export const addNode = (io: Io, flags: Flags & { readonly controller: boolean }, host: string): Promise<number> =>
   report(io, async () => {
-    const cluster = readCluster(dir)
-    const node = nextNode(cluster.nodes, host)
-    createFolder(join(dir, folderOf(node)), await nodeFiles(cluster, node, days, undefined))
-    replaceFile(join(dir, "nodes.json"), nodesText([...cluster.nodes, node]))
-    const folder = join(dir, folderOf(node))
+    const { dir, days } = flags
+    const before = readCluster(dir)
+    const node = { ...nextNode(before.nodes, host), isController: flags.controller }
+    const cluster = { ...before, nodes: [...before.nodes, node] }
+    const others = before.nodes.flatMap((other) => {
+      const text = readProperties(settingsPath(dir, other))
+      if (text === undefined) return []
+      return [{ present: settingsOf(text), generated: settingsOf(serverProperties(other, before, undefined)) }]
+    })
+    const files = await nodeFiles(cluster, node, days, initialUsersIn(dir, before.nodes))
+    const { text, copied, undecided } = inherit(files["server.properties"]!, others)
+    createFolder(join(dir, folderOf(node)), { ...files, "server.properties": text })
+    const path = settingsPath(dir, node)
     return [
-      `Created ${folder}.`,
-      `If you have added settings to the other nodes, such as those of an object store, add them to ${join(folder, "server.properties")} too.`,
+      `Created ${join(dir, folderOf(node))}.`,
+      ...(copied.length > 0 ? [`It has these settings of the other nodes: ${copied.join(", ")}.`] : []),
+      ...(undecided.length > 0
+        ? [`These differ from node to node, so check them in ${path}: ${undecided.join(", ")}.`]
+        : []),
+      others.length === 0
+        ? `The files of the other nodes are not in ${dir}. Add the settings that you have given them, such as those of an object store, to ${path}.`
+        : `Settings that the other nodes have only outside ${dir}, such as those of an object store, must be added to ${path}.`,
+      ...saveNodes(dir, before.nodes, cluster.nodes),
       ...startLines(dir, [node]),
+      ...(node.isController ? asVoter(cluster.nodes) : []),
+      settingsOf(text).get("ottla.balancer.enable") === "true"
+        ? "The cluster gives it its share of the partitions."
+        : "`ottla cluster balance` then gives it its share of the partitions.",
     ]
   })
+
+export const makeController = (io: Io, { dir }: Pick<Flags, "dir">, id: number): Promise<number> =>
+  report(io, async () => {
+    const { nodes: before } = readCluster(dir)
+    const node = nodeOf(before, id)
+    if (node.isController) throw new CommandError(`node ${id} is a controller already`)
+    const nodes = before.map((each) => (each === node ? { ...node, isController: true } : each))
+    const path = settingsPath(dir, node)
+    const text = readProperties(path)
+    if (text === undefined) throw new NotFoundError(`${path} does not exist; copy it from ${node.host} first`)
+    const changes = controllerSettings(node, settingsOf(text)).set(votersSetting, votersOf(nodes))
+    const users = initialUsersIn(dir, before)
+    replaceFile(path, withSettings(text, new Map([...changes, [usersSetting, users]])))
+    return [
+      `Changed ${path}. If node ${id} runs in a copy of its folder, set these lines there:`,
+      ...[...changes].map(([name, value]) => `  ${name}=${value}`),
+      ...saveNodes(dir, before, nodes),
+      `Restart node ${id}.`,
+      ...asVoter(nodes),
+    ]
+  })
+
+export const removeNode = (io: Io, { dir }: Pick<Flags, "dir">, id: number): Promise<number> =>
+  report(io, async () => {
+    const { nodes: before } = readCluster(dir)
+    const node = nodeOf(before, id)
+    const nodes = before.filter((each) => each !== node)
+    if (!nodes.some(({ isController }) => isController))
+      throw new CommandError(
+        `node ${id} is the only controller; first run \`ottla security make-controller\` for another node`,
+      )
+    return [
+      `Removed node ${id} from the files in ${dir}. If \`ottla cluster brokers\` still lists it, go on with \`ottla cluster drain ${id}\`.`,
+      ...saveNodes(dir, before, nodes),
+      `When it has left the cluster, delete ${join(dir, folderOf(node))} and its copy on ${node.host}: node.pem gives full access until it expires.`,
+    ]
+  })
+
+function nodeOf(nodes: readonly PlannedNode[], id: number): PlannedNode {
+  const node = nodes.find((each) => each.id === id)
+  if (node === undefined)
+    throw new NotFoundError(`there is no node ${id}; there are ${nodes.map((each) => each.id).join(", ")}`)
+  return node
+}
+
+/** Any controller can be the first active one, which creates the users. */
+const initialUsersIn = (dir: string, nodes: readonly PlannedNode[]): string | undefined =>
+  nodes
+    .map((node) => settingsOf(readProperties(settingsPath(dir, node)) ?? "").get(usersSetting))
+    .find((users) => users !== undefined)
+
+/** Stores a changed list of nodes, also in the settings that are derived from it. Returns what is left to do. */
+function saveNodes(dir: string, before: readonly PlannedNode[], nodes: readonly PlannedNode[]): string[] {
+  const update = (path: string, name: string, value: string): void => {
+    const text = readProperties(path) ?? ""
+    if ((settingsOf(text).get(name) ?? value) !== value) replaceFile(path, withSettings(text, new Map([[name, value]])))
+  }
+  const voters = votersOf(nodes)
+  const hasOtherVoters = voters !== votersOf(before)
+  if (hasOtherVoters) for (const node of nodes) update(settingsPath(dir, node), votersSetting, voters)
+  const admin = join(dir, "admin.properties")
+  // The operator may have given it the address of a load balancer.
+  if (settingsOf(readProperties(admin) ?? "").get("bootstrap.servers") === addressesOf(before, "CLIENT"))
+    update(admin, "bootstrap.servers", addressesOf(nodes, "CLIENT"))
+  replaceFile(join(dir, "nodes.json"), nodesText(nodes))
+  if (!hasOtherVoters) return []
+  return [
+    `The other nodes need this line at their next start, and no restart for it. Their files in ${dir} have it; set it in copies too:`,
+    `  ${votersSetting}=${voters}`,
+  ]
+}
+
+function asVoter(nodes: readonly PlannedNode[]): string[] {
+  const count = nodes.filter(({ isController }) => isController).length
+  const even = `${count} voters survive no more failures than ${count - 1}. Add another one, or remove the node that it replaces, beginning with \`ottla cluster drain ID\`.`
+  return ["It becomes a voter by itself, which `ottla cluster quorum` shows.", ...(count % 2 === 0 ? [even] : [])]
+}
 
 export const addClient = (io: Io, { dir, days }: Flags, name: string): Promise<number> =>
   report(io, async () => {
@@ -123,6 +237,8 @@ const report = (io: Io, work: () => Promise<string[]>): Promise<number> =>
   })
 
 const folderOf = ({ id }: PlannedNode): string => `node-${id}`
+
+const settingsPath = (dir: string, node: PlannedNode): string => join(dir, folderOf(node), "server.properties")
 
 const expiryDate = (days: number): string => new Date(Date.now() + days * dayMs).toISOString().slice(0, 10)
 

@@ -4,11 +4,13 @@ import { standardAuthorizer } from "../../../core/config/security.js"
 import { iterationsMin, saltOf, saltPassword, scramMechanisms } from "../../../core/security/sasl/scram.js"
 import type { KeyAndCertificate } from "../../../core/security/tls/issue-certificates.js"
 import type { Cluster } from "./cluster-folder.js"
-import { addressesOf, addressOf, boundAddressOf, type ListenerName, type PlannedNode } from "./nodes.js"
+import type { Settings } from "./node-settings.js"
+import { addressesOf, addressOf, boundAddressOf, type ListenerName, type PlannedNode, votersOf } from "./nodes.js"
 
 /** All nodes have this name in their certificates, so a further node needs no change of `super.users`. */
 export const nodeName = "ottla-node"
 const adminName = "admin"
+const replicasMax = 3
 
 /** Returns the value of `ottla.initial.users`, which does not contain the password itself. */
 export const initialUsers = (password: string): string =>
@@ -22,13 +24,12 @@ export const initialUsers = (password: string): string =>
 
 export function serverProperties(node: PlannedNode, { nodes, tokenKey }: Cluster, users: string | undefined): string {
   const names: ListenerName[] = node.isController ? ["CLIENT", "BROKER", "CONTROLLER"] : ["CLIENT", "BROKER"]
-  const controllers = nodes.filter(({ isController }) => isController)
-  const replicas = controllers.length
+  const replicas = Math.min(nodes.filter(({ isController }) => isController).length, replicasMax)
   const firstStart = `\n# Used only when the cluster starts for the first time.\nottla.initial.users=${users}\n`
   return `# The paths are relative, so start the node in this folder: ottla server start --config server.properties
 node.id=${node.id}
 process.roles=${node.isController ? "broker,controller" : "broker"}
-controller.quorum.voters=${controllers.map((each) => `${each.id}@${addressOf(each, "CONTROLLER")}`).join(",")}
+controller.quorum.voters=${votersOf(nodes)}
 log.dirs=data
 default.replication.factor=${replicas}
 min.insync.replicas=${Math.max(1, replicas - 1)}
@@ -52,6 +53,20 @@ delegation.token.secret.key=${tokenKey}
 authorizer.class.name=${standardAuthorizer}
 super.users=User:${adminName};User:CN=${nodeName}
 ${node.isController && users !== undefined ? firstStart : ""}`
+}
+
+/** The changes that make a broker with these settings a controller too. Its further listeners stay. */
+export function controllerSettings(node: PlannedNode, present: Settings): Map<string, string> {
+  const withListener = (name: string, address: string): [string, string][] => {
+    const listeners = present.get(name)
+    if (listeners === undefined) return []
+    return [[name, listeners.includes("CONTROLLER://") ? listeners : `${listeners},CONTROLLER://${address}`]]
+  }
+  return new Map([
+    ["process.roles", "broker,controller"],
+    ...withListener("listeners", boundAddressOf(node, "CONTROLLER")),
+    ...withListener("advertised.listeners", addressOf(node, "CONTROLLER")),
+  ])
 }
 
 /** The files of clients contain their certificates, so they work in any folder. */
