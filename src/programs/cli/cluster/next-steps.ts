@@ -189,7 +189,7 @@ const memberOf = (members: readonly Member[], id: BrokerId): Member | undefined 
   members.find((member) => member.id === id)
 
 const controllerListenerName = (settings: Member["settings"]): string =>
-  settings["controller.listener.names"]?.split(",")[0]!.trim() ?? "CONTROLLER"
+  settings["controller.listener.names"]?.split(",")[0]?.trim() ?? "CONTROLLER"
 
 const bracketed = (host: string): string => (host.includes(":") ? `[${host}]` : host)
 
