@@ -1,6 +1,7 @@
 /** `ottla cluster balance`, `drain` and `reassign`. Each has a --dry-run. */
 import { decodeText } from "../../../core/base/text-encoding.js"
 import type { BrokerId } from "../../../core/base/ids.js"
+import { allDirectories, cordonSetting } from "../../../core/config/cordoned-directories.js"
 import { table } from "../text.js"
 import type { Reassignment, TopicPartition } from "../../../client/index.js"
 import { CommandError, NotFoundError, UsageError } from "../errors.js"
@@ -11,6 +12,7 @@ import { some } from "../../../client/admin/diagnosis/health.js"
 import { reassignAll } from "../../../client/admin/placement/reassign.js"
 import { expectBroker } from "./members.js"
 import { carryOut, type MoveFlags } from "./moves.js"
+import { afterDrain, readMembers } from "./next-steps.js"
 import { target } from "../../../client/admin/placement/layout.js"
 import { type Goal, type Move, planMoves } from "../../../client/admin/placement/plan.js"
 import { readUsage } from "../../../client/admin/placement/usage.js"
@@ -43,9 +45,11 @@ export async function drain(session: Session, flags: MoveFlags, id: BrokerId): P
   expectBroker(state, id)
   const moves = await movesFor(session, state, { kind: "drain", broker: id })
   if (flags.dryRun) return { data: { dryRun: true, moves }, text: planText(moves) }
+  await cordon(session, id)
   const moved = await carryOut(session, state, moves, flags, ({ from }) => from.includes(id))
-  // New partitions may have been placed on the broker in the meantime.
-  const left = (await readState(session.admin)).partitions.filter(({ replicas }) => replicas.includes(id))
+  // A cordon does not stop assignments that name the broker, and may have been refused.
+  const { partitions, quorum } = await readState(session.admin)
+  const left = partitions.filter(({ replicas }) => replicas.includes(id))
   if (left.length > 0)
     throw new CommandError(
       `broker ${id} has received ${some(left.length, "partition")} in the meantime (${left.slice(0, 3).map(nameOf).join(", ")}): run the command again`,
@@ -54,9 +58,20 @@ export async function drain(session: Session, flags: MoveFlags, id: BrokerId): P
     data: { broker: id, moved },
     text: [
       `broker ${id} has no partitions left (${some(moved, "partition")} moved)`,
-      `stop it, then: ottla cluster remove-broker ${id}`,
+      ...afterDrain(await readMembers(session.admin), quorum, id),
     ],
   }
+}
+
+/** A refusal does not end the drain: older clusters have no cordons, and moves need fewer permissions. */
+async function cordon({ admin, say }: Session, id: BrokerId): Promise<void> {
+  const changes = [{ name: cordonSetting, value: allDirectories }]
+  const [result] = await admin.incrementalAlterConfigs([{ type: "broker", name: String(id), changes }])
+  say(
+    result!.error === undefined
+      ? `broker ${id} is cordoned and gets no new replicas. To undo this: ottla config unset broker/${id} ${cordonSetting}`
+      : `warning: broker ${id} could not be cordoned, so new topics can get replicas on it: ${result!.error.message}`,
+  )
 }
 
 export interface ReassignFlags extends MoveFlags {
