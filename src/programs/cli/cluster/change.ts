@@ -1,19 +1,19 @@
 /** `ottla cluster balance`, `drain` and `reassign`. Each has a --dry-run. */
 import { decodeText } from "../../../core/base/text-encoding.js"
 import type { BrokerId } from "../../../core/base/ids.js"
-import { allDirectories, cordonSetting } from "../../../core/config/cordoned-directories.js"
 import { table } from "../text.js"
 import type { Reassignment, TopicPartition } from "../../../client/index.js"
 import { CommandError, NotFoundError, UsageError } from "../errors.js"
 import { readLimited } from "../limited-input.js"
 import type { ClusterState } from "../../../client/admin/cluster-state.js"
-import { nameOf, readState } from "../../../client/admin/placement/read-state.js"
+import { brokerTimeoutMs, nameOf, readState } from "../../../client/admin/placement/read-state.js"
 import { some } from "../../../client/admin/diagnosis/health.js"
 import { reassignAll } from "../../../client/admin/placement/reassign.js"
 import { expectBroker } from "./members.js"
 import { carryOut, type MoveFlags } from "./moves.js"
 import { afterDrain, readMembers } from "./next-steps.js"
-import { target } from "../../../client/admin/placement/layout.js"
+import { cordon } from "../../../client/admin/placement/cordon.js"
+import { freeShares, keepsFree, target } from "../../../client/admin/placement/layout.js"
 import { type Goal, type Move, planMoves } from "../../../client/admin/placement/plan.js"
 import { readUsage } from "../../../client/admin/placement/usage.js"
 import type { Session, CommandResult } from "./session.js"
@@ -45,7 +45,7 @@ export async function drain(session: Session, flags: MoveFlags, id: BrokerId): P
   expectBroker(state, id)
   const moves = await movesFor(session, state, { kind: "drain", broker: id })
   if (flags.dryRun) return { data: { dryRun: true, moves }, text: planText(moves) }
-  await cordon(session, id)
+  session.say(await cordon(session.admin, id))
   const moved = await carryOut(session, state, moves, flags, ({ from }) => from.includes(id))
   // A cordon does not stop assignments that name the broker, and may have been refused.
   const { partitions, quorum } = await readState(session.admin)
@@ -61,17 +61,6 @@ export async function drain(session: Session, flags: MoveFlags, id: BrokerId): P
       ...afterDrain(await readMembers(session.admin), quorum, id),
     ],
   }
-}
-
-/** A refusal does not end the drain: older clusters have no cordons, and moves need fewer permissions. */
-async function cordon({ admin, say }: Session, id: BrokerId): Promise<void> {
-  const changes = [{ name: cordonSetting, value: allDirectories }]
-  const [result] = await admin.incrementalAlterConfigs([{ type: "broker", name: String(id), changes }])
-  say(
-    result!.error === undefined
-      ? `broker ${id} is cordoned and gets no new replicas. To undo this: ottla config unset broker/${id} ${cordonSetting}`
-      : `warning: broker ${id} could not be cordoned, so new topics can get replicas on it: ${result!.error.message}`,
-  )
 }
 
 export interface ReassignFlags extends MoveFlags {
@@ -107,8 +96,17 @@ export async function reassign(session: Session, flags: ReassignFlags): Promise<
     moves = await movesFor(session, state, { kind: "topic", topic, to, factor })
   }
   if (flags.dryRun) return { data: { dryRun: true, moves }, text: planText(moves) }
+  if (!setsOnlyFactor && (await hasBalancer(session, state)))
+    session.say("warning: the balancer is on, and undoes an uneven placement (ottla.balancer.enable)")
   const moved = await carryOut(session, state, moves, flags, isNamed)
   return { data: { moved }, text: [`${some(moved, "partition")} moved`] }
+}
+
+async function hasBalancer({ admin }: Session, { brokers }: ClusterState): Promise<boolean> {
+  const name = String(Math.min(...brokers.filter(({ fenced }) => !fenced).map(({ id }) => id)))
+  const resources = [{ type: "broker", name, keys: ["ottla.balancer.enable"] }] as const
+  const [described] = await admin.describeConfigs(resources, { timeoutMs: brokerTimeoutMs })
+  return described?.error === undefined && described?.configs[0]?.value === "true"
 }
 
 async function listOrCancel({ admin, say }: Session, flags: ReassignFlags): Promise<CommandResult> {
@@ -193,9 +191,15 @@ function readPlan(path: string): (Reassignment & { readonly replicas: readonly B
   })
 }
 
-async function movesFor({ admin }: Session, state: ClusterState, goal: Goal): Promise<readonly Move[]> {
-  const plan = planMoves(state, await readUsage(admin), goal)
+async function movesFor({ admin, say }: Session, state: ClusterState, goal: Goal): Promise<readonly Move[]> {
+  const usage = await readUsage(admin)
+  const plan = planMoves(state, usage, goal)
   if ("impossible" in plan) throw new CommandError(plan.impossible)
+  if (goal.kind === "balance")
+    for (const [id, disk] of usage)
+      if (disk.isCordoned) say(`broker ${id} gets no replicas, because it is cordoned`)
+      else if (!keepsFree(disk, freeShares.spare))
+        say(`broker ${id} gets no large replicas, because less than ${freeShares.spare * 100} % of its disk is free`)
   return plan.moves
 }
 

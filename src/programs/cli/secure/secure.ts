@@ -47,6 +47,9 @@ interface Flags {
 
 const authorityDays = 20 * 365
 const votersSetting = "controller.quorum.voters"
+/** Only for a new cluster. A node that is added gets the setting if the others have it. */
+const balancerLines =
+  "\n# The cluster moves replicas to new nodes and replaces lost ones.\nottla.balancer.enable=true\n"
 const usersSetting = "ottla.initial.users"
 
 export const init = (io: Io, { hosts, out, days }: InitFlags): Promise<number> =>
@@ -67,7 +70,7 @@ export const init = (io: Io, { hosts, out, days }: InitFlags): Promise<number> =
     }
     for (const node of nodes)
       for (const [file, text] of Object.entries(await nodeFiles({ authority, nodes, tokenKey }, node, days, users)))
-        files[join(folderOf(node), file)] = text
+        files[join(folderOf(node), file)] = file === "server.properties" ? text + balancerLines : text
     createFolder(normalize(out), files)
     return [
       `Created the files of a cluster with ${nodes.length === 1 ? "one node" : `${nodes.length} nodes`} in ${out}.`,

@@ -3,6 +3,7 @@ import { test } from "node:test"
 import type { Admin } from "../../../client/admin/admin.js"
 import { readState } from "../../../client/admin/placement/read-state.js"
 import { ClientCore } from "../../../client/core.js"
+import { drain } from "../../cli/cluster/change.js"
 import { health } from "../../cli/cluster/queries.js"
 import { type ClusterWorld, inClusterWorld } from "../fixtures/cluster-world.js"
 import { loadBalancer } from "../parts/balancer.js"
@@ -138,6 +139,17 @@ test("a plan ends when an operator changes a partition that has not moved yet", 
     await site.says(/the balancer has nothing to move/)
     const { partitions } = await readState(site.admin)
     assert.ok(partitions.slice(-50).every(({ replicas }) => replicas.length === 1))
+  })
+})
+
+test("a drained broker stays empty", async () => {
+  await inSite(async (site, t) => {
+    await site.start(4)
+    await site.says(/the balancer has nothing to move/)
+    const session = { admin: site.admin, env: t.clients.env, say() {} }
+    await drain(session, { dryRun: false, concurrency: 1, timeout: 60 }, 2)
+    await t.passTime(6 * delayMs)
+    assert.deepEqual(await site.counts(), [4, 0, 4, 4])
   })
 })
 

@@ -3,6 +3,7 @@
  *
  * The times are not stored. A broker that starts counts from its start, so a restart can only delay a move.
  */
+import { hasOpenDirectory } from "../../../broker/metadata/cordons.js"
 import type { BrokerRegistration, MetadataImage, PartitionImage } from "../../../broker/metadata/image.js"
 import { nameOf } from "../../../client/admin/placement/read-state.js"
 import type { BrokerId } from "../../../core/base/ids.js"
@@ -44,16 +45,17 @@ export class Changes {
     return this.#followBrokers(image, before) ?? foreignMove(image, before, own)
   }
 
-  #followBrokers({ brokers }: MetadataImage, { brokers: earlier }: MetadataImage): string | undefined {
-    if (brokers === earlier) return undefined
+  #followBrokers(image: MetadataImage, before: MetadataImage): string | undefined {
+    const [brokers, earlier] = [image.brokers, before.brokers]
+    if (brokers === earlier && image.configs === before.configs) return undefined
     let change: string | undefined
     for (const id of new Set([...earlier.keys(), ...brokers.keys()])) {
       const [was, is] = [earlier.get(id), brokers.get(id)]
       if (lifeOf(was) !== lifeOf(is)) {
         this.#changedMs.set(id, this.clock.monotonicMs())
         change = `broker ${id} has ${lifeOf(is) === "absent" ? "stopped" : "started"}`
-      } else if (was !== undefined && is !== undefined && was.cordonedLogDirs.join() !== is.cordonedLogDirs.join())
-        change = `the cordoned directories of broker ${id} have changed`
+      } else if (was !== undefined && is !== undefined && hasOpenDirectory(before, was) !== hasOpenDirectory(image, is))
+        change = `the cordon of broker ${id} has changed`
     }
     return change
   }

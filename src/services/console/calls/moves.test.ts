@@ -16,6 +16,14 @@ test("a plan is refused if the replicas have changed since it was shown", () =>
     await c.call("moves.start", { moves: moves.slice(1) })
   }))
 
+test("a drain cordons its broker, so that it gets no new replicas", () =>
+  inThreeNodes(async (t, admin) => {
+    const c = consoleOn(t.clients.env, t.addressOf(1))
+    assert.match((await c.call("moves.start", { moves: [], drained: 3 }))!, /broker 3 is cordoned/)
+    await admin.createTopics([{ name: "t", partitions: 6, replicationFactor: 2 }])
+    assert.deepEqual(await c.call("moves.plan", { kind: "drain", broker: 3 }), [])
+  }))
+
 test("a read-only console changes no replicas, mirrors or dead letters", () =>
   inConsoleWorld(
     async (c) => {

@@ -3,6 +3,7 @@ import * as v from "valibot"
 import type { ClusterState } from "../../../client/admin/cluster-state.js"
 import { describableTopics, quickAdmin } from "../../../client/admin/diagnosis/inquirer.js"
 import { HiddenStateError } from "../../../client/admin/placement/permissions.js"
+import { cordon } from "../../../client/admin/placement/cordon.js"
 import { target } from "../../../client/admin/placement/layout.js"
 import { planMoves } from "../../../client/admin/placement/plan.js"
 import { nameOf, readState } from "../../../client/admin/placement/read-state.js"
@@ -64,14 +65,15 @@ export const moveHandlers: Handlers<MoveCalls> = {
   },
   "moves.start": {
     kind: "change",
-    input: v.strictObject({ moves: v.pipe(v.array(move), v.maxLength(startedMovesMax)) }),
-    async run(clients, { moves }) {
+    input: v.strictObject({ moves: v.pipe(v.array(move), v.maxLength(startedMovesMax)), drained: v.optional(broker) }),
+    async run(clients, { moves, drained }) {
       const present = new Map((await stateOf(clients)).partitions.map((each) => [nameOf(each), target(each).join()]))
       const changed = moves.find((each) => present.get(nameOf(each)) !== each.before.join())
       if (changed !== undefined)
         throw refused(409, `the replicas of ${nameOf(changed)} have changed`, "show the plan again")
+      const note = drained === undefined ? null : await cordon(clients.admin, drained)
       await reassignAll(clients.admin, moves)
-      return null
+      return note
     },
   },
   "moves.cancel": {

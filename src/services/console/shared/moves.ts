@@ -26,7 +26,8 @@ export interface MoveCalls {
   /** Null: the user may not describe the cluster. */
   "moves.list": Call<Nothing, { readonly rows: readonly RunningMove[]; readonly mayChange: boolean } | null>
   "moves.plan": Call<MoveGoal, readonly PlannedMove[]>
-  "moves.start": Call<{ readonly moves: readonly PlannedMove[] }, null>
+  /** Cordons the broker `drained`, and returns the line that says so. */
+  "moves.start": Call<{ readonly moves: readonly PlannedMove[]; readonly drained?: number | undefined }, string | null>
   /** Returns their number. */
   "moves.cancel": Call<{ readonly topic?: string | undefined }, number>
 }

@@ -62,8 +62,8 @@ export function StartMoves() {
     topic: ["reassign", "--topic", topic || "TOPIC", "--to", ids.join() || "IDS"],
   }
   const run = async (): Promise<string> => {
-    await call("moves.start", { moves })
-    return `Started: ${plural(moves.length, "move")}.`
+    const note = await call("moves.start", { moves, ...(goal?.kind === "drain" && { drained: goal.broker }) })
+    return `Started: ${plural(moves.length, "move")}${note === null ? "." : `; ${note}`}`
   }
   return (
     <ActionForm submit="Start" command={ottla(["cluster", words[kind]])} isDisabled={moves.length === 0} run={run}>
