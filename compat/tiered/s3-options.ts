@@ -71,7 +71,7 @@ async function casesFor(server: S3Server): Promise<Record<string, Case>> {
       result: (front) => stored(front, "x-amz-server-side-encryption", "aws:kms"),
     },
     "storage class, checksums refused": {
-      settings: () => ({ "s3.storage.class": "REDUCED_REDUNDANCY", "aws.checksum.check.enabled": "false" }),
+      settings: () => ({ "s3.storage.class": "REDUCED_REDUNDANCY" }),
       answer: ({ headers }) => (/checksum/.test(Object.keys(headers).join()) ? [400] : undefined),
       result: (front) => `${stored(front, "x-amz-storage-class", "REDUCED_REDUNDANCY")}, ${front.ownAnswers} refusals`,
     },
@@ -82,6 +82,11 @@ async function casesFor(server: S3Server): Promise<Record<string, Case>> {
         writeKeys(secretAccessKey)
       },
       result: () => "new keys without a restart",
+    },
+    "CRC-32C": {
+      settings: () => ({ "aws.checksum.check.enabled": "true" }),
+      answer: ({ method, headers }) => (method === "PUT" && !headers["x-amz-checksum-crc32c"] ? [400] : undefined),
+      result: ({ ownAnswers }) => `${ownAnswers} uploads without it`,
     },
     "checksums ignored": {
       damage(body, path) {

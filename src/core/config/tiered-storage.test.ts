@@ -39,6 +39,7 @@ test("the settings of Aiven's plugin select the bucket", () => {
       endpoint: "http://127.0.0.1:9000",
       isPathStyle: true,
       credentials: { accessKeyId: "the-key", secretAccessKey: "the-secret" },
+      sendsChecksums: false,
     },
     keyPrefix: "production/",
     cacheBytes: 2 ** 30,
@@ -46,6 +47,19 @@ test("the settings of Aiven's plugin select the bucket", () => {
     deleteDelayMs: 600_000,
     metadataTopic: { partitions: 50, replicationFactor: 1, replicationFactorIsDefault: false, minIsr: 2 },
   })
+})
+
+test("uploads have a CRC-32C by default only without an endpoint, and the setting decides in both cases", () => {
+  const endpoint = "~s3.endpoint.url=https://store.example.com"
+  for (const [lines, expected] of [
+    ["", true],
+    [endpoint, false],
+    ["~aws.checksum.check.enabled=false", false],
+    [`${endpoint}\n~aws.checksum.check.enabled=TRUE`, true],
+  ] as const) {
+    const { store } = tieredStorageOf(load(`~s3.bucket.name=events\n${lines}`).config!)!
+    assert.equal(store.kind === "s3" && (store.sendsChecksums ?? true), expected, lines)
+  }
 })
 
 test("DescribeConfigs does not return the credentials", () => {

@@ -130,7 +130,7 @@ function resolveS3(config: Settings, bucket: string, errors: string[]): S3Settin
 /** Objects of these classes cannot be read without a request to restore them. */
 const archiveClasses = ["GLACIER", "DEEP_ARCHIVE"]
 
-/** Returns only the options that are set. */
+/** Omits the options that are not set, and `sendsChecksums` if it is true. */
 function resolveS3Options(config: Settings, errors: string[], warnings: string[]): Partial<S3Settings> {
   const text = (name: string): string | undefined => config.string(storage + name) || undefined
   const word = (name: string): string | undefined => {
@@ -150,11 +150,14 @@ function resolveS3Options(config: Settings, errors: string[], warnings: string[]
   const [encryption, encryptionKeyId] = [word("s3.server.side.encryption"), word("s3.sse.kms.key.id")]
   if (encryptionKeyId !== undefined && !encryption?.startsWith("aws:kms"))
     errors.push(`${storage}s3.sse.kms.key.id needs ${storage}s3.server.side.encryption=aws:kms`)
+  // Other services than Amazon's may refuse a CRC-32C, some with an error that blames the credentials.
+  const checksums = text("aws.checksum.check.enabled")
+  const sendsChecksums = checksums === undefined ? text("s3.endpoint.url") === undefined : checksums === "true"
   return {
     ...(proxy && { proxy }),
     ...(credentialsFile && { credentialsFile }),
     ...(storageClass && !isArchive && { storageClass }),
     ...(encryption && { encryption, encryptionKeyId }),
-    ...(!config.bool(`${storage}aws.checksum.check.enabled`) && { sendsChecksums: false }),
+    ...(!sendsChecksums && { sendsChecksums }),
   }
 }

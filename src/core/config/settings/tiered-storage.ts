@@ -172,8 +172,8 @@ export const tieredStorageSettings = [
   restart("rsm.config.storage.aws.access.key.id", "password", null, {
     text: "Access key for S3. Default: the credentials of the environment.",
   }),
-  restart("rsm.config.storage.aws.checksum.check.enabled", "boolean", "true", {
-    text: "Sends a CRC-32C with each upload. False sends `Content-MD5`, for a service that refuses it. Uploads are always verified.",
+  restart("rsm.config.storage.aws.checksum.check.enabled", "boolean", null, {
+    text: "Sends a CRC-32C with each upload. False sends `Content-MD5`. Uploads are always verified. Default: false with an endpoint, otherwise true.",
   }),
   restart("rsm.config.storage.aws.credentials.file", "string", null, {
     text: "Properties file with `aws.access.key.id`, `aws.secret.access.key` and optionally `aws.session.token`. It is read again every minute, and when the store refuses the keys.",
