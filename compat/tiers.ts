@@ -49,6 +49,7 @@ export const releaseChecks: readonly string[] = [
   "deploy-workflow",
   "deploy-variables",
   "deploy-chart-install",
+  "deploy-chart-refusals",
   "upgrade-ebdbab7",
   "upgrade-67cfb06",
 ]
@@ -66,6 +67,7 @@ export const timedChecks: readonly string[] = [
   "deploy-variables",
   "deploy-compose-single",
   "deploy-compose-cluster",
+  "deploy-chart-growth",
   "deploy-chart-secured",
   "deploy-chart-open",
 ]

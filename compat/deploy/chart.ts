@@ -1,33 +1,9 @@
 /** Installs and upgrades the Helm chart on a real API server, and runs the pods that it has stored. */
 import assert from "node:assert/strict"
-import { join } from "node:path"
-import { repository } from "../work.js"
-import { type ApiServer, withApiServer } from "./api-server.js"
 import { withHosts } from "./hosts.js"
-import { namespace, objects, type PodSpec, preparePod, secretOf } from "./pods.js"
+import { namespace, objects, preparePod, secretOf } from "./pods.js"
+import { chart, install, settingsOf, withNamespace } from "./release.js"
 import { rollingRestart, toolCommand } from "./rolling-restart.js"
-
-interface Nodes {
-  readonly replicas: number
-  readonly serviceName: string
-  readonly template: { readonly spec: PodSpec }
-}
-
-const chart = join(repository, "deploy/helm/ottla")
-
-const withNamespace = (use: (server: ApiServer) => Promise<string>): Promise<string> =>
-  withApiServer(async (server) => {
-    const labels = { "pod-security.kubernetes.io/enforce": "restricted" }
-    await server.call("POST", "/api/v1/namespaces", { metadata: { name: namespace, labels } })
-    return use(server)
-  })
-
-/** Installs or upgrades the release, and returns its StatefulSet. */
-async function install(server: ApiServer, values: object): Promise<Nodes> {
-  const json = JSON.stringify({ image: "ottla", ...values })
-  await server.helm("upgrade", "--install", "ottla", chart, "-n", namespace, "--set-json", json)
-  return (await server.call<{ spec: Nodes }>("GET", `/apis/apps/v1/namespaces/${namespace}/statefulsets/ottla`)).spec
-}
 
 export const installChart = (): Promise<string> =>
   withNamespace(async (server) => {
@@ -35,19 +11,12 @@ export const installChart = (): Promise<string> =>
     await server.helm("lint", "--strict", chart, "--set", "image=ottla,metrics.podMonitor=true")
     const { template } = await install(server, {})
     const first = await secrets()
-    const volumes = [...template.spec.volumes, { name: "data", persistentVolumeClaim: { claimName: "data" } }]
-    await server.call("POST", `${objects}/pods?dryRun=All`, {
-      metadata: { name: "pod" },
-      spec: { ...template.spec, volumes },
-    })
     assert.deepEqual((await install(server, { replicas: 5 })).template, template, "more brokers restart no pod")
     const changed = await install(server, { settings: { "log.retention.ms": 604_800_000, "config.providers": "env" } })
     assert.notDeepEqual(changed.template, template, "a changed setting restarts the pods")
     const files = JSON.stringify(await server.call("GET", `${objects}/configmaps/ottla`))
     assert.match(files, /retention.ms=604800000\\n/)
     assert.deepEqual(files.match(/config.providers=[\w,]+/g), ["config.providers=chart,env"])
-    for (const values of [{ replicas: 1 }, { security: { enabled: false } }])
-      await assert.rejects(install(server, values), /an upgrade cannot change/)
     await server.helm("uninstall", "ottla", "-n", namespace)
     await install(server, {})
     assert.deepEqual(await secrets(), first, "the secrets have changed")
@@ -59,15 +28,15 @@ export const installChart = (): Promise<string> =>
     const own = { security: { adminSecret: "own-admin", tlsSecret: "own-tls" }, env: [{ name: "A", value: "b" }] }
     assert.match(JSON.stringify(await install(server, own)), /own-tls.*own-admin/)
     await server.helm("uninstall", "ottla", "-n", namespace)
-    for (const [values, copies] of [
-      [{ replicas: 1 }, /factor=1\\nmin.insync.replicas=1\\n/],
-      [{ replicas: 3, controllers: 1 }, /factor=3\\nmin.insync.replicas=2\\n/],
-    ] as const) {
-      await install(server, values)
-      const settings = JSON.stringify(await server.call("GET", `${objects}/configmaps/ottla`))
-      assert.match(settings, copies, "the number of replicas follows the brokers")
+    for (const [replicas, minimum] of [
+      [1, 1],
+      [3, 2],
+    ]) {
+      await install(server, { replicas, controllers: 1 })
+      const copies = new RegExp(`(.*replication.factor=${replicas}\n){5}min.insync.replicas=${minimum}\n`)
+      assert.match(await settingsOf(server), copies, "the number of replicas follows the brokers")
     }
-    return "accepted with restricted pod security; 3 secrets equal after 2 upgrades and a reinstall; 2 unsafe upgrades refused"
+    return "accepted with restricted pod security; 3 secrets equal after 2 upgrades and a reinstall"
   })
 
 /** The defaults, or every option that changes how the nodes start. */

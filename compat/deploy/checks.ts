@@ -3,6 +3,8 @@ import { join } from "node:path"
 import type { Check } from "../check.js"
 import { expectEqual, pathOf, repository, run } from "../work.js"
 import { installChart, runChart } from "./chart.js"
+import { growChart } from "./chart-growth.js"
+import { refuseUpgrades } from "./chart-refusals.js"
 import { runComposeFile } from "./compose.js"
 import { program } from "./programs.js"
 import { runKafkaVariables } from "./variables.js"
@@ -32,6 +34,8 @@ export const deployChecks: readonly Check[] = [
   check("compose-single", "as a plain process", () => runComposeFile("single.yaml")),
   check("compose-cluster", "as plain processes", () => runComposeFile("cluster.yaml")),
   check("chart-install", "Helm and kube-apiserver", installChart),
+  check("chart-refusals", "fixed values, larger volumes, a pod down", refuseUpgrades),
+  check("chart-growth", "from one broker to three", growChart),
   check("chart-secured", "the default pods as plain processes", () => runChart(true)),
   check("chart-open", "four pods without security, with the HTTP API", () => runChart(false)),
 ]

@@ -23,7 +23,9 @@ security:
   certificateDays: 1825
 
 storage:
+  # An upgrade alone cannot change the size. docs/operate/kubernetes.md has the steps.
   size: 20Gi
+  # It cannot change later.
   className: ""
 
 racks:
@@ -39,6 +41,8 @@ metrics:
   podMonitor: false
   podMonitorLabels: {}
 
+# An upgrade is refused while a pod is not ready, unless this is the number of the new revision. The refusal names it.
+forceRevision: 0
 # Before a pod stops, it waits at most this long until all replicas are in sync.
 inSyncWaitSeconds: 300
 clusterDomain: cluster.local

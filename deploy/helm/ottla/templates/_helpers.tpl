@@ -21,6 +21,13 @@
 {{ min .Values.controllers (.Values.replicas | default .Values.controllers) }}
 {{- end }}
 
+{{/* The bytes of a quantity. The API server stores 1.5Gi as 1536Mi. */}}
+{{- define "ottla.bytes" -}}
+{{- $units := dict "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "Ki" 0x400 "Mi" 0x100000 "Gi" 0x40000000 "Ti" 0x10000000000 "Pi" 0x4000000000000 -}}
+{{- $unit := toString . | regexFind "[a-zA-Z]*$" -}}
+{{ mulf (toString . | trimSuffix $unit) (get $units $unit | default 1) }}
+{{- end }}
+
 {{- define "ottla.adminSecret" -}}
 {{ .Values.security.adminSecret | default (printf "%s-admin" (include "ottla.name" .)) }}
 {{- end }}

@@ -1,19 +1,13 @@
 {{- $name := include "ottla.name" . }}
-{{- $fixed := printf "controllers=%s, security.enabled=%t" (include "ottla.controllers" .) .Values.security.enabled }}
-{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "metadata" "annotations" "ottla/fixed" $fixed }}
-{{- if ne $fixed $installed }}
-{{- fail (printf "the cluster has %s; an upgrade cannot change this to %s" $installed $fixed) }}
-{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
   labels: {{ include "ottla.labels" . }}
-  annotations: { ottla/fixed: {{ quote $fixed }} }
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-nodes
-  # The first start needs all controllers. An upgrade still restarts one pod at a time.
+  # The first start needs all controllers. An upgrade restarts one pod at a time, if all are ready before it.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{ include "ottla.labels" . }}

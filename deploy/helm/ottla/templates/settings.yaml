@@ -20,6 +20,10 @@ data:
     inter.broker.listener.name=BROKER
     log.dirs=/var/lib/kafka/data
     default.replication.factor={{ $replicas }}
+    offsets.topic.replication.factor={{ $replicas }}
+    transaction.state.log.replication.factor={{ $replicas }}
+    share.coordinator.state.topic.replication.factor={{ $replicas }}
+    rlmm.config.remote.log.metadata.topic.replication.factor={{ $replicas }}
     min.insync.replicas={{ max 1 (sub $replicas 1) }}
     ottla.monitoring.listeners=http://0.0.0.0:9404
     {{- if .Values.http.enabled }}
