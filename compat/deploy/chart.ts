@@ -39,13 +39,29 @@ export const installChart = (): Promise<string> =>
     return "accepted with restricted pod security; 3 secrets equal after 2 upgrades and a reinstall"
   })
 
-/** The defaults, or every option that changes how the nodes start. */
+/** The example of docs/operate/kubernetes.md. */
+const outside = {
+  settings: {
+    listeners: "OUTSIDE://:9095",
+    "advertised.listeners": "OUTSIDE://$(POD_NAME).kafka.example.com:9095",
+    "listener.security.protocol.map": "OUTSIDE:SASL_SSL",
+  },
+  security: { certificateHosts: ["*.kafka.example.com"] },
+}
+
+/** The defaults with a listener for outside clients, or every other option that changes how the nodes start. */
 export const runChart = (isDefault: boolean): Promise<string> =>
   withNamespace(async (server) => {
     const options = { replicas: 4, security: { enabled: false }, http: { enabled: true }, racks: { nodeLabel: "" } }
-    const { replicas, serviceName, template } = await install(server, isDefault ? {} : options)
+    const { replicas, serviceName, template } = await install(server, isDefault ? outside : options)
     const [domain, service] = [`${serviceName}.${namespace}.svc.cluster.local`, `ottla.${namespace}`]
-    const names = Array.from({ length: replicas }, (_, at) => [`ottla-${at}`, `ottla-${at}.${domain}`, domain, service])
+    const names = Array.from({ length: replicas }, (_, at) => [
+      `ottla-${at}`,
+      `ottla-${at}.${domain}`,
+      `ottla-${at}.kafka.example.com`,
+      domain,
+      service,
+    ])
     return withHosts([["client"], ...names], async ([client, ...hosts]) => {
       const services = await Promise.all(
         hosts.map(async (host, at) => {
@@ -70,6 +86,11 @@ export const runChart = (isDefault: boolean): Promise<string> =>
         )
         if (!isDefault) return assert.match(await get("8082/topics"), /load/)
         await assert.rejects(get("8082/topics"), /Connection refused/)
+        const fromOutside = { ...access, bootstrap: "ottla-0.kafka.example.com:9095" }
+        const addresses = await client!.run(toolCommand(fromOutside, "broker-api-versions"))
+        for (const { name } of hosts) assert.match(addresses, new RegExp(`^${name}.kafka.example.com:9095 `, "m"))
+        const sent = await client!.run(toolCommand(fromOutside, "verifiable-producer --topic load --max-messages 30"))
+        assert.equal(sent.match(/producer_send_success/g)?.length, 30)
         const wrong = toolCommand({ ...access, properties: login("wrong") }, "topics --list")
         await assert.rejects(client!.run(wrong), /login|authentication/i)
         await nodes[2]!.stop()

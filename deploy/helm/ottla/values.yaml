@@ -8,7 +8,8 @@ replicas: 3
 # The first pods are also controllers. Their number cannot change later.
 controllers: 3
 # Settings with Kafka's names, such as log.retention.hours: 72.
-# super.users and config.providers add to those of the chart. The chart decides ids, roles and listeners.
+# The chart decides ids and roles. These add to its own: super.users, config.providers, listeners,
+# listener.security.protocol.map and advertised.listeners, in which $(POD_NAME) is the name of the pod.
 settings: {}
 
 security:
@@ -21,6 +22,8 @@ security:
   # The subject of that certificate.
   nodeSubject: CN=ottla-node
   certificateDays: 1825
+  # More host names for a certificate that the chart creates, such as "*.kafka.example.com".
+  certificateHosts: []
 
 storage:
   # An upgrade alone cannot change the size. docs/operate/kubernetes.md has the steps.
@@ -56,6 +59,7 @@ podSecurityContext:
   fsGroup: 1000
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: { type: RuntimeDefault }
+# Such as eks.amazonaws.com/role-arn, for the bucket of tiered storage.
 serviceAccountAnnotations: {}
 podAnnotations: {}
 nodeSelector: {}

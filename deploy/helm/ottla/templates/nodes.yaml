@@ -76,6 +76,13 @@ spec:
             - { name: NODES_DOMAIN, value: {{ include "ottla.nodesDomain" . }} }
             - { name: CONTROLLERS, value: {{ include "ottla.controllers" . | quote }} }
             - { name: OTTLA_BOOTSTRAP, value: "$(POD_NAME).$(NODES_DOMAIN):9094" }
+            {{- /* In a variable, Kubernetes replaces $(POD_NAME). */}}
+            {{- with get .Values.settings "listeners" }}
+            - { name: KAFKA_LISTENERS, value: {{ quote . }} }
+            {{- end }}
+            {{- with get .Values.settings "advertised.listeners" }}
+            - { name: KAFKA_ADVERTISED_LISTENERS, value: {{ quote . }} }
+            {{- end }}
             {{- with .Values.env }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
             - { name: clients, containerPort: 9092 }

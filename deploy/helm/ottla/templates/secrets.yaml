@@ -17,6 +17,7 @@
   {{- $tls := (lookup "v1" "Secret" .Release.Namespace $name).data }}
   {{- if not $tls }}
     {{- $hosts := printf "%s,*.%s,localhost" (include "ottla.serviceHosts" .) (include "ottla.nodesDomain" .) | splitList "," | compact }}
+    {{- $hosts = concat $hosts (.Values.security.certificateHosts | default list) }}
     {{- $signer := buildCustomCert (get $ca "ca.crt") (get $ca "ca.key") }}
     {{- $new := genSignedCert (trimPrefix "CN=" .Values.security.nodeSubject) nil $hosts (int .Values.security.certificateDays) $signer }}
     {{- $tls = dict "ca.crt" (get $ca "ca.crt") "tls-combined.pem" (print $new.Key $new.Cert | b64enc) }}

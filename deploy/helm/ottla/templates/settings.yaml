@@ -6,7 +6,18 @@
 {{- end }}
 {{- /* Each pod is a broker. With no pods the cluster is only stopped. */}}
 {{- $replicas := min 3 (.Values.replicas | default (len $voters)) }}
-{{- $settings := .Values.settings }}
+{{- $protocols := dict "CLIENT" "PLAINTEXT" "BROKER" "PLAINTEXT" "CONTROLLER" "PLAINTEXT" }}
+{{- if .Values.security.enabled }}
+{{- $protocols = dict "CLIENT" "SASL_SSL" "BROKER" "SSL" "CONTROLLER" "SSL" }}
+{{- end }}
+{{- range get .Values.settings "listener.security.protocol.map" | nospace | upper | splitList "," | compact }}
+{{- $_ := set $protocols (splitList ":" . | first) (splitList ":" . | last) }}
+{{- end }}
+{{- $protocolMap := list }}
+{{- range $listener, $protocol := $protocols }}
+{{- $protocolMap = append $protocolMap (printf "%s:%s" $listener $protocol) }}
+{{- end }}
+{{- $settings := omit .Values.settings "listeners" "advertised.listeners" "listener.security.protocol.map" }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -18,6 +29,7 @@ data:
     controller.quorum.voters={{ join "," $voters }}
     controller.listener.names=CONTROLLER
     inter.broker.listener.name=BROKER
+    listener.security.protocol.map={{ join "," $protocolMap }}
     log.dirs=/var/lib/kafka/data
     default.replication.factor={{ $replicas }}
     offsets.topic.replication.factor={{ $replicas }}
@@ -32,7 +44,6 @@ data:
     {{- end }}
     {{- if .Values.security.enabled }}
     ottla.insecure.listeners.enable=false
-    listener.security.protocol.map=CLIENT:SASL_SSL,BROKER:SSL,CONTROLLER:SSL
     listener.name.broker.ssl.client.auth=required
     listener.name.controller.ssl.client.auth=required
     ssl.keystore.location=/etc/ottla/tls/tls-combined.pem
@@ -44,8 +55,6 @@ data:
     {{- $settings = omit $settings "super.users" "config.providers" }}
     config.providers.chart.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider
     ottla.initial.users=SCRAM-SHA-512=[name=admin,password="${chart:/etc/ottla/admin:password}"]
-    {{- else }}
-    listener.security.protocol.map=CLIENT:PLAINTEXT,BROKER:PLAINTEXT,CONTROLLER:PLAINTEXT
     {{- end }}
     {{- range $setting, $value := $settings }}
     {{- if or (kindIs "map" $value) (kindIs "slice" $value) }}
