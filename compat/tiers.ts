@@ -65,6 +65,7 @@ export const timedChecks: readonly string[] = [
   "one-full-disk",
   "restore-segments",
   "deploy-variables",
+  "deploy-testcontainers",
   "deploy-compose-single",
   "deploy-compose-cluster",
   "deploy-chart-growth",

@@ -31,7 +31,7 @@ export class Host {
   constructor(
     readonly name: string,
     readonly address: string,
-    private readonly network: readonly string[],
+    readonly network: readonly string[],
   ) {
     const root = this.#root
     chmodSync(root, 0o755)
@@ -41,13 +41,18 @@ export class Host {
     symlinkSync("/opt/ottla/bin/kafka", join(root, "opt/kafka/bin"))
     symlinkSync("/opt/ottla/dist/ottla.js", join(root, "programs/ottla"))
     cpSync(join(repository, "deploy/image/run.sh"), join(root, imageCommand[0]!))
+    symlinkSync("/etc/kafka", join(root, "etc/confluent"))
     this.write("/etc/nsswitch.conf", "hosts: files\n")
     this.write("/etc/host.conf", "multi on\n")
   }
 
-  write(path: string, content: string | Buffer): void {
+  write(path: string, content: string | Buffer, mode?: number): void {
     mkdirSync(dirname(join(this.#root, path)), { recursive: true })
-    writeFileSync(join(this.#root, path), content)
+    writeFileSync(join(this.#root, path), content, { mode })
+  }
+
+  copy(folder: string, path: string): void {
+    cpSync(folder, join(this.#root, path), { recursive: true })
   }
 
   addVolume(path: string): void {

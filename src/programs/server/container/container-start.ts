@@ -1,13 +1,15 @@
 /** `ottla server container`: runs a node with the settings from the variables and files of a container. */
 import { accessSync, constants, existsSync, readFileSync } from "node:fs"
 import { formatProperties, propertiesText } from "../../../core/config/properties.js"
-import { createNodeEnv } from "../../../core/env/node/index.js"
-import { UsageError } from "../../cli/errors.js"
+import { createLogger } from "../../../core/env/node/logger.js"
+import { exitCodes, UsageError } from "../../cli/errors.js"
 import { parseOverrides } from "../server-settings.js"
 import { type StartOptions, startServer } from "../server-start.js"
 import { imageSettings } from "./image-settings.js"
 
 const mountedFile = "/mnt/shared/config/server.properties"
+/** Testcontainers and scripts for apache/kafka wait for these words of Kafka's log. */
+const kafkaReadyLine = "Transitioning from RECOVERY to RUNNING"
 
 function read(path: string, source: string): string {
   try {
@@ -27,7 +29,7 @@ function isWritable(path: string): boolean {
 }
 
 /** Errors: UsageError. */
-export function startContainer({ config, ...options }: StartOptions): Promise<number> {
+export async function startContainer({ config, ...options }: StartOptions): Promise<number> {
   const mounted = config !== undefined || existsSync(mountedFile) ? read(config ?? mountedFile, "the settings") : ""
   const { settings, logLevel, warnings } = imageSettings({
     variables: process.env,
@@ -37,6 +39,9 @@ export function startContainer({ config, ...options }: StartOptions): Promise<nu
     isWritable,
     read,
   })
-  for (const warning of warnings) createNodeEnv({ json: options.log === "json" }).log.log("warn", warning)
-  return startServer({ ...options, ...(logLevel && { logLevel }), configText: formatProperties(settings) })
+  const log = createLogger({ json: options.log === "json" })
+  for (const warning of warnings) log.log("warn", warning)
+  const code = await startServer({ ...options, ...(logLevel && { logLevel }), configText: formatProperties(settings) })
+  if (code === exitCodes.ok) log.log("info", kafkaReadyLine)
+  return code
 }
