@@ -1,5 +1,6 @@
 /** Installs and upgrades the Helm chart on a real API server, and runs the pods that it has stored. */
 import assert from "node:assert/strict"
+import type { ApiServer } from "./api-server.js"
 import { withHosts } from "./hosts.js"
 import { namespace, objects, preparePod, secretOf } from "./pods.js"
 import { chart, install, settingsOf, withNamespace } from "./release.js"
@@ -36,8 +37,27 @@ export const installChart = (): Promise<string> =>
       const copies = new RegExp(`(.*replication.factor=${replicas}\n){5}min.insync.replicas=${minimum}\n`)
       assert.match(await settingsOf(server), copies, "the number of replicas follows the brokers")
     }
-    return "accepted with restricted pod security; 3 secrets equal after 2 upgrades and a reinstall"
+    await checkBalancer(server)
+    return "accepted with restricted pod security; 3 secrets equal after 2 upgrades and a reinstall; the balancer is on only for a new release"
   })
+
+/** Expects a release with three brokers and one controller. */
+async function checkBalancer(server: ApiServer): Promise<void> {
+  async function afterUpgrade(value?: boolean): Promise<string | undefined> {
+    await install(server, { controllers: 1, settings: { "ottla.balancer.enable": value } })
+    return (await settingsOf(server)).match(/(?<=^ottla.balancer.enable=).*/gm)?.join()
+  }
+  assert.deepEqual([await afterUpgrade(), await afterUpgrade(false), await afterUpgrade()], ["true", "false", "true"])
+  // The ConfigMap of an older chart has no annotation.
+  const path = `${objects}/configmaps/ottla`
+  const files = await server.call<{ metadata: { annotations: Record<string, string> } }>("GET", path)
+  delete files.metadata.annotations["ottla/balancer"]
+  await server.call("PUT", path, files)
+  assert.deepEqual(
+    [await afterUpgrade(), await afterUpgrade(true), await afterUpgrade()],
+    [undefined, "true", undefined],
+  )
+}
 
 /** The example of docs/operate/kubernetes.md. */
 const outside = {

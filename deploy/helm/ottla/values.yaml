@@ -10,6 +10,7 @@ controllers: 3
 # Settings with Kafka's names, such as log.retention.hours: 72.
 # The chart decides ids and roles. These add to its own: super.users, config.providers, listeners,
 # listener.security.protocol.map and advertised.listeners, in which $(POD_NAME) is the name of the pod.
+# ottla.balancer.enable is true, unless the release was installed with a chart before 0.3.0.
 settings: {}
 
 security:

@@ -18,11 +18,15 @@
 {{- $protocolMap = append $protocolMap (printf "%s:%s" $listener $protocol) }}
 {{- end }}
 {{- $settings := omit .Values.settings "listeners" "advertised.listeners" "listener.security.protocol.map" }}
+{{- /* The balancer is on for a new release. The annotation keeps it on, and releases of older charts lack it. */}}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace $name }}
+{{- $balances := or .Release.IsInstall (dig "metadata" "annotations" "ottla/balancer" "" $installed | eq "true") }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}
   labels: {{ include "ottla.labels" . }}
+  annotations: { ottla/balancer: {{ quote $balances }} }
 data:
   {{- (.Files.Glob "files/*").AsConfig | nindent 2 }}
   server.properties: |
@@ -37,6 +41,9 @@ data:
     share.coordinator.state.topic.replication.factor={{ $replicas }}
     rlmm.config.remote.log.metadata.topic.replication.factor={{ $replicas }}
     min.insync.replicas={{ max 1 (sub $replicas 1) }}
+    {{- if and $balances (not (hasKey $settings "ottla.balancer.enable")) }}
+    ottla.balancer.enable=true
+    {{- end }}
     ottla.monitoring.listeners=http://0.0.0.0:9404
     {{- if .Values.http.enabled }}
     ottla.http.listeners={{ ternary "https" "http" .Values.security.enabled }}://0.0.0.0:8082
