@@ -50,6 +50,7 @@ export const releaseChecks: readonly string[] = [
   "deploy-workflow",
   "deploy-variables",
   "deploy-chart-install",
+  "deploy-chart-refusals",
   "upgrade-ebdbab7",
   "upgrade-67cfb06",
 ]
@@ -65,8 +66,10 @@ export const timedChecks: readonly string[] = [
   "one-full-disk",
   "restore-segments",
   "deploy-variables",
+  "deploy-testcontainers",
   "deploy-compose-single",
   "deploy-compose-cluster",
+  "deploy-chart-growth",
   "deploy-chart-secured",
   "deploy-chart-open",
 ]

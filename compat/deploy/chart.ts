@@ -1,33 +1,10 @@
 /** Installs and upgrades the Helm chart on a real API server, and runs the pods that it has stored. */
 import assert from "node:assert/strict"
-import { join } from "node:path"
-import { repository } from "../work.js"
-import { type ApiServer, withApiServer } from "./api-server.js"
+import type { ApiServer } from "./api-server.js"
 import { withHosts } from "./hosts.js"
-import { namespace, objects, type PodSpec, preparePod, secretOf } from "./pods.js"
+import { namespace, objects, preparePod, secretOf } from "./pods.js"
+import { chart, install, settingsOf, withNamespace } from "./release.js"
 import { rollingRestart, toolCommand } from "./rolling-restart.js"
-
-interface Nodes {
-  readonly replicas: number
-  readonly serviceName: string
-  readonly template: { readonly spec: PodSpec }
-}
-
-const chart = join(repository, "deploy/helm/ottla")
-
-const withNamespace = (use: (server: ApiServer) => Promise<string>): Promise<string> =>
-  withApiServer(async (server) => {
-    const labels = { "pod-security.kubernetes.io/enforce": "restricted" }
-    await server.call("POST", "/api/v1/namespaces", { metadata: { name: namespace, labels } })
-    return use(server)
-  })
-
-/** Installs or upgrades the release, and returns its StatefulSet. */
-async function install(server: ApiServer, values: object): Promise<Nodes> {
-  const json = JSON.stringify({ image: "ottla", ...values })
-  await server.helm("upgrade", "--install", "ottla", chart, "-n", namespace, "--set-json", json)
-  return (await server.call<{ spec: Nodes }>("GET", `/apis/apps/v1/namespaces/${namespace}/statefulsets/ottla`)).spec
-}
 
 export const installChart = (): Promise<string> =>
   withNamespace(async (server) => {
@@ -35,19 +12,12 @@ export const installChart = (): Promise<string> =>
     await server.helm("lint", "--strict", chart, "--set", "image=ottla,metrics.podMonitor=true")
     const { template } = await install(server, {})
     const first = await secrets()
-    const volumes = [...template.spec.volumes, { name: "data", persistentVolumeClaim: { claimName: "data" } }]
-    await server.call("POST", `${objects}/pods?dryRun=All`, {
-      metadata: { name: "pod" },
-      spec: { ...template.spec, volumes },
-    })
     assert.deepEqual((await install(server, { replicas: 5 })).template, template, "more brokers restart no pod")
     const changed = await install(server, { settings: { "log.retention.ms": 604_800_000, "config.providers": "env" } })
     assert.notDeepEqual(changed.template, template, "a changed setting restarts the pods")
     const files = JSON.stringify(await server.call("GET", `${objects}/configmaps/ottla`))
     assert.match(files, /retention.ms=604800000\\n/)
     assert.deepEqual(files.match(/config.providers=[\w,]+/g), ["config.providers=chart,env"])
-    for (const values of [{ replicas: 1 }, { security: { enabled: false } }])
-      await assert.rejects(install(server, values), /an upgrade cannot change/)
     await server.helm("uninstall", "ottla", "-n", namespace)
     await install(server, {})
     assert.deepEqual(await secrets(), first, "the secrets have changed")
@@ -59,24 +29,59 @@ export const installChart = (): Promise<string> =>
     const own = { security: { adminSecret: "own-admin", tlsSecret: "own-tls" }, env: [{ name: "A", value: "b" }] }
     assert.match(JSON.stringify(await install(server, own)), /own-tls.*own-admin/)
     await server.helm("uninstall", "ottla", "-n", namespace)
-    for (const [values, copies] of [
-      [{ replicas: 1 }, /factor=1\\nmin.insync.replicas=1\\n/],
-      [{ replicas: 3, controllers: 1 }, /factor=3\\nmin.insync.replicas=2\\n/],
-    ] as const) {
-      await install(server, values)
-      const settings = JSON.stringify(await server.call("GET", `${objects}/configmaps/ottla`))
-      assert.match(settings, copies, "the number of replicas follows the brokers")
+    for (const [replicas, minimum] of [
+      [1, 1],
+      [3, 2],
+    ]) {
+      await install(server, { replicas, controllers: 1 })
+      const copies = new RegExp(`(.*replication.factor=${replicas}\n){5}min.insync.replicas=${minimum}\n`)
+      assert.match(await settingsOf(server), copies, "the number of replicas follows the brokers")
     }
-    return "accepted with restricted pod security; 3 secrets equal after 2 upgrades and a reinstall; 2 unsafe upgrades refused"
+    await checkBalancer(server)
+    return "accepted with restricted pod security; 3 secrets equal after 2 upgrades and a reinstall; the balancer is on only for a new release"
   })
 
-/** The defaults, or every option that changes how the nodes start. */
+/** Expects a release with three brokers and one controller. */
+async function checkBalancer(server: ApiServer): Promise<void> {
+  async function afterUpgrade(value?: boolean): Promise<string | undefined> {
+    await install(server, { controllers: 1, settings: { "ottla.balancer.enable": value } })
+    return (await settingsOf(server)).match(/(?<=^ottla.balancer.enable=).*/gm)?.join()
+  }
+  assert.deepEqual([await afterUpgrade(), await afterUpgrade(false), await afterUpgrade()], ["true", "false", "true"])
+  // The ConfigMap of an older chart has no annotation.
+  const path = `${objects}/configmaps/ottla`
+  const files = await server.call<{ metadata: { annotations: Record<string, string> } }>("GET", path)
+  delete files.metadata.annotations["ottla/balancer"]
+  await server.call("PUT", path, files)
+  assert.deepEqual(
+    [await afterUpgrade(), await afterUpgrade(true), await afterUpgrade()],
+    [undefined, "true", undefined],
+  )
+}
+
+/** The example of docs/operate/kubernetes.md. */
+const outside = {
+  settings: {
+    listeners: "OUTSIDE://:9095",
+    "advertised.listeners": "OUTSIDE://$(POD_NAME).kafka.example.com:9095",
+    "listener.security.protocol.map": "OUTSIDE:SASL_SSL",
+  },
+  security: { certificateHosts: ["*.kafka.example.com"] },
+}
+
+/** The defaults with a listener for outside clients, or every other option that changes how the nodes start. */
 export const runChart = (isDefault: boolean): Promise<string> =>
   withNamespace(async (server) => {
     const options = { replicas: 4, security: { enabled: false }, http: { enabled: true }, racks: { nodeLabel: "" } }
-    const { replicas, serviceName, template } = await install(server, isDefault ? {} : options)
+    const { replicas, serviceName, template } = await install(server, isDefault ? outside : options)
     const [domain, service] = [`${serviceName}.${namespace}.svc.cluster.local`, `ottla.${namespace}`]
-    const names = Array.from({ length: replicas }, (_, at) => [`ottla-${at}`, `ottla-${at}.${domain}`, domain, service])
+    const names = Array.from({ length: replicas }, (_, at) => [
+      `ottla-${at}`,
+      `ottla-${at}.${domain}`,
+      `ottla-${at}.kafka.example.com`,
+      domain,
+      service,
+    ])
     return withHosts([["client"], ...names], async ([client, ...hosts]) => {
       const services = await Promise.all(
         hosts.map(async (host, at) => {
@@ -101,6 +106,11 @@ export const runChart = (isDefault: boolean): Promise<string> =>
         )
         if (!isDefault) return assert.match(await get("8082/topics"), /load/)
         await assert.rejects(get("8082/topics"), /Connection refused/)
+        const fromOutside = { ...access, bootstrap: "ottla-0.kafka.example.com:9095" }
+        const addresses = await client!.run(toolCommand(fromOutside, "broker-api-versions"))
+        for (const { name } of hosts) assert.match(addresses, new RegExp(`^${name}.kafka.example.com:9095 `, "m"))
+        const sent = await client!.run(toolCommand(fromOutside, "verifiable-producer --topic load --max-messages 30"))
+        assert.equal(sent.match(/producer_send_success/g)?.length, 30)
         const wrong = toolCommand({ ...access, properties: login("wrong") }, "topics --list")
         await assert.rejects(client!.run(wrong), /login|authentication/i)
         await nodes[2]!.stop()
