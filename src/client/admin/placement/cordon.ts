@@ -3,7 +3,7 @@ import type { BrokerId } from "../../../core/base/ids.js"
 import { allDirectories, cordonSetting } from "../../../core/config/cordoned-directories.js"
 import type { Admin } from "../admin.js"
 
-/** Returns a line for the operator. A refusal is no error: older clusters have no cordons, and it needs AlterConfigs. */
+/** Returns a line for the operator. A refusal is no error: old clusters have no cordons, and it needs AlterConfigs. */
 export async function cordon(admin: Admin, id: BrokerId): Promise<string> {
   const changes = [{ name: cordonSetting, value: allDirectories }]
   const [result] = await admin.incrementalAlterConfigs([{ type: "broker", name: String(id), changes }])

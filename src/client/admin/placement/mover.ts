@@ -29,6 +29,8 @@ export interface MoveProgress {
   readonly totalBytes: number
   /** Since the call began. Earlier calls may have copied a part. */
   readonly bytesPerSecond: number
+  /** For how long no move has ended, and those in progress have come no closer to their end. */
+  readonly stalledMs: number
   /** Names of the partitions whose move has begun. */
   readonly moving: readonly string[]
 }
@@ -36,7 +38,7 @@ export interface MoveProgress {
 export interface MoveOptions {
   /** Partitions that move at the same time. */
   readonly concurrency: number
-  /** The call ends if no byte is copied and no move ends in this time. */
+  /** The call ends when `stalledMs` exceeds this. */
   readonly stuckMs: number
   /** Bytes per second into and out of each broker. Undefined: the settings for throttles are left as they are. */
   readonly throttle: number | undefined
@@ -100,7 +102,7 @@ async function moveAll(
   const beganMs = clock.monotonicMs()
   const first = bytesOf(copies, moved, await readUsage(admin))
   let bytes = first
-  let arrivingBytes = first.copiedBytes
+  let leastMissingBytes = Number.POSITIVE_INFINITY
   let measuredMs = beganMs
   let progressMs = beganMs
   const progress = (): MoveProgress => ({
@@ -108,6 +110,7 @@ async function moveAll(
     totalPartitions: copies.length,
     ...bytes,
     bytesPerSecond: (Math.max(0, bytes.copiedBytes - first.copiedBytes) * 1000) / Math.max(1, measuredMs - beganMs),
+    stalledMs: Math.max(0, measuredMs - progressMs),
     moving: moving.map(nameOf),
   })
   for (let isFirst = true; waiting.length + moving.length > 0; isFirst = false) {
@@ -123,16 +126,17 @@ async function moveAll(
     const ended = moving.filter((each) => !underWay.has(nameOf(each)))
     for (const each of ended) moved.add(each)
     moving = moving.filter((each) => !moved.has(each))
+    if (ended.length + next.length > 0) leastMissingBytes = Number.POSITIVE_INFINITY
     if (ended.length > 0) progressMs = nowMs
     if (moving.length === 0 || nowMs - measuredMs < Math.min(measureIntervalMs, stuckMs)) continue
 
     const usage = await readUsage(admin)
     bytes = bytesOf(copies, moved, usage)
     measuredMs = nowMs
-    // Replicas that have moved also grow, by new records. That is no progress.
-    const arrivingBefore = arrivingBytes
-    arrivingBytes = bytesOf(moving, moved, usage).copiedBytes
-    if (arrivingBytes > arrivingBefore) progressMs = nowMs
+    // Copied bytes alone are no progress, because a partition can grow faster than it is copied.
+    const arriving = bytesOf(moving, moved, usage)
+    const missingBytes = arriving.totalBytes - arriving.copiedBytes
+    if (missingBytes < leastMissingBytes) [leastMissingBytes, progressMs] = [missingBytes, nowMs]
     if (nowMs - progressMs > stuckMs) return { end: "stuck", progress: progress() }
     report(progress())
   }

@@ -7,7 +7,7 @@ import { brokerTimeoutMs, nameOf } from "./read-state.js"
 export interface BrokerUsage {
   /** Bytes of its replicas, by the name of the partition. */
   readonly replicas: ReadonlyMap<string, number>
-  /** Of the directories that accept new replicas. Infinity: not known. */
+  /** Of the directories that accept new replicas, or of all if there is none. Infinity: not known. */
   readonly totalBytes: number
   readonly usableBytes: number
   /** It accepts no new replicas (KIP-1066). */
@@ -27,8 +27,11 @@ export async function readUsage(admin: Admin): Promise<Usage> {
 
 function usageOf(directories: readonly LogDirectory[]): BrokerUsage {
   const present = directories.flatMap(({ replicas }) => replicas).filter(({ isFuture }) => !isFuture)
-  const open = directories.filter(({ error, isCordoned }) => error === undefined && !isCordoned)
-  const sum = (key: "totalBytes" | "usableBytes") => open.reduce((all, each) => all + Number(each[key] ?? Infinity), 0)
+  const working = directories.filter(({ error }) => error === undefined)
+  const open = working.filter(({ isCordoned }) => !isCordoned)
+  const counted = open.length > 0 ? open : working
+  const sum = (key: "totalBytes" | "usableBytes") =>
+    counted.reduce((all, each) => all + Number(each[key] ?? Infinity), 0)
   return {
     replicas: new Map(present.map((each) => [nameOf(each), Number(each.bytes)])),
     totalBytes: sum("totalBytes"),

@@ -109,7 +109,8 @@ async function hasBalancer({ admin }: Session, { brokers }: ClusterState): Promi
   return described?.error === undefined && described?.configs[0]?.value === "true"
 }
 
-async function listOrCancel({ admin, say }: Session, flags: ReassignFlags): Promise<CommandResult> {
+async function listOrCancel(session: Session, flags: ReassignFlags): Promise<CommandResult> {
+  const { admin, say } = session
   const state = await readState(admin)
   const moving = state.partitions.filter(
     ({ topic, adding, removing }) =>
@@ -142,6 +143,10 @@ async function listOrCancel({ admin, say }: Session, flags: ReassignFlags): Prom
     }
   if (moving.length > 0) {
     say(`cancelling ${some(moving.length, "reassignment")}`)
+    if (await hasBalancer(session, state))
+      say(
+        "warning: the balancer starts its moves again. To stop it: ottla config set broker ottla.balancer.enable=false",
+      )
     await reassignAll(
       admin,
       moving.map(({ topic, partition }) => ({ topic, partition, replicas: null })),

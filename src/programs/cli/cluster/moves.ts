@@ -39,7 +39,8 @@ export async function carryOut(
     report: (now) => say(progressText(now)),
   })
   if (end === "done") return copies.length
-  const reason = end === "stuck" ? `no progress for ${timeout} s` : "interrupted"
+  const slow = progress.bytesPerSecond > 0 ? " (the partitions may grow faster than they are copied)" : ""
+  const reason = end === "stuck" ? `no progress for ${timeout} s${slow}` : "interrupted"
   const rest =
     progress.moving.length === 0
       ? ""

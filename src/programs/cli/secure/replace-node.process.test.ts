@@ -43,7 +43,10 @@ test("the steps that the commands name replace a voter of a secured cluster, whi
   await ottla("topic create orders")
   await ottla("produce orders", { input: "before\n" })
 
-  assert.match(await ottla(`security add-node ${addressOf(4)}`), /settings of the other nodes: ottla\.balancer\.enable, num\.partitions\./)
+  assert.match(
+    await ottla(`security add-node ${addressOf(4)}`),
+    /settings of the other nodes: ottla\.balancer\.enable, num\.partitions\./,
+  )
   await start(4)
   assert.match(await ottla("cluster drain 3"), /only 2 voters.*\nfirst .*: ottla security make-controller 4\n/)
   assert.match(await ottla("cluster add-controller 4", { code: 1 }), /not a controller.*security make-controller 4/)

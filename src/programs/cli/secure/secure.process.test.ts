@@ -62,7 +62,10 @@ test("a new node gets the settings on which the others agree, and the command na
     writeFileSync(fileOf(id), `${without}log.retention.hours=\\\n  5\nbroker.rack=r\nnum.partitions=${id}\n`)
   }
   const { out } = await run("add-node", "d.test")
-  assert.match(out, /other nodes: ottla\.balancer\.enable, log\.retention\.hours\.\n.*check them in .*: broker\.rack, num\.partitions\./)
+  assert.match(
+    out,
+    /other nodes: ottla\.balancer\.enable, log\.retention\.hours\.\n.*check them in .*: broker\.rack, num\.partitions\./,
+  )
   const names = ["log.retention.hours", "broker.rack", "num.partitions", "min.insync.replicas", "ottla.initial.users"]
   assert.deepEqual(
     names.map((name) => settings(4).get(name)),

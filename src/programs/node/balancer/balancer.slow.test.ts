@@ -41,6 +41,10 @@ class Site {
       await Promise.all([0, 1, 2, 3].map((partition) => producer.send({ topic: "t", partition, value })))
   }
 
+  async set(name: string, value: string, broker = ""): Promise<void> {
+    await this.admin.incrementalAlterConfigs([{ type: "broker", name: broker, changes: [{ name, value }] }])
+  }
+
   async health(): Promise<string> {
     return (await health({ admin: this.admin, env: this.t.clients.env, say() {} })).text.join("\n")
   }
@@ -142,6 +146,33 @@ test("a plan ends when an operator changes a partition that has not moved yet", 
   })
 })
 
+test("moves of others that never catch up cause a warning, which ends with a higher throttle", async () => {
+  await inSite(async (site, t) => {
+    await site.start(4)
+    await site.fill()
+    await site.set("ottla.balancer.throttle.bytes.per.second", "1")
+    await site.admin.alterPartitionReassignments([{ topic: "t", partition: 0, replicas: [1, 2, 4] }])
+    await t.passTime(620_000)
+    await site.says(/warning: .*have come no closer to their end.*raise ottla.balancer.throttle/)
+    await site.set("ottla.balancer.throttle.bytes.per.second", "10000000")
+    assert.doesNotMatch(await site.says(/the balancer has nothing to move/), /no closer/)
+  })
+})
+
+test("replicas leave a nearly full disk even if it is cordoned, and the next plan waits for their deletion", async () => {
+  await inSite(async (site, t) => {
+    await site.start(4)
+    await site.says(/the balancer has nothing to move/)
+    await site.fill()
+    await site.set("cordoned.log.dirs", "*", "2")
+    const { disk } = t.of(2).machine
+    disk.options.capacityBytes = Math.ceil(disk.usedBytes / 0.86)
+    await site.says(/the balancer moves 3 partitions, because the disk of broker 2 is nearly full/)
+    await site.says(/the balancer waits until the files of moved replicas are deleted/)
+    assert.deepEqual(await site.counts(), [4, 0, 4, 4])
+  })
+})
+
 test("a drained broker stays empty", async () => {
   await inSite(async (site, t) => {
     await site.start(4)
@@ -155,8 +186,7 @@ test("a drained broker stays empty", async () => {
 
 test("the setting turns the balancer off while the cluster runs", async () => {
   await inSite(async (site, t) => {
-    const changes = [{ name: "ottla.balancer.enable", value: "false" }]
-    await site.admin.incrementalAlterConfigs([{ type: "broker", name: "", changes }])
+    await site.set("ottla.balancer.enable", "false")
     await site.start(4)
     await t.passTime(3 * delayMs)
     assert.doesNotMatch(await site.health(), /the balancer/)

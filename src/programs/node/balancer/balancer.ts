@@ -2,14 +2,14 @@
  * Moves replicas without an operator: to a new broker, away from a full disk, and in place of a lost broker.
  *
  * The running broker with the lowest id does the work, as a client with the planner and the mover of the commands. It
- * stores nothing: the cluster completes the moves that have begun, and the next plan starts from the metadata. No
- * record can be lost by a wrong or late plan, because the controller removes a replica only when all others are in sync.
+ * stores nothing: the cluster completes the moves that have begun, and the next plan starts from the metadata. A wrong
+ * or late plan loses no record, because the controller removes a replica only when all others are in sync.
  */
 import type { MetadataImage } from "../../../broker/metadata/image.js"
 import type { Admin } from "../../../client/admin/admin.js"
 import type { ClusterState } from "../../../client/admin/cluster-state.js"
 import { some } from "../../../client/admin/diagnosis/health.js"
-import { copiesOf, moveReplicas, progressText } from "../../../client/admin/placement/mover.js"
+import { type Copy, copiesOf, moveReplicas, progressText } from "../../../client/admin/placement/mover.js"
 import { nameOf } from "../../../client/admin/placement/read-state.js"
 import { readUsage } from "../../../client/admin/placement/usage.js"
 import { ClientCore } from "../../../client/core.js"
@@ -23,21 +23,24 @@ import type { PeerAddress } from "../../../core/net/peer.js"
 import type { ConnectionSecurity } from "../../../core/security/connection-security.js"
 import { Changes, type OwnMoves } from "./changes.js"
 import { isRunning, stateOf } from "./image-state.js"
-import { obstacleOf, type Status, UnknownDisksError, type Work, workOf } from "./rules.js"
+import { type Obstacle, obstacleOf, type Status, UnknownDisksError, workOf } from "./rules.js"
 import type { BalancerSettings } from "./settings.js"
 
 const lookIntervalMs = 1000
 /** While nothing changes, the disks are read and a plan is made once in this many delays. */
 const delaysBetweenPlans = 5
 const movesPerBroker = 4
-/** After this time without a copied byte, the balancer asks for a person. */
+/** After this time without progress, the balancer asks for a person. */
 const stuckMs = 600_000
 const callTimeoutMs = 30_000
 /** Fewer failures in a row are usual while the controller changes. */
 const failuresBeforeWarning = 3
+/** A broker measures its free space at least this often. */
+const measuredWithinMs = 10_000
 const stuck: Status = {
-  text: `waits for moves that have copied nothing for ${durationText(stuckMs)}`,
-  remedy: "check the brokers that `ottla cluster reassign --list` shows, or run it with --cancel",
+  text: `waits for moves that have come no closer to their end for ${durationText(stuckMs)}`,
+  remedy:
+    "check the brokers that `ottla cluster reassign --list` shows. If the partitions grow faster than they are copied, raise ottla.balancer.throttle.bytes.per.second",
 }
 
 export interface BalancerOptions {
@@ -59,10 +62,11 @@ export class Balancer {
   /** What has last kept the cluster from being calm, and when. */
   #disturbance: { readonly text: string; readonly atMs: number }
   #plannedMs = Number.NEGATIVE_INFINITY
+  /** Until then, a disk still has the files of the replicas that have left it. */
+  #freedMs = Number.NEGATIVE_INFINITY
   #round: AbortController | undefined
   #own: OwnMoves = new Map()
   #failures = 0
-  #isStuck = false
   #status: Status | undefined
   #seen: { readonly image: MetadataImage; readonly state: ClusterState } | undefined
 
@@ -115,13 +119,12 @@ export class Balancer {
     const nowMs = this.options.env.clock.monotonicMs()
     if (nowMs - this.#plannedMs < delayMs * delaysBetweenPlans) return
     const obstacle = obstacleOf({ state: this.#state(), unchangedMs: (id) => this.#changes.unchangedMs(id), absenceMs })
-    if (obstacle !== undefined) {
-      if (obstacle.isActivity) this.#disturb("replicas were being copied")
-      return this.#report(obstacle.isActivity && this.#isStuck ? stuck : obstacle)
-    }
-    this.#isStuck = false
+    if (obstacle?.awaited !== undefined) return this.#withAdmin((admin, signal) => this.#await(admin, obstacle, signal))
+    if (obstacle?.isActivity) this.#disturb("replicas were catching up")
+    if (obstacle !== undefined) return this.#report(obstacle)
+    if (nowMs < this.#freedMs) return this.#report({ text: "waits until the files of moved replicas are deleted" })
     const leftMs = this.#disturbance.atMs + delayMs - nowMs
-    if (leftMs <= 0) return this.#attempt()
+    if (leftMs <= 0) return this.#withAdmin((admin, signal) => this.#plan(admin, signal))
     // The warning stays while the attempts fail.
     if (this.#failures >= failuresBeforeWarning) return
     const figures = `it plans in ${durationText(Math.ceil(leftMs / 1000) * 1000)}`
@@ -135,8 +138,8 @@ export class Balancer {
     return this.#seen.state
   }
 
-  /** Makes one plan and carries it out. A disturbance closes the client, so that it sends no further move. */
-  async #attempt(): Promise<void> {
+  /** A disturbance closes the client, so that it sends no further move. */
+  async #withAdmin(work: (admin: Admin, signal: AbortSignal) => Promise<void>): Promise<void> {
     const { env, address, security } = this.options
     const { host, port } = address()
     const bootstrap = `${host.includes(":") ? `[${host}]` : host}:${port}`
@@ -145,16 +148,7 @@ export class Balancer {
     const round = (this.#round = new AbortController())
     round.signal.addEventListener("abort", () => void client.close())
     try {
-      const admin = client.admin({ timeoutMs: callTimeoutMs })
-      const usage = await readUsage(admin)
-      if (round.signal.aborted) return
-      const state = this.#state()
-      const work = workOf(state, usage)
-      if ("moves" in work) await this.#move(admin, state, work, round.signal)
-      else {
-        this.#plannedMs = env.clock.monotonicMs()
-        this.#report(work)
-      }
+      await work(client.admin({ timeoutMs: callTimeoutMs }), round.signal)
       this.#failures = 0
     } catch (error) {
       if (!round.signal.aborted || !(error instanceof ClientError)) throw error
@@ -164,28 +158,57 @@ export class Balancer {
     }
   }
 
-  async #move(admin: Admin, state: ClusterState, { moves, reason }: Work, signal: AbortSignal): Promise<void> {
-    const { env } = this.options
-    const text = `moves ${some(moves.length, "partition")}, because ${reason}`
-    this.#report({ text })
+  /** Makes one plan and carries it out. */
+  async #plan(admin: Admin, signal: AbortSignal): Promise<void> {
+    const { env, settings } = this.options
+    const usage = await readUsage(admin)
+    if (signal.aborted) return
+    const state = this.#state()
+    const work = workOf(state, usage)
+    if (!("moves" in work)) {
+      this.#plannedMs = env.clock.monotonicMs()
+      return this.#report(work)
+    }
+    const { moves, reason, freesSpace } = work
     this.#own = new Map(moves.map((move) => [nameOf(move), move.replicas]))
-    const { end, progress } = await moveReplicas(
-      admin,
-      env,
-      copiesOf(state, moves, () => false),
-      {
-        concurrency: movesPerBroker * state.brokers.length,
-        stuckMs,
-        // The brokers apply the balancer's rate to each new replica.
-        throttle: undefined,
+    const text = `moves ${some(moves.length, "partition")}, because ${reason}`
+    try {
+      await this.#move(
+        admin,
+        copiesOf(state, moves, () => false),
+        text,
         signal,
-        report: (now) => this.#report({ text, figures: progressText(now) }),
-      },
-    )
-    this.#isStuck = end === "stuck"
-    if (end !== "done") return
+      )
+    } finally {
+      if (freesSpace) this.#freedMs = env.clock.monotonicMs() + (settings()?.removalMs ?? 0) + measuredWithinMs
+    }
+    if (signal.aborted) return
     await admin.electLeaders(moves)
-    this.#report({ text: `has moved ${some(progress.movedPartitions, "partition")}` })
+    this.#report({ text: `has moved ${some(moves.length, "partition")}` })
+  }
+
+  /** Follows reassignments that an operator or an earlier balancer has started. More may come after them. */
+  async #await(admin: Admin, { text, awaited }: Obstacle, signal: AbortSignal): Promise<void> {
+    await this.#move(
+      admin,
+      copiesOf(this.#state(), [], (each) => awaited!.has(nameOf(each))),
+      text,
+      signal,
+    )
+    if (!signal.aborted) this.#disturb("replicas were reassigned")
+  }
+
+  async #move(admin: Admin, copies: readonly Copy[], text: string, signal: AbortSignal): Promise<void> {
+    const { env, image } = this.options
+    this.#report({ text })
+    await moveReplicas(admin, env, copies, {
+      concurrency: movesPerBroker * image().brokers.size,
+      stuckMs: Number.POSITIVE_INFINITY,
+      // The brokers apply the balancer's rate to each new replica.
+      throttle: undefined,
+      signal,
+      report: (now) => this.#report({ ...(now.stalledMs > stuckMs ? stuck : { text }), figures: progressText(now) }),
+    })
   }
 
   /** Not even a defect stops the broker, because the next broker would take over and stop too. */

@@ -1,5 +1,5 @@
 /**
- * Follows the metadata, and records when brokers have started or stopped and when someone else has moved replicas.
+ * Follows the metadata, and records when nodes have started or stopped and when someone else has moved replicas.
  *
  * The times are not stored. A broker that starts counts from its start, so a restart can only delay a move.
  */
@@ -42,7 +42,7 @@ export class Changes {
   follow(image: MetadataImage, own: OwnMoves): string | undefined {
     const before = this.#image
     this.#image = image
-    return this.#followBrokers(image, before) ?? foreignMove(image, before, own)
+    return this.#followBrokers(image, before) ?? startedController(image, before) ?? foreignMove(image, before, own)
   }
 
   #followBrokers(image: MetadataImage, before: MetadataImage): string | undefined {
@@ -59,6 +59,17 @@ export class Changes {
     }
     return change
   }
+}
+
+/** The metadata does not show that a node without a broker has stopped. */
+function startedController(
+  { controllers }: MetadataImage,
+  { controllers: earlier }: MetadataImage,
+): string | undefined {
+  if (controllers === earlier) return undefined
+  const [id] =
+    [...controllers].find(([id, { incarnationId }]) => earlier.get(id)?.incarnationId !== incarnationId) ?? []
+  return id === undefined ? undefined : `controller ${id} has started`
 }
 
 function foreignMove({ topics }: MetadataImage, { topics: earlier }: MetadataImage, own: OwnMoves): string | undefined {

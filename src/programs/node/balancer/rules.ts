@@ -21,8 +21,10 @@ export interface Status {
 }
 
 export interface Obstacle extends Status {
-  /** Replicas are being copied. More may follow, so the cluster is not calm when this ends. */
+  /** A rolling restart may go on when this ends, so the cluster is not calm then. */
   readonly isActivity?: true
+  /** Names of the partitions whose reassignments it waits for. */
+  readonly awaited?: ReadonlySet<string>
 }
 
 export interface Facts {
@@ -35,6 +37,8 @@ export interface Facts {
 export interface Work {
   readonly moves: readonly Move[]
   readonly reason: string
+  /** The moves are meant to free disk space. */
+  readonly freesSpace?: boolean
 }
 
 const brokersText = (ids: readonly BrokerId[]): string => `broker${ids.length === 1 ? "" : "s"} ${ids.join(", ")}`
@@ -68,11 +72,7 @@ export function obstacleOf({ state, unchangedMs, absenceMs }: Facts): Obstacle |
   // A reassignment that needs a lost broker cannot end. The repair gives it another one.
   const moving = led.filter((each) => isMoving(each) && !target(each).some((id) => absent.includes(id)))
   if (moving.length > 0)
-    return {
-      text: "waits for the reassignments in progress",
-      figures: some(moving.length, "partition"),
-      isActivity: true,
-    }
+    return { text: "waits for the reassignments in progress", awaited: new Set(moving.map(nameOf)) }
   // A rolling restart goes on when these are in sync. A fault that lasts must not block the balancer for ever.
   const behind = led.flatMap(({ replicas, isr }) => replicas.filter((id) => !isr.includes(id)))
   const starting = sorted(behind).filter((id) => !absent.includes(id) && unchangedMs(id) < absenceMs)
@@ -88,9 +88,9 @@ export function workOf(state: ClusterState, usage: Usage): Work | Status {
   const repairs = lost.length === 0 ? [] : movesFor(state, usage, { kind: "repair", lost })
   if (repairs.length > 0) return { moves: repairs, reason: `${isAre(lost)} absent` }
   const moves = movesFor(state, usage, { kind: "balance", tolerance: loadTolerance })
-  if (moves.length > 0) return { moves, reason: reasonOf(moves, usage) }
-  if (lost.length > 0) return unrepaired(state, lost)
   const full = sorted(usage.keys()).filter((id) => !keepsFree(usage.get(id)!, freeShares.nearlyFull))
+  if (moves.length > 0) return { moves, ...reasonOf(moves, usage) }
+  if (lost.length > 0) return unrepaired(state, lost)
   const note = `. The disk of ${brokersText(full)} is nearly full, but no other broker can take its replicas`
   return { text: `has nothing to move${full.length === 0 ? "" : note}` }
 }
@@ -108,7 +108,7 @@ function movesFor(state: ClusterState, usage: Usage, goal: Goal): Move[] {
   })
 }
 
-function reasonOf(moves: readonly Move[], usage: Usage): string {
+function reasonOf(moves: readonly Move[], usage: Usage): Omit<Work, "moves"> {
   const gains = new Map<BrokerId, number>()
   for (const { replicas, before } of moves) {
     for (const id of replicas) gains.set(id, (gains.get(id) ?? 0) + 1)
@@ -119,9 +119,11 @@ function reasonOf(moves: readonly Move[], usage: Usage): string {
   const gaining = sorted([...gains].filter(([, gain]) => gain > 0).map(([id]) => id))
   // Small replicas also move between disks that are all nearly full, and for other reasons.
   if (full.length > 0 && gaining.some((id) => keepsFree(usage.get(id)!, freeShares.spare)))
-    return `the disk of ${brokersText(full)} is nearly full`
-  if (gaining.length === 0) return giving.length === 0 ? "the leaders are uneven" : "the replicas are uneven"
-  return `${brokersText(gaining)} ${gaining.length === 1 ? "has less than its" : "have less than their"} share`
+    return { reason: `the disk of ${brokersText(full)} is nearly full`, freesSpace: true }
+  if (gaining.length === 0) return { reason: `the ${giving.length === 0 ? "leaders" : "replicas"} are uneven` }
+  return {
+    reason: `${brokersText(gaining)} ${gaining.length === 1 ? "has less than its" : "have less than their"} share`,
+  }
 }
 
 function unrepaired({ partitions }: ClusterState, lost: readonly BrokerId[]): Status {

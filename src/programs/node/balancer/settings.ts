@@ -7,6 +7,8 @@ export interface BalancerSettings {
   /** Moves begin only if the cluster has been calm for this time. */
   readonly delayMs: number
   readonly bytesPerSecond: number
+  /** The files of a removed replica stay on the disk for this time. */
+  readonly removalMs: number
 }
 
 /** Undefined: the balancer is off. */
@@ -16,5 +18,6 @@ export function balancerSettings(configs: ConfigView): BalancerSettings | undefi
     absenceMs: configs.brokerNumber("ottla.balancer.broker.absence.ms"),
     delayMs: configs.brokerNumber("ottla.balancer.delay.ms"),
     bytesPerSecond: configs.brokerNumber("ottla.balancer.throttle.bytes.per.second"),
+    removalMs: configs.brokerNumber("log.segment.delete.delay.ms"),
   }
 }
