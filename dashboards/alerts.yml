@@ -1,4 +1,5 @@
 # Alert rules of Ottla for Prometheus. Give each cluster its own scrape job.
+# The nodes apply the same limits as `ottla cluster health`, so the rules have none of their own.
 # A node may be away for less than five minutes, so a rolling restart causes no alert.
 groups:
   - name: ottla
@@ -10,6 +11,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not respond, or does not finish its start."
           remedy: "Read the log of the node, and start it again."
+
+      - alert: OttlaNodeAbsent
+        expr: max by (job, role, id) (ottla_node_absent) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The {{ $labels.role }} {{ $labels.id }} is fenced, lags or is silent."
+          remedy: "Start the node, or check its network to the controllers. If it is gone for good, remove it from the cluster."
+
+      - alert: OttlaMirrorRunnerDown
+        expr: up == 0 and on (job, instance) last_over_time(ottla_condition{mirror!=""}[1440m])
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}, which runs a translated mirror, does not respond."
+          remedy: "Start `ottla mirror run` again."
 
       - alert: OttlaNoController
         expr: sum by (job) (ottla_active_controller) != 1
@@ -56,8 +73,8 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "Node {{ $labels.node }} has the condition {{ $labels.kind }}."
-          remedy: "Follow the remedy that `ottla cluster health` prints, before the node refuses work."
+          summary: "{{ $labels.instance }} reports the condition {{ $labels.kind }}."
+          remedy: "Follow the remedy that `ottla cluster health` prints with its warning."
 
       - alert: OttlaResourceEnded
         expr: ottla_condition == 2

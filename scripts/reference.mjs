@@ -138,19 +138,29 @@ Check that \`up\` is 1 for each node. A job that has never reached a node, for e
 
 ## Health
 
-\`ottla cluster health\` and the [console](console.md) check a whole cluster: partitions without a leader, replicas that are out of sync, brokers that are fenced or do not respond, and the metadata quorum. They read the broker with the newest metadata. The command also warns of settings without effect and differing clocks. Its exit code is 1 if it finds a problem.
+\`ottla cluster health\` and the [console](console.md) check a whole cluster: partitions without a leader, replicas that are out of sync, brokers that are fenced or do not respond, and the metadata quorum. They read the broker with the newest metadata. The command also warns of settings without effect, topics with too few replicas, and translated mirrors that copy nothing. Warnings do not change its exit code, which is 1 if it finds a problem.
 
 Each node also reports its **conditions**, each with a remedy. A resource near its end is a warning. If the node refuses or delays work, the cluster is not healthy. This needs Describe on the cluster, and no access to the listeners of controllers. \`ottla cluster rolling-restart\` does not wait for conditions, because many remedies need a restart.
 
-The kinds of conditions are ${conditionKinds.map(code).join(", ")}.
+The kinds of conditions are ${conditionKinds.map(code).join(", ")}. These warn early:
+
+| kind | from when |
+|---|---|
+| \`disk-space\` | Less than 20 % of a disk is free. |
+| \`certificate\` | A node's certificate or its authority is in the last fifth of its life, for at most 30 days. An expired certificate is not healthy. |
+| \`mirror\` | A mirrored partition has failed, or a problem has kept it from copying for a minute. |
+| \`quorum\` | The cluster has three or more machines, but fewer than three voters. |
+| \`leaderships\` | A broker [has had to give up its leaderships](troubleshooting.md#in-the-log-of-a-node), and has not got them back. |
 
 A node logs why it closes the connection of a client, with address, client id, API and version. These lines have a rate limit. Idle connections end without a line.
 
 ## Alerts
 
-Add [dashboards/alerts.yml](../../dashboards/alerts.yml) to \`rule_files\` of Prometheus. Give each cluster its own job, and scrape all nodes, also the controllers, at least once a minute. A rolling restart causes no alert if each partition can spare a replica and each node is back within five minutes.
+Add [dashboards/alerts.yml](../../dashboards/alerts.yml) to \`rule_files\` of Prometheus. Give each cluster its own job, and scrape all nodes, also the controllers, at least once a minute. Scrape the [runners of translated mirrors](mirroring-translated.md) in another job. A rolling restart causes no alert if each partition can spare a replica and each node is back within five minutes.
 
 ${table(["alert", "remedy"], alerts)}
+
+Each problem and each condition that \`health\` prints has an alert, with the same limits. Only \`health\` warns of settings and numbers of replicas. Only the alerts report unclean elections and refused producers.
 
 These rules do not watch applications. For consumers and [SQL queries](query-service.md#records-that-fail), add a rule with your own limit, such as \`ottla_group_lag_max_seconds > 600\`.
 

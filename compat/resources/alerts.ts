@@ -9,11 +9,12 @@ import { setTimeout as sleep } from "node:timers/promises"
 import { type Admin, Client, ClientError } from "../../src/client/index.js"
 import { metrics } from "../../src/core/observe/metrics.js"
 import { ownProgram } from "../../verify/harness/broker-process.js"
+import { RunningTool } from "../../verify/harness/running-tool.js"
 import { until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
 import { Cluster } from "../cluster/cluster.js"
 import { plainNetwork } from "../cluster/open-network.js"
-import { atEnd, expect, expectEqual, freePort, repository, run, Skip, temporaryDirectory } from "../work.js"
+import { atEnd, expect, expectEqual, freePort, repository, run, runOk, Skip, start, temporaryDirectory } from "../work.js"
 import { Prometheus } from "./prometheus.js"
 
 /** All durations of the rules are divided by this. */
@@ -29,6 +30,8 @@ interface Site {
   readonly prometheus: Prometheus
   /** Of node 3. */
   readonly disk: string
+  /** Where Prometheus looks for the runner of a translated mirror. */
+  readonly runnerTarget: string
 }
 
 interface Fault {
@@ -48,7 +51,7 @@ const faults: readonly Fault[] = [
   },
   {
     alerts: ["OttlaResourceNearItsEnd"],
-    health: /warning: node 3: the disk .* almost full.*Remedy.*\nhealthy/s,
+    health: /warning: node 3: the disk .* (almost full|less than 20 % free).*Remedy.*\nhealthy/s,
     cause: ({ disk }) => fill(disk, 0.15),
   },
   {
@@ -61,7 +64,18 @@ const faults: readonly Fault[] = [
     },
   },
   {
-    alerts: ["OttlaNodeDown", "OttlaOfflinePartitions", "OttlaUnderMinIsr", "OttlaUnderReplicated"],
+    alerts: ["OttlaMirrorRunnerDown"],
+    health: /warning: the mirror m has not begun to copy: no runner is alive.*\nhealthy/s,
+    async cause({ cluster, prometheus, runnerTarget }) {
+      const mirror = (...args: string[]) => [ownProgram, "mirror", ...args, "-b", cluster.bootstrap]
+      await runOk(process.execPath, mirror("create", "m", "--source", cluster.bootstrap, "--mode", "translated"))
+      const runner = new RunningTool("the runner", start(process.execPath, mirror("run", "m", "--metrics", runnerTarget)))
+      await until("it is scraped", async () => (await prometheus.query('ottla_condition{mirror="m"}')).length > 0)
+      await runner.kill()
+    },
+  },
+  {
+    alerts: ["OttlaNodeDown", "OttlaOfflinePartitions", "OttlaUnderMinIsr", "OttlaUnderReplicated", "OttlaNodeAbsent"],
     health: /without a leader.*not healthy/s,
     async cause({ admin, cluster }) {
       await admin.createTopics([
@@ -195,11 +209,12 @@ export const alerts: Check = {
     const targets = [await freePort(), await freePort(), await freePort()].map((port) => `127.0.0.1:${port}`)
     const settingsOf = (id: number) => ({ "ottla.http.listeners": `http://${targets[id - 1]}` })
     const cluster = new Cluster({ network: await plainNetwork(), directories, settingsOf })
-    const prometheus = await Prometheus.start(rules, targets)
+    const runnerTarget = `127.0.0.1:${await freePort()}`
+    const prometheus = await Prometheus.start(rules, targets, [runnerTarget])
     const client = new Client({ bootstrap: cluster.bootstrap, logger: {} })
     try {
       await cluster.start()
-      return await underLoad({ cluster, admin: client.admin(), prometheus, disk: directories[2]! }, client)
+      return await underLoad({ cluster, admin: client.admin(), prometheus, disk: directories[2]!, runnerTarget }, client)
     } finally {
       await client.close()
       await prometheus.process.kill()

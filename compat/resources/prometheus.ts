@@ -27,12 +27,12 @@ export class Prometheus {
     private readonly address: string,
   ) {}
 
-  static async start(rules: string, targets: readonly string[]): Promise<Prometheus> {
+  static async start(rules: string, targets: readonly string[], runners: readonly string[]): Promise<Prometheus> {
     const cwd = temporaryDirectory("prometheus")
     const config = {
       global: { scrape_interval: "3s", evaluation_interval: "1s" },
       rule_files: ["rules.yml"],
-      scrape_configs: [{ job_name: "cluster", static_configs: [{ targets }] }],
+      scrape_configs: [{ job_name: "cluster", static_configs: [{ targets }] }, { job_name: "runners", static_configs: [{ targets: runners }] }],
     }
     writeFileSync(join(cwd, "rules.yml"), rules)
     writeFileSync(join(cwd, "config.yml"), JSON.stringify(config))

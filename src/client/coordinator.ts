@@ -7,7 +7,7 @@
  */
 import type { Env } from "../core/env/env.js"
 import { type Peer, type PeerAddress, PeerError } from "../core/net/peer.js"
-import { Errors, errorByCode } from "../core/protocol/errors.js"
+import { Errors, errorByCode, errorName } from "../core/protocol/errors.js"
 import type { Api, RequestInputOf, ResponseOf } from "../core/protocol/message.js"
 import { findCoordinator } from "../core/protocol/messages/find-coordinator.js"
 import type { Cluster } from "./cluster.js"
@@ -116,7 +116,7 @@ export class Coordinator {
         throw this.#refusal(errorCode, this.#name, null)
       const what = `${this.#name}: its coordinator is not known`
       if (errorByCode(errorCode)?.retriable !== true) throw this.#refusal(errorCode, what, errorMessage)
-      this.env.log.log("debug", what, { errorCode })
+      this.env.log.log("debug", what, { error: errorName(errorCode) })
       throw new ConnectionError(`${what}: ${errorByCode(errorCode)?.message}`)
     }
     this.#address = { host, port }

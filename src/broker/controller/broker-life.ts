@@ -14,6 +14,7 @@ import { BrokerSessions } from "./rules/broker-sessions.js"
 import type { ControllerView } from "./rules/controller-view.js"
 import { type Handicap, Handicaps } from "./rules/handicaps.js"
 import {
+  brokerState,
   type HeartbeatRequest,
   type HeartbeatResult,
   ignoresMirrors,
@@ -34,6 +35,8 @@ import type { unregisterBroker as unregisterBrokerApi } from "../../core/protoco
 import { type Decisions, isRefused } from "./decisions.js"
 import type { ProbeResult } from "./probe.js"
 import { UnreachableBrokers } from "./unreachable-brokers.js"
+import { HandOvers, type HandOverCause, leadersMoved, logMoves } from "./hand-overs.js"
+import type { Condition } from "../../core/observe/conditions.js"
 
 export interface BrokerLifeTiming {
   /** `broker.session.timeout.ms` */
@@ -98,6 +101,7 @@ export class BrokerLife {
   #sessions: BrokerSessions | undefined
   #unreachable: UnreachableBrokers | undefined
   #handicaps = new Handicaps()
+  #handOvers: HandOvers
   #timer: Timer | undefined
   readonly #probings = new Map<BrokerId, Probing>()
   readonly #clocks = new BrokerClocks()
@@ -108,6 +112,7 @@ export class BrokerLife {
   constructor(private readonly options: BrokerLifeOptions) {
     this.#env = options.env
     this.#decisions = options.decisions
+    this.#handOvers = new HandOvers(options.env.log)
     this.#withoutMirroring = new RareWarning(
       options.env,
       "a broker stays fenced, because it would accept writes to mirrored or read-only topics: upgrade it",
@@ -127,6 +132,10 @@ export class BrokerLife {
     return this.#handicaps.byBroker
   }
 
+  conditions(): Condition[] {
+    return [...this.#handOvers.conditions(this.#decisions.head)]
+  }
+
   /** A client has requested these leaders, so earlier reports that they were stuck are ignored. New reports count. */
   pardon(brokerIds: ReadonlySet<BrokerId>): void {
     const { stuck } = this
@@ -142,6 +151,7 @@ export class BrokerLife {
     const sessions = new BrokerSessions(this.options.timing)
     this.#sessions = sessions
     this.#handicaps = new Handicaps()
+    this.#handOvers = new HandOvers(this.#env.log)
     sessions.begin(head, this.#nowMs())
     // The last leader has been silent for this time, also as a broker.
     if (silent !== undefined) sessions.wasSilent(silent.id, silent.silentMs)
@@ -208,6 +218,7 @@ export class BrokerLife {
         isQuiet: sessions.isQuiet(request.brokerId, this.#nowMs()),
         nextOffset,
       })
+      logMoves(this.#env.log, view.image, records, { brokerId: request.brokerId, reason: "a broker has started again" })
       if ("ok" in result) sessions.heard(request.brokerId, result.ok, this.#nowMs())
       return { records, response: { ...result, warnings } }
     })
@@ -304,7 +315,8 @@ export class BrokerLife {
     })
     if (ignoresMirrors(view.image, request)) this.#withoutMirroring.log({ brokerId })
     if (result.state === "controlled-shutdown") sessions.shutsDown(brokerId, nextOffset + records.length - 1)
-    this.#logChange(view.image.brokers.get(brokerId)!, result, request, isDemoted, records.length)
+    this.#noteFault(view, request, isDemoted ? (isStuck ? "stalled" : "slow") : undefined)
+    this.#logChange(view, request, result, records)
     if (records.length === changesPerHeartbeat) this.options.later(() => void this.#handOverMore(sessions, request))
     // A large change may be in progress, and a broker that waited for it would exceed its session.
     const isKnown = this.#decisions.committed.brokers.get(brokerId) === view.image.brokers.get(brokerId)
@@ -318,31 +330,55 @@ export class BrokerLife {
     await this.#decisions.submitParts((view) => {
       const isPresent = staleEpoch(view, brokerId, brokerEpoch) === undefined
       const records = isPresent ? stepAside(view, brokerId) : []
+      this.#logStep(view, brokerId, records)
       if (records.length === changesPerHeartbeat)
         this.options.later(() => void this.#handOverMore(sessions, { brokerId, brokerEpoch } as HeartbeatRequest))
       return { records, response: {} }
     })
   }
 
+  #noteFault(view: ControllerView, request: HeartbeatRequest, demotion: HandOverCause | undefined): void {
+    const { brokerId, stalledMs, syncMs, fullLogDirs, exhaustedLogDirs } = request
+    const slowness = demotion ?? (view.stuck.has(brokerId) ? "stalled" : undefined)
+    if (view.image.brokers.get(brokerId)!.fenced) this.#handOvers.forget(brokerId)
+    if (this.#handicaps.isolated.has(brokerId)) this.#handOvers.impaired(brokerId, "link", {})
+    else if (slowness !== undefined) this.#handOvers.impaired(brokerId, slowness, { stalledMs, syncMs })
+    else if (fullLogDirs.length + exhaustedLogDirs.length > 0) this.#handOvers.impaired(brokerId, "full", {})
+    else if (!view.demoted.has(brokerId)) this.#handOvers.recovered(view.image, brokerId)
+  }
+
+  #logStep({ image, index }: ControllerView, brokerId: BrokerId, records: readonly MetadataRecord[]): void {
+    if (!records.some(({ type }) => type === "PartitionChangeRecord")) return
+    // With a full step, the leaderships may follow in the next one.
+    const isFollowed = records.length === changesPerHeartbeat && index.leads(brokerId).size > 0
+    this.#handOvers.stepsAside(brokerId, isFollowed || leadersMoved(image, records) > 0)
+  }
+
   #logChange(
-    broker: BrokerRegistration,
+    view: ControllerView,
+    request: HeartbeatRequest,
     { state }: HeartbeatResult,
-    { stalledMs, syncMs, fullLogDirs }: HeartbeatRequest,
-    isDemoted: boolean,
-    records: number,
+    records: readonly MetadataRecord[],
   ): void {
-    if (records === 0) return
-    const reason = this.#handicaps.isolated.has(broker.brokerId)
-      ? "its link to another broker is broken"
-      : fullLogDirs.length > 0 && "one of its log directories takes no records"
-    this.#env.log.log(isDemoted || reason ? "warn" : "info", "the state of a broker has changed", {
-      brokerId: broker.brokerId,
-      brokerEpoch: broker.brokerEpoch,
-      state,
-      records,
-      ...(reason && { reason }),
-      ...(isDemoted && { stalledMs, syncMs }),
-    })
+    if (records.length === 0) return
+    const { brokerId, brokerEpoch, wantShutDown, offlineLogDirs } = request
+    const broker = view.image.brokers.get(brokerId)!
+    const line = (level: "info" | "warn", message: string, fields: Record<string, string>): void =>
+      this.#env.log.log(level, message, {
+        brokerId,
+        brokerEpoch,
+        ...fields,
+        leaderships: leadersMoved(view.image, records),
+      })
+    if (state === "fenced" && !broker.fenced) {
+      const isLost = broker.logDirs.every((id) => offlineLogDirs.includes(id))
+      const other = isLost ? "all its log directories have failed" : "its version does not know mirrors"
+      line("warn", "a broker is fenced", { reason: request.wantFence ? "it has asked for that" : other })
+    } else if (state !== brokerState(broker))
+      line("info", "the state of a broker has changed", { state, reason: wantShutDown ? "it stops" : "it is ready" })
+    else if (records.some(({ type, value }) => type === "BrokerRegistrationChangeRecord" && value.logDirs.length > 0))
+      line("warn", "a broker gives up the leaderships of a log directory", { reason: "the directory has failed" })
+    else this.#logStep(view, brokerId, records)
   }
 
   async unregister({
@@ -350,6 +386,7 @@ export class BrokerLife {
   }: RequestOf<typeof unregisterBrokerApi>): Promise<ResponseInputOf<typeof unregisterBrokerApi>> {
     const done = await this.#decisions.submitParts((view) => {
       const { records, result } = unregisterBroker(view, brokerId)
+      logMoves(this.#env.log, view.image, records, { brokerId, reason: "a broker is removed" })
       return { records, response: result }
     })
     if (isRefused(done)) return { throttleTimeMs: 0, ...done.refused }

@@ -67,6 +67,9 @@ import type { ProbeResult } from "./probe.js"
 import { Decisions, isRefused } from "./decisions.js"
 import { carryOutAlterMirror } from "./mirror-requests.js"
 import { type PeriodicTiming, PeriodicDecisions } from "./periodic-decisions.js"
+import { logMoves } from "./hand-overs.js"
+import type { Condition } from "../../core/observe/conditions.js"
+import type { ControllerView } from "./rules/controller-view.js"
 
 type Answer<A extends Api> = Promise<ResponseInputOf<A>>
 
@@ -135,6 +138,11 @@ export class MetadataController {
   /** Differences between the wall clocks of brokers. */
   brokerClocks(): ReturnType<BrokerLife["clocks"]> {
     return this.#brokers.clocks()
+  }
+
+  /** The brokers that have had to give up their leaderships. */
+  conditions(): Condition[] {
+    return this.#brokers.conditions()
   }
 
   /** This node is the active controller from now on, and its log is complete. */
@@ -282,13 +290,30 @@ export class MetadataController {
   ): Promise<{ wanted: readonly WantedElections[]; results: ElectionResult[][] } | { refused: Failure }> {
     if (!options.unclean && this.#brokers.demoted.size > 0)
       this.#brokers.pardon(wanted === null ? this.#brokers.demoted : preferredLeaders(this.#decisions.head, wanted))
-    const done = await this.#decisions.submitParts((view) => {
-      const asked = wanted ?? everyPartition(view)
-      const { records, results } = electLeaders(view, asked, options)
-      return { records, response: { wanted: asked, results } }
-    })
+    const done = await this.#decisions.submitParts(
+      this.#because(
+        `a client has asked for ${options.unclean ? "unclean elections" : "the preferred leaders"}`,
+        (view) => {
+          const asked = wanted ?? everyPartition(view)
+          const { records, results } = electLeaders(view, asked, options)
+          return { records, response: { wanted: asked, results } }
+        },
+      ),
+    )
     if (!isRefused(done)) await this.options.applied()
     return done
+  }
+
+  /** Returns `decide`, which then logs the reason if it moves leaderships. */
+  #because<T extends { readonly records: readonly MetadataRecord[] }>(
+    reason: string,
+    decide: (view: ControllerView) => T,
+  ): (view: ControllerView) => T {
+    return (view) => {
+      const decided = decide(view)
+      logMoves(this.options.env.log, view.image, decided.records, { reason })
+      return decided
+    }
   }
 
   registerBroker(request: RegistrationRequest): Answer<typeof brokerRegistration> {
@@ -309,7 +334,11 @@ export class MetadataController {
   }
 
   async alterPartition(request: RequestOf<typeof alterPartitionApi>): Answer<typeof alterPartitionApi> {
-    const done = await this.#decisions.submitParts((view) => alterPartition(view, request))
+    const done = await this.#decisions.submitParts(
+      this.#because("the in-sync replicas have changed, as at the end of a reassignment", (view) =>
+        alterPartition(view, request),
+      ),
+    )
     return isRefused(done) ? { throttleTimeMs: 0, errorCode: done.refused.errorCode, topics: [] } : done
   }
 
@@ -331,7 +360,9 @@ export class MetadataController {
   async assignReplicasToDirs(
     request: RequestOf<typeof assignReplicasToDirsApi>,
   ): Answer<typeof assignReplicasToDirsApi> {
-    const done = await this.#decisions.submitParts((view) => assignReplicasToDirs(view, request))
+    const done = await this.#decisions.submitParts(
+      this.#because("replicas are offline on their broker", (view) => assignReplicasToDirs(view, request)),
+    )
     return isRefused(done) ? { throttleTimeMs: 0, errorCode: done.refused.errorCode, directories: [] } : done
   }
 
@@ -359,7 +390,9 @@ export class MetadataController {
   async alterPartitionReassignments(
     request: RequestOf<typeof alterReassignmentsApi>,
   ): Answer<typeof alterReassignmentsApi> {
-    const done = await this.#decisions.submitParts((view) => alterPartitionReassignments(view, request))
+    const done = await this.#decisions.submitParts(
+      this.#because("a reassignment", (view) => alterPartitionReassignments(view, request)),
+    )
     if (!isRefused(done)) return done
     const { allowReplicationFactorChange } = request
     return { throttleTimeMs: 0, allowReplicationFactorChange, ...done.refused, responses: [] }

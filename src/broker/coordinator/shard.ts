@@ -22,7 +22,7 @@ import {
   isTransactionalBatch,
 } from "../../core/protocol/batch-header.js"
 import { EncodeError } from "../../core/protocol/codec.js"
-import { Errors, type ErrorCode } from "../../core/protocol/errors.js"
+import { Errors, type ErrorCode, errorName } from "../../core/protocol/errors.js"
 import { batchesIn } from "../../core/protocol/record-batch.js"
 import { RecordCursor } from "../../core/protocol/record-cursor.js"
 import type { Partition } from "../replication/partition.js"
@@ -119,6 +119,13 @@ const refusalErrors: Record<Refusal, ErrorCode> = {
   "lost-leadership": Errors.NOT_COORDINATOR,
   "too-many-pending": Errors.COORDINATOR_LOAD_IN_PROGRESS,
 }
+
+/** Another broker takes over, and the clients repeat their requests there. */
+const movedErrors: readonly ErrorCode[] = [
+  Errors.NOT_COORDINATOR,
+  Errors.COORDINATOR_NOT_AVAILABLE,
+  Errors.NOT_LEADER_OR_FOLLOWER,
+]
 
 /** Records of a transaction, which have a batch of their own. */
 class PendingRecords<R> {
@@ -252,11 +259,12 @@ export class Shard<S extends ShardState<R>, R extends ShardRecord> implements Sh
         : result === "not-leader" && this.#tooLarge
           ? Errors.RECORD_LIST_TOO_LARGE
           : refusalErrors[result]
-    if (error !== Errors.NONE && count > 0)
-      this.#notWritten.log({
-        partition: this.options.partition.name,
-        error,
-      })
+    if (error !== Errors.NONE && count > 0) {
+      const fields = { partition: this.options.partition.name, error: errorName(error) }
+      if (movedErrors.includes(error))
+        this.options.env.log.log("debug", "a coordinator has moved during a write", fields)
+      else this.#notWritten.log(fields)
+    }
     try {
       onWritten?.(error)
     } catch (thrown) {

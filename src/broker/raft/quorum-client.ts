@@ -24,6 +24,7 @@ import {
   type Sender,
   voteRequest,
 } from "./wire.js"
+import { errorName } from "../../core/protocol/errors.js"
 
 /** The longest wait of a fetch at the leader, as a part of the fetch timeout. */
 const fetchWaitPart = 4
@@ -90,7 +91,7 @@ export class QuorumClient {
       const { errorCode } = response
       release()
       if (answer === undefined) {
-        env.log.log("warn", "a voter refuses requests of this node", { voter: to, errorCode })
+        env.log.log("warn", "a voter refuses requests of this node", { voter: to, error: errorName(errorCode) })
         core.onRequestFailed(request, "refused by the node", this.#nowMs)
       } else if (request.kind === "vote") core.onVoteAnswer(request, answer, this.#nowMs)
       else if (request.kind === "beginQuorumEpoch") core.onBeginAnswer(request, answer, this.#nowMs)
@@ -130,7 +131,10 @@ export class QuorumClient {
       const { errorCode } = response
       release()
       if (read === undefined) {
-        env.log.log("warn", "a node of the quorum refuses fetches of this node", { node: request.to, errorCode })
+        env.log.log("warn", "a node of the quorum refuses fetches of this node", {
+          node: request.to,
+          error: errorName(errorCode),
+        })
         core.onFetchFailed(request, "refused by the node", this.#nowMs)
       } else {
         this.parts.learnLeader(read.answer, leader && { ...leader })

@@ -6,7 +6,7 @@
 import type { Offset } from "../../core/base/ids.js"
 import { DiskError } from "../../core/env/env.js"
 import type { Peer } from "../../core/net/peer.js"
-import { Errors, type ErrorCode } from "../../core/protocol/errors.js"
+import { Errors, type ErrorCode, errorName } from "../../core/protocol/errors.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
 import type { fetch } from "../../core/protocol/messages/fetch.js"
 import { listOffsets } from "../../core/protocol/messages/list-offsets.js"
@@ -73,7 +73,7 @@ export class FetchAnswers {
         this.options.env.log.log("warn", "a leader responds with an error", {
           partition: state.partition.name,
           leaderId: this.fetcher.leaderId,
-          errorCode: data.errorCode,
+          error: errorName(data.errorCode),
         })
         this.fetcher.setAside(state, this.#nextBackoff(state, this.options.settings.backoffMs))
     }
@@ -250,11 +250,16 @@ export class FetchAnswers {
       const start = await this.#leadersOffset(state, earliest)
       if (end === undefined || start === undefined) return undefined
       const { logEndOffset } = state.log
-      this.options.env.log.log("warn", "the end of a replica's log is not in its leader's log", {
-        partition: state.partition.name,
-        logEndOffset,
-        leaders: [start, end],
-      })
+      // A new replica, or one that was away, only lacks records that the leader has deleted.
+      this.options.env.log.log(
+        end < logEndOffset ? "warn" : "info",
+        "the end of a replica's log is not in its leader's log",
+        {
+          partition: state.partition.name,
+          logEndOffset,
+          leaders: [start, end],
+        },
+      )
       const diverged = reasons.diverged(state.partition, { leaderEpoch: state.leaderEpoch, endOffset: end })
       // A mirror has created the topic again with the same id, and this is the log of the deleted one.
       if (state.log.latestEpoch > state.leaderEpoch && this.options.isCreatedByMirror?.(state.partition) === true)

@@ -7,7 +7,7 @@
  */
 import { groupBy } from "../../core/base/group-by.js"
 import type { Env, Timer } from "../../core/env/env.js"
-import { Errors, type ErrorCode } from "../../core/protocol/errors.js"
+import { Errors, type ErrorCode, errorName } from "../../core/protocol/errors.js"
 import type { RequestInputOf, ResponseOf } from "../../core/protocol/message.js"
 import type { alterPartition } from "../../core/protocol/messages/alter-partition.js"
 import type { Partition } from "./partition.js"
@@ -148,7 +148,7 @@ export class IsrChanges {
           "the controller refused a proposed in-sync set",
           {
             partition: partition.name,
-            errorCode: answer.errorCode,
+            error: errorName(answer.errorCode),
           },
         )
       return fate === "ask again"

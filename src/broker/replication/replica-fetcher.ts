@@ -10,7 +10,7 @@ import type { BrokerId } from "../../core/base/ids.js"
 import type { Timer } from "../../core/env/env.js"
 import { backoffMs } from "../../core/env/waiting.js"
 import type { Peer, PeerAddress, PeerAnswer } from "../../core/net/peer.js"
-import { Errors } from "../../core/protocol/errors.js"
+import { Errors, errorName } from "../../core/protocol/errors.js"
 import type { RequestInputOf } from "../../core/protocol/message.js"
 import { fetch } from "../../core/protocol/messages/fetch.js"
 import { type AnsweredFetcher, FetchAnswers, SharedRelease } from "./fetch-answers.js"
@@ -318,7 +318,7 @@ export class ReplicaFetcher implements AnsweredFetcher, Deferred {
       answer.release()
       this.options.env.log.log("debug", "a fetch session starts again", {
         leaderId: this.leaderId,
-        errorCode: response.errorCode,
+        error: errorName(response.errorCode),
       })
       this.#startOver()
       this.#schedule()

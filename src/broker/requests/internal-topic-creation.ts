@@ -12,6 +12,7 @@ import { hasOpenDirectory, isLeaving } from "../controller/rules/topic-assignmen
 import type { Env } from "../../core/env/env.js"
 import type { MetadataImage } from "../metadata/image.js"
 import type { TopicCreation, TopicToCreate } from "./topic-creation.js"
+import { errorName } from "../../core/protocol/errors.js"
 
 export interface InternalTopicSettings {
   readonly numPartitions: number
@@ -106,7 +107,7 @@ export class InternalTopicCreation {
     }
     const failure = (await this.options.topics.create([topic])).get(name)
     if (failure === undefined) return
-    const reason = failure.errorMessage ?? `error ${failure.errorCode}`
+    const reason = failure.errorMessage ?? errorName(failure.errorCode)
     // Clients retry several times per second.
     if (reason === this.#lastFailure) return
     this.#lastFailure = reason

@@ -8,7 +8,7 @@
 import type { ConfigValues } from "../../core/config/config-layers.js"
 import type { Env } from "../../core/env/env.js"
 import { PeerError } from "../../core/net/peer.js"
-import { Errors, type ErrorCode } from "../../core/protocol/errors.js"
+import { Errors, type ErrorCode, errorName } from "../../core/protocol/errors.js"
 import type { RequestInputOf, ResponseOf } from "../../core/protocol/message.js"
 import { createTopics } from "../../core/protocol/messages/create-topics.js"
 import { envelope } from "../../core/protocol/messages/envelope.js"
@@ -109,7 +109,7 @@ export class TopicCreation {
     const forwarded = { requestData: frame.subarray(4), ...encodeSender(client.identity) }
     const { errorCode, responseData } = await channel.request(envelope, forwarded, limit)
     if (responseData === null)
-      throw new PeerError("unreachable", `the controller has responded with error ${errorCode}`)
+      throw new PeerError("unreachable", `the controller has responded with ${errorName(errorCode)}`)
     const reader = responseBody(responseData, createTopics, version)
     return createTopics.response.read(reader, version)
   }

@@ -51,8 +51,6 @@ export interface QuorumState {
   readonly highWatermark: number
   readonly voters: readonly VoterState[]
   readonly observers: readonly VoterState[]
-  /** Clocks of the brokers, compared with the one that is furthest behind. Empty: unknown. */
-  readonly clocks: QuorumDescription["clocks"]
 }
 
 export interface ClusterState {
@@ -64,7 +62,7 @@ export interface ClusterState {
 }
 
 export function quorumStateOf(quorum: QuorumDescription): QuorumState {
-  const { leaderId, leaderEpoch, highWatermark, voters, observers, clocks } = quorum
+  const { leaderId, leaderEpoch, highWatermark, voters, observers } = quorum
   const end = voters.find(({ id }) => id === leaderId)?.logEndOffset ?? highWatermark
   // All times are from the leader's clock, and its own time is the present.
   const nowMs = Math.max(0, ...[...voters, ...observers].map(({ lastFetchTimestamp }) => lastFetchTimestamp))
@@ -83,6 +81,5 @@ export function quorumStateOf(quorum: QuorumDescription): QuorumState {
     highWatermark: Number(highWatermark),
     voters: voters.map(voter),
     observers: observers.map(voter),
-    clocks,
   }
 }

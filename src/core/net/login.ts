@@ -4,7 +4,7 @@
  * The mechanisms are in `security/sasl/`. `open-connection.ts` decides when to log in, and limits the time.
  */
 import { NetworkError } from "../env/env.js"
-import { Errors } from "../protocol/errors.js"
+import { Errors, errorName } from "../protocol/errors.js"
 import type { Api, RequestInputOf, ResponseOf } from "../protocol/message.js"
 import { relayClient } from "../protocol/messages/relay-client.js"
 import { saslAuthenticate } from "../protocol/messages/sasl-authenticate.js"
@@ -62,7 +62,7 @@ async function exchangeMessages(channel: LoginChannel, login: SaslLogin): Promis
     if (authBytes === undefined) return Number(last?.sessionLifetimeMs ?? 0)
     last = await channel.ask(saslAuthenticate, { authBytes })
     if (last.errorCode !== Errors.NONE)
-      throw denied(channel, `refused the ${login.mechanism} login: ${last.errorMessage || `error ${last.errorCode}`}`)
+      throw denied(channel, `refused the ${login.mechanism} login: ${last.errorMessage || errorName(last.errorCode)}`)
   }
   throw new Error(`the login is not complete after ${messagesMax} messages`)
 }

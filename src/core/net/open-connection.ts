@@ -12,7 +12,7 @@ import { type Connection, type Env, NetworkError, type Payload, type Receiver, t
 import { tlsErrorCode } from "../env/tls.js"
 import { InternalErrors } from "../observe/internal-errors.js"
 import { EncodeError } from "../protocol/codec.js"
-import { Errors } from "../protocol/errors.js"
+import { Errors, errorName } from "../protocol/errors.js"
 import type { Api, RequestInputOf } from "../protocol/message.js"
 import { apiVersions } from "../protocol/messages/api-versions.js"
 import { encodeRequest, responseBody } from "../protocol/request-header.js"
@@ -216,8 +216,8 @@ export class OpenConnection implements Receiver, FrameConsumer {
       return this.#askVersions(timeoutMs)
     }
     if (response.errorCode !== Errors.NONE) {
-      this.end("malformed", `returned error ${response.errorCode} to ApiVersions`)
-      throw new PeerError("malformed", `${this.name} returned error ${response.errorCode} to ApiVersions`)
+      this.end("malformed", `returned ${errorName(response.errorCode)} to ApiVersions`)
+      throw new PeerError("malformed", `${this.name} returned ${errorName(response.errorCode)} to ApiVersions`)
     }
     this.#versions = new Map(
       response.apiKeys.map(({ apiKey, minVersion, maxVersion }) => [apiKey, { min: minVersion, max: maxVersion }]),

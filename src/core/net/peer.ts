@@ -55,6 +55,8 @@ export interface PeerAnswer<A extends Api> {
 
 export interface Peer {
   readonly address: PeerAddress
+  /** Whether the last attempt to connect was accepted. */
+  readonly isAccepted?: boolean
   /**
    * Sends a request in the highest version that both sides support, and connects first if necessary. Several requests
    * may be in flight, and the peer responds in order. Rejects with PeerError only. A request that times out closes the

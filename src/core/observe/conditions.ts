@@ -13,6 +13,12 @@ export const conditionKinds = [
   "request-memory",
   "producer-entries",
   "metric-series",
+  "certificate",
+  "mirror",
+  "tiered-storage",
+  "quorum",
+  "clocks",
+  "leaderships",
   "backup",
   "queue-retention",
 ] as const

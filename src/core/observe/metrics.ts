@@ -247,6 +247,11 @@ export const metrics = {
   ottla_raft_high_watermark: metric("gauge", ["node"], "High watermark of the metadata log on this node."),
   ottla_metadata_applied_offset: metric("gauge", ["node"], "Offset up to which this broker has applied the metadata."),
   ottla_broker_fenced: metric("gauge", ["node"], "1 if the controller has fenced this broker."),
+  ottla_node_absent: metric(
+    "gauge",
+    ["node", "role", "id"],
+    "1 for a `broker` that is fenced, and for a `voter` that lags or is silent. Only the active controller reports it.",
+  ),
   ottla_group_state: metric("gauge", ["node", "group", "type", "state"], "1 for the current state of a group."),
   ottla_group_members: metric("gauge", ["node", "group"], "Members of a group."),
   ottla_group_committed_offset: metric(
@@ -327,7 +332,7 @@ export const metrics = {
   ottla_condition: metric(
     "gauge",
     ["node", "kind"],
-    "State of a resource: 0 good, 1 near its end, 2 the node refuses or delays work. `ottla cluster health` has the details.",
+    "State of a resource: 0 good, 1 a warning, 2 the node refuses or delays work. The runner of a translated mirror reports the kind `mirror`, with the label `mirror` instead of `node`. `ottla cluster health` has the details.",
   ),
   ottla_heap_used_bytes: metric("gauge", ["node"], "Old generation of the heap of the node's thread, with garbage."),
   ottla_heap_limit_bytes: metric("gauge", ["node"], "Size of the heap at which the process ends."),

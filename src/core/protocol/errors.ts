@@ -303,3 +303,6 @@ const byCode = new Map<number, ErrorInfo>(allErrors.map((info) => [info.code, in
 
 /** Undefined for a code that Kafka 4.3 does not have. */
 export const errorByCode = (code: number): ErrorInfo | undefined => byCode.get(code)
+
+/** For logs and messages. */
+export const errorName = (code: number): string => errorByCode(code)?.name ?? `error ${code}`

@@ -223,7 +223,7 @@ test("a folder that cannot be used for a backup is refused immediately", {
 })
 
 test("cluster commands print text, or JSON with the documented keys", async () => {
-  assert.match(await ok("ottla cluster health"), /1 broker, .*\nhealthy\n$/)
+  assert.match(await ok("ottla cluster health"), /1 broker, .*\n( +warning: node 1: the disk .*\n)?healthy\n$/)
   assert.deepEqual(Object.keys(JSON.parse(await ok("ottla cluster health -o json"))), jsonKeys["cluster health"])
   assert.deepEqual(keysOf((await rows("ottla cluster brokers -o json"))[0]), jsonKeys["cluster brokers"])
   const quorum = JSON.parse(await ok("ottla cluster quorum -o json")) as { nodes: Record<string, unknown>[] }

@@ -2,7 +2,8 @@
  * Finds brokers that the controller hears from, but that this broker cannot reach.
  *
  * A leader that answers no fetch is asked on another connection, so a large response on a slow link does not count.
- * The questions go on until the broker answers, also after it has lost its leaderships.
+ * The questions go on until the broker answers, also after it has lost its leaderships. A broker that accepts the
+ * connection and is only late has a working link: its session and `replica.lag.time.max.ms` cover a slow process.
  */
 import type { BrokerId } from "../../core/base/ids.js"
 import type { Env } from "../../core/env/env.js"
@@ -69,16 +70,17 @@ export class BrokenLinks {
     if (this.#suspects.size === 0) peers.close()
   }
 
-  /** Undefined: the broker has answered, or has no address for other brokers. */
+  /** Undefined: the broker has answered, is only slow, or has no address for other brokers. */
   async #ask(brokerId: BrokerId): Promise<string | undefined> {
+    const peer = this.options.peers.of(brokerId)
     try {
       const request = { clientSoftwareName: "ottla", clientSoftwareVersion: "0" }
-      const answer = await this.options.peers.of(brokerId)?.request(apiVersions, request, { timeoutMs: answerMs })
+      const answer = await peer?.request(apiVersions, request, { timeoutMs: answerMs })
       answer?.release()
       return undefined
     } catch (error) {
       if (!(error instanceof PeerError)) throw error
-      return error.message
+      return error.code === "timed out" && peer?.isAccepted === true ? undefined : error.message
     }
   }
 }

@@ -3,6 +3,7 @@ import { mebibytes } from "../../core/observe/budget.js"
 import type { Condition } from "../../core/observe/conditions.js"
 import type { LogManager } from "../../broker/storage/log-manager.js"
 import { ranks } from "../../broker/storage/space/rules.js"
+import { diskFreeShareMin } from "../../core/observe/thresholds.js"
 
 export function* directoryConditions(logs: LogManager): Iterable<Condition> {
   for (const directory of logs.allDirectories) {
@@ -37,5 +38,9 @@ export function* directoryConditions(logs: LogManager): Iterable<Condition> {
       }
     else if (space.isAlmostFull)
       yield { kind: "disk-space", level: "near", text: `the disk of ${path} is almost full (${figures})`, remedy }
+    else if (space.freeBytes < diskFreeShareMin * space.sizeBytes) {
+      const text = `the disk of ${path} has less than ${100 * diskFreeShareMin} % free (${figures})`
+      yield { kind: "disk-space", level: "near", text, remedy }
+    }
   }
 }

@@ -138,7 +138,16 @@ test("secrets are not described, and wrong settings are refused", () =>
 test("the lag in time grows while the source is not reachable, which never fails the partition", () =>
   mirrored(async (a, b) => {
     a.crash(1)
-    await a.world.sleep(60_000)
+    const conditions = () =>
+      b.nodes
+        .get(1)!
+        .conditions()
+        .map(({ kind, level, text }) => `${kind} ${level}: ${text}`)
+        .join()
+    await a.world.sleep(50_000)
+    assert.equal(conditions(), "")
+    await a.world.sleep(11_000)
+    assert.match(conditions(), /^mirror near: the mirror \S+ copies nothing for \d partitions?: .*not reachable/)
     const { lagMs, problem, state } = (await b.progress(0))!
     assert.ok(lagMs >= 60_000, String(lagMs))
     assert.deepEqual([mirrorStates[state], /not reachable/.test(problem!)], ["MIRRORING", true])
@@ -148,6 +157,8 @@ test("the lag in time grows while the source is not reachable, which never fails
     await write(a, "later")
     await b.catchUp(a, 0)
     assert.equal((await b.progress(0))!.lagMs, 0)
+    await a.world.sleep(2000)
+    assert.equal(conditions(), "")
   }))
 
 test("a cluster with a mirror assigns producer ids that the source does not use", () =>

@@ -30,7 +30,7 @@ export async function collectPartitions(samples: Samples, replicas: ReplicaManag
     led++
     const { isr, replicas: assigned, addingReplicas } = partition.state
     // Replicas that a reassignment adds are not in sync yet.
-    if (isr.length < assigned.length - addingReplicas.length) underReplicated++
+    if (assigned.some((id) => !isr.includes(id) && !addingReplicas.includes(id))) underReplicated++
     const minIsr = Math.min(log.config.minInsyncReplicas, assigned.length)
     if (isr.length < minIsr) underMinIsr++
     if (isr.length === minIsr) atMinIsr++

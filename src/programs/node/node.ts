@@ -58,6 +58,9 @@ import type { NodeServices, RequestConnection } from "../../broker/requests/serv
 import { checkListeners, startError } from "./start-checks.js"
 import { peersWith } from "./security/node-links.js"
 import { NodeSecurity } from "./security/node-security.js"
+import { certificateConditions } from "./security/certificate-conditions.js"
+import { collectAbsentNodes, differentClocks, noVoterToSpare } from "./cluster-watch.js"
+import type { CertificateStore } from "../../core/security/tls/certificate-store.js"
 
 export { StartError } from "./start-checks.js"
 
@@ -68,6 +71,8 @@ export interface NodeOptions {
   readonly hostname?: string
   /** Budgets of the process that this node reports with its own. */
   readonly budgets?: readonly Budget[]
+  /** Of the process's HTTP listeners. This node reports its expiry with that of its own. */
+  readonly httpCertificate?: CertificateStore | undefined
   /** Called during the start. `readiness` tells what the node waits for. */
   readonly onProgress?: (readiness: () => Check[]) => void
   /**
@@ -411,6 +416,8 @@ export class Node {
     collectDirectories(samples, this.logs)
     collectCleaner(samples, this.logs.cleaner)
     await this.#broker?.collect(samples)
+    if (this.#controller?.controller.isActive)
+      await collectAbsentNodes(samples, this.#machine.committed, this.metadataLog)
     this.#seriesConditions = seriesConditions(samples)
     samples.add("ottla_event_loop_late_seconds_total", this.lateness.eventLoop.totalMs / 1000)
     collectResources(samples, this.env.resources, this.conditions())
@@ -419,6 +426,9 @@ export class Node {
 
   /** The resources of this node that are near their end or have ended. */
   conditions(): Condition[] {
+    const { httpCertificate } = this.options
+    const certificates = [...this.security.certificates.stores]
+    if (httpCertificate !== undefined) certificates.push(["HTTP", httpCertificate])
     return [
       ...directoryConditions(this.logs),
       ...slowDiskConditions(this.logs, this.#broker?.faults.isDiskSlow === true),
@@ -426,6 +436,19 @@ export class Node {
       ...this.#budgets.conditions(),
       ...this.lateness.eventLoop.conditions(),
       ...this.#seriesConditions,
+      ...certificateConditions(certificates, this.env.clock.wallMs()),
+      ...this.#clusterConditions(),
+    ]
+  }
+
+  /** Only the active controller reports them, so that each appears once. */
+  #clusterConditions(): Condition[] {
+    const controller = this.#controller?.controller
+    if (controller?.isActive !== true) return []
+    return [
+      ...noVoterToSpare(this.#machine.committed, this.metadataLog.voters.ids),
+      ...differentClocks(controller.brokerClocks()),
+      ...controller.conditions(),
     ]
   }
 

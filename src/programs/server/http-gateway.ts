@@ -146,6 +146,11 @@ export class HttpGateway {
     return { store: this.#certificate, failed }
   }
 
+  /** Undefined: no listener has TLS. */
+  get certificate(): CertificateStore | undefined {
+    return this.#certificate
+  }
+
   samples(): readonly Series[] {
     const samples = new Samples({ listener: "HTTP" })
     const expiresMs = this.#certificate?.expiresMs

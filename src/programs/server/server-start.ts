@@ -89,7 +89,7 @@ export async function startServer(options: StartOptions, onConsole?: (url: strin
     state.sources.push(() => http.samples())
     setCollectorFlags()
     const running = await (count === 1
-      ? startNode(env, config, options, threads, http.budget, state)
+      ? startNode(env, config, options, threads, http, state)
       : startMachine(env, config, input, { insecure, log, nodes: count }, http.budget, state))
     state.isStarting = false
     stop = () => http.close().then(running.stop)
@@ -123,14 +123,15 @@ async function startNode(
   config: ServerConfig,
   { insecure }: StartOptions,
   threads: number,
-  http: Budget,
+  http: HttpGateway,
   state: ServerState,
 ): Promise<Running> {
   const ownAddresses = ownAddressesOf(config)
   const recordThreads = new NodeRecordThreads(env.log, threads - 1)
   const node = await Node.start({ ...reachingOwn(env, ownAddresses), recordThreads }, config, {
     hostname: hostname(),
-    budgets: [http],
+    budgets: [http.budget],
+    httpCertificate: http.certificate,
     insecure,
     onProgress: (readiness) => (state.readiness = readiness),
     onFatal: (reason) => {

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { BrokerClocks, brokerClockSkewMsMax, clockKnownForMs } from "./broker-clocks.js"
+import { BrokerClocks, clockKnownForMs } from "./broker-clocks.js"
+import { clockSkewMsMax } from "../../../core/observe/thresholds.js"
 
 const startMs = 1_700_000_000_000
-const skewMs = 2 * brokerClockSkewMsMax
+const skewMs = 2 * clockSkewMsMax
 
 test("a broker whose clock differs from most others receives the difference", () => {
   const clocks = new BrokerClocks()
@@ -12,7 +13,7 @@ test("a broker whose clock differs from most others receives the difference", ()
   assert.equal(clocks.reported(3, startMs + 20 + skewMs, 20), skewMs)
   assert.equal(clocks.reported(1, startMs + 30, 30), 0)
   assert.equal(clocks.reported(3, startMs + 40 - skewMs, 40), -skewMs)
-  assert.equal(clocks.reported(3, startMs + 50 + brokerClockSkewMsMax, 50), 0)
+  assert.equal(clocks.reported(3, startMs + 50 + clockSkewMsMax, 50), 0)
 })
 
 test("of two brokers, the one that is ahead receives the difference, and stopped brokers do not count", () => {

@@ -7,12 +7,8 @@
  * records too early. A broker whose clock is behind deletes records late, which loses nothing.
  */
 import type { BrokerId } from "../../../core/base/ids.js"
+import { clockSkewMsMax } from "../../../core/observe/thresholds.js"
 
-/**
- * A broker whose clock differs from the median by more than this gets a warning. The delay of requests is a part of the
- * difference.
- */
-export const brokerClockSkewMsMax = 60_000
 /** Older reports do not count. */
 export const clockKnownForMs = 300_000
 
@@ -33,13 +29,13 @@ export class BrokerClocks {
     this.#reports.set(brokerId, { offsetMs, atMs: nowMs })
     this.#leastMs = Math.min(this.#leastMs, offsetMs)
     this.#mostMs = Math.max(this.#mostMs, offsetMs)
-    if (isKnown && this.#mostMs - this.#leastMs <= brokerClockSkewMsMax) return 0
+    if (isKnown && this.#mostMs - this.#leastMs <= clockSkewMsMax) return 0
     this.#forget(nowMs)
     const offsets = [...this.#reports.values()].map((each) => each.offsetMs).sort((a, b) => a - b)
     this.#leastMs = offsets[0]!
     this.#mostMs = offsets.at(-1)!
     const aheadMs = offsetMs - offsets[(offsets.length - 1) >> 1]!
-    return Math.abs(aheadMs) > brokerClockSkewMsMax ? Math.round(aheadMs) : 0
+    return Math.abs(aheadMs) > clockSkewMsMax ? Math.round(aheadMs) : 0
   }
 
   /** By how much each broker's clock is ahead of the slowest one. */

@@ -15,6 +15,7 @@ import { Setback } from "./setback.js"
 import type { Source } from "./source.js"
 import type { Change, Memory, MirrorHome, Step } from "./step.js"
 import { stop } from "./stopping.js"
+import type { MirroredProgress } from "../../../core/observe/mirror-condition.js"
 
 /** Setbacks without a limit are repeated at least this often, so that copying continues soon after their end. */
 export const passingBackoffMsMax = 1000
@@ -45,6 +46,8 @@ export class MirroredLeader {
     saved: undefined,
   }
   readonly #sinceMs: number
+  /** When the partition last advanced, or was not meant to. */
+  #advancedMs: number
   #leaderEpoch = -1
   /** Increases when a step ends. */
   #turn = 0
@@ -60,7 +63,7 @@ export class MirroredLeader {
     readonly partition: Partition,
     public assignment: Assignment,
   ) {
-    this.#sinceMs = home.env.clock.monotonicMs()
+    this.#sinceMs = this.#advancedMs = home.env.clock.monotonicMs()
   }
 
   update(assignment: Assignment): void {
@@ -70,6 +73,7 @@ export class MirroredLeader {
     if (leaderEpoch === this.#leaderEpoch && assignment.mirror === before.mirror && assignment.source === before.source)
       return
     if (assignment.mirror.state !== before.mirror.state) this.#forgetSetbacks()
+    if (before.mirror.state === "PAUSED") this.#advancedMs = this.home.env.clock.monotonicMs()
     this.#leaderEpoch = leaderEpoch
     this.#begin()
   }
@@ -110,6 +114,7 @@ export class MirroredLeader {
       },
       advanced: (bytes) => {
         this.assignment.counts.bytes += bytes
+        this.#advancedMs = this.home.env.clock.monotonicMs()
         this.#forgetSetbacks()
       },
     }
@@ -168,6 +173,14 @@ export class MirroredLeader {
     const longestMs = backoffMs(attempts + 1, source.number("mirror.failed.retry.initial.backoff.ms"), limitMs)
     this.#timer = home.env.timers.after(1 + home.env.random.int(longestMs), () => this.#begin())
     return undefined
+  }
+
+  /** For the condition of the mirror. */
+  stall(): MirroredProgress {
+    const { state, remark } = this.assignment.mirror
+    const completeAtMs = this.memory.lag.completeAtMs(this.partition.highWatermark)
+    const stalledMs = this.home.env.clock.monotonicMs() - Math.max(this.#advancedMs, completeAtMs)
+    return { state, stalledMs, problem: state === "FAILED" ? remark : this.#problem }
   }
 
   progress(): MirrorProgress {

@@ -19,6 +19,8 @@ import type { MirrorProgress } from "./progress.js"
 import { Rounds } from "./rounds.js"
 import { Source, type SourceOptions } from "./source.js"
 import type { MirrorHome, Report } from "./step.js"
+import type { Condition } from "../../../core/observe/conditions.js"
+import { stalledMirror, type MirroredProgress } from "../../../core/observe/mirror-condition.js"
 
 const lookIntervalMs = 1000
 
@@ -142,6 +144,16 @@ export class Mirroring {
   progress(topic: string, index: number): MirrorProgress | undefined {
     const partition = this.options.replicas.partition(topic, index)
     return partition && this.#leaders.get(partition)?.progress()
+  }
+
+  conditions(): Condition[] {
+    const byMirror = new Map<string, MirroredProgress[]>()
+    for (const leader of this.#leaders.values()) {
+      const { name } = leader.assignment.source
+      if (!byMirror.has(name)) byMirror.set(name, [])
+      byMirror.get(name)!.push(leader.stall())
+    }
+    return [...byMirror].flatMap(([name, partitions]) => stalledMirror(name, partitions))
   }
 
   collect(samples: Samples): void {

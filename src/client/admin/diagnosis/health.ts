@@ -6,6 +6,7 @@
 import type { BrokerId } from "../../../core/base/ids.js"
 import type { ClusterState, PartitionState, QuorumState } from "../cluster-state.js"
 import { nameOf } from "../routing.js"
+import { isVoterLagging } from "../../../core/observe/thresholds.js"
 
 export type ProblemKind =
   | "no-quorum"
@@ -21,10 +22,6 @@ export interface Problem {
   /** Names of partitions or ids of nodes. */
   readonly affected: readonly string[]
 }
-
-/** A voter that is silent for longer could not take over. */
-export const quorumSilentMsMax = 5000
-export const quorumLagMax = 1000
 
 export function healthOf(state: ClusterState): Problem[] {
   const problems: Problem[] = []
@@ -79,10 +76,7 @@ export function healthOf(state: ClusterState): Problem[] {
 export const isUnderReplicated = ({ replicas, isr, adding }: PartitionState): boolean =>
   replicas.some((id) => !isr.includes(id) && !adding.includes(id))
 
-export const lagging = ({ voters }: QuorumState): BrokerId[] =>
-  voters
-    .filter(({ lag, silentMs }) => lag > quorumLagMax || silentMs === undefined || silentMs > quorumSilentMsMax)
-    .map(({ id }) => id)
+export const lagging = ({ voters }: QuorumState): BrokerId[] => voters.filter(isVoterLagging).map(({ id }) => id)
 
 /** What would fail without these nodes. Empty: nothing. */
 export function lossOf(state: ClusterState, ids: ReadonlySet<BrokerId>): string[] {

@@ -11,11 +11,10 @@ import type { TlsContext, TlsMaterial } from "../../env/tls.js"
 import { SecuritySettingError, type Settings } from "../settings.js"
 import { distinguishedName } from "./distinguished-name.js"
 import { materialOf, readTlsSources, type TlsSources } from "./material.js"
+import { authorityValidity, type Validity, validityOf } from "./validity.js"
 
 export const checkIntervalMs = 1000
 const warningIntervalMs = 86_400_000
-/** Warnings start this long before a certificate expires, but not before the last fifth of its validity. */
-const warningAheadMs = 30 * 86_400_000
 
 type StoreEnv = Pick<Env, "clock" | "disk" | "log" | "timers" | "tls">
 
@@ -30,6 +29,8 @@ interface Loaded {
   readonly context: TlsContext
   readonly material: TlsMaterial
   readonly own: X509Certificate | undefined
+  readonly validity: Validity | undefined
+  readonly authorityValidity: Validity | undefined
 }
 
 export class CertificateStore {
@@ -76,8 +77,15 @@ export class CertificateStore {
   }
 
   get expiresMs(): number | undefined {
-    const { own } = this.#current
-    return own && Date.parse(own.validTo)
+    return this.validity?.endMs
+  }
+
+  get validity(): Validity | undefined {
+    return this.#current.validity
+  }
+
+  get authorityValidity(): Validity | undefined {
+    return this.#current.authorityValidity
   }
 
   onChange(run: () => void): void {
@@ -134,7 +142,14 @@ export class CertificateStore {
       throw new Error("TLS needs a key and a certificate: set ssl.keystore.location, or run `ottla security init`")
     const material = await materialOf(sources)
     const own = material.cert === undefined ? undefined : new X509Certificate(material.cert)
-    return { context: await tls.context(material, this.#options.needsKey), material, own }
+    const context = await tls.context(material, this.#options.needsKey)
+    return {
+      context,
+      material,
+      own,
+      validity: own && validityOf(own),
+      authorityValidity: own && authorityValidity(own, material),
+    }
   }
 
   #use(next: Loaded, isStart: boolean): void {
@@ -167,13 +182,12 @@ export class CertificateStore {
   }
 
   #warnOfExpiry(): void {
-    const { own } = this.#current
     const nowMs = this.#env.clock.wallMs()
-    if (own === undefined) return
-    const endMs = Date.parse(own.validTo)
+    if (this.validity === undefined) return
+    const { endMs, warnsMs } = this.validity
     const hasJustExpired = this.#warnedMs <= endMs && endMs < nowMs
     if (nowMs - this.#warnedMs < warningIntervalMs && !hasJustExpired) return
-    if (endMs - nowMs > Math.min(warningAheadMs, (endMs - Date.parse(own.validFrom)) / 5)) return
+    if (nowMs < warnsMs) return
     this.#warnedMs = nowMs
     if (endMs < nowMs) this.#env.log.log("error", "the TLS certificate has expired; renew it", this.#fields())
     else this.#env.log.log("warn", "the TLS certificate expires soon; renew it", this.#fields())

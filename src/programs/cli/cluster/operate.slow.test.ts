@@ -65,7 +65,7 @@ test("health reports brokers whose clocks differ, also if most of them have the 
     const { text } = await health(session)
     assert.match(
       text.join("\n"),
-      /warning: the clocks of brokers differ: broker 3 is 3h ahead of brokers 1, 2, 4\. Which/,
+      /warning: node \d: the clocks of brokers differ: broker 3 is 3 h ahead of brokers 1, 2, 4\. Which/,
     )
   })
 })

@@ -7,14 +7,15 @@ import { isUnderReplicated, some } from "../../../client/admin/diagnosis/health.
 import { target } from "../../../client/admin/placement/layout.js"
 import { CommandError } from "../errors.js"
 import type { Session, CommandResult } from "./session.js"
-import { warningsOf } from "./warnings.js"
+import { stalledTranslatedMirrors, warningsOf } from "./warnings.js"
 
 /** Partitions or nodes that are listed for each problem. */
 const affectedMax = 10
 
-export async function health({ admin }: Session): Promise<CommandResult> {
+export async function health({ admin, client }: Session): Promise<CommandResult> {
   const { state, problems, warnings: near } = await readHealth(admin)
-  const warnings = [...near.map(({ text }) => text), ...(await warningsOf(admin, state))]
+  const mirrors = client === undefined ? [] : await stalledTranslatedMirrors(client, state)
+  const warnings = [...near.map(({ text }) => text), ...(await warningsOf(admin, state)), ...mirrors]
   const data = {
     healthy: problems.length === 0,
     clusterId: state.clusterId,

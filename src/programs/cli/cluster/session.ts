@@ -5,6 +5,7 @@ import type { Io } from "../io.js"
 import { whenAskedToStop } from "../run-until-stopped.js"
 import { runSession, type SessionFlags } from "../session.js"
 import { visible } from "../text.js"
+import type { ClientCore } from "../../../client/core.js"
 
 export interface ClusterFlags extends SessionFlags {
   readonly output: "table" | "json"
@@ -12,6 +13,8 @@ export interface ClusterFlags extends SessionFlags {
 
 export interface Session {
   readonly admin: Admin
+  /** For commands that read topics. */
+  readonly client?: ClientCore
   readonly env: Env
   /** Prints a progress line. */
   say(line: string): void

@@ -1,14 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { broker, cluster, partition, quorum } from "./fixtures/states.js"
-import {
-  contradictions,
-  differentClocks,
-  fewCopiesOfOffsets,
-  ineffective,
-  noneToSpare,
-  tooFewReplicas,
-} from "./warnings.js"
+import { broker, cluster, partition } from "./fixtures/states.js"
+import { contradictions, fewCopiesOfOffsets, ineffective, noneToSpare, tooFewReplicas } from "./warnings.js"
 
 test("a topic with fewer replicas than its min.insync.replicas is reported with the remedy", () => {
   assert.deepEqual(tooFewReplicas(cluster()), [])
@@ -52,22 +45,6 @@ test("a topic that the brokers create has too few replicas only if more brokers 
     assert.deepEqual(tooFewReplicas(cluster({ brokers: [broker(1)], partitions })), [])
     assert.match(tooFewReplicas(cluster({ brokers: [broker(1), broker(2)], partitions })).join(), /\(1 of 2\)/)
   }
-})
-
-test("brokers whose clocks differ are reported with the difference, without judging which is wrong", () => {
-  const warnings = (...aheadMs: number[]) =>
-    differentClocks(
-      cluster({
-        quorum: { ...quorum([]), clocks: aheadMs.map((ms, index) => ({ brokerId: index + 1, aheadMs: ms })) },
-      }),
-    ).join()
-  assert.equal(warnings() + warnings(0) + warnings(0, 59_000, 10), "")
-  assert.match(
-    warnings(5, 3 * 3_600_000, 0),
-    /^the clocks of brokers differ: broker 2 is 3h ahead of brokers 1, 3\. Which of them is right is unknown/,
-  )
-  assert.match(warnings(7_200_000, 0, 3_600_000), /: broker 3 is 1h, broker 1 is 2h ahead of broker 2\./)
-  for (const delayMs of [-400, -1, 1, 400]) assert.match(warnings(0, 3_600_000 + delayMs), /broker 2 is 1h ahead/)
 })
 
 const entry = (name: string, value: string, ...synonyms: [string, "dynamic-default-broker" | "static-broker"][]) => ({

@@ -1,9 +1,7 @@
 /**
  * Returns warnings about risks in a cluster that works: settings without effect, settings that differ between brokers,
- * too few replicas, clocks that differ, and failures of tiered storage.
+ * too few replicas, and translated mirrors that copy nothing. The nodes report all other warnings as conditions.
  *
- * `warningsOf` requests the settings and these failures from the brokers. Everything else comes from the given state
- * (`cluster-state.ts`).
  * A warning does not make a cluster unhealthy: correcting a settings file needs a restart, and a restart needs a
  * healthy cluster.
  */
@@ -12,9 +10,14 @@ import type { Admin, ConfigEntry } from "../../../client/index.js"
 import { topicConfigText } from "../../../core/config/config-layers.js"
 import { configTables } from "../../../core/config/config-tables.js"
 import { overruledSettings, overruledText } from "../../../core/config/overruled.js"
-import { durationText } from "../text.js"
 import type { ClusterState } from "../../../client/admin/cluster-state.js"
 import { brokerTimeoutMs } from "../../../client/admin/placement/read-state.js"
+import { ClientError } from "../../../client/errors.js"
+import { resultWithin } from "../../../core/env/waiting.js"
+import { conditionsOf } from "../../../services/mirror/translated/condition.js"
+import { TranslatedMirrors } from "../../../services/mirror/translated/mirrors.js"
+import { registryTopic } from "../../../services/mirror/translated/registry.js"
+import type { ClientCore } from "../../../client/core.js"
 
 /** Topics that are listed for each warning. */
 const topicsNamedMax = 10
@@ -22,8 +25,6 @@ const consumerOffsetsTopic = "__consumer_offsets"
 const shareStateTopic = "__share_group_state"
 const transactionStateTopic = "__transaction_state"
 const remoteMetadataTopic = "__remote_log_metadata"
-/** Smaller differences are ignored, because the brokers' reports take some time. */
-const clockSkewMsMax = 60_000
 /** Kafka's default of offsets.topic.replication.factor. */
 const offsetsReplicas = 3
 
@@ -40,30 +41,23 @@ export async function warningsOf(admin: Admin, state: ClusterState): Promise<str
     ...tooFewReplicas(state),
     ...noneToSpare(state),
     ...fewCopiesOfOffsets(state),
-    ...differentClocks(state),
     ...configs.flatMap(ineffective),
     ...contradictions(configs),
-    ...(await tieredProblems(admin, state)),
   ]
 }
 
-async function tieredProblems(admin: Admin, { partitions }: ClusterState): Promise<string[]> {
-  const names = new Set(partitions.map(({ topic }) => topic))
-  if (!names.has(remoteMetadataTopic) || !(await admin.capabilities()).describesRemoteLogs) return []
-  const options = { timeoutMs: brokerTimeoutMs }
-  const asked = [...names].map((name) => ({ type: "topic" as const, name, keys: ["remote.storage.enable"] }))
-  const tiered = new Set(
-    (await admin.describeConfigs(asked, options)).flatMap((each) =>
-      each.error === undefined && each.configs[0]?.value?.trim().toLowerCase() === "true" ? [each.name] : [],
-    ),
+/** No broker knows these mirrors. Their runners report the same as `ottla_condition`. */
+export async function stalledTranslatedMirrors(client: ClientCore, { partitions }: Pick<ClusterState, "partitions">): Promise<string[]> {
+  if (!partitions.some(({ topic }) => topic === registryTopic)) return []
+  const unknown = (why: string) => [`the state of the translated mirrors cannot be read: ${why}`]
+  const reading = new TranslatedMirrors(client).describeAll().then(
+    (mirrors) => mirrors.flatMap(conditionsOf).map(({ text, remedy }) => `${text}. Remedy: ${remedy}`),
+    (error: unknown) => {
+      if (!(error instanceof ClientError)) throw error
+      return error.code.endsWith("_AUTHORIZATION_FAILED") ? [] : unknown(error.message)
+    },
   )
-  const led = partitions.filter(({ topic, leader }) => tiered.has(topic) && leader >= 0)
-  const failing = (await admin.describeRemoteLogs(led, options)).flatMap((each) =>
-    each.error === undefined && each.problem !== null ? [each] : [],
-  )
-  if (failing.length === 0) return []
-  const topics = topicList([...new Set(failing.map(({ topic }) => topic))])
-  return [`tiered storage fails for ${topics}: ${failing[0]!.problem}. For details: ottla topic tier NAME`]
+  return (await resultWithin(client.env.timers, brokerTimeoutMs, reading)) ?? unknown("their topics do not respond")
 }
 
 export function tooFewReplicas({ partitions, brokers }: ClusterState): string[] {
@@ -106,29 +100,6 @@ function fewCopies({ brokers, partitions }: ClusterState, name: string, content:
   if (fewest >= wanted) return []
   return [
     `${name}, ${content}, has ${fewest === 1 ? "1 replica" : `${fewest} replicas`} on ${brokers.length} brokers; groups stop when these brokers stop. Add replicas: ottla cluster reassign --topic ${name} --replication-factor ${wanted}`,
-  ]
-}
-
-/** Does not judge which clock is wrong: most brokers may use the same wrong time server. */
-export function differentClocks({ quorum }: ClusterState): string[] {
-  if (typeof quorum === "string") return []
-  const groups: { readonly aheadMs: number; readonly ids: BrokerId[] }[] = []
-  for (const { brokerId, aheadMs } of [...quorum.clocks].sort((a, b) => a.aheadMs - b.aheadMs)) {
-    const last = groups.at(-1)
-    if (last !== undefined && aheadMs - last.aheadMs <= clockSkewMsMax) last.ids.push(brokerId)
-    else groups.push({ aheadMs, ids: [brokerId] })
-  }
-  const [behind, ...others] = groups
-  if (behind === undefined || others.length === 0) return []
-  const named = (ids: BrokerId[]) =>
-    `${ids.length === 1 ? "broker" : "brokers"} ${ids.sort((a, b) => a - b).join(", ")}`
-  // The measurement contains the delay of the network, so milliseconds have no meaning.
-  const rounded = (ms: number) => durationText(Math.round(ms / 1000) * 1000)
-  const differences = others.map(
-    ({ aheadMs, ids }) => `${named(ids)} ${ids.length === 1 ? "is" : "are"} ${rounded(aheadMs - behind.aheadMs)}`,
-  )
-  return [
-    `the clocks of brokers differ: ${differences.join(", ")} ahead of ${named(behind.ids)}. Which of them is right is unknown: check the time synchronization of all. Until they agree, old records may be deleted late`,
   ]
 }
 

@@ -22,7 +22,8 @@ export interface RunFlags extends SessionFlags, Omit<SourceFlags, "set"> {
   readonly metrics?: string
 }
 
-function samplesOf({ name: mirror, topics, counters }: Runner) {
+function samplesOf(runner: Runner) {
+  const { name: mirror, topics, counters } = runner
   const samples = new Samples({ mirror })
   const partitions = topics.flatMap(({ name, partitions }) => partitions.map((each) => ({ topic: name, ...each })))
   for (const { topic, partition, state, lagRecords, lagMs } of partitions) {
@@ -34,6 +35,7 @@ function samplesOf({ name: mirror, topics, counters }: Runner) {
     samples.add("ottla_mirror_partitions", partitions.filter((each) => each.state === state).length, { state })
   samples.add("ottla_mirror_bytes_total", counters.bytes)
   samples.add("ottla_mirror_errors_total", counters.errors)
+  samples.add("ottla_condition", runner.conditions().length > 0 ? 1 : 0, { kind: "mirror" })
   return samples.finish()
 }
 

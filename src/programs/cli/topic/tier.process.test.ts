@@ -40,7 +40,7 @@ test("topic tier shows what is stored where, and why copying fails; switching of
   assert.match(failing.err, /partition events-0: .*not a directory/)
   assert.match(failing.out, /^topic events: 0 B in .*tier, (\d+ B) on the disks of the leaders, \1 to copy\n/)
   const health = await broker.run(["cluster", "health"])
-  assert.match(health.out, /warning: tiered storage fails for events: .*not a directory.*\nhealthy/)
+  assert.match(health.out, /warning: node 1: tiered storage fails for events: .*not a directory.*\nhealthy/)
 
   renameSync(root, `${root}.file`)
   const copied = await tierUntil(({ code, out }) => code === 0 && /\n0 +1 +0-9 +1 +\d+ B +none +0 B +0 B\n/.test(out))

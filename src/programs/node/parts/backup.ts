@@ -18,7 +18,7 @@ import { PeerError } from "../../../core/net/peer.js"
 import type { Condition } from "../../../core/observe/conditions.js"
 import type { Samples } from "../../../core/observe/exposition.js"
 import type { WorkSlices } from "../../../core/observe/work-slices.js"
-import { Errors } from "../../../core/protocol/errors.js"
+import { Errors, errorName } from "../../../core/protocol/errors.js"
 import type { Tiering } from "../../../broker/replication/tiered/tiering.js"
 import type { BrokerPart, PartContext } from "./part.js"
 import type { ResponseOf } from "../../../core/protocol/message.js"
@@ -118,7 +118,7 @@ class Backups implements BrokerPart<"backup"> {
     const response = await send()
     const { errorCode, errorMessage } = response as ResponseOf<typeof endBackup>
     if (errorCode === Errors.NONE) return response as ResponseOf<typeof api>
-    throw new BackupError(`broker ${brokerId}: ${errorMessage ?? `error ${errorCode}`}`)
+    throw new BackupError(`broker ${brokerId}: ${errorMessage ?? errorName(errorCode)}`)
   }
 
   onServing(): void {

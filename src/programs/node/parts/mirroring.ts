@@ -57,6 +57,7 @@ export function mirroringPart(
       syncMirror: (request) => links.sync(request),
     },
     onMetadata: () => links.onMetadata(),
+    conditions: () => copying.conditions(),
     collect: (samples) => copying.collect(samples),
     stop() {
       links.stop()

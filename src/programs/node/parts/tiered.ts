@@ -27,6 +27,7 @@ import { ChunkCache } from "../../../broker/storage/tiered/chunk-cache.js"
 import { MarkedStore } from "../../../broker/storage/tiered/marked-store.js"
 import { ObjectReader } from "../../../broker/storage/tiered/object-reader.js"
 import type { BrokerPart, PartContext } from "./part.js"
+import type { Condition } from "../../../core/observe/conditions.js"
 
 /** Apache Kafka ignores a folder with this name in a log directory. */
 const cacheFolder = "remote-log-index-cache"
@@ -34,6 +35,7 @@ const quotaBurstMs = 1000
 /** The store is tested at most once in this time, and a request waits this long for the result. */
 const probeIntervalMs = 1000
 const probeWaitMs = 2000
+const topicsNamedMax = 10
 
 export const remoteMetadataTopicSettings = ({ metadataTopic }: TieredStorageConfig): InternalTopicSettings => ({
   numPartitions: metadataTopic.partitions,
@@ -64,6 +66,7 @@ export function tieredPart(context: PartContext, settings: TieredStorageConfig |
   return {
     services: { tiered },
     onServing: () => tiered?.onMetadata(),
+    conditions: () => tiered?.conditions() ?? [],
     collect: (samples, slices) => tiered?.collect(samples, slices),
     stop: () => tiered?.stop(),
   }
@@ -166,6 +169,22 @@ class TieredStorage implements TieredServices {
     return this.#probe === undefined
       ? this.#storeProblem
       : (this.#storeProblem ?? `${this.storeName} does not answer yet`)
+  }
+
+  /** Also tests the store again. The result counts from the next call on. */
+  conditions(): Condition[] {
+    const led = [...this.tiering.replicas()].filter(
+      ({ partition }) => partition.isLeader && partition.log.config.remoteStorage,
+    )
+    if (led.length === 0) return []
+    void this.storeProblem()
+    const failing = this.#storeProblem === undefined ? led.filter(({ problems }) => problems.size > 0) : led
+    if (failing.length === 0) return []
+    const topics = [...new Set(failing.map(({ partition }) => partition.topic))]
+    const names = topics.slice(0, topicsNamedMax).join(", ") + (topics.length > topicsNamedMax ? ", ..." : "")
+    const [problem = this.#storeProblem] = failing[0]!.problems.values()
+    const remedy = "see `ottla topic tier NAME`, and check the object store"
+    return [{ kind: "tiered-storage", level: "near", text: `tiered storage fails for ${names}: ${problem}`, remedy }]
   }
 
   get #intervalMs(): number {

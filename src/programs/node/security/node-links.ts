@@ -66,6 +66,9 @@ export function peersWith(options: ConnectionOptions): ConnectPeer {
     const peer = new PeerConnection(address, options)
     return {
       address,
+      get isAccepted() {
+        return peer.isAccepted
+      },
       request(api, request, limits) {
         const answer = peer.request(api, request, limits)
         answer.catch(complain)

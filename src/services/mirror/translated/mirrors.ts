@@ -268,13 +268,20 @@ export class TranslatedMirrors implements ComparingMirrors {
     })
   }
 
-  list(): Promise<MirrorSummary[]> {
+  async list(): Promise<MirrorSummary[]> {
+    return (await this.describeAll()).map(({ name, mode, source, topics, partitionsByState }) => ({
+      name,
+      mode,
+      source,
+      topics,
+      partitionsByState,
+    }))
+  }
+
+  describeAll(): Promise<MirrorDescription[]> {
     return this.#with(async (context) => {
-      const found: MirrorSummary[] = []
-      for (const definition of context.registry.definitions) {
-        const { name, mode, source, topics, partitionsByState } = await describe(context, definition.name)
-        found.push({ name, mode, source, topics, partitionsByState })
-      }
+      const found: MirrorDescription[] = []
+      for (const { name } of context.registry.definitions) found.push(await describe(context, name))
       return found.sort((a, b) => (a.name < b.name ? -1 : 1))
     })
   }

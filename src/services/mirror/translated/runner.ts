@@ -13,13 +13,15 @@ import { thrownText } from "../../../client/thrown-text.js"
 import { backoffMs, Pauses } from "../../../core/env/waiting.js"
 import { DeliveryError } from "./batch-writer.js"
 import type { Obstacle } from "./copy.js"
-import { mirroredTopicsOf } from "./description.js"
+import { descriptionOf, mirroredTopicsOf } from "./description.js"
 import type { Counters } from "./link.js"
 import { type Definition, Registry } from "./registry.js"
 import { Session } from "./session.js"
 import { checkedDefinition, settingsOf } from "./settings.js"
 import { Side } from "./side.js"
 import { reportEveryMs, silenceMsMax, StoredState, stateTopicOf } from "./stored-state.js"
+import type { Condition } from "../../../core/observe/conditions.js"
+import { conditionsOf } from "./condition.js"
 
 /** Creates a client of the source from the stored settings and local secrets. The runner closes it. */
 export type ConnectSource = (definition: Pick<Definition, "settings" | "secrets">) => Promise<ClientCore>
@@ -34,6 +36,8 @@ export class Runner {
   readonly #obstacles = new Map<string, Obstacle>()
   #session: Session | undefined
   #mirrorId: string | undefined
+  /** Describes the mirror as this runner has last read it. */
+  #describeStored: (() => MirrorDescription) | undefined
 
   constructor(
     private readonly destination: ClientCore,
@@ -49,6 +53,14 @@ export class Runner {
   get topics(): MirrorDescription["mirroredTopics"] {
     const progress = [...(this.#session?.link.copies.values() ?? [])].map((copy) => copy.progress)
     return mirroredTopicsOf(progress, this.destination.cluster.env.clock.wallMs())
+  }
+
+  /** What `ottla cluster health` reports about this mirror. */
+  conditions(): Condition[] {
+    const { name, topics: mirroredTopics } = this
+    if (this.#session !== undefined)
+      return conditionsOf({ name, mirroredTopics, sourceProblem: this.#session.sourceProblem })
+    return this.#describeStored === undefined ? [] : conditionsOf(this.#describeStored())
   }
 
   /** `run` resolves after the next transaction. */
@@ -97,6 +109,7 @@ export class Runner {
     const source = new Side(client)
     try {
       const stored = new StoredState(destination, stateTopicOf(definition))
+      this.#describeStored = () => descriptionOf(definition, registry, stored, env.clock.wallMs())
       await this.#awaitTurn(stored)
       if (this.#lifetime.isOver) return
       const obstacleOf = (key: string) => this.#obstacles.get(key) ?? this.#obstacles.set(key, {}).get(key)!

@@ -68,6 +68,10 @@ export class Session {
       })
   }
 
+  get sourceProblem(): string | null {
+    return this.#topics.sourceProblem
+  }
+
   /** Ends after the next transaction. */
   end(): void {
     this.link.lifetime.end()

@@ -5,7 +5,7 @@
  * `join.ts`, `sync.ts` and `leave.ts`. Every phase ends, either with the last member it waits for or by its timer.
  */
 import { invariant } from "../../../../core/base/assert.js"
-import { type ErrorCode, Errors } from "../../../../core/protocol/errors.js"
+import { type ErrorCode, Errors, errorName } from "../../../../core/protocol/errors.js"
 import { type GroupEvent, nothingToWrite, type Now, type GroupOutcome, type ShardContext } from "../contract.js"
 import { type ClassicGroup, noBytes } from "./classic-group.js"
 import type { ClassicMember, SyncResponse } from "./classic-member.js"
@@ -114,9 +114,9 @@ export class Rebalance {
         // This error can be ignored. If the coordinator moves now, the log still holds the last generation, and the
         // sessions of its members expire.
         if (error !== Errors.NONE)
-          this.context.log.log("warn", "the record of an empty group could not be written to the log", {
+          this.context.log.log("info", "the record of an empty group could not be written to the log", {
             groupId: group.groupId,
-            error,
+            error: errorName(error),
           })
       },
     }

@@ -4,7 +4,7 @@
  * The member keeps its place under a new member id. If nothing else has changed, no rebalance is needed. The new id is
  * sent only after the log holds it. Otherwise the old and the new member could both own the instance id after a crash.
  */
-import { Errors } from "../../../../core/protocol/errors.js"
+import { Errors, errorName } from "../../../../core/protocol/errors.js"
 import type { GroupOutcome, ShardContext } from "../contract.js"
 import type { ClassicGroup } from "./classic-group.js"
 import { ClassicMember, termsOf } from "./classic-member.js"
@@ -73,12 +73,12 @@ export class StaticJoin {
           group.answerJoin(member, { errorCode: writeError(error), memberId: "" })
           this.membership.replace(group, member, old, now)
           this.context.log.log(
-            "warn",
+            "info",
             "cannot write the new member id of a static member; the member keeps its old id",
             {
               groupId: group.groupId,
               instanceId: old.groupInstanceId,
-              error,
+              error: errorName(error),
             },
           )
           return

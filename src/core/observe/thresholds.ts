@@ -1,0 +1,27 @@
+/**
+ * Defines from when operators are warned of disks, certificates, mirrors, clocks and voters.
+ *
+ * Nodes and `ottla cluster health` apply these limits. The alert rules read the results and have no limits of their own.
+ */
+
+/** Below the 25 % that the sizing advises, and above the shares at which replicas are moved. */
+export const diskFreeShareMin = 0.2
+
+/** Warnings start this long before a certificate expires, but not before the last fifth of its validity. */
+export const certificateWarningMs = (validityMs: number): number => Math.min(30 * 86_400_000, validityMs / 5)
+
+/** A mirrored partition may have a problem for this long, for example while its source restarts. */
+export const mirrorStallMsMax = 60_000
+
+/** Smaller differences are ignored, because the brokers' reports take some time. */
+export const clockSkewMsMax = 60_000
+
+/** With fewer voters, a quorum has no majority when one of them stops. */
+export const votersMin = 3
+
+const voterSilentMsMax = 5000
+const voterLagMax = 1000
+
+/** Such a voter could not take over. `silentMs`: undefined if it has not fetched yet. */
+export const isVoterLagging = ({ lag, silentMs }: { lag: number; silentMs: number | undefined }): boolean =>
+  lag > voterLagMax || silentMs === undefined || silentMs > voterSilentMsMax
