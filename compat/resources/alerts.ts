@@ -14,7 +14,18 @@ import { until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
 import { Cluster } from "../cluster/cluster.js"
 import { plainNetwork } from "../cluster/open-network.js"
-import { atEnd, expect, expectEqual, freePort, repository, run, runOk, Skip, start, temporaryDirectory } from "../work.js"
+import {
+  atEnd,
+  expect,
+  expectEqual,
+  freePort,
+  repository,
+  run,
+  runOk,
+  Skip,
+  start,
+  temporaryDirectory,
+} from "../work.js"
 import { Prometheus } from "./prometheus.js"
 
 /** All durations of the rules are divided by this. */
@@ -69,7 +80,10 @@ const faults: readonly Fault[] = [
     async cause({ cluster, prometheus, runnerTarget }) {
       const mirror = (...args: string[]) => [ownProgram, "mirror", ...args, "-b", cluster.bootstrap]
       await runOk(process.execPath, mirror("create", "m", "--source", cluster.bootstrap, "--mode", "translated"))
-      const runner = new RunningTool("the runner", start(process.execPath, mirror("run", "m", "--metrics", runnerTarget)))
+      const runner = new RunningTool(
+        "the runner",
+        start(process.execPath, mirror("run", "m", "--metrics", runnerTarget)),
+      )
       await until("it is scraped", async () => (await prometheus.query('ottla_condition{mirror="m"}')).length > 0)
       await runner.kill()
     },
@@ -214,7 +228,10 @@ export const alerts: Check = {
     const client = new Client({ bootstrap: cluster.bootstrap, logger: {} })
     try {
       await cluster.start()
-      return await underLoad({ cluster, admin: client.admin(), prometheus, disk: directories[2]!, runnerTarget }, client)
+      return await underLoad(
+        { cluster, admin: client.admin(), prometheus, disk: directories[2]!, runnerTarget },
+        client,
+      )
     } finally {
       await client.close()
       await prometheus.process.kill()

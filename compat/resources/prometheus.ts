@@ -32,7 +32,10 @@ export class Prometheus {
     const config = {
       global: { scrape_interval: "3s", evaluation_interval: "1s" },
       rule_files: ["rules.yml"],
-      scrape_configs: [{ job_name: "cluster", static_configs: [{ targets }] }, { job_name: "runners", static_configs: [{ targets: runners }] }],
+      scrape_configs: [
+        { job_name: "cluster", static_configs: [{ targets }] },
+        { job_name: "runners", static_configs: [{ targets: runners }] },
+      ],
     }
     writeFileSync(join(cwd, "rules.yml"), rules)
     writeFileSync(join(cwd, "config.yml"), JSON.stringify(config))

@@ -1,7 +1,7 @@
 /**
  * Defines from when operators are warned of disks, certificates, mirrors, clocks and voters.
  *
- * Nodes and `ottla cluster health` apply these limits. The alert rules read the results and have no limits of their own.
+ * Nodes and `ottla cluster health` apply these limits. The alert rules only read the results.
  */
 
 /** Below the 25 % that the sizing advises, and above the shares at which replicas are moved. */

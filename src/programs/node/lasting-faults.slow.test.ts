@@ -113,8 +113,14 @@ test("a broker that sends heartbeats but that its followers cannot reach gives u
     assert.ok(await hasNoRole(t, id))
     const other = t.of(otherThan(id)).node!
     assert.deepEqual(
-      other.conditions().map(({ text }) => text),
-      [`cannot reach broker ${id}`],
+      t
+        .of((await quorum(t)).leaderId)
+        .node!.conditions()
+        .map(({ text }) => text),
+      [
+        `cannot reach broker ${id}`,
+        `broker ${id} has had to give up its leaderships: its link to another broker is broken`,
+      ],
     )
     const { offset } = other.image
     await t.passTime(40_000)

@@ -6,7 +6,7 @@ import type { Runner } from "../../../services/mirror/translated/runner.js"
 import { health } from "./queries.js"
 
 async function warnings({ admin, client }: Place): Promise<string> {
-  const { text, exitCode } = await health({ admin, client, env: client.env, say() {} })
+  const { text, exitCode } = await health({ admin, client, env: client.cluster.env, say() {} })
   assert.equal(exitCode, 0)
   return text.filter((line) => line.includes("mirror")).join()
 }

@@ -47,7 +47,10 @@ export async function warningsOf(admin: Admin, state: ClusterState): Promise<str
 }
 
 /** No broker knows these mirrors. Their runners report the same as `ottla_condition`. */
-export async function stalledTranslatedMirrors(client: ClientCore, { partitions }: Pick<ClusterState, "partitions">): Promise<string[]> {
+export async function stalledTranslatedMirrors(
+  client: ClientCore,
+  { partitions }: Pick<ClusterState, "partitions">,
+): Promise<string[]> {
   if (!partitions.some(({ topic }) => topic === registryTopic)) return []
   const unknown = (why: string) => [`the state of the translated mirrors cannot be read: ${why}`]
   const reading = new TranslatedMirrors(client).describeAll().then(
@@ -57,7 +60,9 @@ export async function stalledTranslatedMirrors(client: ClientCore, { partitions 
       return error.code.endsWith("_AUTHORIZATION_FAILED") ? [] : unknown(error.message)
     },
   )
-  return (await resultWithin(client.env.timers, brokerTimeoutMs, reading)) ?? unknown("their topics do not respond")
+  return (
+    (await resultWithin(client.cluster.env.timers, brokerTimeoutMs, reading)) ?? unknown("their topics do not respond")
+  )
 }
 
 export function tooFewReplicas({ partitions, brokers }: ClusterState): string[] {

@@ -30,6 +30,8 @@ export interface Quorum {
 
 export interface HealthProblem {
   readonly isSevere: boolean
+  /** The cluster is healthy in spite of it. */
+  readonly isWarning?: true
   /** A sentence. Commands are between backticks. */
   readonly text: string
   readonly brokers: readonly number[]

@@ -16,7 +16,7 @@ import type { Lookup } from "../../../client/lookup.js"
 /** Labels without names. */
 const openLabels = new Set([
   ..."node api partition route status quantile metric reason result listener quota limit older_than_seconds".split(" "),
-  ..."kind error budget type state".split(" "),
+  ..."kind error budget type state role id".split(" "),
 ])
 
 const hidden = (error: unknown): undefined => {

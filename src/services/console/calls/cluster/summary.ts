@@ -37,7 +37,7 @@ export async function summaryOf(user: UserClients): Promise<ClusterSummary> {
   const problems = [
     ...brokerProblems(brokers),
     ...found.map((each) => ("node" in each ? nodeProblemOf(each, true, brokers) : problemOf(each))),
-    ...health.warnings.map((each) => nodeProblemOf(each, false, brokers)),
+    ...health.warnings.map((each) => ({ ...nodeProblemOf(each, false, brokers), isWarning: true as const })),
   ]
   const own = topics.filter((topic) => !isInternal(topic))
   return {

@@ -5,7 +5,6 @@ import { href } from "../../kit/router.js"
 
 /** Sizes change slowly, and a broker needs time to add them up. */
 export const disksRefreshMs = 15_000
-export const fullPercent = 90
 
 export const BrokerLink = ({ id }: { readonly id: number }) => <a href={href(["brokers", id])}>Broker {id}</a>
 

@@ -3,7 +3,8 @@ import type { BrokerDisks, ClusterSummary, HealthProblem } from "../../../shared
 import { countText } from "../../kit/format.js"
 import { Note } from "../../kit/layout.js"
 import { href } from "../../kit/router.js"
-import { BrokerLink, fullPercent, usedPercent } from "../brokers/parts.js"
+import { BrokerLink, usedPercent } from "../brokers/parts.js"
+import { diskFreeShareMin } from "../../../../../core/observe/thresholds.js"
 
 function diskProblems({ id, directories }: BrokerDisks): HealthProblem[] {
   const problem = (isSevere: boolean, text: string) => [
@@ -13,7 +14,8 @@ function diskProblems({ id, directories }: BrokerDisks): HealthProblem[] {
   if (directories.some(({ isOffline }) => isOffline))
     return problem(true, `A log directory of broker ${id} is offline.`)
   const percent = Math.max(...directories.map((each) => usedPercent(each) ?? 0))
-  return percent >= fullPercent ? problem(false, `A disk of broker ${id} is ${percent} % full.`) : []
+  if (100 - percent >= 100 * diskFreeShareMin) return []
+  return problem(false, `A disk of broker ${id} is ${percent} % full.`).map((each) => ({ ...each, isWarning: true }))
 }
 
 export function Health({
@@ -29,7 +31,7 @@ export function Health({
   const problems = [...summary.problems, ...unnamed.flatMap(diskProblems)]
   return (
     <section class="stack tight" aria-label="Health" aria-live="polite">
-      {problems.length === 0 && (
+      {problems.every(({ isWarning }) => isWarning) && (
         <Note tone="good">
           <p>
             <strong>The cluster is healthy.</strong> All brokers are running, and all partitions that you may see have a
