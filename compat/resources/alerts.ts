@@ -79,7 +79,10 @@ const faults: readonly Fault[] = [
     health: /warning: the mirror m has not begun to copy: no runner is alive.*\nhealthy/s,
     async cause({ cluster, prometheus, runnerTarget }) {
       const mirror = (...args: string[]) => [ownProgram, "mirror", ...args, "-b", cluster.bootstrap]
-      await runOk(process.execPath, mirror("create", "m", "--source", cluster.bootstrap, "--mode", "translated"))
+      await runOk(
+        process.execPath,
+        mirror("create", "m", "--source", `127.0.0.1:${await freePort()}`, "--no-check", "--mode", "translated"),
+      )
       const runner = new RunningTool(
         "the runner",
         start(process.execPath, mirror("run", "m", "--metrics", runnerTarget)),

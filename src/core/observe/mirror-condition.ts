@@ -1,7 +1,7 @@
 /** Describes a mirror that copies nothing, in the same words for exact and translated mirrors. */
 import type { MirrorState } from "../protocol/mirror-states.js"
 import type { Condition } from "./conditions.js"
-import { mirrorStallMsMax } from "./thresholds.js"
+import { mirrorStallMsMax } from "../base/thresholds.js"
 
 export interface MirroredProgress {
   readonly state: MirrorState

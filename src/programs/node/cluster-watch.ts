@@ -7,7 +7,7 @@ import { durationText } from "../../core/base/format.js"
 import type { BrokerId } from "../../core/base/ids.js"
 import type { Condition } from "../../core/observe/conditions.js"
 import type { Samples } from "../../core/observe/exposition.js"
-import { clockSkewMsMax, isVoterLagging, votersMin } from "../../core/observe/thresholds.js"
+import { clockSkewMsMax, isVoterLagging, votersMin } from "../../core/base/thresholds.js"
 import { describeQuorum } from "../../core/protocol/messages/describe-quorum.js"
 
 /** Counts machines, because a further voter on the same machine stops together with the first. */

@@ -3,7 +3,7 @@ import { mebibytes } from "../../core/observe/budget.js"
 import type { Condition } from "../../core/observe/conditions.js"
 import type { LogManager } from "../../broker/storage/log-manager.js"
 import { ranks } from "../../broker/storage/space/rules.js"
-import { diskFreeShareMin } from "../../core/observe/thresholds.js"
+import { diskFreeShareMin } from "../../core/base/thresholds.js"
 
 export function* directoryConditions(logs: LogManager): Iterable<Condition> {
   for (const directory of logs.allDirectories) {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { BrokerClocks, clockKnownForMs } from "./broker-clocks.js"
-import { clockSkewMsMax } from "../../../core/observe/thresholds.js"
+import { clockSkewMsMax } from "../../../core/base/thresholds.js"
 
 const startMs = 1_700_000_000_000
 const skewMs = 2 * clockSkewMsMax

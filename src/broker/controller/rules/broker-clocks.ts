@@ -7,7 +7,7 @@
  * records too early. A broker whose clock is behind deletes records late, which loses nothing.
  */
 import type { BrokerId } from "../../../core/base/ids.js"
-import { clockSkewMsMax } from "../../../core/observe/thresholds.js"
+import { clockSkewMsMax } from "../../../core/base/thresholds.js"
 
 /** Older reports do not count. */
 export const clockKnownForMs = 300_000

@@ -1,7 +1,7 @@
 /** Finds the times at which a certificate, and the authorities that have signed it, expire. */
 import { X509Certificate } from "node:crypto"
 import type { TlsMaterial } from "../../env/tls.js"
-import { certificateWarningMs } from "../../observe/thresholds.js"
+import { certificateWarningMs } from "../../base/thresholds.js"
 
 /** Times are milliseconds since 1970. */
 export interface Validity {

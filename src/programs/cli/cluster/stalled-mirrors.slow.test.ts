@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { mirrorStallMsMax } from "../../../core/observe/thresholds.js"
+import { mirrorStallMsMax } from "../../../core/base/thresholds.js"
 import { type Place, withTwoClusters } from "../../../services/mirror/translated/fixtures/two-clusters.js"
 import type { Runner } from "../../../services/mirror/translated/runner.js"
 import { health } from "./queries.js"

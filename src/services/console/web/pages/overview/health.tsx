@@ -4,7 +4,7 @@ import { countText } from "../../kit/format.js"
 import { Note } from "../../kit/layout.js"
 import { href } from "../../kit/router.js"
 import { BrokerLink, usedPercent } from "../brokers/parts.js"
-import { diskFreeShareMin } from "../../../../../core/observe/thresholds.js"
+import { diskFreeShareMin } from "../../../../../core/base/thresholds.js"
 
 function diskProblems({ id, directories }: BrokerDisks): HealthProblem[] {
   const problem = (isSevere: boolean, text: string) => [
