@@ -22,6 +22,8 @@ export interface ConnectionKeeper {
   readonly watch: ResponseWatchdog
   /** A response has arrived. */
   heard(): void
+  /** A request has got no response. */
+  failed(error: PeerError): void
   /** A transfer of records has made no progress in its time. */
   timedOut(error: PeerError): void
   /** This side has closed the connection permanently. */
@@ -62,8 +64,9 @@ export class BrokerConnection extends PeerConnection {
       },
       (error: unknown) => {
         watch.answered()
-        if (error instanceof PeerError && error.code === "timed out" && !error.isUnsent && isTransfer(api))
-          this.keeper.timedOut(error)
+        if (!(error instanceof PeerError)) return
+        if (error.code !== "unsupported") this.keeper.failed(error)
+        if (error.code === "timed out" && !error.isUnsent && isTransfer(api)) this.keeper.timedOut(error)
       },
     )
     return this.observed.hasSubscribers ? this.#observe(api, asked) : asked

@@ -21,6 +21,8 @@ import { AuthenticationError, BrokerError, type ClientError, ClosedError, Connec
 import { type Observer, unobserved } from "./observer.js"
 import { Reachability } from "./reachability.js"
 import { TopicInterest, topicIdleMsMax } from "./topic-interest.js"
+import { AwaitedTopics } from "./awaited-topics.js"
+import { describeError, UnreachableAddresses } from "./unreachable-addresses.js"
 
 export interface ClusterOptions {
   readonly bootstrap: readonly PeerAddress[]
@@ -86,16 +88,26 @@ export class Cluster {
   #timer: Timer | undefined
   #isClosed = false
   readonly #reachability: Reachability | undefined
+  readonly #unreachable: UnreachableAddresses
+  readonly #awaited: AwaitedTopics
 
   constructor(
     readonly env: Env,
     readonly options: ClusterOptions,
     readonly observer: Observer = unobserved,
-    /** Receives a warning when no broker can be reached. Undefined: no warnings. */
+    /** Receives warnings of unreachable brokers and missing topics. Undefined: no warnings. */
     log?: Logger,
   ) {
     if (log !== undefined) this.#reachability = new Reachability(env, log, () => this.#connections.mustBeQuiet)
-    this.#connections = new Connections(env, options.clientId, options.requestTimeoutMs, observer, options.security)
+    const { bootstrap, clientId, requestTimeoutMs, security } = options
+    this.#unreachable = new UnreachableAddresses(env.clock, bootstrap, this.#brokers, log)
+    this.#awaited = new AwaitedTopics(env.clock, log)
+    this.#connections = new Connections(env, clientId, requestTimeoutMs, observer, this.#unreachable, security)
+  }
+
+  /** What keeps a reader of these topics waiting: unreachable brokers or a missing topic. Undefined: nothing. */
+  problemOf(topics: readonly string[]): string | undefined {
+    return this.#unreachable.outage ?? this.#awaited.problemOf(topics)
   }
 
   /** The last known metadata of a topic. The topic is part of the metadata requests as long as `interest` has it. */
@@ -179,6 +191,9 @@ export class Cluster {
       const { response, version } = await this.#describe(names)
       this.#take(response, version >= reliableEpochsVersion)
       this.#failure = undefined
+      const unknown = names.filter((name) => this.#topics.get(name)?.errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION)
+      const needed = unknown.length === 0 ? undefined : this.interest.needed()
+      this.#awaited.update(unknown.filter((name) => needed!.has(name)))
       // A topic without a leader is requested again after a pause, as long as it is in use.
       const unused = this.interest.unusedSince(this.#refreshedMs)
       const isComplete = names.every((name) => unused.has(name) || this.#topics.get(name)?.errorCode === Errors.NONE)
@@ -437,23 +452,4 @@ export class Cluster {
 
 function unsupported({ name }: Api, error: PeerError): BrokerError {
   return new BrokerError(Errors.UNSUPPORTED_VERSION, name, error.message)
-}
-
-/** Explains why a request failed. The text starts with the address. */
-export function describeError({ code, message }: PeerError, { host, port }: PeerAddress): string {
-  const place = `${host}:${port}`
-  // Messages of a connection start with the address, those of the operating system do not.
-  const what = message.startsWith(`${place} `) ? `it ${message.slice(place.length + 1)}` : message
-  switch (code) {
-    case "refused":
-      return `${place}: nothing listens there`
-    case "closed":
-      return `${place}: the connection was closed before a response arrived. The address may belong to a TLS listener, or not to a Kafka broker`
-    case "denied":
-      return message
-    case "malformed":
-      return `${place}: the server there is not a Kafka broker: ${what}`
-    default:
-      return `${place}: ${what}`
-  }
 }

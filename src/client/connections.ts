@@ -20,6 +20,7 @@ import { inBackground } from "./background.js"
 import { BrokerConnection, checkedIdleMs } from "./broker-connection.js"
 import type { Observer } from "./observer.js"
 import { ResponseWatchdog } from "./response-watchdog.js"
+import { describeError, placeOf, type UnreachableAddresses } from "./unreachable-addresses.js"
 
 /** Memory of responses that is kept for later ones. */
 const pooledBytesMax = 16 << 20
@@ -33,8 +34,6 @@ const acceptMsMax = 2_000
 const confirmationMsMax = 500
 /** Time between log lines about time-outs. */
 const warningIntervalMs = 30_000
-
-const nameOf = ({ host, port }: PeerAddress): string => `${host}:${port}`
 
 export class Connections {
   readonly #shared = new Map<string, BrokerConnection>()
@@ -53,6 +52,7 @@ export class Connections {
     clientId: string,
     private readonly requestTimeoutMs: number,
     private readonly observer: Observer,
+    private readonly unreachable: UnreachableAddresses,
     security?: ConnectionSecurity,
   ) {
     this.#options = { env, clientId, security, shared: new SharedReceiveBuffer(), pool: new FramePool(pooledBytesMax) }
@@ -61,7 +61,7 @@ export class Connections {
   /** Returns the connection of this name. Opens a new one if the address has changed. */
   shared(name: string, address: PeerAddress, ignoresProgress = false): BrokerConnection {
     const known = this.#shared.get(name)
-    if (known !== undefined && nameOf(known.address) === nameOf(address)) return known
+    if (known !== undefined && placeOf(known.address) === placeOf(address)) return known
     known?.close()
     const made = this.connect(address, ignoresProgress)
     this.#shared.set(name, made)
@@ -80,6 +80,7 @@ export class Connections {
   /** Opens a connection that is not shared. The caller closes it. */
   connect(address: PeerAddress, ignoresProgress = false): BrokerConnection {
     const quietMs = Math.min(quietMsMax, this.requestTimeoutMs)
+    const place = placeOf(address)
     const options = { ignoresProgress, watcher: this.observer.watcher, ...this.#options }
     const connection = new BrokerConnection(address, options, this.observer.request, {
       watch: new ResponseWatchdog(this.env, quietMs, () => {
@@ -88,7 +89,12 @@ export class Connections {
           inBackground(this.env, "checking whether a broker responds", this.#check(address))
       }),
       heard: () => {
-        if (this.#silent.size > 0) this.#silent.delete(nameOf(address))
+        if (this.#silent.size > 0) this.#silent.delete(place)
+        this.unreachable.heard(place)
+      },
+      failed: (error) => {
+        if (this.#open.has(connection) && !this.#isClosed)
+          this.unreachable.failed(place, describeError(error, address), error.code === "timed out")
       },
       timedOut: ({ message }) => this.#warn(message),
       closed: () => this.#open.delete(connection),
@@ -99,7 +105,7 @@ export class Connections {
 
   /** Whether the address did not pass its last check. */
   isSilent(address: PeerAddress): boolean {
-    return this.#silent.has(nameOf(address))
+    return this.#silent.has(placeOf(address))
   }
 
   /** Whether a broker currently throttles this client because of a quota. */
@@ -109,7 +115,7 @@ export class Connections {
   }
 
   async #check(address: PeerAddress): Promise<void> {
-    const name = nameOf(address)
+    const name = placeOf(address)
     if (this.#isClosed || this.#checked.has(name)) return
     this.#checked.add(name)
     const progressMs = this.#progressMs(name)
@@ -138,7 +144,7 @@ export class Connections {
   }
 
   #to(name: string): PeerConnection[] {
-    return [...this.#open].filter(({ address }) => nameOf(address) === name)
+    return [...this.#open].filter(({ address }) => placeOf(address) === name)
   }
 
   #progressMs(name: string): number {

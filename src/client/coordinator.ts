@@ -36,6 +36,10 @@ export class Coordinator {
     private readonly kind: keyof typeof kinds = "group",
   ) {}
 
+  get isKnown(): boolean {
+    return this.#address !== undefined
+  }
+
   get #name(): string {
     return `${kinds[this.kind].name} ${this.id}`
   }

@@ -46,8 +46,8 @@ test("an unknown option is refused with a list of the known ones", () =>
       /^brokers: a client has no such option. Its options are bootstrap, clientId/,
     )
     const client = new ClientCore(t.clients.env, { bootstrap: `${t.node.address}:9092`, clientId: undefined } as object)
-    refused(() => client.producer({ linger: 5 } as object), /^linger: .* lingerMs/)
-    refused(() => client.admin({ timeout: 5 } as object), /^timeout: .* timeoutMs/)
+    refused(() => client.producer({ lingers: 5 } as object), /^lingers: .* linger,/)
+    refused(() => client.admin({ timeOut: 5 } as object), /^timeOut: .* timeout$/)
     refused(() => client.consumer({ topics: ["t"], groupID: "g" } as object), /^groupID: a consumer has no such option/)
     refused(
       () => client.consumer({ topics: ["t"], groupId: "g", partitions: [] } as object),

@@ -22,6 +22,7 @@ import {
   type ClientOptions,
   compressionOption,
   type ConsumerConfig,
+  type ConsumerGroupConfig,
   excludesWaiting,
   isolatesRecords,
   type GroupConsumerConfig,
@@ -33,15 +34,16 @@ import {
   untilOption,
   isUntraced,
 } from "./options.js"
-import { refuseUnknownOptions } from "./option-names.js"
+import { checkedOptions } from "./option-names.js"
 import { type Observer, unobserved } from "./observer.js"
 import { Producer, type ProducerOptions } from "./producer/producer.js"
 import { TransactionalProducer } from "./producer/transactional-producer.js"
 import { DeadLetters, type DeadLetterOptions } from "./queue/dead-letters.js"
 import { linesTo } from "./logger.js"
 import { type FetchWaits, fetchWaits } from "./queue/fetch-plan.js"
-import { type QueueConfig, queueOptions, type QueueTopic, type RecordOf } from "./queue/options.js"
+import { type QueueConfig, queueOptions } from "./queue/options.js"
 import { Queue } from "./queue/queue.js"
+import { type ReadTopic, type RecordOf, topicsOption } from "./read-topics.js"
 import { connectionSecurity } from "./security-options.js"
 import { Tracing } from "./tracing/tracing.js"
 
@@ -64,6 +66,16 @@ function inFlightMax({ maxInFlightRequests, idempotent }: ProducerConfig, isIdem
   return limitOption("maxInFlightRequests", maxInFlightRequests, 5, 1, isIdempotent ? 5 : 1000)
 }
 
+interface WithoutGroup {
+  readonly group?: undefined
+  readonly groupId?: undefined
+}
+
+type AnyConsumerConfig = ConsumerConfig<ReadTopic> & {
+  readonly group?: string | undefined
+  readonly groupId?: string | undefined
+}
+
 export class ClientCore implements AsyncDisposable {
   /** @internal */
   readonly tracing: Tracing | undefined
@@ -84,8 +96,8 @@ export class ClientCore implements AsyncDisposable {
    * Without `logger`, there are no warnings about unreachable brokers, and without `tracing` no spans. `security`
    * replaces `tls` and `sasl`.
    */
-  constructor(env: Env, options: ClientOptions = {}, observer: Observer = unobserved, security?: ConnectionSecurity) {
-    refuseUnknownOptions("client", options)
+  constructor(env: Env, given: ClientOptions = {}, observer: Observer = unobserved, security?: ConnectionSecurity) {
+    const options = checkedOptions("client", given)
     const log = options.logger === undefined ? undefined : linesTo(options.logger)
     this.#log = log
     this.env = log === undefined ? env : { ...env, log }
@@ -119,16 +131,17 @@ export class ClientCore implements AsyncDisposable {
     const producer: Producer | TransactionalProducer =
       "transactionalId" in config && config.transactionalId !== undefined
         ? new TransactionalProducer(this.env, this.#cluster, this.#transactionOptions(config), closed)
-        : new Producer(this.env, this.#cluster, this.#producerOptions("producer", config), closed)
+        : new Producer(this.env, this.#cluster, this.#producerOptions(checkedOptions("producer", config)), closed)
     this.#open.add(producer)
     return producer
   }
 
-  #transactionOptions(config: TransactionalProducerConfig) {
+  #transactionOptions(given: TransactionalProducerConfig) {
+    const config = checkedOptions("transactional producer", given)
     const { transactionalId, transactionTimeoutMs } = config
     if (typeof transactionalId !== "string" || transactionalId === "")
       throw new ConfigError("transactionalId: it is empty. Use a different one for each running producer")
-    const options = this.#producerOptions("transactional producer", config)
+    const options = this.#producerOptions(config)
     if (!options.isIdempotent) throw new ConfigError('transactionalId: it needs idempotent: true and acks: "all"')
     return {
       ...options,
@@ -138,8 +151,7 @@ export class ClientCore implements AsyncDisposable {
     }
   }
 
-  #producerOptions(kind: "producer" | "transactional producer", config: ProducerConfig): ProducerOptions {
-    refuseUnknownOptions(kind, config)
+  #producerOptions(config: ProducerConfig): ProducerOptions {
     const { acks = "all" } = config
     if (acks !== "all" && acks !== 1 && acks !== 0)
       throw new ConfigError(`acks: ${String(acks)} is neither "all", 1 nor 0`)
@@ -170,24 +182,31 @@ export class ClientCore implements AsyncDisposable {
   }
 
   /**
-   * Creates a consumer. With `groupId`, it is a member of that group. Without, it reads the given topics or partitions
+   * Creates a consumer. With `group`, it is a member of that group. Without, it reads the given topics or partitions
    * and commits nothing. Errors: ConfigError.
    */
-  consumer(config: GroupConsumerConfig): GroupConsumer
-  consumer(config: ConsumerConfig & { readonly groupId?: undefined }): Consumer
-  consumer(config: ConsumerConfig | GroupConsumerConfig): Consumer | GroupConsumer {
-    const isMember = "groupId" in config && config.groupId !== undefined
+  consumer<const T extends ReadTopic>(
+    config: ConsumerGroupConfig<T> | GroupConsumerConfig<T>,
+  ): GroupConsumer<RecordOf<T>>
+  consumer<const T extends ReadTopic = string>(config: ConsumerConfig<T> & WithoutGroup): Consumer<RecordOf<T>>
+  consumer(config: ConsumerConfig & WithoutGroup): Consumer
+  consumer(given: AnyConsumerConfig): Consumer<unknown> | GroupConsumer<unknown> {
+    const isMember = (given.group ?? given.groupId) !== undefined
     if (this.#isClosed || (isMember && !this.#acceptsMembers)) throw new ClosedError("the client")
-    refuseUnknownOptions(isMember ? "consumer of a group" : "consumer", config)
-    const reading = this.#readingOptions(config)
-    const options = isMember ? groupConsumerOptions(config, reading) : { ...this.#readSet(config), ...reading }
+    const checked = checkedOptions(isMember ? "consumer of a group" : "consumer", given)
+    const { topics, typedTopics } = topicsOption(checked.topics ?? [])
+    const config = { ...checked, topics }
+    const reading = { ...this.#readingOptions(config), typedTopics }
+    const options = isMember
+      ? groupConsumerOptions(config as GroupConsumerConfig, reading)
+      : { ...this.#readSet(config), ...reading }
     // A misspelt topic must not be created: reading it to its end would succeed without records.
     const cluster = reading.until === undefined ? this.#cluster : this.#clusterWithoutCreation()
     const closed = () => {
       this.#open.delete(consumer)
       if (cluster !== this.#cluster) cluster.close()
     }
-    const consumer: Consumer | GroupConsumer =
+    const consumer: Consumer<unknown> | GroupConsumer<unknown> =
       "groupId" in options
         ? new GroupConsumer(this.env, cluster, options, closed, () => this.#deadLetterProducer())
         : new Consumer(this.env, cluster, options, closed)
@@ -199,7 +218,7 @@ export class ClientCore implements AsyncDisposable {
    * Creates a member of a share group. The members of a group share the records of its topics, also those of one
    * partition, and acknowledge each record separately. Errors: ConfigError.
    */
-  queue<const T extends QueueTopic>(config: QueueConfig<T>): Queue<RecordOf<T>> {
+  queue<const T extends ReadTopic>(config: QueueConfig<T>): Queue<RecordOf<T>> {
     if (!this.#acceptsMembers) throw new ClosedError("the client")
     const options = { ...queueOptions(config, answerBytesMax), waits: this.fetchWaits }
     const queue: Queue<RecordOf<T>> = new Queue(this.env, this.#cluster, options, {
@@ -232,7 +251,7 @@ export class ClientCore implements AsyncDisposable {
    * because the record may have fitted into its own topic only in that form.
    */
   #deadLetterProducer(limits: { readonly deliveryTimeoutMs?: number } = {}): Producer {
-    const options = this.#producerOptions("producer", {
+    const options = this.#producerOptions({
       ...limits,
       lingerMs: 0,
       maxRequestBytes: answerBytesMax,
@@ -300,14 +319,13 @@ export class ClientCore implements AsyncDisposable {
   /** Creates an admin client. Errors: ConfigError. */
   admin(config: AdminConfig = {}): Admin {
     if (this.#isClosed) throw new ClosedError("the client")
-    refuseUnknownOptions("admin", config)
     return new Admin(this.env, this.#cluster, {
-      timeoutMs: limitOption("timeoutMs", config.timeoutMs, 60_000),
+      timeoutMs: limitOption("timeoutMs", checkedOptions("admin", config).timeoutMs, 60_000),
       countLetters: async (queue, limits) => this.deadLetters(queue).countByTopic(limits),
     })
   }
 
-  get #members(): (GroupConsumer | Queue<unknown>)[] {
+  get #members(): (GroupConsumer<unknown> | Queue<unknown>)[] {
     return [...this.#open].filter((each) => each instanceof GroupConsumer || each instanceof Queue)
   }
 

@@ -59,6 +59,7 @@ type AvroPrimitive = "null" | "boolean" | "int" | "long" | "float" | "double" | 
 export type { AvroInput, AvroValue, JsonSchemaValue, RegistryOptions, SchemaOptions }
 export type { CompatibilityLevel } from "../core/schema/compatibility.js"
 export type { SchemaReference, SchemaType } from "../core/schema/format.js"
+export { type Closable, closeOnSignal } from "../core/env/node/close-on-signal.js"
 export { Decimal } from "../core/schema/typed/decimal.js"
 export { CalendarDate, TimeOfDay, Timestamp } from "../core/schema/typed/times.js"
 export type { SaslExchange, SaslLogin } from "../core/security/connection-security.js"
@@ -117,12 +118,14 @@ export {
   UnreadableError,
   withSecurityAdvice,
 } from "./errors.js"
+export type { Duration } from "./duration.js"
 export type { BatchEvent, RequestEvent, SendEvent } from "./observer.js"
 export type {
   AdminConfig,
   ClientLogger,
   ClientOptions,
   ConsumerConfig,
+  ConsumerGroupConfig,
   GroupConsumerConfig,
   ProducerConfig,
   TransactionalProducerConfig,
@@ -157,4 +160,5 @@ export type {
 } from "./schema/registry-client.js"
 export type { SecurityOptions, TlsOptions } from "./security-options.js"
 export type { StandardSchema } from "./standard-schema.js"
+export { readiness, type Status } from "./status.js"
 export { CodecError, Topic, topic, type TopicCodecs, type TypedProducerRecord, type TypedRecord } from "./topic.js"

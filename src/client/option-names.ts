@@ -12,7 +12,7 @@ import type {
   AdminConfig,
   ClientOptions,
   ConsumerConfig,
-  GroupConsumerConfig,
+  ConsumerGroupConfig,
   ProducerConfig,
   TransactionalProducerConfig,
 } from "./options.js"
@@ -21,16 +21,17 @@ import type { QueueConfig, QueueRunOptions, ReceiveOptions, ReleaseOptions } fro
 import type { SchemaOptions } from "./schema/options.js"
 import type { RegistryOptions } from "./schema/transport.js"
 import type { TlsOptions } from "./security-options.js"
+import { type ReleasedName, releasedNames, withReleasedNames } from "./released-names.js"
 
-type Names<T> = Readonly<Record<keyof T, true>>
+type Names<T> = Readonly<Record<Exclude<keyof T, ReleasedName>, true>>
 
 export const clientOptionNames: Names<ClientOptions> = {
   bootstrap: true,
   clientId: true,
-  requestTimeoutMs: true,
-  metadataMaxAgeMs: true,
-  retryBackoffMs: true,
-  retryBackoffMaxMs: true,
+  requestTimeout: true,
+  metadataMaxAge: true,
+  retryBackoff: true,
+  maxRetryBackoff: true,
   allowAutoTopicCreation: true,
   logger: true,
   tracing: true,
@@ -55,13 +56,13 @@ export const tlsOptionNames: Names<TlsOptions> = {
 const producer: Names<ProducerConfig> = {
   acks: true,
   idempotent: true,
-  lingerMs: true,
+  linger: true,
   batchBytes: true,
   maxRequestBytes: true,
   bufferBytes: true,
   maxInFlightRequests: true,
-  deliveryTimeoutMs: true,
-  maxBlockMs: true,
+  deliveryTimeout: true,
+  maxBlock: true,
   compression: true,
   compressionLevel: true,
 }
@@ -69,7 +70,7 @@ const producer: Names<ProducerConfig> = {
 const transactionalProducer: Names<TransactionalProducerConfig> = {
   ...producer,
   transactionalId: true,
-  transactionTimeoutMs: true,
+  transactionTimeout: true,
 }
 
 const consumer: Names<ConsumerConfig> = {
@@ -77,7 +78,7 @@ const consumer: Names<ConsumerConfig> = {
   partitions: true,
   from: true,
   until: true,
-  maxWaitMs: true,
+  maxWait: true,
   minBytes: true,
   maxBytes: true,
   maxPartitionBytes: true,
@@ -85,26 +86,26 @@ const consumer: Names<ConsumerConfig> = {
   isolationLevel: true,
   rack: true,
   checkCrcs: true,
-  maxBlockMs: true,
+  maxBlock: true,
 }
 
 const { partitions: _, ...shared } = consumer
-const groupConsumer: Names<GroupConsumerConfig> = {
+const groupConsumer: Names<ConsumerGroupConfig> = {
   ...shared,
-  groupId: true,
+  group: true,
   autoCommit: true,
-  autoCommitIntervalMs: true,
+  autoCommitInterval: true,
   groupProtocol: true,
   groupInstanceId: true,
-  sessionTimeoutMs: true,
-  heartbeatIntervalMs: true,
-  maxPollIntervalMs: true,
-  rebalanceTimeoutMs: true,
+  sessionTimeout: true,
+  heartbeatInterval: true,
+  maxPollInterval: true,
+  rebalanceTimeout: true,
   assignors: true,
   groupRemoteAssignor: true,
 }
 
-const retry: Names<RetryOptions> = { attempts: true, delayMs: true, delayMaxMs: true, when: true }
+const retry: Names<RetryOptions> = { attempts: true, delay: true, maxDelay: true, when: true }
 
 const queue: Names<QueueConfig> = {
   group: true,
@@ -112,16 +113,16 @@ const queue: Names<QueueConfig> = {
   from: true,
   isolationLevel: true,
   maxBytes: true,
-  maxBlockMs: true,
+  maxBlock: true,
 }
 
 const queueRun: Names<QueueRunOptions> = {
-  timeoutMs: true,
+  timeout: true,
   concurrency: true,
   retry: true,
   deadLetterTopic: true,
   signal: true,
-  stopTimeoutMs: true,
+  stopTimeout: true,
 }
 
 const receive: Names<ReceiveOptions> = { max: true, wait: true, signal: true }
@@ -132,7 +133,7 @@ const deadLetters: Names<DeadLetterOptions> = { group: true, deadLetterTopic: tr
 
 const redrive: Names<RedriveOptions> = { max: true, ids: true, signal: true }
 
-const admin: Names<AdminConfig> = { timeoutMs: true }
+const admin: Names<AdminConfig> = { timeout: true }
 
 const newTopic: Names<NewTopic> = {
   name: true,
@@ -177,7 +178,7 @@ const registry: Names<RegistryOptions> = {
   password: true,
   token: true,
   tls: true,
-  timeoutMs: true,
+  timeout: true,
   retries: true,
 }
 
@@ -209,7 +210,14 @@ export function refuseUnknownOptions(of: keyof typeof all, given: object, ignore
     throw new ConfigError(
       `the options of a ${of} are an object, not ${typeof given === "string" ? "a text" : String(given)}. Its options are ${Object.keys(all[of]).join(", ")}`,
     )
+  const accepted = [...ignored, ...Object.values(releasedNames[of as keyof typeof releasedNames] ?? {})]
   for (const [name, value] of Object.entries(given))
-    if (value !== undefined && !Object.hasOwn(all[of], name) && !ignored.includes(name))
+    if (value !== undefined && !Object.hasOwn(all[of], name) && !accepted.includes(name))
       throw new ConfigError(`${name}: a ${of} has no such option. Its options are ${Object.keys(all[of]).join(", ")}`)
+}
+
+/** Refuses unknown options, and returns the others as `withReleasedNames` does. Errors: ConfigError. */
+export function checkedOptions<T extends object>(of: keyof typeof all & keyof typeof releasedNames, given: T): T {
+  refuseUnknownOptions(of, given)
+  return withReleasedNames(of, given)
 }

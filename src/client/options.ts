@@ -1,13 +1,23 @@
 /**
  * The options of the client, producers, consumers and admin clients, and the functions that check them.
  *
- * Most defaults match Kafka's Java client.
+ * Most defaults match Kafka's Java client. A duration is a text such as "30s", or a number of milliseconds.
  */
 import { type CompressionType, compressionTypes } from "../core/protocol/batch-header.js"
 import type { PeerAddress } from "../core/net/peer.js"
 import type { Until } from "./consumer/fetcher.js"
 import { ConfigError, optionError } from "./errors.js"
 import type { SecurityOptions } from "./security-options.js"
+import type { Duration } from "./duration.js"
+import type { ReadTopic } from "./read-topics.js"
+import type {
+  ReleasedClientOptions,
+  ReleasedConsumerOptions,
+  ReleasedMemberOptions,
+  ReleasedProducerOptions,
+  ReleasedTimeout,
+  ReleasedTransactionOptions,
+} from "./released-names.js"
 
 /**
  * Receives the log lines of the client, for example `console` or a logger of winston or pino. A logger of pino gets the
@@ -20,19 +30,19 @@ export interface ClientLogger {
   error?(message: string, fields?: object): void
 }
 
-export interface ClientOptions extends SecurityOptions {
+export interface ClientOptions extends SecurityOptions, ReleasedClientOptions {
   /** Addresses of brokers, as an array or separated by commas. Default: 127.0.0.1:9092. */
   readonly bootstrap?: string | readonly string[]
   /** Name of the client in the broker's logs and metrics. Default: "ottla". */
   readonly clientId?: string
-  /** Time limit of one request. Default: 30,000. */
-  readonly requestTimeoutMs?: number
-  /** Age at which the list of brokers and topics is requested again. Default: 300,000. */
-  readonly metadataMaxAgeMs?: number
-  /** First pause between attempts. It doubles each time, up to `retryBackoffMaxMs`. Default: 100. */
-  readonly retryBackoffMs?: number
-  /** Longest pause between attempts. Default: 1,000. */
-  readonly retryBackoffMaxMs?: number
+  /** Time limit of one request. Default: "30s". */
+  readonly requestTimeout?: Duration
+  /** Age at which the list of brokers and topics is requested again. Default: "5m". */
+  readonly metadataMaxAge?: Duration
+  /** First pause between attempts. It doubles each time, up to `maxRetryBackoff`. Default: "100ms". */
+  readonly retryBackoff?: Duration
+  /** Longest pause between attempts. Default: "1s". */
+  readonly maxRetryBackoff?: Duration
   /** Creates missing topics if the broker allows it. Default: true. */
   readonly allowAutoTopicCreation?: boolean
   /** Default: lines of level `info` and above are written to standard error. */
@@ -41,7 +51,7 @@ export interface ClientOptions extends SecurityOptions {
   readonly tracing?: boolean
 }
 
-export interface ProducerConfig {
+export interface ProducerConfig extends ReleasedProducerOptions {
   /**
    * "all" (default): all in-sync replicas have the record. 1: the leader has it. 0: no response; the returned offset is
    * -1n.
@@ -49,8 +59,8 @@ export interface ProducerConfig {
   readonly acks?: "all" | 1 | 0
   /** Stores each record once and in order. Default: true with acks "all". */
   readonly idempotent?: boolean
-  /** How long a batch waits for more records. Default: 5. */
-  readonly lingerMs?: number
+  /** How long a batch waits for more records. Default: "5ms". */
+  readonly linger?: Duration
   /** Size of a batch. Default: 16 KiB, and for an idempotent producer 256 KiB while full batches wait. */
   readonly batchBytes?: number
   /** Size of the largest request, and so of the largest record. Default: 1 MiB. */
@@ -63,12 +73,12 @@ export interface ProducerConfig {
    */
   readonly maxInFlightRequests?: number
   /**
-   * Longest time from `send` to its result. Default: 120,000 in addition to the wait for memory or for the topic, which
-   * `maxBlockMs` limits.
+   * Longest time from `send` to its result. Default: "2m" in addition to the wait for memory or for the topic, which
+   * `maxBlock` limits.
    */
-  readonly deliveryTimeoutMs?: number
-  /** How long a record waits for memory or for its topic. Default: 60,000. */
-  readonly maxBlockMs?: number
+  readonly deliveryTimeout?: Duration
+  /** How long a record waits for memory or for its topic. Default: "1m". */
+  readonly maxBlock?: Duration
   /** "none" (default), "gzip", "snappy", "lz4" or "zstd". */
   readonly compression?: CompressionType
   /** Level of the chosen compression. Default: Kafka's. */
@@ -76,21 +86,23 @@ export interface ProducerConfig {
 }
 
 /** Options of a producer with transactions. `acks` is always "all". */
-export interface TransactionalProducerConfig extends Omit<ProducerConfig, "acks" | "idempotent"> {
+export interface TransactionalProducerConfig
+  extends Omit<ProducerConfig, "acks" | "idempotent">,
+    ReleasedTransactionOptions {
   /**
    * Identifies the producer across restarts. Each running producer needs its own. A new producer with the same id
    * aborts the transaction of the previous one, which can then send nothing more.
    */
   readonly transactionalId: string
-  /** The coordinator aborts a transaction that is open for longer. Default: 60,000. */
-  readonly transactionTimeoutMs?: number
+  /** The coordinator aborts a transaction that is open for longer. Default: "1m". */
+  readonly transactionTimeout?: Duration
   readonly acks?: "all"
   readonly idempotent?: true
 }
 
-export interface ConsumerConfig {
-  /** Topics to read, including partitions that are added later. */
-  readonly topics?: readonly string[]
+export interface ConsumerConfig<T extends ReadTopic = string> extends ReleasedConsumerOptions {
+  /** Names or typed topics. The records of a typed topic are decoded. Partitions that are added later are read too. */
+  readonly topics?: readonly T[]
   /** Single partitions to read. */
   readonly partitions?: readonly { readonly topic: string; readonly partition: number }[]
   /**
@@ -103,8 +115,8 @@ export interface ConsumerConfig {
    * timestamp, and at the latest at the present end ("latest"). Default: reading does not end.
    */
   readonly until?: Until
-  /** How long a broker waits for `minBytes`. Default: 500. */
-  readonly maxWaitMs?: number
+  /** How long a broker waits for `minBytes`. Default: "500ms". */
+  readonly maxWait?: Duration
   /** A broker responds when it has this number of bytes. Default: 1. */
   readonly minBytes?: number
   /** Size of one response. Default: 50 MiB. */
@@ -123,22 +135,24 @@ export interface ConsumerConfig {
   readonly rack?: string
   /** Verifies the checksums of records. Default: true. */
   readonly checkCrcs?: boolean
-  /** How long a topic may be missing. Default: 60,000. */
-  readonly maxBlockMs?: number
+  /** How long a topic may be missing. Default: "1m". */
+  readonly maxBlock?: Duration
 }
 
-/** Options of a consumer with `groupId`. Such a consumer reads whole topics. */
-export interface GroupConsumerConfig extends Omit<ConsumerConfig, "partitions"> {
-  /** Name of the group. */
-  readonly groupId: string
-  /** Topics to read, including partitions that are added later. */
-  readonly topics: readonly string[]
+/** Options of a consumer with `group`. Such a consumer reads whole topics. */
+export interface ConsumerGroupConfig<T extends ReadTopic = string>
+  extends Omit<ConsumerConfig, "partitions" | "topics">,
+    ReleasedMemberOptions {
+  /** The members of a group share the partitions, and continue at its committed offsets. */
+  readonly group: string
+  /** Names or typed topics. The records of a typed topic are decoded. Partitions that are added later are read too. */
+  readonly topics: readonly T[]
   /** Where reading starts in partitions without a committed offset. Default: as without a group. */
   readonly from?: NonNullable<ConsumerConfig["from"]>
   /** Commits processed records automatically. Default: true. */
   readonly autoCommit?: boolean
-  /** Time between automatic commits. Default: 5,000, and earlier when the consumer has nothing to do. */
-  readonly autoCommitIntervalMs?: number
+  /** Time between automatic commits. Default: "5s", and earlier when the consumer has nothing to do. */
+  readonly autoCommitInterval?: Duration
   /**
    * "classic" (default), or "consumer": KIP-848, in which the broker assigns partitions. All members of a group use the
    * same protocol. Brokers convert a group while its members are restarted with the other one.
@@ -150,19 +164,19 @@ export interface GroupConsumerConfig extends Omit<ConsumerConfig, "partitions"> 
    */
   readonly groupInstanceId?: string
   /**
-   * A member is removed after this time without a heartbeat. Default: 45,000. With groupProtocol "consumer" the broker
+   * A member is removed after this time without a heartbeat. Default: "45s". With groupProtocol "consumer" the broker
    * decides.
    */
-  readonly sessionTimeoutMs?: number
-  /** Time between heartbeats. Default: 3,000. With groupProtocol "consumer" the broker decides. */
-  readonly heartbeatIntervalMs?: number
+  readonly sessionTimeout?: Duration
+  /** Time between heartbeats. Default: "3s". With groupProtocol "consumer" the broker decides. */
+  readonly heartbeatInterval?: Duration
   /**
    * How long records may be processed before the next poll, or one record by a handler of `run`. A rebalance can take
-   * this long. Default: 300,000.
+   * this long. Default: "5m".
    */
-  readonly maxPollIntervalMs?: number
-  /** How long a rebalance waits for this member to give up partitions. Default: `maxPollIntervalMs`. */
-  readonly rebalanceTimeoutMs?: number
+  readonly maxPollInterval?: Duration
+  /** How long a rebalance waits for this member to give up partitions. Default: `maxPollInterval`. */
+  readonly rebalanceTimeout?: Duration
   /**
    * Assignors of the classic protocol in order of preference: "range", "roundrobin", "sticky", "cooperative-sticky".
    * Partitions are kept during a rebalance only if all are cooperative. Default: range, cooperative-sticky.
@@ -175,13 +189,19 @@ export interface GroupConsumerConfig extends Omit<ConsumerConfig, "partitions"> 
   readonly groupRemoteAssignor?: string
 }
 
-export interface AdminConfig {
-  /** Time limit of a call, including all attempts. Default: 60,000. */
-  readonly timeoutMs?: number
+/** @deprecated Use `ConsumerGroupConfig`, which has `group`. */
+export interface GroupConsumerConfig<T extends ReadTopic = string> extends Omit<ConsumerGroupConfig<T>, "group"> {
+  /** @deprecated Use `group`. */
+  readonly groupId: string
+}
+
+export interface AdminConfig extends ReleasedTimeout {
+  /** Time limit of a call, including all attempts. Default: "1m". */
+  readonly timeout?: Duration
 }
 
 /**
- * The key of an option of producers that is not exported from the package. With it, `deliveryTimeoutMs` does not
+ * The key of an option of producers that is not exported from the package. With it, `deliveryTimeout` does not
  * include the wait for memory or for the topic, as in Kafka's Java client.
  */
 export const excludesWaiting: unique symbol = Symbol("excludesWaiting")

@@ -54,7 +54,8 @@ export interface RecordSender {
   sendEncoded?(record: Promise<ProducerRecord>): Promise<RecordMetadata>
 }
 
-export class Topic<K, V, SentK = K, SentV = V> {
+/** `_Name` lets readers tell topics apart. No member has it, so topics with equal codecs can replace each other. */
+export class Topic<K, V, SentK = K, SentV = V, _Name extends string = string> {
   /**
    * For each producer, a promise that the next record waits for. Otherwise a record with a faster codec would be sent
    * first.
@@ -207,10 +208,10 @@ export class Topic<K, V, SentK = K, SentV = V> {
 }
 
 /** Creates a typed topic, for example `topic("orders", { key: string, value: json<Order>() })`. */
-export const topic = <K, V, SentK = K, SentV = V>(
-  name: string,
+export const topic = <K, V, SentK = K, SentV = V, Name extends string = string>(
+  name: Name,
   codecs: TopicCodecs<K, V, SentK, SentV>,
-): Topic<K, V, SentK, SentV> => new Topic(name, codecs)
+): Topic<K, V, SentK, SentV, Name> => new Topic(name, codecs)
 
 export const inTopic = <T, Sent>(codec: Codec<T, Sent>, context: CodecContext): TopicCodec<T, Sent> =>
   codec?.inTopic?.(context) ?? { encode: (value) => codec.encode(value), decode: (bytes) => codec.decode(bytes) }

@@ -11,7 +11,7 @@ import { isStartedThread, serveThread, startThread } from "../core/env/node/thre
 import { TestDriver, type TestDriverOptions } from "./driver/test-driver.js"
 import type { Topology } from "./dsl/topology.js"
 import { StreamsCore } from "./runtime/core.js"
-import type { StreamsOptions } from "./runtime/options.js"
+import type { StreamsConfig, StreamsOptions } from "./runtime/options.js"
 import { runWorker } from "./threads/worker.js"
 
 serveThread((port, loaded) =>
@@ -22,7 +22,7 @@ serveThread((port, loaded) =>
 export class Streams extends StreamsCore {
   readonly #logger: ClientLogger
 
-  constructor(topology: Topology, options: StreamsOptions) {
+  constructor(topology: Topology, options: StreamsConfig | StreamsOptions) {
     if (isStartedThread) throw new ConfigError("the module creates an application in a worker thread")
     const env = createNodeEnv({ native: false, timersKeepAlive: true })
     const to = (level: LogLevel) => (message: string, fields?: object) => env.log.log(level, message, { ...fields })
@@ -53,7 +53,9 @@ export const testTopology = (topology: Topology, options?: TestDriverOptions): T
 
 export { bytes, type Codec, json, string } from "../client/codecs.js"
 export type { Duration } from "../client/duration.js"
+export { readiness, type Status } from "../client/status.js"
 export { Topic, topic } from "../client/topic.js"
+export { closeOnSignal } from "../core/env/node/close-on-signal.js"
 export { double, int, long, type Windowed } from "./codecs.js"
 export { defaultCodec } from "./default-codec.js"
 export type { TestDriver, TestDriverOptions }
@@ -83,7 +85,7 @@ export type { QueryOf } from "./queries/app-reader.js"
 export { QueryError } from "./queries/local-stores.js"
 export type { QueryOptions } from "./queries/router.js"
 export type { TaskId, TaskOwner } from "./runtime/group-protocol.js"
-export type { RestoreEvent, StreamsOptions, StreamsState } from "./runtime/options.js"
+export type { RestoreEvent, StreamsConfig, StreamsOptions, StreamsState } from "./runtime/options.js"
 export type { KeyRange, KeyValueReader, KeyValueStore } from "./stores/key-value-store.js"
 export type { StoreEntry } from "./stores/logged-store.js"
 export type { SessionStore, TimeRange, WindowReader, WindowStore } from "./stores/window-store.js"

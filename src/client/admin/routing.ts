@@ -15,10 +15,12 @@ import { metadata } from "../../core/protocol/messages/metadata.js"
 import { type Abortable, unlessAborted } from "../abort.js"
 import type { Cluster } from "../cluster.js"
 import { AuthenticationError, BrokerError, ClientError, ClosedError, ConnectionError } from "../errors.js"
+import type { Duration } from "../duration.js"
+import { type ReleasedTimeout, withReleasedNames } from "../released-names.js"
 
-export interface CallOptions extends Abortable {
-  /** Time limit of the call, including all attempts. Default: the admin client's `timeoutMs`. */
-  readonly timeoutMs?: number
+export interface CallOptions extends Abortable, ReleasedTimeout {
+  /** Time limit of the call, including all attempts. Default: the admin client's `timeout`. */
+  readonly timeout?: Duration
 }
 
 export interface TopicPartition {
@@ -71,7 +73,8 @@ export class Routing {
     return this.env.random.uuid()
   }
 
-  begin({ timeoutMs = this.timeoutMs, signal }: CallOptions = {}): Call {
+  begin(options: CallOptions = {}): Call {
+    const { timeoutMs = this.timeoutMs, signal } = withReleasedNames("call", options)
     const beganMs = this.env.clock.monotonicMs()
     return { beganMs, deadlineMs: beganMs + timeoutMs, signal }
   }

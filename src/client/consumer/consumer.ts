@@ -4,12 +4,13 @@
  */
 import type { Env, Timer } from "../../core/env/env.js"
 import type { Cluster } from "../cluster.js"
-import type { FetcherOptions } from "./fetcher.js"
 import { MissingTopics } from "./missing-topics.js"
 import type { Reset } from "./position.js"
-import { RecordReader, type TopicPartition } from "./record-reader.js"
+import type { ConsumerRecord } from "./record.js"
+import { type ReaderOptions, RecordReader, type TopicPartition } from "./record-reader.js"
+import { type Status, starting, waiting, working } from "../status.js"
 
-export interface ConsumerOptions extends FetcherOptions {
+export interface ConsumerOptions extends ReaderOptions {
   readonly topics: readonly string[]
   readonly partitions: readonly TopicPartition[]
   readonly from: Reset
@@ -17,7 +18,7 @@ export interface ConsumerOptions extends FetcherOptions {
   readonly maxBlockMs: number
 }
 
-export class Consumer extends RecordReader {
+export class Consumer<R = ConsumerRecord> extends RecordReader<R> {
   readonly #missing: MissingTopics
   #timer: Timer | undefined
   #hasMissingTopics = false
@@ -72,6 +73,12 @@ export class Consumer extends RecordReader {
 
   protected override get hasItsPartitions(): boolean {
     return !this.#hasMissingTopics
+  }
+
+  protected override get readingStatus(): Status {
+    const problem = this.cluster.problemOf(this.options.topics)
+    if (problem !== undefined) return waiting(problem)
+    return this.#hasMissingTopics || this.cluster.views === 0 ? starting("the consumer looks for its topics") : working
   }
 
   protected override asked(): void {}

@@ -11,33 +11,41 @@ import type { BatchEvent, Observed } from "../observer.js"
 import { Fetcher, type FetcherOptions } from "./fetcher.js"
 import type { Position, Reset } from "./position.js"
 import type { ConsumerRecord } from "./record.js"
+import type { Duration } from "../duration.js"
+import { type ReleasedTimeout, withReleasedNames } from "../released-names.js"
+import type { ReadTopics } from "../read-topics.js"
+import { failed, type Status, stopped } from "../status.js"
 
 export interface TopicPartition {
   readonly topic: string
   readonly partition: number
 }
 
-export interface PollOptions {
+export interface PollOptions extends ReleasedTimeout {
   readonly max?: number
-  readonly timeoutMs?: number
+  readonly timeout?: Duration
   readonly signal?: AbortSignal
 }
 
 /** Default of `max`. */
 export const batchRecordsMax = 500
 
-export abstract class RecordReader implements AsyncDisposable {
+export interface ReaderOptions extends FetcherOptions, Pick<ReadTopics, "typedTopics"> {}
+
+export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposable {
   protected readonly fetcher: Fetcher
   readonly #observed: Observed<BatchEvent>
   #wake: (() => void) | undefined
   #failure: ClientError | undefined
+  /** The error of the last call that has read. */
+  #lastError: { readonly error: unknown } | undefined
   #isClosed = false
   #wasAtEnd = false
 
   constructor(
     protected readonly env: Env,
     cluster: Cluster,
-    private readonly fetcherOptions: FetcherOptions,
+    private readonly fetcherOptions: ReaderOptions,
   ) {
     this.#observed = cluster.observer.batch
     this.fetcher = new Fetcher(env, cluster, fetcherOptions, {
@@ -50,6 +58,23 @@ export abstract class RecordReader implements AsyncDisposable {
 
   /** The consumer knows all partitions that it has to read at the moment. */
   protected abstract get hasItsPartitions(): boolean
+
+  /** The status of a consumer that has neither stopped nor failed. */
+  protected abstract get readingStatus(): Status
+
+  /** What the consumer is doing, and why it is not working. */
+  get status(): Status {
+    if (this.#lastError !== undefined) return failed(this.#lastError.error)
+    return this.#isClosed ? stopped("the consumer is closed") : this.readingStatus
+  }
+
+  /**
+   * The status has this error until the program reads again.
+   * @internal
+   */
+  failedWith(error: unknown): void {
+    if (!(error instanceof ClosedError)) this.#lastError = { error }
+  }
 
   /** With the option `until`: all records before the end were returned. */
   get isAtEnd(): boolean {
@@ -92,18 +117,52 @@ export abstract class RecordReader implements AsyncDisposable {
 
   /**
    * Returns up to `max` records of one partition as soon as there are any. Their size is limited by `bufferBytes`, but
-   * at least one record is returned. The result is empty if `timeoutMs` is over, `signal` aborts or `isAtEnd`.
+   * at least one record is returned. The result is empty if `timeout` is over, `signal` aborts or `isAtEnd`.
    *
-   * Errors: UnreadableError for records that cannot be read, for each call until the next seek; BrokerError,
-   * TimeoutError, ConfigError and GroupError if this consumer cannot continue; ClosedError.
+   * Errors: UnreadableError for records that cannot be read, and CodecError for those that cannot be decoded, for
+   * each call until the next seek; SchemaRegistryError; BrokerError, TimeoutError, ConfigError and GroupError if
+   * this consumer cannot continue; ClosedError.
    */
-  async poll(options: PollOptions = {}): Promise<ConsumerRecord[]> {
+  async poll(options: PollOptions = {}): Promise<R[]> {
+    const given = options.timeout === undefined ? options : withReleasedNames("call", options)
     this.asked()
-    const { tracing } = this.fetcherOptions
-    return tracing?.look() ? tracing.poll(this.groupId, this.take(options), (record) => record) : this.take(options)
+    const { tracing, typedTopics } = this.fetcherOptions
+    try {
+      const taken = this.take(given)
+      const records = await (tracing?.look() ? tracing.poll(this.groupId, taken, (record) => record) : taken)
+      return (typedTopics.size === 0 ? records : await this.#decoded(records)) as R[]
+    } catch (error) {
+      this.failedWith(error)
+      throw error
+    }
+  }
+
+  /** Returns the records before the first one that cannot be decoded. The next poll starts with that one, and fails. */
+  async #decoded(records: readonly ConsumerRecord[]): Promise<readonly unknown[]> {
+    const typed = records.length === 0 ? undefined : this.fetcherOptions.typedTopics.get(records[0]!.topic)
+    if (typed === undefined) return records
+    const { topic, partition } = records[0]!
+    const position = this.positionOf(topic, partition)
+    const endOffset = position.offset
+    const decoded: unknown[] = []
+    try {
+      for (const record of records) decoded.push(await typed.decode(record))
+    } catch (error) {
+      const { offset } = records[decoded.length]!
+      // Meanwhile the partition may have moved to another member, or the program may have chosen another offset.
+      if (this.fetcher.position(topic, partition) === position && position.offset === endOffset) {
+        // `seek` of a group would count the returned records as processed.
+        if (decoded.length > 0) this.#seek(position, offset)
+        else this.seek(topic, partition, offset)
+      }
+      if (decoded.length === 0) throw error
+    }
+    if (this.#isClosed) throw new ClosedError("the consumer")
+    return decoded
   }
 
   protected async take({ max = batchRecordsMax, timeoutMs, signal }: PollOptions): Promise<ConsumerRecord[]> {
+    if (!this.#isClosed) this.#lastError = undefined
     let isOver = signal?.aborted === true
     let timer: Timer | undefined
     const end = () => {
@@ -168,13 +227,7 @@ export abstract class RecordReader implements AsyncDisposable {
   }
 
   /** Returns the records in batches of one partition, in order. Ends like `records`. */
-  async *batches({
-    max,
-    signal,
-  }: {
-    readonly max?: number
-    readonly signal?: AbortSignal
-  } = {}): AsyncGenerator<ConsumerRecord[]> {
+  async *batches({ max, signal }: { readonly max?: number; readonly signal?: AbortSignal } = {}): AsyncGenerator<R[]> {
     for (;;) {
       const records = await this.#next(max, signal)
       if (records === undefined) return
@@ -183,7 +236,7 @@ export abstract class RecordReader implements AsyncDisposable {
   }
 
   /** Returns the records one by one. Ends at `until`, when `signal` aborts, or when the consumer is closed. */
-  async *records({ signal }: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<ConsumerRecord> {
+  async *records({ signal }: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<R> {
     for (;;) {
       const record = (await this.#next(1, signal))?.[0]
       if (record === undefined) return
@@ -192,7 +245,7 @@ export abstract class RecordReader implements AsyncDisposable {
   }
 
   /** Returns undefined if the iteration has ended. */
-  async #next(max: number | undefined, signal: AbortSignal | undefined): Promise<ConsumerRecord[] | undefined> {
+  async #next(max: number | undefined, signal: AbortSignal | undefined): Promise<R[] | undefined> {
     const options = { ...(max !== undefined && { max }), ...(signal !== undefined && { signal }) }
     try {
       while (!this.#isClosed) {
@@ -208,7 +261,7 @@ export abstract class RecordReader implements AsyncDisposable {
     return undefined
   }
 
-  [Symbol.asyncIterator](): AsyncGenerator<ConsumerRecord> {
+  [Symbol.asyncIterator](): AsyncGenerator<R> {
     return this.records()
   }
 
@@ -225,7 +278,10 @@ export abstract class RecordReader implements AsyncDisposable {
 
   /** Continues reading at this position. Records that were read ahead are dropped. */
   seek(topic: string, partition: number, to: bigint | Reset): void {
-    const position = this.positionOf(topic, partition)
+    this.#seek(this.positionOf(topic, partition), to)
+  }
+
+  #seek(position: Position, to: bigint | Reset): void {
     if (typeof to === "bigint") position.seek(Number(to), position.epochFor(Number(to)))
     else position.resetTo(to)
     this.fetcher.stir()

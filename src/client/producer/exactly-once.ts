@@ -10,16 +10,18 @@ import type { ConsumerRecord } from "../consumer/record.js"
 import { limitOption } from "../options.js"
 import { ClosedError, ConfigError, TransactionError } from "../errors.js"
 import type { Transaction } from "./transaction.js"
+import type { Duration } from "../duration.js"
+import { type ReleasedProcessOptions, withReleasedNames } from "../released-names.js"
 
 /** Receives records of one partition. Their results are sent with the transaction. */
-export type RecordsHandler = (records: ConsumerRecord[], transaction: Transaction) => unknown
+export type RecordsHandler<R = ConsumerRecord> = (records: R[], transaction: Transaction) => unknown
 
-export interface ProcessOptions {
+export interface ProcessOptions extends ReleasedProcessOptions {
   /**
    * How long a transaction takes more records, if there are any. Longer transactions are more efficient, and their
-   * results are visible later. Default: 100.
+   * results are visible later. Default: "100ms".
    */
-  readonly commitIntervalMs?: number
+  readonly commitInterval?: Duration
   /** Largest number of records per call of the handler. Default: 500. */
   readonly max?: number
   /** Ends the loop without an error, after the current transaction. */
@@ -35,21 +37,22 @@ interface Pauses {
   pause(ms: number): Promise<void>
 }
 
-export async function processInTransactions(
+export async function processInTransactions<R>(
   env: Env,
   producer: Transactions,
   pauses: Pauses,
-  consumer: GroupConsumer,
-  handler: RecordsHandler,
-  { commitIntervalMs, max, signal }: ProcessOptions,
+  consumer: GroupConsumer<R>,
+  handler: RecordsHandler<R>,
+  options: ProcessOptions,
 ): Promise<void> {
+  const { commitIntervalMs, max, signal } = withReleasedNames("call of process", options)
   const intervalMs = limitOption("commitIntervalMs", commitIntervalMs, 100)
   const polling = { ...(max !== undefined && { max }), ...(signal !== undefined && { signal }) }
-  if (!("transactional" in consumer)) throw new ConfigError("the consumer has no groupId, so it cannot commit offsets")
+  if (!("transactional" in consumer)) throw new ConfigError("the consumer has no group, so it cannot commit offsets")
   const { transactional } = consumer
 
   /** Processes these records and those that arrive before the time is over. Returns the error of a poll. */
-  const processFrom = async (first: ConsumerRecord[], transaction: Transaction): Promise<unknown> => {
+  const processFrom = async (first: R[], transaction: Transaction): Promise<unknown> => {
     const endMs = env.clock.monotonicMs() + intervalMs
     let failure: unknown
     for (let records = first; records.length > 0; ) {

@@ -34,6 +34,7 @@ import { WaitingRecords } from "./waiting-records.js"
 import { topicRefusal } from "../topic-refusal.js"
 import type { Tracing } from "../tracing/tracing.js"
 import { TracedDelivery } from "../tracing/traced-delivery.js"
+import { type ReleasedTimeout, withReleasedNames } from "../released-names.js"
 
 export interface ProducerRecord {
   readonly topic: string
@@ -523,10 +524,11 @@ export class Producer implements AsyncDisposable {
   }
 
   /**
-   * Sends the remaining records for at most `timeoutMs` (default: `deliveryTimeoutMs`). Records that are left then fail
+   * Sends the remaining records for at most `timeout` (default: `deliveryTimeout`). Records that are left then fail
    * with ClosedError.
    */
-  close({ timeoutMs = this.options.deliveryTimeoutMs }: { readonly timeoutMs?: number } = {}): Promise<void> {
+  close(options: { readonly timeout?: Duration } & ReleasedTimeout = {}): Promise<void> {
+    const { timeoutMs = this.options.deliveryTimeoutMs } = withReleasedNames("call", options)
     this.#closing ??= this.#close(timeoutMs).finally(this.closed)
     return this.#closing
   }

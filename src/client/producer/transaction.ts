@@ -47,7 +47,7 @@ export interface Transaction {
    * Adds the offsets after the records that the consumer has returned. They are committed with the transaction, and
    * only if the partitions still belong to this consumer. After an abort, call `consumer.seekToCommitted()`.
    */
-  sendOffsets(from: GroupConsumer | GroupOffsetsToSend): Promise<void>
+  sendOffsets(from: GroupConsumer<unknown> | GroupOffsetsToSend): Promise<void>
   /** Resolves when the transaction is committed. After an error with the next step "retry", the result is not known. */
   commit(): Promise<void>
   /** Resolves when the transaction is aborted. */
@@ -238,12 +238,12 @@ export class OpenTransaction implements Transaction {
     }
   }
 
-  sendOffsets(from: GroupConsumer | GroupOffsetsToSend | OffsetsOfGroup): Promise<void> {
+  sendOffsets(from: GroupConsumer<unknown> | GroupOffsetsToSend | OffsetsOfGroup): Promise<void> {
     const refused = this.#lateRefusal()
     return this.#awaitedAtEnd(refused === undefined ? this.#sendOffsets(from) : Promise.reject(refused))
   }
 
-  async #sendOffsets(from: GroupConsumer | GroupOffsetsToSend | OffsetsOfGroup): Promise<void> {
+  async #sendOffsets(from: GroupConsumer<unknown> | GroupOffsetsToSend | OffsetsOfGroup): Promise<void> {
     const { requests, identity, isVersion2 } = this.parts
     try {
       const source =

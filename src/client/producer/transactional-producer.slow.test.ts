@@ -160,7 +160,7 @@ test("an option or consumer that transactions cannot use is refused, and the err
     const single = client().consumer({ topics: ["t"] }) as object as GroupConsumer
     await assert.rejects(
       create().process(single, () => {}),
-      /the consumer has no groupId/,
+      /the consumer has no group/,
     )
   }))
 

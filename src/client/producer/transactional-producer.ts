@@ -18,6 +18,7 @@ import { Producer, type ProducerOptions } from "./producer.js"
 import type { ProducerControl } from "./sender-transactions.js"
 import { asTransactionError, OpenTransaction, type Transaction, withStored } from "./transaction.js"
 import { type TransactionRequestOptions, TransactionRequests } from "./transaction-requests.js"
+import type { ConsumerRecord } from "../consumer/record.js"
 
 export interface TransactionalProducerOptions extends ProducerOptions, TransactionRequestOptions {
   readonly metadataMaxAgeMs: number
@@ -225,12 +226,22 @@ export class TransactionalProducer implements AsyncDisposable {
    * at the consumer's `until`, or after the current transaction when `signal` aborts or the consumer is closed.
    * Errors: the error of the handler, after its transaction is aborted; those of `poll`; TransactionError.
    */
-  async process(consumer: GroupConsumer, handler: RecordsHandler, options: ProcessOptions = {}): Promise<void> {
+  async process<R = ConsumerRecord>(
+    consumer: GroupConsumer<R>,
+    handler: RecordsHandler<R>,
+    options: ProcessOptions = {},
+  ): Promise<void> {
     this.#check()
     this.#identity ??= await this.#initialize()
-    const awaited: RecordsHandler = (records, transaction) => callAwaited(() => handler(records, transaction))
+    // Tracing reads only the fields that decoding leaves alone.
+    const awaited: RecordsHandler = (records, transaction) => callAwaited(() => handler(records as R[], transaction))
     const traced = this.options.tracing?.around(awaited, consumer.transactional?.groupId) ?? awaited
-    await processInTransactions(this.env, this, this.#requests, consumer, traced, options)
+    try {
+      await processInTransactions(this.env, this, this.#requests, consumer, traced as RecordsHandler<R>, options)
+    } catch (error) {
+      consumer.failedWith?.(error)
+      throw error
+    }
   }
 
   /** Aborts the open transaction, if there is one. */

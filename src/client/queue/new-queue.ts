@@ -5,11 +5,10 @@ import type { Cluster } from "../cluster.js"
 import { ClientError } from "../errors.js"
 import { ensureGroupSettings } from "./group-settings.js"
 import type { CheckedQueueConfig } from "./options.js"
+import { existingRecords, warningStepMs } from "../skipped-records.js"
 
 const isolationSetting = "share.isolation.level"
 const resetSetting = "share.auto.offset.reset"
-/** Time for each request of the warning, which must not keep a worker from starting. */
-const warningStepMs = 3_000
 
 /** For brokers without definitions of queues. Errors: retriable ones of the admin client. */
 export async function readCommittedIfNew(
@@ -54,17 +53,7 @@ export async function warnOfSkippedRecords(
     const partitions = unread.flatMap((each) =>
       each.error === undefined ? each.partitions.map(({ partition }) => ({ topic: each.name, partition })) : [],
     )
-    const starts = await admin.listOffsets(
-      partitions.map((each) => ({ ...each, at: "earliest" })),
-      call,
-    )
-    const skipped = new Map<string, bigint>()
-    for (const [index, end] of (await admin.listOffsets(partitions, call)).entries()) {
-      const start = starts[index]!
-      if (start.error === undefined && end.error === undefined && end.offset > start.offset)
-        skipped.set(end.topic, (skipped.get(end.topic) ?? 0n) + end.offset - start.offset)
-    }
-    for (const [topic, count] of skipped) {
+    for (const [topic, count] of await existingRecords(admin, partitions, call)) {
       const what = `the queue ${group} starts at the end of ${topic} and skips its existing records (up to ${count})`
       const advice = `A new queue reads them with from: "earliest" (--from earliest). To read them now, stop the workers and use ottla group seek`
       lines.push(`${what}. ${advice}`)

@@ -4,22 +4,13 @@ import type { RetryOptions } from "../consumer/group/failed-records.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import type { Duration } from "../duration.js"
 import { ConfigError } from "../errors.js"
-import { refuseUnknownOptions } from "../option-names.js"
+import { checkedOptions } from "../option-names.js"
 import { limitOption } from "../options.js"
 import type { GroupSettings } from "./group-settings.js"
+import { type ReadTopic, type ReadTopics, topicsOption } from "../read-topics.js"
+import type { ReleasedQueueOptions, ReleasedQueueRunOptions } from "../released-names.js"
 
-/** A typed topic. */
-export interface DecodingTopic<R = unknown> {
-  readonly name: string
-  decode(record: ConsumerRecord): Promise<R>
-}
-
-export type QueueTopic = string | DecodingTopic
-
-/** The records that a handler gets from such a topic. */
-export type RecordOf<T> = T extends DecodingTopic<infer R> ? R : ConsumerRecord
-
-export interface QueueConfig<T extends QueueTopic = QueueTopic> {
+export interface QueueConfig<T extends ReadTopic = ReadTopic> extends ReleasedQueueOptions {
   /** The name of the share group. No consumer group may have the same name. */
   readonly group: string
   /** Names, or typed topics. The handler of `run` gets the records of a typed topic decoded. */
@@ -33,8 +24,8 @@ export interface QueueConfig<T extends QueueTopic = QueueTopic> {
   readonly isolationLevel?: "read_uncommitted" | "read_committed" | undefined
   /** Size of a response. A single batch may be larger. Default: 50 MiB. */
   readonly maxBytes?: number
-  /** How long the queue waits for a missing topic, and for the brokers when it starts. Default: 60,000. */
-  readonly maxBlockMs?: number
+  /** How long the queue waits for a missing topic, and for the brokers when it starts. Default: "1m". */
+  readonly maxBlock?: Duration
 }
 
 export interface ReceiveOptions {
@@ -51,7 +42,7 @@ export interface ReleaseOptions {
 }
 
 export interface QueueContext {
-  /** Aborts when the lock of the record is lost, or when `timeoutMs` or `stopTimeoutMs` is over. */
+  /** Aborts when the lock of the record is lost, or when `timeout` or `stopTimeout` is over. */
   readonly signal: AbortSignal
   /** How often the group has got this record: 1 the first time. Deliveries to workers that crashed count too. */
   readonly attempt: number
@@ -59,7 +50,7 @@ export interface QueueContext {
 
 export type QueueHandler<R = ConsumerRecord> = (record: R, context: QueueContext) => unknown
 
-export interface QueueRunOptions {
+export interface QueueRunOptions extends ReleasedQueueRunOptions {
   /** Number of handlers at the same time. Default: 8. */
   readonly concurrency?: number | undefined
   /**
@@ -71,19 +62,17 @@ export interface QueueRunOptions {
    * Time for a call of the handler. Then its `signal` aborts, the attempt has failed with a TimeoutError, and the call
    * no longer counts for `concurrency`. Default: no limit.
    */
-  readonly timeoutMs?: number | undefined
+  readonly timeout?: Duration | undefined
   /** The topic for records whose last attempt has failed. Default: the group's name and ".dead-letters". */
   readonly deadLetterTopic?: string | ((record: ConsumerRecord) => string) | undefined
   /** Ends the run without an error, when the running handlers have finished. */
   readonly signal?: AbortSignal | undefined
-  /** How long running handlers may continue when the run ends. Their records are then released. Default: 30,000. */
-  readonly stopTimeoutMs?: number | undefined
+  /** How long running handlers may continue when the run ends. Their records are then released. Default: "30s". */
+  readonly stopTimeout?: Duration | undefined
 }
 
-export interface CheckedQueueConfig {
+export interface CheckedQueueConfig extends ReadTopics {
   readonly group: string
-  readonly topics: readonly string[]
-  readonly typedTopics: ReadonlyMap<string, DecodingTopic>
   readonly settings: GroupSettings
   readonly maxBytes: number
   readonly maxBlockMs: number
@@ -96,19 +85,12 @@ export function groupOption(group: string): string {
 }
 
 /** Errors: ConfigError. */
-export function queueOptions(config: QueueConfig, bytesMax: number): CheckedQueueConfig {
-  refuseUnknownOptions("queue", config)
+export function queueOptions(given: QueueConfig, bytesMax: number): CheckedQueueConfig {
+  const config = checkedOptions("queue", given)
   const { topics, from, isolationLevel } = config
   const group = groupOption(config.group)
   if (!Array.isArray(topics) || topics.length === 0) throw new ConfigError("topics: name at least one topic, in a list")
-  const typedTopics = new Map<string, DecodingTopic>()
-  const names = topics.map((topic: QueueTopic) => {
-    if (typeof topic === "string" && topic !== "") return topic
-    if (typeof topic === "string" || typeof topic?.decode !== "function")
-      throw new ConfigError(`topics: ${inspect(topic)} is neither the name of a topic nor a typed topic`)
-    typedTopics.set(topic.name, topic)
-    return topic.name
-  })
+  if (topics.includes("")) throw new ConfigError("topics: '' is neither the name of a topic nor a typed topic")
   if (from !== undefined && from !== "earliest" && from !== "latest")
     throw new ConfigError(
       `from: ${inspect(from)} is neither "earliest" nor "latest". To start at a time, set the offsets of the group`,
@@ -119,8 +101,7 @@ export function queueOptions(config: QueueConfig, bytesMax: number): CheckedQueu
     )
   return {
     group,
-    topics: [...new Set(names)],
-    typedTopics,
+    ...topicsOption(topics),
     settings: {
       ...(from !== undefined && { "share.auto.offset.reset": from }),
       ...(isolationLevel !== undefined && { "share.isolation.level": isolationLevel }),

@@ -13,10 +13,10 @@ import type { Admin } from "../admin/admin.js"
 import { goodbyeMs } from "../consumer/group/commits.js"
 import { FailedRecords, isTooLarge } from "../consumer/group/failed-records.js"
 import { ClientError, ConfigError, TimeoutError } from "../errors.js"
-import { refuseUnknownOptions } from "../option-names.js"
+import { checkedOptions } from "../option-names.js"
 import { limitOption, numberOption } from "../options.js"
 import type { Producer } from "../producer/producer.js"
-import { SchemaRegistryError } from "../schema/errors.js"
+import { isRegistryAway, registryPauseMs } from "../schema/errors.js"
 import { CodecError } from "../topic.js"
 import { deadLetterTopicOf } from "./dead-letters.js"
 import type { QueueDefiner } from "./define-queue.js"
@@ -52,7 +52,6 @@ const stopTimeoutMsDefault = 30_000
 const aloneMsDefault = 30_000
 /** Pause before a dead letter is sent again, after the producer has given up. */
 const deadLetterPauseMs = 1_000
-const registryPauseMs = 1_000
 
 export function attemptsUsedUp(deliveryCount: number): ClientError {
   const what = `no worker has finished the record in ${deliveryCount - 1} deliveries. The workers have crashed or stopped, or have lost the lock`
@@ -82,17 +81,16 @@ export class QueueRun implements Taker {
     private readonly options: QueueRunOptions,
   ) {
     if (typeof handler !== "function") throw new ConfigError("run: the handler is not a function")
-    refuseUnknownOptions("run of a queue", options)
+    const { timeoutMs = Number.POSITIVE_INFINITY, stopTimeoutMs } = checkedOptions("run of a queue", options)
     const { env, admin, config, producer, retryTopicOf } = parts
     const { group: groupId, topics } = config
     const { retry: given = {}, deadLetterTopic = deadLetterTopicOf(groupId) } = options
     const retry = typeof given === "object" && given ? { ...given, attempts: given.attempts ?? attemptsDefault } : given
     this.#concurrency = numberOption("concurrency", options.concurrency, concurrencyDefault, 1, recordsMax)
-    this.#stopTimeoutMs = limitOption("stopTimeoutMs", options.stopTimeoutMs, stopTimeoutMsDefault)
+    this.#stopTimeoutMs = limitOption("stopTimeoutMs", stopTimeoutMs, stopTimeoutMsDefault)
     this.#deadLetterTopic = deadLetterTopic
     this.#failures = new FailedRecords({ env, groupId, topics, producer, retryTopicOf }, { retry, deadLetterTopic })
     this.#attempts = new Attempts(env, admin, groupId, given.attempts)
-    const { timeoutMs = Number.POSITIVE_INFINITY } = options
     if (timeoutMs !== Number.POSITIVE_INFINITY) this.#timeoutMs = limitOption("timeoutMs", timeoutMs, 0, 1)
     this.#ahead = new FetchAhead(this.#concurrency)
     this.#gate = new StartGate({
@@ -114,6 +112,10 @@ export class QueueRun implements Taker {
 
   get ahead(): number {
     return this.#gate.mayHoldMore && !this.#stopping.signal.aborted ? this.#ahead.count : 0
+  }
+
+  get isStopping(): boolean {
+    return this.#stopping.signal.aborted
   }
 
   readonly stop = (): void => this.#stopping.abort()
@@ -219,7 +221,7 @@ export class QueueRun implements Taker {
         const decoded = await decode()
         if (!this.#ended.signal.aborted) return this.#call(job, decoded)
       } catch (error) {
-        if (!(error instanceof SchemaRegistryError) || !(error.retriable || error.status === 401)) throw error
+        if (!isRegistryAway(error)) throw error
         this.#failures.warn("a job waits for the schema registry", job.first.record, error, {})
         await pause(this.parts.env.timers, registryPauseMs, signal)
       }

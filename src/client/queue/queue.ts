@@ -29,6 +29,7 @@ import { type MemberOptions, ShareMember, type Taker } from "./share-member.js"
 import { noShareGroups } from "./share-membership.js"
 import { thrownText } from "../thrown-text.js"
 import type { Tracing } from "../tracing/tracing.js"
+import { failed, type Status, starting, stopped, waiting, working } from "../status.js"
 
 export interface QueueOwner {
   /** Creates a producer for dead letters, which the queue closes. */
@@ -57,6 +58,8 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
   #preparing: Promise<void> | undefined
   #hasJoined = false
   #run: { readonly run: QueueRun; readonly ended: Promise<void> } | undefined
+  /** How the last run has ended, until the program reads again. */
+  #runEnd: Status | undefined
   #closing: Promise<void> | undefined
 
   constructor(
@@ -70,6 +73,22 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
     const { group, topics, settings } = options
     const keepsIsolation = "share.isolation.level" in settings
     this.definer = new QueueDefiner(cluster, { group, topics, keepsIsolation }, this.#ended.signal)
+  }
+
+  /** What the queue is doing, and why it is not working. */
+  get status(): Status {
+    const { group, topics } = this.options
+    const member = this.#member
+    if (this.#runEnd?.state === "failed") return this.#runEnd
+    if (this.#closing !== undefined) return stopped("the queue is closed")
+    if (member.refusal !== undefined) return failed(member.refusal)
+    if (this.#runEnd !== undefined || this.#run?.run.isStopping) return stopped("the run has ended")
+    const problem = this.cluster.problemOf(topics)
+    if (problem !== undefined) return waiting(problem)
+    if (member.hasHadPartitions) return working
+    return starting(
+      this.#preparing === undefined ? "neither run nor receive has been called" : `the queue joins the group ${group}`,
+    )
   }
 
   get memberId(): string {
@@ -159,6 +178,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
     const max = numberOption("max", options.max, 1, 1, recordsMax)
     const waitMs = wait === Number.POSITIVE_INFINITY ? wait : durationMs(wait)
     if (this.#closing !== undefined) throw new ClosedError("the queue")
+    this.#runEnd = undefined
     // The call fails as a taker, so that `wait` also limits the time for joining.
     if (!this.#hasJoined) this.#join().catch(this.#member.failed)
     const received = receiveFrom(this.#member, max, waitMs, signal)
@@ -189,8 +209,13 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
       () => this.#join(),
     )
     this.#run = { run, ended }
+    this.#runEnd = undefined
     try {
       await ended
+      this.#runEnd = stopped("the run has ended")
+    } catch (error) {
+      this.#runEnd = failed(error)
+      throw error
     } finally {
       this.#run = undefined
     }

@@ -73,6 +73,7 @@ export class ShareMember implements SessionHost, KeeperHost {
   readonly retryTopics = new Set<string>()
   lockMs = lockMsDefault
   keepLocksMs = keepLocksMsDefault
+  hasHadPartitions = false
   /** Why the member has ended. */
   refusal: unknown
   /** Set while the takers store dead letters: they process this number of deliveries of a record. */
@@ -158,6 +159,7 @@ export class ShareMember implements SessionHost, KeeperHost {
     const { routes } = this
     const nowMs = this.env.clock.monotonicMs()
     if (!this.#isClosing) routes.update()
+    this.hasHadPartitions ||= routes.fetching.length > 0
     if (this.#aheadUntilMs > 0 && nowMs >= this.#aheadUntilMs) this.#giveBackReady()
     this.#handOut()
     this.#followAhead(nowMs)

@@ -62,3 +62,10 @@ export class SchemaMismatchError extends Error {
 /** Such as "schema 7 of subject orders-value". */
 export const schemaName = (id: number | string, subject: string | undefined): string =>
   `schema ${id}${subject === undefined ? "" : ` of subject ${subject}`}`
+
+/** Pause before a reader asks a registry again that is away. */
+export const registryPauseMs = 1_000
+
+/** The registry does not respond or refuses the login. A reader waits then, because no record is at fault. */
+export const isRegistryAway = (error: unknown): boolean =>
+  error instanceof SchemaRegistryError && (error.retriable || error.status === 401)

@@ -2,9 +2,11 @@
 import type { Env, NetworkError, WebMethod } from "../../core/env/env.js"
 import { backoffMs, pause } from "../../core/env/waiting.js"
 import { ConfigError, optionError } from "../errors.js"
-import { refuseUnknownOptions } from "../option-names.js"
+import { checkedOptions } from "../option-names.js"
 import { checkTls, type TlsOptions } from "../security-options.js"
 import { isRetriableStatus, SchemaRegistryError } from "./errors.js"
+import type { Duration } from "../duration.js"
+import type { ReleasedOptionalTimeout } from "../released-names.js"
 
 export interface RegistryResponse {
   readonly status: number
@@ -23,7 +25,7 @@ export const registryHeaders: Readonly<Record<string, string>> = {
   "confluent-accept-unknown-properties": "true",
 }
 
-export interface RegistryOptions {
+export interface RegistryOptions extends ReleasedOptionalTimeout {
   /** Addresses of one registry, as an array or separated by commas. They may contain `user:password@`. */
   readonly url: string | readonly string[]
   readonly username?: string | undefined
@@ -32,8 +34,8 @@ export interface RegistryOptions {
   readonly token?: string | (() => string | Promise<string>) | undefined
   /** For `https` addresses. Default: the public authorities are trusted. */
   readonly tls?: TlsOptions | undefined
-  /** Time limit of one attempt. Default: 15,000. */
-  readonly timeoutMs?: number | undefined
+  /** Time limit of one attempt. Default: "15s". */
+  readonly timeout?: Duration | undefined
   /** How often all addresses are tried again. Default: 3. */
   readonly retries?: number | undefined
 }
@@ -71,7 +73,6 @@ export function registryAddresses(urls: RegistryOptions["url"]): Address[] {
 }
 
 function check(options: RegistryOptions): void {
-  refuseUnknownOptions("schema registry", options)
   const { username, password, token, tls, timeoutMs = defaults.timeoutMs, retries = defaults.retries } = options
   if ((username === undefined) !== (password === undefined))
     throw optionError("registry", "give both username and password")
@@ -99,8 +100,9 @@ export async function authorizationOf({ username, password, token }: RegistryOpt
 /** Errors: ConfigError. The transport rejects with SchemaRegistryError. */
 export function webTransport(
   { web, timers, random }: Pick<Env, "web" | "timers" | "random">,
-  options: RegistryOptions,
+  given: RegistryOptions,
 ): RegistryTransport {
+  const options = checkedOptions("schema registry", given)
   check(options)
   if (web === undefined) throw optionError("registry", "the simulated network has no HTTP")
   const { tls, timeoutMs = defaults.timeoutMs, retries = defaults.retries } = options

@@ -25,7 +25,7 @@ import { copyObjects, putObjects, type StoredObjects } from "./stored-objects.js
 import { Observer, type RecordsOptions, type TopicSpec, type TopicState } from "./observer.js"
 import type { RealWorld } from "./real-world.js"
 import { manualClientDefaults, manualProducerDefaults, pauseMsMax } from "./short-pauses.js"
-import { TestStreams, type TestStreamsOptions } from "./streams.js"
+import { TestStreams, type TestStreamsConfig, type TestStreamsOptions } from "./streams.js"
 import { Until } from "./until.js"
 import type { RegistryClient } from "../../client/schema/registry-client.js"
 import type { TestRegistry } from "./registry.js"
@@ -204,7 +204,7 @@ export class Broker implements AsyncDisposable {
    * Starts a process of a stream application on a machine of its own, with the broker's network and clock. Closing the
    * broker closes it. Errors: those of `new Streams` and of its `start`.
    */
-  async streams(topology: Topology, options: TestStreamsOptions): Promise<TestStreams> {
+  async streams(topology: Topology, options: TestStreamsConfig | TestStreamsOptions): Promise<TestStreams> {
     this.#mustBeOpen()
     const { cluster, failures, applications } = this.parts
     const streams = new TestStreams(cluster, topology, options, (reason) => failures.push(reason))

@@ -8,10 +8,12 @@ import { thrownText } from "../../client/thrown-text.js"
 import type { SimulatedNode } from "../../core/sim/node.js"
 import type { Topology } from "../../streams/dsl/topology.js"
 import type { StreamsCore } from "../../streams/runtime/core.js"
-import type { StreamsOptions, StreamsState } from "../../streams/runtime/options.js"
+import type { StreamsConfig, StreamsOptions, StreamsState } from "../../streams/runtime/options.js"
 import type { TestCluster } from "./cluster.js"
 import { manualClientDefaults, manualProducerDefaults } from "./short-pauses.js"
 
+export type TestStreamsConfig = Omit<StreamsConfig, "bootstrap">
+/** @deprecated Use `TestStreamsConfig`, which has `group`. */
 export type TestStreamsOptions = Omit<StreamsOptions, "bootstrap">
 
 const runningStates: readonly StreamsState[] = ["restoring", "running", "rebalancing"]
@@ -30,7 +32,7 @@ export class TestStreams implements AsyncDisposable {
   constructor(
     private readonly cluster: TestCluster,
     private readonly topology: Topology,
-    private readonly options: TestStreamsOptions,
+    private readonly options: TestStreamsConfig | TestStreamsOptions,
     /** Called when a process stops by itself. */
     private readonly onFailed: (reason: string) => void,
   ) {

@@ -12,6 +12,8 @@ import { type Duration, durationMs } from "../../client/duration.js"
 
 export interface UntilOptions {
   /** Default: 10 s, measured by the broker's clock; then the state is also printed after 4 s of real time. */
+  readonly timeout?: Duration
+  /** @deprecated Use `timeout`. */
   readonly timeoutMs?: Duration
 }
 
@@ -91,11 +93,12 @@ export class Until {
     options: UntilOptions,
     { read, isThere, describe, isFinal = false }: Query<T>,
   ): Promise<T> {
-    const timeoutMs = durationMs(options.timeoutMs ?? defaultTimeoutMs)
+    const { timeout = options.timeoutMs } = options
+    const timeoutMs = durationMs(timeout ?? defaultTimeoutMs)
     const endMs = this.nowMs() + timeoutMs
     let last = "no state was read yet"
     const warn = () => this.real?.warn(`not reached after ${slowWaitMs} ms, still waiting: ${what}. ${last}`)
-    const slow = options.timeoutMs === undefined ? this.real?.after(slowWaitMs, warn, false) : undefined
+    const slow = timeout === undefined ? this.real?.after(slowWaitMs, warn, false) : undefined
     try {
       for (;;) {
         try {

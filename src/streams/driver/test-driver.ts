@@ -23,30 +23,29 @@ import type { Plan, Subtopology } from "../plan/plan.js"
 import type { ByteStore } from "../state/byte-store.js"
 import { MemoryStore } from "../state/memory-store.js"
 import { findStore, type Queryable, type ReaderOf, storeReader } from "../stores/queries.js"
+import { type ReleasedDriverOptions, releasedNames, withReleasedNames } from "../../client/released-names.js"
 
-export interface TestDriverOptions {
+export interface TestDriverOptions extends ReleasedDriverOptions {
   /** Of each topic, or by the name of the topic. With several, a test shows errors of partitioning. Default: 1. */
   readonly partitions?: number | Readonly<Record<string, number>> | undefined
   /** The start of the wall clock. Default: 0. */
   readonly now?: number | Date | undefined
   /** Default: "app". */
-  readonly applicationId?: string | undefined
+  readonly group?: string | undefined
   /** With a cache, a table sends one update per key and input. Default: 0. */
   readonly cacheBytes?: number | undefined
   readonly onError?: ErrorPolicy | undefined
   readonly deadLetterTopic?: string | undefined
   /** In real time. Default: 2 s. */
-  readonly functionTimeoutMs?: number | undefined
-  readonly idleTimeoutMs?: number | undefined
+  readonly timeout?: Duration | undefined
+  readonly idleTimeout?: Duration | undefined
   /** Default: no limit. */
-  readonly futureMsMax?: number | undefined
+  readonly maxFuture?: Duration | undefined
 }
 
-// biome-ignore format: one list
-const optionNames = [
-  "partitions", "now", "applicationId", "cacheBytes", "onError", "deadLetterTopic", "functionTimeoutMs", "idleTimeoutMs",
-  "futureMsMax",
-]
+const optionNames = ["partitions", "now", "cacheBytes", "onError", "deadLetterTopic"].concat(
+  ...Object.entries(releasedNames["test driver"]),
+)
 
 /** More records than this after one input mean that the topology writes to its own source without an end. */
 const recordsPerInputMax = 1_000_000
@@ -81,9 +80,10 @@ export class TestDriver {
   constructor(
     private readonly timers: Timers,
     topology: Topology,
-    options: TestDriverOptions = {},
+    config: TestDriverOptions = {},
   ) {
-    checkOptions("testTopology", options, optionNames)
+    checkOptions("testTopology", config, optionNames)
+    const options = withReleasedNames("test driver", config)
     const { partitions = 1, cacheBytes = 0, onError = "stop", deadLetterTopic, idleTimeoutMs } = options
     const { functionTimeoutMs = 2000, futureMsMax = Number.POSITIVE_INFINITY } = options
     this.#options = {

@@ -16,7 +16,7 @@ export interface Named {
 export interface CallOptions extends Named {
   /** Number of asynchronous calls at a time, in each task. Default: 16, and 1 for processors. */
   readonly concurrency?: number | undefined
-  /** Time limit of an asynchronous call. Default: the option `functionTimeoutMs` of the application. */
+  /** Time limit of an asynchronous call. Default: the option `timeout` of the application. */
   readonly timeout?: Duration | undefined
   readonly retry?:
     | {
@@ -25,10 +25,12 @@ export interface CallOptions extends Named {
         /** Before the second attempt. It doubles up to `maxDelay`. Default: 100 ms and 1 s. */
         readonly delay?: Duration | undefined
         readonly maxDelay?: Duration | undefined
-        /** Gets the source record after the last attempt. Default: `onError` decides. */
+        /** @deprecated Use `deadLetterTopic` beside `retry`. */
         readonly deadLetterTopic?: string | undefined
       }
     | undefined
+  /** Gets the source record after the last attempt. Default: `onError` decides. */
+  readonly deadLetterTopic?: string | undefined
 }
 
 /** Codecs for stores and internal topics. Default: that of the source topic while the type is the same. */
@@ -58,7 +60,7 @@ export interface WindowedTableOptions<K, V> extends Omit<TableOptions<K, V>, "ve
   readonly retention?: Duration | undefined
 }
 
-export const callOptionNames = ["name", "concurrency", "timeout", "retry"]
+export const callOptionNames = ["name", "concurrency", "timeout", "retry", "deadLetterTopic"]
 export const storageOptionNames = ["logged", "storage", "topicConfigs"]
 const storedNames = ["name", "store", "key", "value", ...storageOptionNames]
 export const tableOptionNames = [...storedNames, "versioned"]
@@ -105,7 +107,13 @@ export function milliseconds(option: string, duration: Duration, min = 0): numbe
 
 const concurrencyMax = 100_000
 
-export function callSettings({ concurrency, timeout, retry }: CallOptions, defaultConcurrency: number): CallSettings {
+export function callSettings(options: CallOptions, defaultConcurrency: number): CallSettings {
+  const {
+    concurrency,
+    timeout,
+    deadLetterTopic,
+    retry = deadLetterTopic === undefined ? undefined : { attempts: 1 },
+  } = options
   if (retry !== undefined) checkOptions("retry", retry, ["attempts", "delay", "maxDelay", "deadLetterTopic"])
   return {
     concurrency: wholeNumber("concurrency", concurrency ?? defaultConcurrency, 1, concurrencyMax),
@@ -114,7 +122,7 @@ export function callSettings({ concurrency, timeout, retry }: CallOptions, defau
       attempts: wholeNumber("attempts", retry.attempts ?? 3, 1),
       delayMs: milliseconds("delay", retry.delay ?? 100),
       delayMsMax: milliseconds("maxDelay", retry.maxDelay ?? Math.max(1000, milliseconds("delay", retry.delay ?? 0))),
-      deadLetterTopic: retry.deadLetterTopic,
+      deadLetterTopic: deadLetterTopic ?? retry.deadLetterTopic,
     },
   }
 }

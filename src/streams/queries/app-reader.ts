@@ -9,6 +9,7 @@ import type { TimeRange, WindowReader } from "../stores/window-store.js"
 import { type FoundStore, hasWindows } from "./local-stores.js"
 import { pageCodec, pageEntriesMax, type Read } from "./pages.js"
 import type { QueryOptions, Router } from "./router.js"
+import { withReleasedNames } from "../../client/released-names.js"
 
 type Asynchronous<Reader> = {
   [Call in keyof Reader]: Reader[Call] extends (...args: infer Args) => infer Result
@@ -39,7 +40,8 @@ export function checkRead(store: StorePlan, read: Read): void {
 }
 
 /** Errors: ConfigError. */
-export function appReader(router: Router, found: FoundStore, options: QueryOptions): QueryOf<string> {
+export function appReader(router: Router, found: FoundStore, given: QueryOptions): QueryOf<string> {
+  const options = withReleasedNames("call", given)
   for (const name of ["timeoutMs", "maxLag"] as const) limitOption(name, options[name], 0, 0)
   const { keys, decode } = pageCodec(found.store)
   const encoded = (key: unknown) => (key === undefined ? undefined : keys.encode(key))

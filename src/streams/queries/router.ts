@@ -10,10 +10,12 @@ import type { StreamThread } from "../runtime/thread.js"
 import { findStore } from "../stores/queries.js"
 import { type FoundStore, followsHash, partitionCountOf, QueryError } from "./local-stores.js"
 import { joinPages, type Page, type PageRequest, type Paging, type Read, readPage } from "./pages.js"
+import type { Duration } from "../../client/duration.js"
+import type { ReleasedOptionalTimeout } from "../../client/released-names.js"
 
-export interface QueryOptions {
-  /** How long a call waits for partitions that are moving or being restored. Default: 10,000. */
-  readonly timeoutMs?: number | undefined
+export interface QueryOptions extends ReleasedOptionalTimeout {
+  /** How long a call waits for partitions that are moving or being restored. Default: "10s". */
+  readonly timeout?: Duration | undefined
   /** A standby task may answer if the active one cannot. Its entries may be old. */
   readonly standby?: boolean | undefined
   /** With `standby`: how many records of its changelogs the task may lack. Default: 1,000. */

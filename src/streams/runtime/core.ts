@@ -18,9 +18,10 @@ import type { LocalState } from "../state/contract.js"
 import { findStore, type Queryable, type ReaderOf } from "../stores/queries.js"
 import { Workers } from "../threads/workers.js"
 import type { TaskOwner } from "./group-protocol.js"
-import { type Settings, type StreamsOptions, type StreamsState, settingsOf } from "./options.js"
+import { type Settings, type StreamsConfig, type StreamsOptions, type StreamsState, settingsOf } from "./options.js"
 import type { LocalTask } from "./task-slot.js"
 import { StreamThread, type ThreadEvents } from "./thread.js"
+import { failed, type Status, starting, stopped, waiting, waitingForMembers, working } from "../../client/status.js"
 
 /** What only a real process has. */
 export interface Platform {
@@ -32,6 +33,7 @@ export interface Platform {
 
 /** The first assignment of a new member is often empty, and the next one follows soon. */
 const withoutTasksMs = 3_000
+const restoringText = "the application restores its stores"
 
 export class StreamsCore implements AsyncDisposable {
   /** @internal */
@@ -41,7 +43,7 @@ export class StreamsCore implements AsyncDisposable {
   readonly #meter: Meter
   /** @internal */
   readonly router: Router
-  readonly #options: StreamsOptions
+  readonly #options: StreamsConfig | StreamsOptions
   readonly #settings: Settings
   readonly #platform: Platform
   #served: Served | undefined
@@ -52,6 +54,7 @@ export class StreamsCore implements AsyncDisposable {
   /** The first assignment has arrived, or the application has ended. */
   readonly #assigned = deferred()
   #hasStarted = false
+  #hasWorked = false
   readonly #ended = deferred()
   #isEnding = false
   #runs = 0
@@ -61,7 +64,7 @@ export class StreamsCore implements AsyncDisposable {
   constructor(
     env: Env,
     topology: Topology,
-    options: StreamsOptions,
+    options: StreamsConfig | StreamsOptions,
     loadLmdb?: () => unknown,
     platform: Platform = {},
   ) {
@@ -88,6 +91,23 @@ export class StreamsCore implements AsyncDisposable {
 
   get state(): StreamsState {
     return this.#state
+  }
+
+  /** What the application is doing, and why it is not working. `state` has the finer steps. */
+  get status(): Status {
+    const group = this.plan.applicationId
+    if (this.#failure !== undefined) return failed(this.#failure.error)
+    if (this.#isEnding) return stopped("the application is closed")
+    if (this.#state === "created") return starting("neither run nor start has been called")
+    const { outage } = this.#thread
+    if (outage !== undefined) return waiting(outage)
+    if (this.#state === "starting") return starting(`the application joins the group ${group}`)
+    if (this.#state === "rebalancing")
+      return waiting(`the application is out of the group ${group}, and joins it again`)
+    // Tasks also move to a process that has been serving for long. Its probe must not fail because of that.
+    if (this.#state === "restoring")
+      return this.#hasWorked ? { ...waiting(restoringText), ready: true } : starting(restoringText)
+    return this.#hasActiveTask ? working : waitingForMembers(`other members of the group ${group} have the tasks`)
   }
 
   /** Why the application has stopped. Undefined: it has not failed. */
@@ -244,15 +264,21 @@ export class StreamsCore implements AsyncDisposable {
     if (this.#isEnding || state === "starting") return
     this.#tasksTimer ??= this.#thread.env.timers.after(withoutTasksMs, () => this.#explainNoTasks())
     this.#hasStarted = true
+    this.#hasWorked ||= state === "running"
     this.#assigned.resolve()
     this.#become(state)
   }
 
-  #explainNoTasks(): void {
-    const hasActive =
+  get #hasActiveTask(): boolean {
+    return (
+      this.plan.subtopologies.length === 0 ||
       this.tasks.some(({ role }) => role === "active") ||
       this.#workers.all.some(({ metrics }) => metrics?.tasks.some(({ state }) => state !== "standby"))
-    if (hasActive || this.plan.subtopologies.length === 0) return
+    )
+  }
+
+  #explainNoTasks(): void {
+    if (this.#hasActiveTask) return
     this.#thread.env.log.log(
       "info",
       `this process has no active task yet, because other members of the group ${this.plan.applicationId} have them. ` +

@@ -12,7 +12,7 @@ const same = (line: string) => line
 test("wrong options are refused with their name", () => {
   const refused = (options: object, message: RegExp) =>
     assert.throws(() => settingsOf({ applicationId: "app", ...options } as StreamsOptions), { message })
-  refused({ comitIntervalMs: 1 }, /^comitIntervalMs: .* Did you mean commitIntervalMs\?/)
+  refused({ comitIntervalMs: 1 }, /^comitIntervalMs: .* Did you mean commitInterval\?/)
   refused({ applicationId: "a b" }, /^applicationId: "a b" is not a name/)
   refused({ processingGuarantee: "exactly_once_v2" }, /is not one of exactly_once, at_least_once/)
   refused({ onError: "deadLetter" }, /needs the option deadLetterTopic/)

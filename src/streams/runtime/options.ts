@@ -2,7 +2,7 @@
 import { closestName } from "../../core/base/closest-name.js"
 import { isValidTopicName } from "../../core/base/ids.js"
 import { ConfigError, optionError } from "../../client/errors.js"
-import { clientOptionNames, refuseUnknownOptions } from "../../client/option-names.js"
+import { checkedOptions, clientOptionNames } from "../../client/option-names.js"
 import {
   type ClientOptions,
   limitOption,
@@ -12,6 +12,14 @@ import {
 import type { ErrorPolicy } from "../errors.js"
 import { type HttpOptions, httpSettingsOf } from "../http/options.js"
 import type { RestoreProgress } from "../state/contract.js"
+import type { Duration } from "../../client/duration.js"
+import {
+  durationOption,
+  type ReleasedName,
+  type ReleasedStreamsOptions,
+  releasedNames,
+  withReleasedNames,
+} from "../../client/released-names.js"
 
 /**
  * "restoring": a task waits for its stores or offsets, while the others run. "rebalancing": the group has removed this
@@ -40,15 +48,15 @@ export interface Endpoint {
 
 export type StreamsProducerConfig = Omit<TransactionalProducerConfig, "transactionalId" | "acks" | "idempotent">
 
-export interface StreamsOptions extends ClientOptions {
+export interface StreamsConfig extends ClientOptions, ReleasedStreamsOptions {
   /** Name of the group, and prefix of the internal topics. All processes of an application have the same. */
-  readonly applicationId: string
+  readonly group: string
   /** Default: "exactly_once" if the brokers support transactions. */
   readonly processingGuarantee?: "exactly_once" | "at_least_once"
   /** Of source topics. Default: "read_committed", and "read_uncommitted" with "at_least_once". */
   readonly isolationLevel?: "read_committed" | "read_uncommitted"
-  /** Default: 100. With "at_least_once": 30,000, or 1,000 if there are windows behind a repartition topic. */
-  readonly commitIntervalMs?: number
+  /** Default: "100ms". With "at_least_once": "30s", or "1s" if there are windows behind a repartition topic. */
+  readonly commitInterval?: Duration
   /** Memory for updates of stores that wait for the next commit. 0: each update is sent. Default: 10 MiB per thread. */
   readonly cacheBytes?: number
   /** Where streams start in partitions without a committed offset. Default: "earliest". */
@@ -59,12 +67,12 @@ export interface StreamsOptions extends ClientOptions {
   readonly standbyReplicas?: number
   /** Of the internal topics. Default: the broker's. */
   readonly replicationFactor?: number
-  /** Tasks move after this time without a heartbeat. Default: 45,000, or the setting of a streams group. */
-  readonly sessionTimeoutMs?: number
+  /** Tasks move after this time without a heartbeat. Default: "45s", or the setting of a streams group. */
+  readonly sessionTimeout?: Duration
   /** How long a task waits for a topic without records while another one has some. -1: never. Default: 0. */
-  readonly maxTaskIdleMs?: number
-  /** The application stops if it cannot reach the brokers or cannot commit for this time. Default: 300,000. */
-  readonly taskTimeoutMs?: number
+  readonly maxTaskIdle?: Duration
+  /** The application stops if it cannot reach the brokers or cannot commit for this time. Default: "5m". */
+  readonly taskTimeout?: Duration
   /** Where stores are kept. "disk" needs `stateDir` and the package lmdb. Default: "memory". */
   readonly state?: "memory" | "disk"
   /** Folder for stores, snapshots and the id of the process. Each process needs its own. Default: none. */
@@ -73,19 +81,21 @@ export interface StreamsOptions extends ClientOptions {
   readonly stateMemoryBytes?: number
   /** Limit for writes that wait for the disk. Default: 128 MiB per thread. */
   readonly stateWriteBufferBytes?: number
-  /** The files of a task are deleted this long after it has moved. Default: 600,000. */
-  readonly stateCleanupDelayMs?: number
+  /** The files of a task are deleted this long after it has moved. Default: "10m". */
+  readonly stateCleanupDelay?: Duration
   /** Stores and repartition topics that were removed from the topology on purpose. */
   readonly removedStores?: readonly string[]
   /** What happens to a record that has failed. Default: "stop". */
   readonly onError?: ErrorPolicy
   readonly deadLetterTopic?: string
-  /** Time limit of a function of the topology. Default: 30,000. */
-  readonly functionTimeoutMs?: number
+  /** Time limit of a function of the topology. Default: "30s". */
+  readonly timeout?: Duration
+  /** How long running functions and the last commit may take when the application stops. Default: "12s". */
+  readonly stopTimeout?: Duration
   /** After this time without records, stream time advances with the clock, so that windows close. Default: never. */
-  readonly idleTimeoutMs?: number
-  /** A record whose time is further ahead of the clock is an error. Default: 3,600,000. */
-  readonly futureMsMax?: number
+  readonly idleTimeout?: Duration
+  /** A record whose time is further ahead of the clock is an error. Default: "1h". */
+  readonly maxFuture?: Duration
   /** "host:port" at which this process answers queries. The other processes learn it. */
   readonly applicationServer?: string
   /** Serves queries, metrics and health, and lets `query` reach the other processes. */
@@ -100,30 +110,37 @@ export interface StreamsOptions extends ClientOptions {
   readonly onRestore?: (event: RestoreEvent) => void
 }
 
-const ownNames: Readonly<Record<Exclude<keyof StreamsOptions, keyof ClientOptions>, true>> = {
-  applicationId: true,
+/** @deprecated Use `StreamsConfig`, which has `group`. */
+export interface StreamsOptions extends Omit<StreamsConfig, "group"> {
+  /** @deprecated Use `group`. */
+  readonly applicationId: string
+}
+
+const ownNames: Readonly<Record<Exclude<keyof StreamsConfig, keyof ClientOptions | ReleasedName>, true>> = {
+  group: true,
+  stopTimeout: true,
   processingGuarantee: true,
   isolationLevel: true,
-  commitIntervalMs: true,
+  commitInterval: true,
   cacheBytes: true,
   from: true,
   groupProtocol: true,
   standbyReplicas: true,
   replicationFactor: true,
-  sessionTimeoutMs: true,
-  maxTaskIdleMs: true,
-  taskTimeoutMs: true,
+  sessionTimeout: true,
+  maxTaskIdle: true,
+  taskTimeout: true,
   state: true,
   stateDir: true,
   stateMemoryBytes: true,
   stateWriteBufferBytes: true,
-  stateCleanupDelayMs: true,
+  stateCleanupDelay: true,
   removedStores: true,
   onError: true,
   deadLetterTopic: true,
-  functionTimeoutMs: true,
-  idleTimeoutMs: true,
-  futureMsMax: true,
+  timeout: true,
+  idleTimeout: true,
+  maxFuture: true,
   applicationServer: true,
   http: true,
   threads: true,
@@ -133,13 +150,24 @@ const ownNames: Readonly<Record<Exclude<keyof StreamsOptions, keyof ClientOption
   onRestore: true,
 }
 
+/** Aborting and leaving take up to 5 seconds each, and Kubernetes kills a process 30 seconds after SIGTERM. */
+const stopTimeoutMsDefault = 12_000
+
 export type Settings = ReturnType<typeof settingsOf>
 
 /** Errors: ConfigError, which names the option. */
-export function settingsOf(options: StreamsOptions) {
-  refuseUnknown(options)
-  const { applicationId, onError = "stop", deadLetterTopic, stateDir, removedStores = [], producer = {} } = options
-  topicName("applicationId", applicationId)
+export function settingsOf(given: StreamsConfig | StreamsOptions) {
+  refuseUnknown(given)
+  const options = withReleasedNames("stream application", given) as StreamsOptions
+  const {
+    applicationId,
+    onError = "stop",
+    deadLetterTopic,
+    stateDir,
+    removedStores = [],
+    stopTimeout = stopTimeoutMsDefault,
+  } = options
+  topicName("applicationId" in given ? "applicationId" : "group", applicationId)
   if (deadLetterTopic !== undefined) topicName("deadLetterTopic", deadLetterTopic)
   if (typeof onError !== "function") choice("onError", onError, ["stop", "skip", "deadLetter"])
   if (onError === "deadLetter" && deadLetterTopic === undefined)
@@ -149,14 +177,14 @@ export function settingsOf(options: StreamsOptions) {
   if (options.isolationLevel === "read_uncommitted" && options.processingGuarantee !== "at_least_once")
     throw new ConfigError('isolationLevel: "read_uncommitted" needs processingGuarantee: "at_least_once"')
   if (!Array.isArray(removedStores)) throw new ConfigError("removedStores: it is not an array of names")
-  refuseUnknownOptions("transactional producer", producer)
+  const producer = checkedOptions("transactional producer", options.producer ?? {})
   for (const name of ["transactionalId", "acks", "idempotent"])
     if (name in producer) throw new ConfigError(`producer: ${name} follows from processingGuarantee. Omit it`)
-  for (const each of [options, producer]) refuseDurationTexts(each)
   const optional = (name: keyof StreamsOptions, min: number, max?: number): number | undefined =>
     options[name] === undefined ? undefined : limitOption(name, options[name] as number, 0, min, max)
+  const clientNames: readonly string[] = [...Object.keys(clientOptionNames), ...Object.values(releasedNames.client)]
   const client: ClientOptions = Object.fromEntries(
-    Object.entries(options).filter(([name, value]) => value !== undefined && Object.hasOwn(clientOptionNames, name)),
+    Object.entries(options).filter(([name, value]) => value !== undefined && clientNames.includes(name)),
   )
   return {
     ...{ applicationId, client, producer, onError, deadLetterTopic, removedStores: removedStores as readonly string[] },
@@ -176,6 +204,7 @@ export function settingsOf(options: StreamsOptions) {
     maxTaskIdleMs: optional("maxTaskIdleMs", -1) ?? 0,
     taskTimeoutMs: optional("taskTimeoutMs", 1) ?? 300_000,
     functionTimeoutMs: optional("functionTimeoutMs", 1) ?? 30_000,
+    stopTimeoutMs: limitOption("stopTimeout", durationOption("stopTimeout", stopTimeout), 0),
     idleTimeoutMs: optional("idleTimeoutMs", 1),
     // Kafka's brokers refuse results that are further ahead (`message.timestamp.after.max.ms`).
     futureMsMax: optional("futureMsMax", 0, Number.POSITIVE_INFINITY) ?? 3_600_000,
@@ -203,23 +232,15 @@ function threadsOf({ threads: given, threadModule }: StreamsOptions): number {
   )
 }
 
-function refuseUnknown(options: StreamsOptions): void {
+function refuseUnknown(options: object): void {
   const names = Object.keys({ ...ownNames, ...clientOptionNames })
+  const released: readonly string[] = Object.values(releasedNames["stream application"])
   for (const [name, value] of Object.entries(options)) {
-    if (value === undefined || names.includes(name)) continue
+    if (value === undefined || names.includes(name) || released.includes(name)) continue
     const closest = closestName(name, names)
     const advice = closest === undefined ? `Its options are ${names.join(", ")}` : `Did you mean ${closest}?`
     throw new ConfigError(`${name}: a stream application has no such option. ${advice}`)
   }
-}
-
-/** Operators take texts such as "1s", so users try them here too. */
-function refuseDurationTexts(options: object): void {
-  for (const [name, value] of Object.entries(options))
-    if (typeof value === "string" && /Ms(Max)?$/.test(name))
-      throw new ConfigError(
-        `${name}: this option takes a number of milliseconds, not the text ${JSON.stringify(value)}`,
-      )
 }
 
 function choice<const T extends string>(name: string, value: T | undefined, allowed: readonly T[]): T | undefined {

@@ -63,11 +63,6 @@ const partitionBytesMax = 1 << 20
 const fetchWaitMs = 250
 /** How often records of repartition topics are deleted, and new partitions are looked for. */
 const housekeepingMs = 30_000
-/**
- * Time limit of the last commit. Aborting and leaving take up to 5 seconds each, and Kubernetes kills a process 30
- * seconds after SIGTERM.
- */
-const closingMs = 12_000
 /** How long closing waits for tasks that are about to start at the end of a topic. */
 const startsMs = 2_000
 
@@ -117,6 +112,11 @@ export class StreamThread {
 
   get state(): Extract<StreamsState, "starting" | "restoring" | "running" | "rebalancing"> {
     return this.tasks?.state ?? "starting"
+  }
+
+  /** Why no broker can be used. Undefined: at least one can. */
+  get outage(): string | undefined {
+    return this.#client.cluster.problemOf([])
   }
 
   get commits(): TaskLoop["commits"] {
@@ -295,6 +295,7 @@ export class StreamThread {
     if (this.#lacksStart) await this.#awaitStarts()
     const finished = this.#hasFailed ? undefined : this.#loop?.finish()
     if (finished !== undefined) {
+      const closingMs = this.settings.stopTimeoutMs
       let problem: unknown = `it has taken more than ${closingMs} ms`
       await within(
         env.timers,

@@ -8,7 +8,7 @@ import { StreamsError } from "../errors.js"
 import type { ThreadMetrics } from "../observe/metrics.js"
 import type { Plan } from "../plan/plan.js"
 import type { Page, PageRequest } from "../queries/pages.js"
-import type { Endpoint, StreamsOptions } from "../runtime/options.js"
+import type { Endpoint, StreamsConfig } from "../runtime/options.js"
 import type { ProcessId } from "../runtime/process-id.js"
 import type { StreamThread, ThreadEvents } from "../runtime/thread.js"
 import { type FromWorker, type Preparation, receivedError, shapeOf, type ToWorker, unloadable } from "./messages.js"
@@ -127,7 +127,7 @@ export class Workers {
   constructor(
     private readonly env: Env,
     private readonly plan: Plan,
-    private readonly options: StreamsOptions,
+    private readonly options: Omit<StreamsConfig, "group">,
     private readonly events: ThreadEvents,
   ) {}
 

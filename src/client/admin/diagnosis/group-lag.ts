@@ -13,6 +13,7 @@ import { listOffsets } from "../records.js"
 import type { CallOptions, Routing, TopicPartition } from "../routing.js"
 import { listShareGroupOffsets } from "../share-groups.js"
 import { describeTopics } from "../topics.js"
+import { withReleasedNames } from "../../released-names.js"
 
 export type PartitionLag = TopicPartition & {
   /** -1n: nothing is committed. */
@@ -61,7 +62,8 @@ export async function groupLag(
       if (leader < 0) leaderless.add(keyOf({ topic: each.name, partition }))
     return each.partitions.map(({ partition }) => ({ topic: each.name, partition }))
   })
-  const briefly = { ...options, timeoutMs: Math.min(options.timeoutMs ?? electionMsMax, electionMsMax) }
+  const { timeoutMs = electionMsMax, ...rest } = withReleasedNames("call", options)
+  const briefly = { ...rest, timeoutMs: Math.min(timeoutMs, electionMsMax) }
   const calls = [...groupBy(partitions, (each) => leaderless.has(keyOf(each)))].map(([isLeaderless, some]) => {
     const queries = (["earliest", "latest"] as const).flatMap((at) => some.map((each) => ({ ...each, at })))
     return listOffsets(routing, queries, isLeaderless ? briefly : options)

@@ -8,19 +8,22 @@
 import type { Env } from "../../../core/env/env.js"
 import { backoffMs } from "../../../core/env/waiting.js"
 import { ClientError, ConfigError, optionError } from "../../errors.js"
-import { refuseUnknownOptions } from "../../option-names.js"
+import { checkedOptions } from "../../option-names.js"
 import { limitOption } from "../../options.js"
 import type { Producer } from "../../producer/producer.js"
 import { thrownText } from "../../thrown-text.js"
 import type { ConsumerRecord } from "../record.js"
+import type { Duration } from "../../duration.js"
+import type { ReleasedRetryOptions } from "../../released-names.js"
+import { CodecError } from "../../topic.js"
 
-export interface RetryOptions {
+export interface RetryOptions extends ReleasedRetryOptions {
   /** Number of calls of the handler for one record, including the first. Default: 5. */
   readonly attempts?: number
-  /** Delay before the second attempt. It doubles each time. Default: 1,000. */
-  readonly delayMs?: number
-  /** Longest delay. Default: 60,000, or `delayMs` if that is longer. */
-  readonly delayMaxMs?: number
+  /** Delay before the second attempt. It doubles each time. Default: "1s". */
+  readonly delay?: Duration
+  /** Longest delay. Default: "1m", or `delay` if that is longer. */
+  readonly maxDelay?: Duration
   /** Whether another attempt can help against this error. Default: always. */
   readonly when?: (error: unknown, record: ConsumerRecord) => boolean
 }
@@ -70,12 +73,12 @@ export class FailedRecords {
     const { retry = { attempts: 1 }, deadLetterTopic } = options
     if (typeof retry !== "object" || retry === null)
       throw new ConfigError(`retry: ${String(retry)} is not an object such as { attempts: 5 }`)
-    refuseUnknownOptions("retry", retry)
+    const { delayMs, delayMaxMs } = checkedOptions("retry", retry)
     if (retry.when !== undefined && typeof retry.when !== "function")
       throw new ConfigError("retry.when: it is not a function")
     this.#attempts = limitOption("retry.attempts", retry.attempts, 5, 1)
-    this.#delayMs = limitOption("retry.delayMs", retry.delayMs, 1_000)
-    this.#delayMaxMs = limitOption("retry.delayMaxMs", retry.delayMaxMs, Math.max(60_000, this.#delayMs))
+    this.#delayMs = limitOption("retry.delayMs", delayMs, 1_000)
+    this.#delayMaxMs = limitOption("retry.delayMaxMs", delayMaxMs, Math.max(60_000, this.#delayMs))
     if (deadLetterTopic !== undefined && typeof deadLetterTopic !== "function") this.#checked(deadLetterTopic)
   }
 
@@ -101,7 +104,8 @@ export class FailedRecords {
     attempt: number,
     context: { readonly signal: AbortSignal },
   ): Promise<number | undefined> {
-    const delayMs = this.delayAfter(record, error, attempt)
+    const isUndecodable = error instanceof CodecError && error.record === record
+    const delayMs = isUndecodable ? undefined : this.delayAfter(record, error, attempt)
     if (delayMs === undefined) await this.setAside(record, error, attempt, context.signal)
     return delayMs
   }

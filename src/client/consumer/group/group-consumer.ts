@@ -14,11 +14,10 @@ import { inBackground } from "../../background.js"
 import { ClientError, ClosedError, ConfigError, UnreadableError } from "../../errors.js"
 import type { Producer } from "../../producer/producer.js"
 import { thrownText } from "../../thrown-text.js"
-import type { FetcherOptions } from "../fetcher.js"
 import { MissingTopics } from "../missing-topics.js"
 import type { Position, Reset } from "../position.js"
 import type { ConsumerRecord } from "../record.js"
-import { type PollOptions, RecordReader, type TopicPartition } from "../record-reader.js"
+import { type PollOptions, type ReaderOptions, RecordReader, type TopicPartition } from "../record-reader.js"
 import { ClassicMembership, type ClassicMembershipOptions } from "./classic-membership.js"
 import { Commits, type CommitsOptions, goodbyeMs, type OffsetAndMetadata } from "./commits.js"
 import { ConsumerMembership, type ConsumerMembershipOptions } from "./consumer-membership.js"
@@ -33,9 +32,18 @@ import { type Assigned, Processed } from "./processed.js"
 import { type RebalanceListener, RebalanceListeners } from "./rebalance-listeners.js"
 import { type RecordHandler, RecordWork, type RecordWorkOptions } from "./record-work.js"
 import { TransactionalReading } from "./transactional-reading.js"
+import type { Duration } from "../../duration.js"
+import { limitOption } from "../../options.js"
+import { durationOption } from "../../released-names.js"
+import { failed, type Status, stopped } from "../../status.js"
+import { decoding, limited } from "./handler-steps.js"
+import { SkipWarning } from "./skip-warning.js"
+import { WaitForPartitions } from "./wait-for-partitions.js"
 
-export interface GroupConsumerOptions extends FetcherOptions, MembershipOptions, CommitsOptions {
+export interface GroupConsumerOptions extends ReaderOptions, MembershipOptions, CommitsOptions {
   readonly from: Reset
+  /** The program has not chosen to start at the end. */
+  readonly warnsOfSkippedRecords: boolean
   readonly protocol:
     | { readonly name: "classic"; readonly assignors: ClassicMembershipOptions["assignors"] }
     | { readonly name: "consumer"; readonly serverAssignor: string | null }
@@ -53,8 +61,18 @@ export interface RunOptions extends FailureOptions {
    * earlier records with the same key.
    */
   readonly order?: RecordWorkOptions["order"]
-  /** Ends the run without an error. */
+  /**
+   * Time for a call of the handler. Then its `signal` aborts, and the attempt has failed with a TimeoutError. Default: no
+   * limit.
+   */
+  readonly timeout?: Duration | undefined
+  /** Ends the run without an error, when the running handlers have finished. */
   readonly signal?: AbortSignal | undefined
+  /**
+   * How long running handlers may continue when the run ends. Then their signals abort, and their records are read
+   * again. Default: the signals abort at once, and `close` waits for 30 s.
+   */
+  readonly stopTimeout?: Duration | undefined
 }
 
 const concurrencyDefault = 8
@@ -62,7 +80,7 @@ const concurrencyMax = 10_000
 /** How long handlers may continue after their partition was lost or the consumer is closed. */
 const lastHandlersMs = 30_000
 
-export class GroupConsumer extends RecordReader {
+export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   /** The part that transactional producers use, for `sendOffsets` and `process`. */
   readonly transactional: TransactionalReading
   /**
@@ -80,9 +98,13 @@ export class GroupConsumer extends RecordReader {
   readonly #listeners: RebalanceListeners
   readonly #joinListeners = new Set<(joined: Joined) => void>()
   readonly #missing: MissingTopics
+  readonly #wait: WaitForPartitions
+  readonly #skipWarning: SkipWarning | undefined
   /** When the program last asked for records or a handler ended. */
   #activeMs: number
-  #run: { readonly end: () => void; readonly ended: Promise<void> } | undefined
+  #run: { readonly end: () => void; readonly ended: Promise<void>; readonly stopMs?: number | undefined } | undefined
+  /** A run has ended, and the program has not read since. */
+  #hasStopped = false
   #topicTimer: Timer | undefined
   #hasMissingTopics = false
   /** The group has refused this consumer permanently, with this error. */
@@ -158,6 +180,12 @@ export class GroupConsumer extends RecordReader {
       preferCommitted: () => this.fetcher.preferCommitted(),
       isClosed: () => this.isClosed,
     })
+    this.#wait = new WaitForPartitions(env, groupId, {
+      hasPartitions: () => this.#processed.all.length > 0,
+      isKnownToGroup: () => this.#membership.identity.epoch >= 0 || this.#loop.isJoining,
+      problem: () => cluster.problemOf(topics),
+    })
+    if (options.warnsOfSkippedRecords) this.#skipWarning = new SkipWarning(cluster, groupId)
     this.#watchTopics()
     this.#loop.stir()
   }
@@ -220,9 +248,15 @@ export class GroupConsumer extends RecordReader {
     return isSettled && this.#processed.all.length > 0 && this.#handedOver.isFinished
   }
 
+  protected override get readingStatus(): Status {
+    if (this.#refusal !== undefined) return failed(this.#refusal)
+    return this.#hasStopped ? stopped("the run has ended") : this.#wait.status
+  }
+
   protected override asked(): void {
     if (this.#run !== undefined)
       throw new ConfigError("poll: this consumer is read by run, so its handler receives the records")
+    this.#hasStopped = false
     this.#processed.processed()
     this.#active()
   }
@@ -303,8 +337,10 @@ export class GroupConsumer extends RecordReader {
   // Partitions
 
   async #changing(change: () => Promise<void>): Promise<void> {
+    const hadPartitions = this.#processed.all.length > 0
     this.#isChanging = true
     await change()
+    this.#wait.changed(hadPartitions)
     this.#isChanging = false
     this.wakeUp()
   }
@@ -325,6 +361,7 @@ export class GroupConsumer extends RecordReader {
         const committedFinished = position.finished === undefined ? "" : metadata
         this.#processed.add({ topic, partition, position, committed: offset, committedFinished })
       }
+      this.#skipWarning?.startsAtEnd(committed.filter(({ offset }) => offset < 0))
       await this.#listeners.notify("assigned", partitions)
     } catch (error) {
       // If the error concerns the membership, the membership has received it too and joins again.
@@ -365,6 +402,7 @@ export class GroupConsumer extends RecordReader {
   #refuse(error: ClientError): void {
     if (this.#refusal !== undefined) return
     this.#refusal = error
+    this.#wait.end()
     this.#membership.ended?.(error)
     const revoked = this.#revoke(this.assignment, true).finally(() => this.fail(error))
     inBackground(this.env, "giving up partitions", revoked)
@@ -422,20 +460,29 @@ export class GroupConsumer extends RecordReader {
    * the consumer is closed, or when a handler throws and neither `retry` nor `deadLetterTopic` applies. Finished
    * records are committed. Unfinished ones are read again later.
    *
-   * The handler's `signal` aborts when its partition moves to another member or the run ends. The handler may then
+   * A record that cannot be decoded counts as failed, without a retry. When the handler's `signal` has aborted, it may
    * finish or throw.
    * Errors: the error of a handler, and those of `poll`. Closing the consumer is not an error.
    */
-  async run(
-    handler: RecordHandler,
-    { concurrency = concurrencyDefault, order = "partition", signal, ...onFailure }: RunOptions = {},
-  ): Promise<void> {
+  async run(handler: RecordHandler<R>, options: RunOptions = {}): Promise<void> {
+    const {
+      concurrency = concurrencyDefault,
+      order = "partition",
+      signal,
+      timeout,
+      stopTimeout,
+      ...onFailure
+    } = options
+    const timeoutMs =
+      timeout === undefined ? undefined : limitOption("timeout", durationOption("timeout", timeout), 0, 1)
+    const stopMs =
+      stopTimeout === undefined ? undefined : limitOption("stopTimeout", durationOption("stopTimeout", stopTimeout), 0)
     if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > concurrencyMax)
       throw new ConfigError(`concurrency: ${concurrency} is not a whole number from 1 to ${concurrencyMax}`)
     if (order !== "partition" && order !== "key")
       throw new ConfigError(`order: "${order}" is neither "partition" nor "key"`)
     if (this.#closing !== undefined) throw new ClosedError("the consumer")
-    const { groupId, topics } = this.options
+    const { groupId, topics, typedTopics, tracing, maxPollIntervalMs } = this.options
     const failures = new FailedRecords({ env: this.env, groupId, topics, producer: this.producer }, onFailure)
     this.asked()
     const stop = new AbortController()
@@ -449,23 +496,33 @@ export class GroupConsumer extends RecordReader {
       this.#active()
       this.wakeUp()
     }
-    const traced = this.options.tracing?.around(handler, this.groupId) ?? handler
+    const { timers } = this.env
+    const typed = decoding(timers, typedTopics, failures, limited(timers, timeoutMs, handler as RecordHandler<unknown>))
+    const traced = tracing?.around(typed, groupId) ?? typed
     const work = new RecordWork(this.env, traced, { concurrency, order, failures }, settled, () => this.fetcher.stir())
     if (signal?.aborted === true) end()
     signal?.addEventListener("abort", end, { once: true })
     this.#processed.work = work
-    this.#run = { end, ended: ended.promise }
+    this.#run = { end, ended: ended.promise, stopMs }
     try {
       await this.#handOutTo(work, stop.signal)
+    } catch (error) {
+      this.failedWith(error)
+      throw error
     } finally {
+      this.#hasStopped = true
       signal?.removeEventListener("abort", end)
-      await work.stop(this.#closing === undefined ? this.options.maxPollIntervalMs : lastHandlersMs)
+      if (stopMs !== undefined) await work.stopGently(stopMs)
+      else await work.stop(this.#closing === undefined ? maxPollIntervalMs : lastHandlersMs)
+      if (stopMs !== undefined && work.oldestStartMs !== undefined) this.#warnOfRunningHandlers(stopMs)
       await this.#commits.byItself()
       await failures.close()
       this.#takeBack(work)
       ended.resolve()
     }
-    if (work.failure !== undefined) throw work.failure.error
+    if (work.failure === undefined) return
+    this.failedWith(work.failure.error)
+    throw work.failure.error
   }
 
   async #handOutTo(work: RecordWork, signal: AbortSignal): Promise<void> {
@@ -526,6 +583,8 @@ export class GroupConsumer extends RecordReader {
     this.#commits.end()
     this.#handedOver.end()
     this.#topicTimer?.cancel()
+    this.#wait.end()
+    this.#skipWarning?.end()
     this.endReading()
     const { ended } = this.transactional
     if (ended !== undefined) await this.#awaitHandlers(this.#unlessCaller(ended))
@@ -533,7 +592,7 @@ export class GroupConsumer extends RecordReader {
     this.#processed.endWaits()
     if (this.#run !== undefined) {
       this.#run.end()
-      await this.#awaitHandlers(this.#run.ended)
+      await (this.#run.stopMs === undefined ? this.#awaitHandlers(this.#run.ended) : this.#run.ended)
     }
     this.#loop.end()
     await this.#commits.byItself()
@@ -555,9 +614,12 @@ export class GroupConsumer extends RecordReader {
       lastHandlersMs,
       ended.then(() => true),
     )
-    if (hasEnded) return
+    if (!hasEnded) this.#warnOfRunningHandlers(lastHandlersMs)
+  }
+
+  #warnOfRunningHandlers(waitedMs: number): void {
     const message = "the consumer closes before its handlers have finished. Their records are read again"
-    this.env.log.log("warn", message, { groupId: this.options.groupId, waitedMs: lastHandlersMs })
+    this.env.log.log("warn", message, { groupId: this.options.groupId, waitedMs })
   }
 
   #unlessCaller(work: Promise<void> | undefined): Promise<void> {

@@ -1,13 +1,13 @@
 /**
- * Checks the options of a consumer with `groupId` and adds the defaults, which are those of Kafka.
+ * Checks the options of a consumer with `group` and adds the defaults, which are those of Kafka.
  *
  * Errors: ConfigError, which names the option.
  */
 import { classicAssignorNamed, classicAssignorNames } from "../../../core/assignment/classic-assignors.js"
 import { ConfigError } from "../../errors.js"
 import { type GroupConsumerConfig, limitOption, numberOption } from "../../options.js"
-import type { FetcherOptions } from "../fetcher.js"
 import type { Reset } from "../position.js"
+import type { ReaderOptions } from "../record-reader.js"
 import { builtIn, type GroupAssignor } from "./group-assignor.js"
 import type { GroupConsumerOptions } from "./group-consumer.js"
 
@@ -24,13 +24,13 @@ export interface InternalGroupConfig extends GroupConsumerConfig {
 
 export function groupConsumerOptions(
   config: InternalGroupConfig,
-  reading: FetcherOptions & { readonly from: Reset; readonly maxBlockMs: number },
+  reading: ReaderOptions & { readonly from: Reset; readonly maxBlockMs: number },
 ): GroupConsumerOptions {
   const { groupId, topics = [], groupInstanceId, autoCommit = true } = config
-  if (typeof groupId !== "string" || groupId === "") throw new ConfigError("groupId: the name of the group is empty")
+  if (typeof groupId !== "string" || groupId === "") throw new ConfigError("group: the name of the group is empty")
   if ("partitions" in config && config.partitions !== undefined)
     throw new ConfigError(
-      "partitions: a consumer with groupId reads whole topics. Use topics, or omit groupId to read single partitions",
+      "partitions: a consumer with a group reads whole topics. Use topics, or omit group to read single partitions",
     )
   if (topics.length === 0 && config[ownAssignors] === undefined)
     throw new ConfigError("topics: name at least one topic")
@@ -57,6 +57,7 @@ export function groupConsumerOptions(
     rebalanceTimeoutMs: limitOption("rebalanceTimeoutMs", config.rebalanceTimeoutMs, maxPollIntervalMs, 1),
     autoCommitIntervalMs: autoCommit ? autoCommitIntervalMs : undefined,
     commitsWhenIdle: autoCommit && config.autoCommitIntervalMs === undefined,
+    warnsOfSkippedRecords: config.from === undefined && reading.from === "latest",
     protocol: protocolOf(config),
     membership: config[ownMembership],
   }

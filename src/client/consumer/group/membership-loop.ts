@@ -44,6 +44,7 @@ const topicCreationMs = 2_000
 const creationErrors: readonly number[] = [Errors.UNKNOWN_TOPIC_OR_PARTITION, Errors.LEADER_NOT_AVAILABLE]
 
 export class MembershipLoop {
+  #isJoining = false
   #isAsking = false
   #isWorking = false
   #isPumping = false
@@ -69,6 +70,11 @@ export class MembershipLoop {
 
   get #isEnded(): boolean {
     return this.#ended.signal.aborted
+  }
+
+  /** The group keeps a request to join waiting, until its other members have joined or are removed. */
+  get isJoining(): boolean {
+    return this.#isJoining && this.coordinator.isKnown
   }
 
   /** Something has changed that the membership may react to. */
@@ -146,6 +152,7 @@ export class MembershipLoop {
 
   async #ask({ api, request, timeoutMs, answered }: Outgoing): Promise<void> {
     this.#isAsking = true
+    this.#isJoining = api.name === "JoinGroup"
     const { coordinator, membership } = this
     try {
       const errorCode = await coordinator.ask("membership", api, request, timeoutMs, (response) =>
@@ -159,7 +166,7 @@ export class MembershipLoop {
       if (error instanceof AuthenticationError) this.host.denied(error)
       else if (!(error instanceof ConnectionError)) this.#end(error)
     }
-    this.#isAsking = false
+    this.#isAsking = this.#isJoining = false
     this.stir()
   }
 

@@ -90,7 +90,7 @@ test("invalid options of a group are refused by name", () =>
   inGroupWorld({}, async (t) => {
     const refused = (config: object, pattern: RegExp) =>
       assert.throws(() => t.idle("x", config as never), { name: "ConfigError", message: pattern })
-    refused({ groupId: "" }, /^groupId:/)
+    refused({ groupId: "" }, /^group:/)
     refused({ topics: [] }, /^topics:/)
     refused({ assignors: ["best"] }, /^assignors: "best" is not one of range, roundrobin, sticky, cooperative-sticky/)
     refused({ groupProtocol: "consumer", assignors: ["range"] }, /^assignors: .*groupRemoteAssignor/)

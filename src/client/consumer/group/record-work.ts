@@ -12,13 +12,16 @@ import type { ConsumerRecord } from "../record.js"
 import type { FailedRecords } from "./failed-records.js"
 
 export interface HandlerContext {
-  /** Aborts when the partition moves to another member or the run ends. Each record has its own signal. */
+  /**
+   * Aborts when `timeout` is over, when the partition moves to another member, and when the run ends or its
+   * `stopTimeout` is over. Each record has its own signal.
+   */
   readonly signal: AbortSignal
   /** 1 for the first call with this record. The count starts again when the partition moves or a new run begins. */
   readonly attempt: number
 }
 
-export type RecordHandler = (record: ConsumerRecord, context: HandlerContext) => unknown
+export type RecordHandler<R = ConsumerRecord> = (record: R, context: HandlerContext) => unknown
 
 export interface RecordWorkOptions {
   readonly concurrency: number
@@ -328,6 +331,13 @@ export class RecordWork {
     await this.#end([...this.#partitions.values()], withinMs)
   }
 
+  /** Like `stop`, but aborts the signals only when the time is over. */
+  async stopGently(withinMs: number): Promise<void> {
+    this.halt()
+    await this.#idle([...this.#partitions.values()], withinMs)
+    for (const partition of this.#partitions.values()) abort(partition)
+  }
+
   /** Like `stop`, for single partitions. */
   async drop(positions: readonly Position[], withinMs: number): Promise<void> {
     const dropped = positions.flatMap((position) => this.#partitions.get(position) ?? [])
@@ -353,8 +363,12 @@ export class RecordWork {
     this.#notifyRoom()
   }
 
-  async #end(partitions: readonly PartitionWork[], withinMs: number): Promise<void> {
+  #end(partitions: readonly PartitionWork[], withinMs: number): Promise<void> {
     for (const partition of partitions) abort(partition)
+    return this.#idle(partitions, withinMs)
+  }
+
+  async #idle(partitions: readonly PartitionWork[], withinMs: number): Promise<void> {
     const active = partitions.filter((partition) => partition.active > 0)
     if (active.length === 0) return
     const idle = active.map((partition) => (partition.idle ??= deferred()).promise)

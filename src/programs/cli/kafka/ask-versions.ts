@@ -1,6 +1,6 @@
 /** Requests the API versions and features of one broker, within a time limit. */
 import type { Admin } from "../../../client/index.js"
-import { describeError } from "../../../client/cluster.js"
+import { describeError } from "../../../client/unreachable-addresses.js"
 import { type PeerAddress, PeerError } from "../../../core/net/peer.js"
 import type { ResponseOf } from "../../../core/protocol/message.js"
 import { apiVersions } from "../../../core/protocol/messages/api-versions.js"

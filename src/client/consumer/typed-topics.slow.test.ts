@@ -1,0 +1,103 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { type SimulatedWorld, simulate } from "../../programs/testing/index.js"
+import { json, string } from "../codecs.js"
+import { SchemaRegistryError } from "../schema/errors.js"
+import { type CodecError, topic } from "../topic.js"
+
+const orders = topic("orders", { key: string, value: json<{ total: number }>() })
+const notes = topic("notes", { key: string, value: string })
+const [first, second] = ['{"total":1}', '{"total":2}']
+const all = { from: "earliest", until: "latest" } as const
+
+const withTopics = (story: (world: SimulatedWorld) => Promise<void>) =>
+  simulate({ seed: 1, topics: { orders: 1, notes: 1, raw: 1, out: 1 } }, story)
+const committed = async ({ client }: SimulatedWorld) => (await client().admin().listGroupOffsets("g"))[0]?.offset
+
+test("each topic is decoded with its codecs, and the name of a record's topic narrows its type", () =>
+  withTopics(async ({ broker, client }) => {
+    await Promise.all([broker.produce("orders", first), broker.produce("notes", "n"), broker.produce("raw", "r")])
+    const seen: (number | string)[] = []
+    for await (const record of client().consumer({ topics: [orders, notes, "raw"], ...all }))
+      if (record.topic === "orders") seen.push(record.value!.total)
+      else if (record.topic === "notes") seen.push(record.value!.toUpperCase())
+      else seen.push(record.value!.toString("hex"))
+    assert.deepEqual(seen.sort(), [1, "72", "N"])
+  }))
+
+test("topics with equal codecs can replace each other, and those with other codecs cannot", () => {
+  const names = (each: typeof orders) => each.name
+  assert.equal(names(topic("returns", orders.codecs)), "returns")
+  // @ts-expect-error
+  names(notes)
+})
+
+test("a poll returns the records before one that cannot be decoded, and never skips that one", () =>
+  withTopics(async (world) => {
+    await world.broker.produce("orders", first, "damaged", second)
+    const consumer = world.client().consumer({ group: "g", topics: [orders], from: "earliest" })
+    const totals = async () => (await consumer.poll()).map(({ value }) => value!.total)
+    assert.deepEqual(await totals(), [1])
+    await world.sleep("10s")
+    assert.equal(await committed(world), 0n, "the program may still be processing the first record")
+    for (const _ of [1, 2]) await assert.rejects(totals(), (error: CodecError) => error.record?.offset === 1n)
+    assert.match(consumer.status.reason!, /offset 1 of orders-0 cannot be decoded/)
+    await consumer.commit()
+    assert.equal(await committed(world), 1n)
+    consumer.seek("orders", 0, 2n)
+    assert.deepEqual(await totals(), [2])
+    assert.equal(consumer.status.state, "working")
+  }))
+
+test("a run ends at a record that cannot be decoded, or sets it aside without a retry", () =>
+  withTopics(async (world) => {
+    await world.broker.produce("orders", first, "damaged", second)
+    const consumer = world.client({ logger: {} }).consumer({ group: "g", topics: [orders], ...all })
+    const totals: number[] = []
+    await assert.rejects(
+      consumer.run(({ value }) => totals.push(value!.total), { retry: {} }),
+      { name: "CodecError" },
+    )
+    assert.equal(await committed(world), 1n)
+    await consumer.run(({ value }) => totals.push(value!.total), { retry: { delay: "1 day" }, deadLetterTopic: "out" })
+    assert.deepEqual(totals, [1, 2])
+    assert.deepEqual(
+      (await world.broker.records("out")).map(({ value }) => String(value)),
+      ["damaged"],
+    )
+  }))
+
+test("a run waits while the schema registry is away", () =>
+  withTopics(async ({ broker, client }) => {
+    await broker.produce("notes", "n")
+    let failures = 3
+    const decode = (bytes: Buffer) => (failures-- > 0 ? Promise.reject(new SchemaRegistryError("away")) : `${bytes}`)
+    const topics = [topic("notes", { key: string, value: { ...string, decode } })]
+    const seen: unknown[] = []
+    await client({ logger: {} })
+      .consumer({ group: "g", topics, ...all })
+      .run(({ value }) => seen.push(value), { deadLetterTopic: "out" })
+    assert.deepEqual([seen, await broker.records("out")], [["n"], []])
+  }))
+
+test("transactions get decoded records, and commit those before one that cannot be decoded", () =>
+  withTopics(async (world) => {
+    await world.broker.produce("orders", first, second, "damaged", first)
+    const client = world.client()
+    const consumer = client.consumer({ group: "g", topics: [orders], autoCommit: false, ...all })
+    const processing = client.producer({ transactionalId: "x" }).process(consumer, async (records, transaction) => {
+      for (const { value } of records) await transaction.send({ topic: "out", value: String(value!.total * 10) })
+    })
+    await assert.rejects(processing, { name: "CodecError" })
+    assert.equal(await committed(world), 2n)
+    assert.deepEqual(
+      (await world.broker.records("out")).map(({ value }) => String(value)),
+      ["10", "20"],
+    )
+  }))
+
+test("what is neither a name nor a typed topic is refused at once", () =>
+  withTopics(async ({ client }) => {
+    for (const topics of [[/orders/], "orders", orders])
+      assert.throws(() => client().consumer({ group: "g", topics } as never), /^ConfigError: topics: /)
+  }))
