@@ -4,7 +4,7 @@ import { alerts, fraudWindow, payments } from "./fraud-window.js"
 import { test } from "./test-runner.js"
 
 test("an alert is sent once, when its window has closed, and includes a payment that came late", async () => {
-  const driver = testTopology(fraudWindow, { idleTimeoutMs: 30_000 })
+  const driver = testTopology(fraudWindow, { idleTimeout: "30s" })
   const pay = (key: string, country: string, minute: number) =>
     driver.send(payments, { key, value: { country, at: minute * 60_000 } })
   await pay("card-1", "CZ", 1)

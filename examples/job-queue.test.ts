@@ -22,7 +22,7 @@ test("a job that keeps failing is a dead letter with the reason", async () => {
   const client = broker.client()
   void work(client, () => Promise.reject(new Error("no such order")))
   await jobs.send(client.producer(), { value: { kind: "invoice", order: 8 } })
-  await broker.until.groupLag("billing", 0, { timeoutMs: "1m" })
+  await broker.until.groupLag("billing", 0, { timeout: "1m" })
   const [letter] = await client.deadLetters({ group: "billing" }).peek()
   assert.deepEqual([letter?.deliveryCount, letter?.message], [3, "Error: no such order"])
 })

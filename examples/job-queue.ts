@@ -22,6 +22,6 @@ export async function work(client: Client, perform: (job: Job) => Promise<void>,
       await perform(job)
       if (job.kind === "invoice") await jobs.send(producer, { value: { ...job, kind: "check" }, delay: "5m" })
     },
-    { concurrency: 32, retry: { attempts: 3, delayMs: 500 }, signal },
+    { concurrency: 32, retry: { attempts: 3, delay: "500ms" }, signal },
   )
 }

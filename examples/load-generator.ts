@@ -24,7 +24,7 @@ export interface Report {
 }
 
 export async function generateLoad(client: Client, { topic, records, bytes, inFlight, signal }: Load): Promise<Report> {
-  await using producer = client.producer({ deliveryTimeoutMs: 10_000 })
+  await using producer = client.producer({ deliveryTimeout: "10s" })
   const value = Buffer.alloc(bytes, "load ")
   const stored = { yes: 0, maybe: 0, no: 0 }
   const latenciesMs = new Float64Array(records)

@@ -11,13 +11,13 @@ const dayMs = 86_400_000
 /** Returns the cents of each customer in the 24 hours from `startMs` (milliseconds since 1970). */
 export async function centsByCustomer(client: Client, startMs: number): Promise<Map<string, number>> {
   await using consumer = client.consumer({
-    topics: [orders.name],
+    topics: [orders],
     from: { timestamp: startMs },
     until: { timestamp: startMs + dayMs },
     isolationLevel: "read_committed",
   })
   const sums = new Map<string, number>()
-  for await (const { value } of orders.read(consumer))
+  for await (const { value } of consumer)
     if (value !== null) sums.set(value.customer, (sums.get(value.customer) ?? 0) + value.cents)
   return sums
 }

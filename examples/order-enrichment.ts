@@ -33,7 +33,7 @@ export function orderEnrichment(shippingCents: (country: string) => Promise<numb
         name: customer.name,
         totalCents: order.cents + (await shippingCents(customer.country)),
       }),
-      { name: "shipping", concurrency: 32, timeout: "2s", retry: { attempts: 3, deadLetterTopic: "failed-orders" } },
+      { name: "shipping", concurrency: 32, timeout: "2s", retry: { attempts: 3 }, deadLetterTopic: "failed-orders" },
     )
     .to(enrichedOrders)
   return app

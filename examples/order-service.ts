@@ -24,7 +24,7 @@ export class OrderService {
   readonly #producer: Producer
 
   constructor(private readonly client: Client) {
-    this.#producer = client.producer({ deliveryTimeoutMs: 2_000 })
+    this.#producer = client.producer({ deliveryTimeout: "2s" })
   }
 
   /**
@@ -46,10 +46,9 @@ export class OrderService {
 
   /** Processes payments until `signal` aborts. */
   async followPayments(signal: AbortSignal): Promise<void> {
-    await using consumer = this.client.consumer({ groupId: "order-service", topics: [payments.name], from: "earliest" })
+    await using consumer = this.client.consumer({ group: "order-service", topics: [payments], from: "earliest" })
     await consumer.run(
-      async (record) => {
-        const { value } = await payments.decode(record)
+      ({ value }) => {
         if (value !== null) this.#paid.add(value.orderId)
       },
       { concurrency: 8, order: "key", signal },

@@ -4,7 +4,7 @@
  *
  * The recipient is the key. Mails to one recipient stay in order, and a mail that fails delays no other recipient.
  */
-import { type Client, CodecError, json, string, topic } from "ottla/client"
+import { type Client, json, string, topic } from "ottla/client"
 
 export interface Mail {
   readonly to: string
@@ -20,16 +20,15 @@ export async function sendMails(
   deliver: (mail: Mail) => Promise<void>,
   signal?: AbortSignal,
 ): Promise<void> {
-  await using consumer = client.consumer({ groupId: "mailer", topics: [mails.name], from: "earliest" })
+  await using consumer = client.consumer({ group: "mailer", topics: [mails], from: "earliest" })
   await consumer.run(
-    async (record) => {
-      const { value } = await mails.decode(record)
+    async ({ value }) => {
       if (value !== null) await deliver(value)
     },
     {
       order: "key",
-      // Another attempt does not help if the record is not JSON.
-      retry: { attempts: 4, delayMs: 50, when: (error) => !(error instanceof CodecError) },
+      // A record that is not JSON becomes a dead letter without a retry.
+      retry: { attempts: 4, delay: "50ms" },
       deadLetterTopic,
       signal,
     },
@@ -39,7 +38,7 @@ export async function sendMails(
 /** Sends the dead letters back that were not sent back before. Resolves with their number. */
 export async function redrive(client: Client): Promise<number> {
   await using producer = client.producer()
-  await using consumer = client.consumer({ groupId: "mailer-redrive", topics: [deadLetterTopic], until: "latest" })
+  await using consumer = client.consumer({ group: "mailer-redrive", topics: [deadLetterTopic], until: "latest" })
   let count = 0
   await consumer.run(async ({ key, value, headers }) => {
     await producer.send({ topic: mails.name, key, value, headers })

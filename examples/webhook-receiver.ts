@@ -21,7 +21,7 @@ async function bodyOf(request: IncomingMessage): Promise<Buffer | undefined> {
 
 /** Listens on a free port of this machine. */
 export async function receiveWebhooks(client: Client, topic: string): Promise<Server> {
-  const producer = client.producer({ maxBlockMs: 2_000, deliveryTimeoutMs: 10_000 })
+  const producer = client.producer({ maxBlock: "2s", deliveryTimeout: "10s" })
   const server = createServer(async (request, response) => {
     try {
       const key = request.headers["webhook-id"]

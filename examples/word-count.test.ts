@@ -15,8 +15,8 @@ test("a new process continues with the counts of the one before", async () => {
   await using broker = await createBroker({ port: 0, topics: { lines: 2, "word-counts": 1 } })
   await using consumer = broker
     .client()
-    .consumer({ topics: [wordCounts.name], from: "earliest", isolationLevel: "read_committed" })
-  const results = wordCounts.read(consumer)
+    .consumer({ topics: [wordCounts], from: "earliest", isolationLevel: "read_committed" })
+  const results = consumer.records()
   for (const expected of [1, 2]) {
     await broker.produce(lines.name, { value: "again" })
     await using application = wordCountApplication(broker.bootstrap)

@@ -13,4 +13,4 @@ export const counts = wordCount
 counts.to(wordCounts)
 
 export const wordCountApplication = (bootstrap: string): Streams =>
-  new Streams(wordCount, { applicationId: "word-count", bootstrap })
+  new Streams(wordCount, { group: "word-count", bootstrap })

@@ -31,8 +31,8 @@ const pagesWithPrograms = [
   "build/streams-monitoring",
   "build/streams-sql",
 ]
-/** These programs are only compiled here. `npm run compat -- debezium` runs them. */
-const pagesThatNeedJava = ["build/postgresql"]
+/** These programs are only compiled here. A service does not end, and `npm run compat -- debezium` runs the others. */
+const pagesThatAreCompiled = ["build/service", "build/postgresql"]
 const data = temporaryDirectory("manual")
 /** Inside the checkout, where the package can be imported by its own name. */
 const programs = join("build", "manual")
@@ -72,7 +72,7 @@ test("the first commands of the README store a record and print it", async () =>
 test("every program of the manual compiles, runs, and prints the lines in its comments", async () => {
   const texts = [readme, ...pagesWithPrograms].flatMap((name) => blocksOf("ts", page(name)))
   assert.ok(texts.length >= 12)
-  const compiled = [...texts, ...pagesThatNeedJava.flatMap((name) => blocksOf("ts", page(name)))]
+  const compiled = [...texts, ...pagesThatAreCompiled.flatMap((name) => blocksOf("ts", page(name)))]
   for (const [index, text] of compiled.entries()) writeFileSync(join(programs, `${index}.ts`), text)
   const config = join(programs, "tsconfig.json")
   const paths = Object.fromEntries(
@@ -103,7 +103,7 @@ test("every page that contains a program is tested", () => {
     .filter((name) => name.endsWith(".md"))
     .map((name) => name.replace(/\.md$/, ""))
   const withPrograms = names.filter((name) => blocksOf("ts", page(name)).length > 0)
-  assert.deepEqual(withPrograms.sort(), [...pagesWithPrograms, ...pagesThatNeedJava].sort())
+  assert.deepEqual(withPrograms.sort(), [...pagesWithPrograms, ...pagesThatAreCompiled].sort())
 })
 
 test("the client's page describes every option", () => {

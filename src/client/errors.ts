@@ -211,7 +211,7 @@ const groupAdvice: Readonly<Record<string, string>> = {
   ILLEGAL_GENERATION:
     "the group has continued without this member; records that were not committed are read again, possibly by another member",
   UNKNOWN_MEMBER_ID:
-    "the group has removed this consumer, because it sent no heartbeat within sessionTimeoutMs or did not poll within maxPollIntervalMs; records that were not committed are read again, possibly by another member",
+    "the group has removed this consumer, because it sent no heartbeat within sessionTimeout or did not poll within maxPollInterval; records that were not committed are read again, possibly by another member",
   STALE_MEMBER_EPOCH:
     "the group has continued without this member; records that were not committed are read again, possibly by another member",
   FENCED_MEMBER_EPOCH:
@@ -222,7 +222,7 @@ const groupAdvice: Readonly<Record<string, string>> = {
   INCONSISTENT_GROUP_PROTOCOL:
     "the members of a group need a common assignor; see the option assignors. The id may also be that of a share or streams group",
   INVALID_SESSION_TIMEOUT:
-    "the broker allows another range of sessionTimeoutMs (group.min.session.timeout.ms, group.max.session.timeout.ms)",
+    "the broker allows another range of sessionTimeout (group.min.session.timeout.ms, group.max.session.timeout.ms)",
   GROUP_AUTHORIZATION_FAILED: "the user needs an ACL that allows to read this group",
   GROUP_ID_NOT_FOUND: "the group does not use this protocol; see the option groupProtocol",
   UNSUPPORTED_VERSION: 'the brokers do not support this group protocol; use groupProtocol: "classic"',

@@ -129,7 +129,7 @@ test("uploads and downloads that make progress outlast requestTimeoutMs, but not
     assert.equal((await consumer.poll({ timeoutMs: 28_000 })).length, 1)
     assert.deepEqual(warnings, [])
     const hurried = client.producer({ compression: "none", deliveryTimeoutMs: 12_000 })
-    assert.ok((await tookMs(t, assert.rejects(hurried.send(large), /deliveryTimeoutMs/))) < 13_000)
+    assert.ok((await tookMs(t, assert.rejects(hurried.send(large), /deliveryTimeout/))) < 13_000)
   }))
 
 test("a download that stops ends requestTimeoutMs after its last byte, and the log says why", () =>

@@ -38,6 +38,6 @@ export class MissingTopics {
     else this.#sinceMs ??= nowMs
     if (this.#sinceMs === undefined || nowMs - this.#sinceMs < this.maxBlockMs) return undefined
     const why = this.cluster.failure instanceof Error ? this.cluster.failure.message : "it does not exist"
-    return new TimeoutError(`topic ${missing.join(", ")}: not found within maxBlockMs = ${this.maxBlockMs}: ${why}`)
+    return new TimeoutError(`topic ${missing.join(", ")}: not found within maxBlock = ${this.maxBlockMs} ms: ${why}`)
   }
 }

@@ -50,7 +50,7 @@ for (const [name, api, action, stored] of obstacles) {
       const second = await failure(producer.send(record("b")))
       const { error, tookMs } = await first
       assert.deepEqual([error.code, error.stored, tookMs], ["TIMED_OUT", stored, 1_000])
-      assert.match(error.message, /deliveryTimeoutMs = 1000/)
+      assert.match(error.message, /deliveryTimeout = 1000 ms/)
       assert.ok(second.tookMs <= 1_000, `${second.tookMs} ms`)
       const startMs = performance.now()
       await producer.flush()
@@ -182,7 +182,7 @@ test('every error before the first request has stored "no"', () =>
     for (const call of calls) assert.equal((await failure(call())).error.stored, "no", String(call))
   }))
 
-test("a send in a transaction fails after deliveryTimeoutMs, and its record is in no later transaction", () =>
+test("a send in a transaction fails after deliveryTimeout, and its record is in no later transaction", () =>
   inWorld(async ({ broker, client }) => {
     const producer = client().producer({ transactionalId: "id", deliveryTimeoutMs: 1_000 })
     const transaction = await producer.begin()

@@ -475,7 +475,7 @@ export class Producer implements AsyncDisposable {
   #waitedTooLong({ topic, partition = 0 }: ProducerRecord, isTotalOver: boolean): TimeoutError {
     const { bufferBytes, maxBlockMs, deliveryTimeoutMs } = this.options
     const { failure } = this.cluster
-    const after = isTotalOver ? `after deliveryTimeoutMs = ${deliveryTimeoutMs}` : `after maxBlockMs = ${maxBlockMs}`
+    const after = isTotalOver ? `after deliveryTimeout = ${deliveryTimeoutMs} ms` : `after maxBlock = ${maxBlockMs} ms`
     const count = this.cluster.topic(topic)?.partitions.length ?? 0
     const what = count > 0 ? `partition ${partition} of ${topic}` : `topic ${topic}`
     const problem = this.#queues.get(topic)?.find((queue) => queue?.problem !== undefined)?.problem

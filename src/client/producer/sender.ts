@@ -604,7 +604,7 @@ export class Sender {
     const limit =
       batch.givenUpCount === batch.count
         ? "before the signal aborted"
-        : `within deliveryTimeoutMs = ${this.options.deliveryTimeoutMs}`
+        : `within deliveryTimeout = ${this.options.deliveryTimeoutMs} ms`
     const message = `${topic}-${partition}: not acknowledged ${limit}, and ${whether}: ${reason}`
     batch.isExpired = true
     this.#report(queue, batch, new TimeoutError(message), mayBeStored)

@@ -88,7 +88,7 @@ export const isFenced = (errorCode: number): boolean =>
 const aboutMember: ReadonlySet<number> = new Set([...groupMovedOn, Errors.UNKNOWN_MEMBER_ID, Errors.FENCED_INSTANCE_ID])
 
 export const fencedMessage =
-  "another producer has the same transactionalId, or the transaction took longer than transactionTimeoutMs and was aborted"
+  "another producer has the same transactionalId, or the transaction took longer than transactionTimeout and was aborted"
 
 export const expiredMessage =
   "the transactionalId has expired after transactional.id.expiration.ms without a transaction, and another producer may have had it since"
@@ -98,8 +98,8 @@ const messages: Readonly<Record<number, string>> = {
   [Errors.INVALID_PRODUCER_EPOCH]: fencedMessage,
   [Errors.INVALID_PRODUCER_ID_MAPPING]: expiredMessage,
   [Errors.INVALID_TXN_STATE]:
-    "the transaction is not open any more, probably because it took longer than transactionTimeoutMs and was aborted",
-  [Errors.INVALID_TRANSACTION_TIMEOUT]: "transactionTimeoutMs is larger than the broker's transaction.max.timeout.ms",
+    "the transaction is not open any more, probably because it took longer than transactionTimeout and was aborted",
+  [Errors.INVALID_TRANSACTION_TIMEOUT]: "transactionTimeout is larger than the broker's transaction.max.timeout.ms",
 }
 
 export function transactionErrorOf(errorCode: number, what: string): TransactionError {
@@ -317,7 +317,7 @@ export class TransactionRequests {
         problem = error.message
       }
       if (clock.monotonicMs() + delayMs >= endMs) {
-        const late = `${what} within maxBlockMs = ${maxBlockMs}: ${problem}`
+        const late = `${what} within maxBlock = ${maxBlockMs} ms: ${problem}`
         throw new TransactionError("TIMED_OUT", late, stepAfterTimeout, true)
       }
       await this.pause(delayMs)

@@ -156,7 +156,7 @@ test("an option or consumer that transactions cannot use is refused, and the err
       assert.throws(() => create(config), /transactionalId: it needs idempotent: true and acks: "all"/)
     const patient = create({ transactionalId: "patient", transactionTimeoutMs: 3_600_000 })
     const refused = await errorOf(patient.begin())
-    assert.match(refused.message, /transactionTimeoutMs is larger than the broker's transaction\.max\.timeout\.ms/)
+    assert.match(refused.message, /transactionTimeout is larger than the broker's transaction\.max\.timeout\.ms/)
     const single = client().consumer({ topics: ["t"] }) as object as GroupConsumer
     await assert.rejects(
       create().process(single, () => {}),

@@ -44,7 +44,7 @@ for (const errorCode of errorsAfterAppend)
       refuse(errorCode)
       assert.match(
         await resultOf(producer.send({ topic: "t", value: "a" })),
-        /within deliveryTimeoutMs.*may have been stored/,
+        /within deliveryTimeout.*may have been stored/,
       )
       refuse(Errors.NONE)
       assert.equal(await resultOf(producer.send({ topic: "t", value: "b" })), "2")

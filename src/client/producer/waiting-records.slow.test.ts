@@ -53,7 +53,7 @@ test("records that wait for their topic do not delay other topics", () =>
     await assert.rejects(missing, { code: "TIMED_OUT" })
   }))
 
-test("a list that takes longer than maxBlockMs is stored as long as there is progress", () =>
+test("a list that takes longer than maxBlock is stored as long as there is progress", () =>
   inWorld({ maxBlockMs: 300, bufferBytes: 4096, batchBytes: 1024, lingerMs: 100 }, async (t, producer) => {
     const values = Array.from({ length: 100 }, (_, number) => `${number} ${"x".repeat(900)}`)
     const beganMs = t.world.nowMs

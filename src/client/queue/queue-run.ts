@@ -178,7 +178,7 @@ export class QueueRun implements Taker {
     }
     for (const { delivery, timer } of this.#jobs.all) {
       timer?.cancel()
-      delivery.abandon("the run has ended before the handler (stopTimeoutMs)")
+      delivery.abandon("the run has ended before the handler (stopTimeout)")
     }
     await this.#failures.close()
     await within(
@@ -262,7 +262,7 @@ export class QueueRun implements Taker {
   }
 
   #timedOut(job: Job): void {
-    const error = new TimeoutError(`the handler has not ended within timeoutMs = ${this.#timeoutMs}`)
+    const error = new TimeoutError(`the handler has not ended within timeout = ${this.#timeoutMs} ms`)
     const watched = job.watched ?? job.delivery
     watched.abort(error)
     this.#failed(job, error)

@@ -134,7 +134,7 @@ plainStory(
   },
 )
 
-story("a deleted topic is an error after maxBlockMs, and a new one of its name is read", async (world, simulated) => {
+story("a deleted topic is an error after maxBlock, and a new one of its name is read", async (world, simulated) => {
   await using client = simulated.client({ allowAutoTopicCreation: false })
   await world.create()
   await world.send("a")
@@ -142,7 +142,7 @@ story("a deleted topic is an error after maxBlockMs, and a new one of its name i
   const [a] = await queue.receive()
   await world.client.admin().deleteTopics(["q"])
   await assert.rejects(a!.accept(), { code: "LOCK_LOST" })
-  await assert.rejects(queue.receive(), /topic q: not found within maxBlockMs/)
+  await assert.rejects(queue.receive(), /topic q: not found within maxBlock/)
   await client.admin().createTopics([{ name: "q" }])
   await simulated.broker.produce("q", "b")
   assert.deepEqual(seen(await queue.receive()), ["b1"])
@@ -210,7 +210,7 @@ story("a handler that does not end in time is aborted, and its record is release
     return new Promise(() => {})
   }
   await queue.run(handler, { signal: stop.signal, stopTimeoutMs: 500 })
-  assert.match(signal!.reason.message, /stopTimeoutMs/)
+  assert.match(signal!.reason.message, /stopTimeout/)
   assert.deepEqual(seen(await queue.receive({ wait: 100 })), ["a2"])
 })
 

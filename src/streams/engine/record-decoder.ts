@@ -71,7 +71,7 @@ export class RecordDecoder {
       )
     if (time > timeMax)
       return refusedTime(
-        `its time ${time} is further in the future than the option futureMsMax allows, and would close all windows`,
+        `its time ${time} is further in the future than the option maxFuture allows, and would close all windows`,
       )
     return time === decoded.timestamp ? decoded : message(decoded.key, decoded.value, time, decoded.headers)
   }

@@ -64,7 +64,7 @@ export class EarlierRun {
       Promise.allSettled([reading]).then(() => (hasEnded = true)),
     )
     if (!hasEnded)
-      throw new StreamsError("TIMED_OUT", `${topic}-${partition} was not read within taskTimeoutMs = ${taskTimeoutMs}`)
+      throw new StreamsError("TIMED_OUT", `${topic}-${partition} was not read within taskTimeout = ${taskTimeoutMs} ms`)
     await reading
     return records
   }

@@ -42,7 +42,7 @@ export async function refuseNewStores(
         "INCOMPLETE_STATE",
         `${title} is new, and would lack the rows that the table ${each.name} already has. ` +
           `To process all records again, run: ottla streams reset ${applicationId}. ` +
-          "Or run the new operator in an application with another applicationId",
+          "Or run the new operator in an application with another group",
       )
     }
   }

@@ -282,7 +282,7 @@ export class StreamsCore implements AsyncDisposable {
     this.#thread.env.log.log(
       "info",
       `this process has no active task yet, because other members of the group ${this.plan.applicationId} have them. ` +
-        "A process that was killed keeps its tasks until its session ends (sessionTimeoutMs)",
+        "A process that was killed keeps its tasks until its session ends (sessionTimeout)",
     )
   }
 

@@ -158,7 +158,7 @@ test("a synchronous function that never returns is ended and named", () =>
       functionTimeoutMs: 1_000,
     })
     await assert.rejects(app.run(), {
-      message: /\S*map\S* has not returned within functionTimeoutMs = 1000 for the record at offset 1 of lines-0/i,
+      message: /\S*map\S* has not returned within timeout = 1000 ms for the record at offset 1 of lines-0/i,
     })
   }))
 
@@ -181,13 +181,13 @@ test("asynchronous functions that resolve at once share the time limit of their 
     assert.ok(new Set(slices).size < 10, `${new Set(slices).size} slices`)
   }))
 
-test("unreachable brokers stop the start, a busy application and an idle one after taskTimeoutMs", () =>
+test("unreachable brokers stop the start, a busy application and an idle one after taskTimeout", () =>
   inAppWorld({ topics, options: { taskTimeoutMs: 20_000 } }, async (t) => {
     const idle = await t.start("a", copy(same))
     const busy = await t.start("b", wordCount(), { applicationId: "busy", commitIntervalMs: 1_000 })
     await t.sendLines(5)
     await t.broker.passTime(500)
     await t.broker.broker.stop()
-    for (const { app } of [idle, busy]) await assert.rejects(app.run(), { message: /taskTimeoutMs = 20000/ })
+    for (const { app } of [idle, busy]) await assert.rejects(app.run(), { message: /taskTimeout = 20000 ms/ })
     await assert.rejects(t.start("a", copy(same)), { message: /nothing listens there/ })
   }))

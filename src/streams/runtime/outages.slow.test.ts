@@ -44,16 +44,16 @@ for (const place of ["decode", "encode", "commit"] as const)
       assert.match(warnings[0]!, /schema registry/)
     }))
 
-test("an outage of the schema registry ends after taskTimeoutMs, also while other records are committed", () =>
+test("an outage of the schema registry ends after taskTimeout, also while other records are committed", () =>
   inAppWorld({ topics, options: { taskTimeoutMs: 5_000, commitIntervalMs: 0 } }, async (t) => {
     const { app } = await t.start("a", withRegistry("decode", { status: 503 }))
     await t.send(...lines)
     t.sendSteadily(50)
     await t.until("it stops", () => app.state === "failed", 10_000)
-    assert.match(String(app.error), /taskTimeoutMs = 5000.*SchemaRegistryError/)
+    assert.match(String(app.error), /taskTimeout = 5000 ms.*SchemaRegistryError/)
   }))
 
-test("a global table waits for the schema registry, at most for taskTimeoutMs", () =>
+test("a global table waits for the schema registry, at most for taskTimeout", () =>
   inAppWorld({ topics }, async (t) => {
     await t.send(...lines)
     const registry = { status: 503 }

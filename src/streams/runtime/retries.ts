@@ -48,7 +48,7 @@ export class Retries {
     if (this.#count++ === 0 || nowMs - this.#lastMs > Math.max(taskTimeoutMs, attemptMsMax)) this.#firstMs = nowMs
     this.#lastMs = nowMs
     if (nowMs - this.#firstMs >= taskTimeoutMs) {
-      const message = `${this.problem} within taskTimeoutMs = ${taskTimeoutMs}`
+      const message = `${this.problem} within taskTimeout = ${taskTimeoutMs} ms`
       throw new StreamsError("TIMED_OUT", `${message}: ${thrownText(error)}`, error)
     }
     if (this.#count > 1) await this.#pauses.pause(backoffMs(this.#count - 1, pauseMsMin, pauseMsMax))

@@ -283,7 +283,7 @@ export class TaskLoop {
     void this.#working?.state.close({ keep: false })
     throw new StreamsError(
       "FUNCTION_TIMED_OUT",
-      `the operator ${operator} has not returned within functionTimeoutMs = ${settings.functionTimeoutMs} for ` +
+      `the operator ${operator} has not returned within timeout = ${settings.functionTimeoutMs} ms for ` +
         `${recordText(record)}. Look for an endless loop in its function, or raise the limit`,
       undefined,
       { kind: "process", operator, record, error: new Error("the function has not returned") },

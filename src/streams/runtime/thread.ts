@@ -275,7 +275,7 @@ export class StreamThread {
     const nowMs = this.env.clock.monotonicMs()
     this.#unreachableSinceMs = failure === undefined ? undefined : (this.#unreachableSinceMs ?? nowMs)
     if (nowMs - (this.#unreachableSinceMs ?? nowMs) < taskTimeoutMs) return
-    const message = `the brokers were not reachable for taskTimeoutMs = ${taskTimeoutMs}: ${thrownText(failure)}`
+    const message = `the brokers were not reachable for taskTimeout = ${taskTimeoutMs} ms: ${thrownText(failure)}`
     this.#fail(new StreamsError("TIMED_OUT", message, failure))
   }
 

@@ -43,7 +43,7 @@ export const wrongPartitions = (detail: string): StreamsError =>
     "TOPICS_NOT_COPARTITIONED",
     `${detail.replace(/\.$/, "")}. ${
       detail.startsWith("Existing topic")
-        ? "State belongs to its partition. Use another applicationId, or run ottla streams reset"
+        ? "State belongs to its partition. Use another group, or run ottla streams reset"
         : "Topics that are joined need the same number. Call repartition() on one side before the join"
     }`,
   )
@@ -202,7 +202,7 @@ export class Topics {
       if (env.clock.monotonicMs() >= endMs) {
         const what = missing.length > 0 ? `the topics ${missing.join(", ")}` : `partition ${partition} of its topics`
         const why = cluster.failure instanceof Error ? cluster.failure.message : "Create them again"
-        const within = `within taskTimeoutMs = ${settings.taskTimeoutMs}`
+        const within = `within taskTimeout = ${settings.taskTimeoutMs} ms`
         throw new StreamsError(
           "TIMED_OUT",
           `task ${subtopology.id}_${partition} has not found ${what} ${within}. ${why}`,

@@ -116,7 +116,7 @@ export class ClassicMembership implements Membership {
     if (this.failure !== undefined) return Number.POSITIVE_INFINITY
     if (this.#isLeaving) {
       this.#isLeaving = false
-      const leaving = this.leave("the program did not poll within maxPollIntervalMs")
+      const leaving = this.leave("the program did not poll within maxPollInterval")
       this.#forgetMember()
       if (leaving !== undefined) return leaving
     }

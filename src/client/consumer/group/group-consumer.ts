@@ -315,7 +315,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     const { groupId, maxPollIntervalMs } = this.options
     const isRunning = this.#processed.work !== undefined
     const why = isRunning ? "a handler has been processing one record" : "the program has not polled"
-    const message = `${why} for longer than maxPollIntervalMs. The consumer leaves its group, and joins it again afterwards`
+    const message = `${why} for longer than maxPollInterval. The consumer leaves its group, and joins it again afterwards`
     this.env.log.log("warn", message, { groupId, maxPollIntervalMs })
     // The records are not processed, but the rebalance must not wait for them any longer.
     this.#processed.endWaits()

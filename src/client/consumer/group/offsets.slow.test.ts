@@ -132,7 +132,7 @@ for (const { name, config } of protocols) {
       })
     }))
 
-  test(`${name}: a consumer that does not poll within maxPollIntervalMs leaves the group and joins again with the next poll`, () =>
+  test(`${name}: a consumer that does not poll within maxPollInterval leaves the group and joins again with the next poll`, () =>
     inGroupWorld({ partitions: 2, consumer: { ...config, maxPollIntervalMs: 20_000 } }, async (t) => {
       await t.produce(4)
       const a = t.idle("a")

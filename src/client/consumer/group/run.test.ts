@@ -213,7 +213,7 @@ test("close ends a run, and after an aborted run the consumer can still be read"
     assert.equal(await committed(t), Number(seen.at(-1)!) + 1)
   }))
 
-test("a handler that takes longer than maxPollIntervalMs causes the consumer to leave its group until it ends", () =>
+test("a handler that takes longer than maxPollInterval causes the consumer to leave its group until it ends", () =>
   inGroupWorld({ partitions: 2, consumer: { maxPollIntervalMs: 15_000 } }, async (t) => {
     await t.produce(2)
     const a = t.idle("a")
