@@ -10,8 +10,8 @@ const notes = topic("notes", { key: string, value: string })
 const [first, second] = ['{"total":1}', '{"total":2}']
 const all = { from: "earliest", until: "latest" } as const
 
-const withTopics = (story: (world: SimulatedWorld) => Promise<void>) =>
-  simulate({ seed: 1, topics: { orders: 1, notes: 1, raw: 1, out: 1 } }, story)
+const withTopics = async (story: (world: SimulatedWorld) => Promise<void>) =>
+  void (await simulate({ seed: 1, topics: { orders: 1, notes: 1, raw: 1, out: 1 } }, story))
 const committed = async ({ client }: SimulatedWorld) => (await client().admin().listGroupOffsets("g"))[0]?.offset
 
 test("each topic is decoded with its codecs, and the name of a record's topic narrows its type", () =>

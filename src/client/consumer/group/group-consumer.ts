@@ -62,8 +62,8 @@ export interface RunOptions extends FailureOptions {
    */
   readonly order?: RecordWorkOptions["order"]
   /**
-   * Time for a call of the handler. Then its `signal` aborts, and the attempt has failed with a TimeoutError. Default: no
-   * limit.
+   * Time for a call of the handler. Then its `signal` aborts, and the attempt has failed with a TimeoutError.
+   * Default: no limit.
    */
   readonly timeout?: Duration | undefined
   /** Ends the run without an error, when the running handlers have finished. */

@@ -3,11 +3,11 @@ import { test } from "node:test"
 import { type SimulatedWorld, simulate } from "../../../programs/testing/index.js"
 import { deferred } from "../../../core/env/waiting.js"
 
-const withRecord = (story: (world: SimulatedWorld) => Promise<void>) =>
-  simulate({ seed: 1, topics: { t: 1, dead: 1 } }, async (world) => {
+const withRecord = async (story: (world: SimulatedWorld) => Promise<void>) =>
+  void (await simulate({ seed: 1, topics: { t: 1, dead: 1 } }, async (world) => {
     await world.broker.produce("t", "a")
     await story(world)
-  })
+  }))
 const reading = { group: "g", topics: ["t"], from: "earliest" } as const
 
 test("a handler that exceeds its timeout is aborted, tried again, and then set aside", () =>
