@@ -151,6 +151,7 @@ The kinds of conditions are ${conditionKinds.map(code).join(", ")}. These warn e
 | \`mirror\` | A mirrored partition has failed, or a problem has kept it from copying for a minute. |
 | \`quorum\` | The cluster has three or more machines, but fewer than three voters. |
 | \`leaderships\` | A broker [has had to give up its leaderships](troubleshooting.md#in-the-log-of-a-node), and has not got them back. |
+| \`balancer\` | The [balancer](balancer.md) cannot go on without a person. |
 
 A node logs why it closes the connection of a client, with address, client id, API and version. These lines have a rate limit. Idle connections end without a line.
 
