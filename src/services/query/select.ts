@@ -8,6 +8,7 @@ import type { ShownQuery, SqlRow } from "../../streams/sql/queries.js"
 import type { SchemaAccess } from "../../streams/sql/sources.js"
 import type { Expression, Select } from "../../streams/sql/syntax.js"
 import { typeText } from "../../streams/sql/types.js"
+import { DropNotes } from "./drop-notes.js"
 import { type Batch, mergedRecords } from "./merged-reader.js"
 import { pullKeys } from "./pull-keys.js"
 import type { Run } from "./run.js"
@@ -35,6 +36,7 @@ async function* topicRecords(run: Run, { sources, select }: ShownQuery, { timeOf
 
 async function* topicRows(run: Run, query: ShownQuery, local: LocalQuery): AsyncGenerator<SqlRow[]> {
   const { say } = run.session
+  const drops = new DropNotes(say)
   let notes: readonly string[] = []
   for await (const { records, isAtEnd } of topicRecords(run, query, local)) {
     yield await local.process(records)
@@ -43,10 +45,10 @@ async function* topicRows(run: Run, query: ShownQuery, local: LocalQuery): Async
       for (const note of notes) say(`note: ${note}`)
     }
     if (local.isComplete) break
+    if (isAtEnd && query.select.emit !== undefined) drops.sayNew(local.dropped)
   }
   yield local.finish()
-  if (local.lateCount > 0)
-    say(`note: closed windows have refused ${local.lateCount} late records. A longer GRACE PERIOD accepts them`)
+  drops.sayTotals(local.dropped)
 }
 
 const hasAggregate = (expression: Expression): boolean =>
@@ -57,11 +59,13 @@ async function* storedRows(
   { items, groupBy, having, limit }: Select,
   stored: Stored,
   open: () => LocalQuery,
+  drops: DropNotes,
 ): AsyncGenerator<SqlRow[]> {
   if (groupBy.length > 0 || having || items.some((item) => "expression" in item && hasAggregate(item.expression))) {
     const local = open()
     for await (const records of stored) yield await local.process(records)
-    return yield local.finish()
+    yield local.finish()
+    return drops.sayTotals(local.dropped)
   }
   let left = Number(limit?.text ?? Number.POSITIVE_INFINITY)
   for await (const records of stored) {
@@ -122,7 +126,10 @@ export async function select(run: Run, query: ShownQuery, access: SchemaAccess):
   const stored = await storeOf(run, query)
   const columns = query.columns.map(({ name, type }) => ({ name, type: typeText(type) }))
   let hasBegun = false
-  for await (const rows of stored ? storedRows(query.select, stored, open) : topicRows(run, query, open())) {
+  const all = stored
+    ? storedRows(query.select, stored, open, new DropNotes(run.session.say))
+    : topicRows(run, query, open())
+  for await (const rows of all) {
     // A part of the records would give a wrong answer.
     if (signal.aborted && isPull) throw new ClientError("ABORTED", "the query was stopped before its end", false)
     // The positions are now fixed, so a caller that has the columns misses no record that it sends.

@@ -9,7 +9,7 @@ import type { Env } from "../../core/env/env.js"
 import { pause } from "../../core/env/waiting.js"
 import { Topology } from "../dsl/topology.js"
 import type { OutputRecord, TaskHost, TaskOptions } from "../engine/contract.js"
-import { OperatorCounts } from "../engine/counts.js"
+import { type DropReason, OperatorCounts } from "../engine/counts.js"
 import { type RecordDecoder, Refused } from "../engine/record-decoder.js"
 import { Task } from "../engine/task.js"
 import { type ErrorPolicy, StreamsError } from "../errors.js"
@@ -115,9 +115,9 @@ export class LocalQuery {
     return this.#left <= 0
   }
 
-  /** The number of times that a closed window has refused a record. */
-  get lateCount(): number {
-    return this.#counts.dropped.get("late") ?? 0
+  /** How often an operator has dropped a record. */
+  get dropped(): ReadonlyMap<DropReason, number> {
+    return this.#counts.dropped
   }
 
   #add(row: SqlRow): void {

@@ -26,11 +26,7 @@ export class EventPrinter {
   readonly emit = async (event: QueryEvent): Promise<void> => {
     switch (event.type) {
       case "columns":
-        this.#rows = new RowPrinter(
-          this.io,
-          this.form,
-          event.columns.map(({ name }) => name),
-        )
+        this.#rows = new RowPrinter(this.io, this.form, event.columns)
         return
       case "rows":
         this.hasResult = true

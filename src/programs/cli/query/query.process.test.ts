@@ -354,3 +354,22 @@ test("a query that writes a topic stops at a record that it cannot process, if S
   assert.equal(code, 1)
   assert.match(err, /offset 0 of broken-0.*SET 'ottla.on.error' = 'skip'/)
 })
+
+test("a table shows times as times, and JSON has their numbers", async () => {
+  await send("timed", [[{ at: 0 }, 0]])
+  const sql = "CREATE STREAM IF NOT EXISTS timed (at TIMESTAMP); SELECT ROWTIME, at, ROWTIME - 1 AS n FROM timed"
+  const cells = (await printed(sql)).split("\n")[1]!.split(/ +/)
+  assert.deepEqual(cells, [new Date(start).toISOString(), "1970-01-01T00:00:00.000Z", String(start - 1)])
+  assert.deepEqual(JSON.parse(await printed("-o", "jsonl", "SELECT ROWTIME FROM timed")), { ROWTIME: start })
+})
+
+test("a query says how many records it has dropped", async () => {
+  await send("keyless", [
+    [{ name: "Bob" }, 0],
+    [{ name: "Eve" }, 1],
+  ])
+  const table = "CREATE TABLE people (id STRING PRIMARY KEY, name STRING) WITH (KAFKA_TOPIC = 'keyless')"
+  const { code, err } = await broker.run(["query", `${table}; SELECT * FROM people`])
+  assert.equal(code, 0)
+  assert.equal(err.match(/note: the query has dropped 2 records without a key/g)?.length, 1)
+})

@@ -1,8 +1,10 @@
 /** Prints the rows of a query while they arrive, as a table or as JSON. */
 import { once } from "node:events"
+import type { ShownColumn } from "../../../services/query/contract.js"
 import { textOf } from "../../../streams/sql/conversions.js"
 import { jsonText } from "../../../streams/sql/json.js"
 import type { SqlRow } from "../../../streams/sql/queries.js"
+import { isTimeColumn } from "../../../streams/sql/time-columns.js"
 import { isTime, type Value } from "../../../streams/sql/values.js"
 import type { OutputForm } from "../forms.js"
 import type { Io } from "../io.js"
@@ -17,18 +19,23 @@ const widthMax = 60
 const cellOf = (value: Value): string =>
   visible(value === null ? "NULL" : isTime(value) ? String(value) : textOf(value))
 
+/** A number that is not a possible time stays a number. */
+const timeCellOf = (value: Value): string => (typeof value === "number" && new Date(value).toJSON()) || cellOf(value)
+
 export class RowPrinter {
   count = 0
   /** By the names of the columns. */
   #widths: Map<string, number>
   #head = ""
+  readonly #times: ReadonlySet<string>
 
   constructor(
     private readonly io: Io,
     private readonly form: OutputForm,
-    private readonly columns: readonly string[],
+    private readonly columns: readonly ShownColumn[],
   ) {
-    this.#widths = new Map(columns.map((name) => [name, visible(name).length]))
+    this.#widths = new Map(columns.map(({ name }) => [name, visible(name).length]))
+    this.#times = new Set(columns.filter(({ name, type }) => isTimeColumn(name, type)).map(({ name }) => name))
   }
 
   async print(rows: readonly SqlRow[]): Promise<void> {
@@ -54,7 +61,10 @@ export class RowPrinter {
   /** The head is printed again when the columns or their widths change. */
   #tableLines(rows: readonly SqlRow[]): string[] {
     const cells = rows.map(
-      ({ values }) => new Map(Object.entries(values).map(([name, value]) => [name, cellOf(value)])),
+      ({ values }) =>
+        new Map(
+          Object.entries(values).map(([name, value]) => [name, (this.#times.has(name) ? timeCellOf : cellOf)(value)]),
+        ),
     )
     const lines: string[] = []
     for (let start = 0, end = 0; start < rows.length; start = end) {

@@ -54,3 +54,14 @@ test("the reason for a skipped record names no flag of a command", async (c) => 
   )
   assert.doesNotMatch(await c.page.getByText("it is not JSON").innerText(), /--\w/)
 })
+
+test("the SQL page shows times as times, and a push query says that it drops records", async (c) => {
+  const topic = unique("clicks")
+  await c.client.admin().createTopics([{ name: topic, partitions: 1 }])
+  const timestamp = Date.now() - 60_000
+  await c.client.producer().sendAll(['{"page":"a"}', '{"page":null}'].map((value) => ({ topic, value, timestamp })))
+  await c.open("sql")
+  await run(c, `SELECT page, WINDOWSTART, COUNT(*) n FROM ${topic} WINDOW TUMBLING (1 HOUR) GROUP BY page EMIT CHANGES`)
+  await c.page.getByRole("cell", { name: /^\d{4}-\d\d-\d\d \d\d:00:00\.000$/ }).waitFor()
+  await c.page.getByText("the query has dropped 1 record without a key").waitFor()
+})

@@ -1,20 +1,28 @@
 /** Shows the results and the notes of a SQL text. */
 import { useState } from "preact/hooks"
+import { isTimeColumn } from "../../../../../streams/sql/time-columns.js"
 import { Checkbox } from "../../kit/fields.js"
 import { countText, plural } from "../../kit/format.js"
+import { Time } from "../../kit/layout.js"
 import { type Column, Rows } from "../../kit/table.js"
 import { columnsMax, type Output, type Result, rowsMax } from "./running.js"
 
 type Row = readonly [key: string | number, cells: ReadonlyMap<string, string | null>]
 
+function Cell({ text, isTime }: { readonly text: string | null; readonly isTime: boolean }) {
+  if (text === null) return <span class="muted">NULL</span>
+  return isTime && /^-?\d{1,15}$/.test(text) ? <Time ms={Number(text)} /> : <>{text}</>
+}
+
 function ResultTable({ result, label }: { readonly result: Result; readonly label: string }) {
   const [isReversed, setReversed] = useState(false)
   const rows: Row[] = [...result.rows]
-  const columns = [...result.columns.keys()].map(
-    (title): Column<Row> => ({
+  const columns = [...result.columns].map(
+    ([title, type]): Column<Row> => ({
       title,
       value: ([, cells]) => cells.get(title) ?? null,
-      show: ([, cells]) => cells.get(title) ?? <span class="muted">NULL</span>,
+      show: ([, cells]) => <Cell text={cells.get(title) ?? null} isTime={isTimeColumn(title, type)} />,
+      ...(isTimeColumn(title, type) && { width: 13.5 }),
     }),
   )
   return (
