@@ -86,7 +86,7 @@ export async function describeGroups(admin: Admin, groupIds: readonly string[]):
   })
 }
 
-const internalSuffix = /.-(?:changelog|repartition|subscription-(?:registration|response)-(?:\d+-)?topic)$/i
+export const internalSuffix = /.-(?:changelog|repartition|subscription-(?:registration|response)-(?:\d+-)?topic)$/i
 
 export interface ApplicationTopics {
   readonly sources: readonly string[]

@@ -14,11 +14,11 @@ import type { Api, RequestInputOf, ResponseOf } from "../../../core/protocol/mes
 import { describeCluster } from "../../../core/protocol/messages/describe-cluster.js"
 import type { OperationName } from "../../../core/security/acl.js"
 import type { UserClients } from "../handler.js"
+import { isOttlaTopic } from "../internal-topics.js"
 
 const lookIntervalMs = 25
 
-/** Brokers do not call the default topic of schema registries internal. */
-export const isInternal = (topic: TopicMetadata): boolean => topic.isInternal || topic.name === "_schemas"
+export const isInternal = (topic: TopicMetadata): boolean => topic.isInternal || isOttlaTopic(topic.name!)
 
 /** True if the broker cannot tell. */
 export async function clusterAllows(clients: UserClients, operation: OperationName): Promise<boolean> {

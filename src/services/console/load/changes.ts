@@ -1,4 +1,5 @@
 /** Notices the changes of brokers, the controller and topics in a sequence of samples. */
+import { isOttlaTopic } from "../internal-topics.js"
 import type { Change } from "../shared/load.js"
 import type { Sample, TopicList } from "./sample.js"
 
@@ -35,5 +36,5 @@ export class Changes {
 
 const onlyIn = (these: TopicList, others: TopicList): string[] =>
   [...these].flatMap(([name, { topicId, isInternal }]) =>
-    isInternal || others.get(name)?.topicId === topicId ? [] : [name],
+    isInternal || isOttlaTopic(name) || others.get(name)?.topicId === topicId ? [] : [name],
   )

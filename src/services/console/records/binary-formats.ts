@@ -1,4 +1,4 @@
-/** Decodes binary keys and values without a schema to JSON: integers, UUIDs, and the records of Kafka's own topics. */
+/** Decodes binary keys and values without a schema to JSON: integers, UUIDs, and the records of internal topics. */
 import { MalformedError, Reader } from "../../../core/base/reader.js"
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import type { RecordMessage } from "../../../core/protocol/message.js"
@@ -12,9 +12,11 @@ import {
 import { transactionLogKey, transactionLogValue } from "../../../core/protocol/messages/transaction-records.js"
 import { includesVersion } from "../../../core/protocol/versions.js"
 import { printJson } from "../../../core/schema/typed/json.js"
+import { isOfStreamApplication } from "../internal-topics.js"
 import type { BinaryFormat, RecordFormat } from "../shared/records.js"
 import { decodedBytesMax } from "./bounds.js"
 import { Failure, type Part, schemaIn, tooLarge } from "./schemas.js"
+import { streamValueJson } from "./stream-values.js"
 
 const internalTopics = new Map<string, readonly Readonly<Record<Part, RecordMessage>>[]>([
   ["__consumer_offsets", groupRecords],
@@ -67,7 +69,12 @@ function uuid(bytes: Buffer): string | Failure {
   return `"${digits.replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-")}"`
 }
 
-export const binaryDecoders: Readonly<Record<BinaryFormat, typeof internal>> = { internal, integer, uuid }
+export const binaryDecoders: Readonly<Record<BinaryFormat, typeof internal>> = {
+  internal,
+  integer,
+  uuid,
+  streams: (bytes) => streamValueJson(bytes)!,
+}
 
 /** For a part that is not null. Undefined: it has none of these formats. */
 export function binaryFormatOf(record: ConsumerRecord, part: Part, chosen: RecordFormat): BinaryFormat | undefined {
@@ -75,6 +82,7 @@ export function binaryFormatOf(record: ConsumerRecord, part: Part, chosen: Recor
   if (chosen !== "auto") return undefined
   if (internalTopics.has(record.topic)) return "internal"
   const bytes = record[part]!
+  if (isOfStreamApplication(record.topic) && streamValueJson(bytes) !== undefined) return "streams"
   // A larger count looks like the id of a schema.
   const isCount = bytes.length === 8 && bytes.readUIntBE(0, 5) === 0 && schemaIn(record, part) === undefined
   return isCount ? "integer" : undefined

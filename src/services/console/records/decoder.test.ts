@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { loadLanguages } from "../../../client/schema/languages.js"
 import { RegistryClient } from "../../../client/schema/registry-client.js"
+import { defaultCodec } from "../../../streams/default-codec.js"
 import type { NewRecord } from "../shared/records.js"
 import { decoding, inRecordsWorld, oldest, type RecordsWorld } from "./fixtures/records-world.js"
 
@@ -235,4 +236,24 @@ test("the reason for a refused value names no flag of a command", () =>
       assert.match(text, /expected/)
       assert.doesNotMatch(text, /--\w/)
     }
+  }))
+
+test("a changelog in the default codec of streams is JSON", () =>
+  inRecordsWorld(1, async ({ c }) => {
+    const topic = "shop-sums-changelog"
+    await c.g.t.createTopic(topic)
+    const values = [{ tea: "é" }, 7, { n: 2n ** 60n, at: new Date(0), ids: new Set([1]) }, "text"]
+    for (const bytes of [...values.map((each) => defaultCodec.encode(each) as Buffer), hex("ff00")])
+      await c.call("records.produce", { ...empty, topic, value: { form: "base64", text: bytes.toString("base64") } })
+    const { records } = await c.call("records.read", { ...oldest, topic })
+    assert.deepEqual(
+      records.map(({ value }) => `${value!.form} ${value!.text}`),
+      [
+        'json {"tea":"é"}',
+        "json 7",
+        'json {"n":1152921504606846976,"at":"1970-01-01T00:00:00.000Z","ids":[1]}',
+        "text text",
+        "hex ff00",
+      ],
+    )
   }))

@@ -3,7 +3,7 @@ import type { Call } from "./calls.js"
 
 export const recordFormats = ["auto", "schema", "json", "text", "hex", "integer", "uuid"] as const
 export type RecordFormat = (typeof recordFormats)[number]
-export type BinaryFormat = "integer" | "uuid" | "internal"
+export type BinaryFormat = "integer" | "uuid" | "internal" | "streams"
 
 /** Records in the response to one call. */
 export const pageRecordsMax = 1000

@@ -125,6 +125,7 @@ const formNames = {
   integer: "integer",
   uuid: "UUID",
   internal: "Kafka's format",
+  streams: "default codec of streams",
 }
 
 const shownText = ({ form, text }: Content): string => (form === "json" ? indented(text) : visibleLines(text))

@@ -111,7 +111,10 @@ function DeleteTopic({ topic: { name, isInternal } }: Props) {
     >
       <Note tone="warn">
         This deletes the topic with all records, its settings and the offsets of its groups. It cannot be undone.
-        {isInternal && " This topic has all schemas of the registry."}
+        {isInternal &&
+          (name === "_schemas"
+            ? " This topic has all schemas of the registry."
+            : " Ottla, a queue or a stream application keeps its state in this topic.")}
       </Note>
     </ActionForm>
   )
