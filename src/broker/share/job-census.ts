@@ -8,16 +8,25 @@ import type { Offset } from "../../core/base/ids.js"
 import { Chunk, notBeforeOf } from "./chunk.js"
 import { waitingRecordsMax } from "./delivery-window.js"
 import type { LoadedPartition } from "./loaded-partition.js"
+import { type Run, sizeOf } from "./runs.js"
 
-export interface JobCounts {
-  readonly startOffset: Offset
+export interface JobSizes {
   readonly ready: number
   readonly delayed: number
   readonly running: number
-  readonly awaitingLetter: number
   readonly unexamined: number
+}
+
+export interface JobCounts extends JobSizes {
+  readonly startOffset: Offset
+  readonly awaitingLetter: number
   readonly oldestReadyMs: number
   readonly obstacle: string | null
+}
+
+export interface Backlog extends JobSizes {
+  /** Since when the oldest ready or running job is due. -1: there is none, or it was not read. */
+  readonly oldestMs: number
 }
 
 /** Consecutive offsets that were read. */
@@ -35,42 +44,60 @@ const partJobsMax = 50_000
 const examinedMax = 2_000_000
 const partsMax = 1000
 
+const orUnknown = (ms: number): number => (Number.isFinite(ms) ? Math.floor(ms) : -1)
+
+/** Divides the offsets that neither run nor wait into ready jobs, and spans about which only the log can tell. */
+export function openOffsets(loaded: LoadedPartition): { ready: Run[]; spans: [first: Offset, end: Offset][] } {
+  const { runs } = loaded.window
+  const ready: Run[] = []
+  const spans: [Offset, Offset][] = []
+  for (const run of runs.all) {
+    const { first, last, state, deliveryCount, notBeforeMs } = run
+    // Records that were never delivered or delayed can be markers of transactions.
+    const isUntouched = deliveryCount === 0 && notBeforeMs === 0 && last === runs.end - 1
+    if (state === "unread" || (state === "available" && isUntouched)) spans.push([first, last + 1])
+    else if (state === "available") ready.push({ ...run })
+  }
+  return { ready, spans: [...spans, [runs.end, loaded.endOffset()]] }
+}
+
 export class JobCensus {
   /** By their first offset. */
   readonly #parts = new Map<Offset, Part>()
 
   constructor(private readonly loaded: LoadedPartition) {}
 
-  /** `deadlineMs`: monotonic time after which nothing more is read. */
+  /** `deadlineMs`: monotonic time after which no more records are examined. */
   async count(deadlineMs: number, letterFailure: Error | undefined): Promise<JobCounts> {
+    const { runs, sizes } = this.loaded.window
+    const known = { startOffset: runs.start, awaitingLetter: sizes.dead, obstacle: this.#obstacle(letterFailure) }
+    const { firstReady, oldestMs, ...counted } = await this.#examine(deadlineMs)
+    return { ...known, ...counted, oldestReadyMs: orUnknown(Math.min(oldestMs, await this.#dueMsOf(firstReady))) }
+  }
+
+  /** Reads no record for its age. */
+  sizes(deadlineMs: number): Promise<JobSizes> {
+    return this.#examine(deadlineMs)
+  }
+
+  async backlog(deadlineMs: number): Promise<Backlog> {
+    const firstRunning = this.loaded.window.runs.all.find(({ state }) => state === "acquired")
+    const runningMs = await this.#dueMsOf(firstRunning)
+    const { firstReady, oldestMs, ...counted } = await this.#examine(deadlineMs)
+    return { ...counted, oldestMs: orUnknown(Math.min(oldestMs, runningMs, await this.#dueMsOf(firstReady))) }
+  }
+
+  /** `oldestMs` does not include `firstReady`. */
+  async #examine(deadlineMs: number): Promise<JobSizes & { oldestMs: number; firstReady: Run | undefined }> {
     const { env, window } = this.loaded
-    const { runs, sizes, waiting } = window
+    const { runs, waiting } = window
     const wallMs = env.clock.wallMs()
-    const endOffset = this.loaded.endOffset()
     const due = waiting.dueCount(wallMs)
-    const known = {
-      startOffset: runs.start,
-      running: sizes.acquired,
-      awaitingLetter: sizes.dead,
-      obstacle: this.#obstacle(letterFailure),
-    }
-    let [ready, delayed, unexamined] = [due, waiting.count - due, 0]
+    const running = window.sizes.acquired
+    const { ready: readyRuns, spans } = openOffsets(this.loaded)
+    let [ready, delayed, unexamined] = [readyRuns.reduce((sum, run) => sum + sizeOf(run), due), waiting.count - due, 0]
     let oldestMs = due > 0 ? wallMs : Number.POSITIVE_INFINITY
-    // Records that were never delivered or delayed can be markers of transactions.
-    const spans: [Offset, Offset][] = []
-    let firstReady: [Offset, number] | undefined
-    for (const { first, last, state, deliveryCount, notBeforeMs } of runs.all) {
-      if (state !== "available" && state !== "unread") continue
-      if (deliveryCount === 0 && notBeforeMs === 0 && last === runs.end - 1) spans.push([first, last + 1])
-      else if (state === "unread") spans.push([first, last + 1])
-      else {
-        ready += last - first + 1
-        firstReady ??= [first, notBeforeMs]
-      }
-    }
-    spans.push([runs.end, endOffset])
     for (const first of this.#parts.keys()) if (first < runs.end) this.#parts.delete(first)
-    if (firstReady !== undefined) oldestMs = Math.max(await this.#timestampAt(firstReady[0]), firstReady[1])
     let [examined, parts] = [0, 0]
     for (let [offset, end] of spans) {
       while (offset < end && examined < examinedMax && parts < partsMax) {
@@ -90,8 +117,7 @@ export class JobCensus {
       }
       unexamined += Math.max(0, end - offset)
     }
-    const oldestReadyMs = Number.isFinite(oldestMs) ? Math.floor(oldestMs) : -1
-    return { ...known, ready: ready + unexamined, delayed, unexamined, oldestReadyMs }
+    return { ready: ready + unexamined, delayed, running, unexamined, oldestMs, firstReady: readyRuns[0] }
   }
 
   #obstacle(letterFailure: Error | undefined): string | null {
@@ -108,10 +134,14 @@ export class JobCensus {
     return null
   }
 
-  async #timestampAt(offset: Offset): Promise<number> {
-    const chunk = await this.loaded.read(offset, 1)
-    const [first] = chunk instanceof Chunk ? chunk.recordsFrom(offset) : []
-    return first?.record?.timestamp ?? Number.POSITIVE_INFINITY
+  /** The timestamp of its first job, or the end of that job's delay. Infinite: unknown. */
+  async #dueMsOf(run: Run | undefined): Promise<number> {
+    if (run === undefined) return Number.POSITIVE_INFINITY
+    const { first, notBeforeMs } = run
+    const chunk = await this.loaded.read(first, 1)
+    const [found] = chunk instanceof Chunk ? chunk.recordsFrom(first) : []
+    if (found?.record === undefined) return Number.POSITIVE_INFINITY
+    return Math.max(found.record.timestamp, notBeforeMs || (notBeforeOf(found.record) ?? 0))
   }
 
   async #read(from: Offset, endMax: Offset): Promise<Part | undefined> {

@@ -25,7 +25,8 @@ import { partitionKey, type ShareSession, ShareSessions } from "./share-sessions
 import type { ShareKey, ShareStateClient } from "./state-client.js"
 import { pageOfBatchesMax } from "../coordinator/share/contract.js"
 import type { SettledJob } from "./acknowledgements.js"
-import type { JobCounts } from "./job-census.js"
+import type { Backlog, JobCounts } from "./job-census.js"
+import { type JobList, type JobSelection, listJobs } from "./job-list.js"
 import type { LetterWriter } from "./letter-contract.js"
 import type { SessionChange } from "./lock-ends.js"
 import { notLeading, refusalOf } from "./state-writer.js"
@@ -118,6 +119,27 @@ export class SharePartitions {
   /** Undefined: the group has not started in the partition. */
   countJobs(groupId: string, partition: Partition, deadlineMs: number): Promise<JobCounts | Refusal | undefined> {
     return this.#started(groupId, partition, ({ census, dead }) => census.count(deadlineMs, dead.failure))
+  }
+
+  /** Undefined: as for `countJobs`. */
+  listJobs(
+    groupId: string,
+    partition: Partition,
+    selection: JobSelection,
+    deadlineMs: number,
+  ): Promise<JobList | Refusal | undefined> {
+    return this.#started(groupId, partition, (loaded) => listJobs(loaded, selection, deadlineMs))
+  }
+
+  /** Undefined: as for `countJobs`. */
+  backlog(groupId: string, partition: Partition, examinationMs: number): Promise<Backlog | Refusal | undefined> {
+    const { clock } = this.options.env
+    return this.#started(groupId, partition, ({ census }) => census.backlog(clock.monotonicMs() + examinationMs))
+  }
+
+  /** The partitions that are in memory, because a member or a call has used them recently. */
+  inUse(): SharePartition[] {
+    return this.#all().filter(({ window }) => window !== undefined)
   }
 
   /**

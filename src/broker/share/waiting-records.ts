@@ -39,6 +39,16 @@ export class WaitingRecords {
     return batch?.firstOffset === offset ? batch : undefined
   }
 
+  /** At most `max` batches with the offsets from `offset` on, in their order. */
+  from(offset: Offset, max: number): StateBatch[] {
+    return this.#batches.list(offset, max)
+  }
+
+  /** In the order of their offsets. */
+  due(wallMs: number): Iterable<StateBatch> {
+    return this.#batches.until(wallMs)
+  }
+
   dueCount(wallMs: number): number {
     let count = 0
     for (const batch of this.#batches.until(wallMs)) count += countOf(batch)

@@ -134,7 +134,7 @@ export class Admin {
   readonly explainGroup = this.#method(groups.explainGroup)
   /** Returns all committed offsets of a group. */
   readonly listGroupOffsets = this.#method(groupOffsets.listGroupOffsets)
-  /** Returns for each partition how many records the group has not committed, or a share group not finished. */
+  /** Returns for each partition how many records the group has not committed, or how many jobs of a queue are due. */
   readonly groupLag = this.#method(groupLag)
   /** Commits offsets for a group without members. */
   readonly alterGroupOffsets = this.#method(groupOffsets.alterGroupOffsets)

@@ -83,6 +83,23 @@ export class DeadLetters {
     return found.flat()
   }
 
+  /**
+   * Like `peek`, in the order of partitions and offsets, from the letter with the id `from` on.
+   * @internal
+   */
+  async page(from: string, max: number): Promise<DeadLetter[]> {
+    const [first, offset] = placeOfId(from)
+    const topic = await this.#describe()
+    const closed = (await Progress.load(topic)).closed.map((set, at) => (at === first ? set.with([[0, offset]]) : set))
+    const found: DeadLetter[] = []
+    for (let partition = first; partition < topic.ends.length; partition++) {
+      const ends = topic.ends.map((end, at) => (at === partition ? end : 0))
+      const selection = { max: max - found.length, ids: undefined, signal: undefined }
+      for await (const { letters } of openLetters({ ...topic, ends }, closed, selection)) found.push(...letters)
+    }
+    return found
+  }
+
   /** Returns the number of open letters, which it reads. It is 0 if the topic does not exist. Errors: as `peek`. */
   async count(options: RedriveOptions = {}): Promise<number> {
     return [...(await this.countByTopic(options)).values()].reduce((sum, count) => sum + count, 0)

@@ -257,12 +257,12 @@ export const metrics = {
   ottla_group_lag_records: metric(
     "gauge",
     ["node", "group", "topic", "partition"],
-    "Records that a group has not committed, or a share group not finished. Only the group's coordinator reports its lag, so the sum over all nodes equals `ottla group lag`, unless a node has more than 10,000 such series.",
+    "Records that a group has not committed, or a share group not finished. Delayed jobs do not count. Only the group's coordinator reports its lag, so the sum over all nodes equals `ottla group lag`, unless a node has more than 10,000 such series.",
   ),
   ottla_group_lag_seconds: metric(
     "gauge",
     ["node", "group", "topic", "partition"],
-    "Age of the first record that a group has not committed yet. Transaction markers and aborted records do not count. A node measures about 2,000 ages, the largest lags of each group first.",
+    "Age of the first record that a group has not committed yet. Transaction markers and aborted records do not count. For a share group, the time since its oldest ready or running job is due. A node measures about 2,000 ages, the largest lags of each group first.",
   ),
   ottla_group_lag_sum_records: metric(
     "gauge",

@@ -5,6 +5,7 @@
  *            because the console of a node has only this permission.
  */
 import type { ResponseInputOf } from "../../../core/protocol/message.js"
+import { WorkSlices } from "../../../core/observe/work-slices.js"
 import { describeLoad } from "../../../core/protocol/messages/describe-load.js"
 import { produce } from "../../../core/protocol/messages/produce.js"
 import type { Partition } from "../../replication/partition.js"
@@ -18,12 +19,15 @@ type Sees = (type: "topic" | "group", name: string) => boolean
 /** Clients choose the names of their software, so the response has only the most frequent ones, and their start. */
 const softwareNamesMax = 50
 const softwareLengthMax = 100
+/** For reading the records that no member has fetched. The others count as ready until a later request. */
+const examinationMs = { all: 100, partition: 5 } as const
 
 export const describeLoadHandler = handler(describeLoad, async (services, { includeAllTopics }, context) => {
   const access = accessOf(services, context)
   const seesAll = access.allowsCluster("clusterAction")
   const sees: Sees = (type, name) => seesAll || access.allows("describe", type, name)
   const groups = await services.groups.listOffsets()
+  const jobs = await jobsOf(services, sees)
   return {
     incarnationId: services.facts.incarnationId,
     nowMs: services.env.clock.monotonicMs(),
@@ -42,8 +46,34 @@ export const describeLoadHandler = handler(describeLoad, async (services, { incl
       })),
     hasAllGroups: typeof groups !== "number",
     broker: seesAll || access.allowsCluster("describe") ? brokerPart(services) : null,
+    jobs,
   }
 })
+
+/** It loads no state, so that samples cost nothing for a group that nobody uses. */
+async function jobsOf({ env, shares }: Services, sees: Sees): Promise<NonNullable<Answer["jobs"]>> {
+  const endMs = env.clock.monotonicMs() + examinationMs.all
+  const slices = new WorkSlices(env.timers)
+  const sums = new Map<string, NonNullable<Answer["jobs"]>[number]>()
+  for (const shared of shares.inUse()) {
+    const [{ groupId }, { topic }] = [shared.key, shared.partition]
+    if (!sees("group", groupId) || !sees("topic", topic)) continue
+    await slices.next()
+    const loaded = await shared.loaded()
+    if ("errorCode" in loaded) continue
+    const own = await loaded.census.sizes(Math.min(endMs, env.clock.monotonicMs() + examinationMs.partition))
+    const key = `${topic} ${groupId}`
+    const { ready = 0, delayed = 0, running = 0 } = sums.get(key) ?? {}
+    sums.set(key, {
+      groupId,
+      topic,
+      ready: ready + own.ready,
+      delayed: delayed + own.delayed,
+      running: running + own.running,
+    })
+  }
+  return [...sums.values()]
+}
 
 const allTopics = (services: Services, sees: Sees): Answer["allTopics"] =>
   [...services.image().topics.values()]

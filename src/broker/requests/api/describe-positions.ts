@@ -9,6 +9,7 @@ import { Errors } from "../../../core/protocol/errors.js"
 import { describePositions } from "../../../core/protocol/messages/describe-positions.js"
 import { type DescribedPosition, lagStepMsMax, type Position, unknownPosition } from "../lag/leaders.js"
 import { recordAgeMs } from "../lag/record-age.js"
+import { shareBacklog } from "../lag/share-backlog.js"
 import { handler, type Services } from "../services.js"
 
 export const describePositionsHandler = handler(describePositions, async (services, { positions }) => ({
@@ -17,19 +18,22 @@ export const describePositionsHandler = handler(describePositions, async (servic
 }))
 
 export async function describeLedPositions(
-  { env, replicas, tiered }: Services,
+  services: Services,
   positions: readonly Position[],
 ): Promise<DescribedPosition[]> {
+  const { env, replicas, tiered } = services
   const deadlineMs = env.clock.monotonicMs() + lagStepMsMax / 2
   const slices = new WorkSlices(env.timers)
   const described: DescribedPosition[] = []
-  for (const { topic, partition: index, offset } of positions) {
+  for (const { topic, partition: index, offset, shareGroupId } of positions) {
     await slices.next()
     const partition = replicas.partition(topic, index)
     if (partition?.servesAsLeader && partition.offsets.knowsCommitted) {
       const isMeasured = offset >= 0 && env.clock.monotonicMs() < deadlineMs
-      const ageMs = isMeasured ? await recordAgeMs(partition, offset, env.clock.wallMs(), tiered?.tiering) : -1
-      described.push({ start: partition.logStartOffset, end: partition.highWatermark, ageMs })
+      let found = { ageMs: -1, delayed: 0 }
+      if (isMeasured && shareGroupId) found = await shareBacklog(services, shareGroupId, partition, offset, deadlineMs)
+      else if (isMeasured) found.ageMs = await recordAgeMs(partition, offset, env.clock.wallMs(), tiered?.tiering)
+      described.push({ start: partition.logStartOffset, end: partition.highWatermark, ...found })
     } else described.push(unknownPosition)
   }
   return described

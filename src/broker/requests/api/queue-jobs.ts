@@ -1,17 +1,18 @@
 /**
- * SettleJobs and DescribeJobs: change and count the jobs of a queue in the partitions that this broker leads.
+ * SettleJobs and DescribeJobs: change, count and list the jobs of a queue in the partitions that this broker leads.
  *
  * Behaviour: each partition succeeds or fails separately. Both work without a session, and load the state if
  *            necessary. SettleJobs responds when its outcomes are stored.
  */
 import { Errors } from "../../../core/protocol/errors.js"
-import { describeJobs, jobActions, settleJobs } from "../../../core/protocol/messages/queue-jobs.js"
+import { describeJobs, jobActions, listedStates, settleJobs } from "../../../core/protocol/messages/queue-jobs.js"
 import { accessOf } from "../access/access.js"
 import { handler } from "../services.js"
 
 /** The time for which one DescribeJobs reads records that no member has fetched yet. */
 const examinationMs = 2000
 const countedAtOnce = 16
+const listedJobsMax = 1000
 const actions: readonly number[] = Object.values(jobActions)
 
 export const settleJobsHandler = handler(settleJobs, (services, { groupId, memberId, partitions }, context) => {
@@ -33,7 +34,12 @@ export const settleJobsHandler = handler(settleJobs, (services, { groupId, membe
   return { accepted: true as const, reply }
 })
 
-export const describeJobsHandler = handler(describeJobs, async (services, { groupId, partitions }, context) => {
+export const describeJobsHandler = handler(describeJobs, async (services, request, context) => {
+  const { groupId, listedState, listedFrom: from, listedMax } = request
+  const isList = listedState !== listedStates.none
+  const partitions = isList ? request.partitions.slice(0, 1) : request.partitions
+  const max = Math.max(1, Math.min(listedMax, listedJobsMax))
+  const selection = { isDelayed: listedState === listedStates.delayed, from, max }
   const { shares, env } = services
   const access = accessOf(services, context)
   const deadlineMs = env.clock.monotonicMs() + examinationMs
@@ -42,7 +48,10 @@ export const describeJobsHandler = handler(describeJobs, async (services, { grou
     const counting = partitions.slice(at, at + countedAtOnce).map(async ({ topicId, partition: index }) => {
       const partition = shares.locate(access, topicId, index, "describe")
       if ("errorCode" in partition) return partition
-      return { errorCode: Errors.NONE, ...(await shares.countJobs(groupId, partition, deadlineMs)) }
+      const found = isList
+        ? await shares.listJobs(groupId, partition, selection, deadlineMs)
+        : await shares.countJobs(groupId, partition, deadlineMs)
+      return { errorCode: Errors.NONE, ...found }
     })
     results.push(...(await Promise.all(counting)))
   }

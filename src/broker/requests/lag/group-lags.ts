@@ -2,7 +2,7 @@
  * Measures the lag of groups that this broker coordinates, in all partitions of their topics.
  *
  * The work grows with the commits and the partitions, not with their product: a partition without a commit has the
- * same lag for all groups.
+ * same lag for all groups. The delayed jobs of a share group are no lag; the leaders count them with the ages.
  */
 import type { Offset } from "../../../core/base/ids.js"
 import { type LogRange, partitionLag } from "../../../core/base/lag.js"
@@ -22,7 +22,7 @@ const openSummariesMax = 10_000
 
 /** An unknown value is -1. So is `offset` without a commit. */
 export interface PartitionLag extends Position, LogRange {
-  readonly records: number
+  records: number
   ms: number
 }
 
@@ -97,7 +97,9 @@ async function addTopic(
     await slices.next()
     const whole = topic.byIndex[partition]
     if (whole === undefined) continue
-    const own = lagAt(whole, whole, commit)
+    // Without a start offset, the leader would have to choose one.
+    const isStartedShare = commit?.summary !== undefined && commit.offset >= 0
+    const own = { ...lagAt(whole, whole, commit), ...(isStartedShare && { shareGroupId: lag.groupId }) }
     lag.partitions.push(own)
     lag.records += Math.max(0, own.records) - Math.max(0, whole.records)
     if (own.records < 0 && whole.records >= 0) lag.unknown++
@@ -160,14 +162,26 @@ async function topicLags({ image, leaders }: Services, names: ReadonlySet<string
 
 /** The groups take turns, each with its largest lags first. */
 async function measureAges({ leaders }: Services, lags: readonly GroupLag[]): Promise<void> {
-  const chosen = new Set<PartitionLag>()
+  const chosen = new Map<PartitionLag, GroupLag>()
   for (let rank = 0, behind = lags; behind.length > 0 && chosen.size < agesMax; rank++) {
     behind = behind.filter(({ partitions }) => (partitions[rank]?.records ?? 0) > 0)
-    for (const { partitions } of behind) chosen.add(partitions[rank]!)
+    for (const lag of behind) chosen.set(lag.partitions[rank]!, lag)
   }
-  const rows = [...chosen]
+  const rows = [...chosen.keys()]
   const found = await leaders.describe(
-    rows.map(({ topic, partition, offset }) => ({ topic, partition, offset: Math.max(0, offset) })),
+    rows.map(({ topic, partition, offset, shareGroupId = "" }) => {
+      return { topic, partition, offset: Math.max(0, offset), shareGroupId }
+    }),
   )
-  for (const [index, row] of rows.entries()) row.ms = found[index]!.ageMs
+  const changed = new Set<GroupLag>()
+  for (const [index, row] of rows.entries()) {
+    row.ms = found[index]!.ageMs
+    const delayed = Math.min(row.records, found[index]!.delayed)
+    if (delayed === 0) continue
+    const lag = chosen.get(row)!
+    row.records -= delayed
+    lag.records -= delayed
+    changed.add(lag)
+  }
+  for (const { partitions } of changed) partitions.sort(largestFirst)
 }

@@ -14,13 +14,15 @@ export interface Position {
   readonly topic: string
   readonly partition: number
   readonly offset: Offset
+  readonly shareGroupId?: string
 }
 
 export interface DescribedPosition extends LogRange {
   readonly ageMs: number
+  readonly delayed: number
 }
 
-export const unknownPosition: DescribedPosition = { start: -1, end: -1, ageMs: -1 }
+export const unknownPosition: DescribedPosition = { start: -1, end: -1, ageMs: -1, delayed: 0 }
 
 /** A scrape has four steps that wait: groups, share states, ranges and ages. Prometheus gives it 10 s by default. */
 export const lagStepMsMax = 2000

@@ -17,15 +17,14 @@ export async function diagnose(
   explaining: GroupExplanation | Promise<GroupExplanation | undefined> | undefined,
   counting?: Promise<GroupFacts["jobs"]>,
 ): Promise<{ facts: GroupFacts; findings: Finding[] }> {
-  const [[gathered], explanation, jobs] = await Promise.all([
-    gather(clients, [group], { fetchedLagMax: Number.POSITIVE_INFINITY }),
+  const [[gathered], explanation] = await Promise.all([
+    gather(clients, [group], { fetchedLagMax: Number.POSITIVE_INFINITY, counting }),
     explaining,
-    counting,
   ])
   const facts = explanation === undefined ? gathered! : explained(gathered!, explanation)
   const blocked = facts.partitions.filter(({ isBlocked }) => isBlocked)
   const transactionalIds = await transactionsIn(clients, blocked).catch(withoutResult)
-  return { facts, findings: findingsOf({ ...facts, jobs, transactionalIds }) }
+  return { facts, findings: findingsOf({ ...facts, transactionalIds }) }
 }
 
 /** The time of the last commit shows a member that is stuck without a second observation. */

@@ -1,16 +1,21 @@
-/** Collects the facts of any number of groups, with a constant number of requests per broker. */
+/** Collects the facts of any number of groups, with a bounded number of requests per broker. */
 import { partitionLag } from "../../../core/base/lag.js"
 import type { DetailedGroup } from "../group-details.js"
 import type { GroupMember, ListedGroup } from "../groups.js"
 import { nameOf, type Result } from "../routing.js"
 import { WorkTime } from "../../../core/observe/work-time.js"
-import { type Inquirer, perUser, quickAdmin } from "./inquirer.js"
+import { type Inquirer, perUser, quickAdmin, withoutResult } from "./inquirer.js"
+import type { TopicJobs } from "../topic-jobs.js"
+import { delayedIn } from "./delayed-jobs.js"
 import type { Member, Place } from "./types.js"
 import type { GroupFacts, PartitionFacts } from "./facts.js"
 import { type Log, readLogs } from "./logs.js"
 import { type NextRecord, nextRecords } from "./next-records.js"
 import { Observations } from "./observations.js"
 import { Untouched } from "./untouched.js"
+
+/** Each costs requests to all its leaders. The delayed jobs of further share groups stay in their lag. */
+const countedSharesMax = 100
 
 export const observationsOf = perUser(() => new Observations())
 
@@ -28,6 +33,8 @@ export interface Scope {
   readonly isSummary?: boolean
   /** Brokers that are not asked. */
   readonly silent?: ReadonlySet<number>
+  /** For a single share group whose jobs the caller counts anyway. */
+  readonly counting?: Promise<GroupFacts["jobs"]> | undefined
 }
 
 interface Reading {
@@ -51,7 +58,7 @@ const readingOf = (log: Log, committed: number | null = null, memberId: string |
 })
 
 type Offsets = Result<
-  object,
+  { readonly groupId: string },
   { readonly offsets: readonly (Place & { readonly offset: bigint; readonly lag?: bigint })[] }
 >
 
@@ -68,6 +75,24 @@ async function offsetsOf(clients: Inquirer, groups: readonly KnownGroup[]): Prom
   return groups.map(({ groupId }) => byId.get(groupId)!)
 }
 
+/** Of the share groups with the most unfinished records, by their id. Apache Kafka does not count jobs. */
+async function jobsOf(clients: Inquirer, all: readonly Offsets[]) {
+  const counted = all
+    .flatMap((each) => (each.error === undefined ? each : []))
+    .map(({ groupId, offsets }) => ({
+      groupId,
+      lag: offsets.reduce((sum, { lag = 0n }) => sum + Math.max(0, Number(lag)), 0),
+    }))
+    .filter(({ lag }) => lag > 0)
+    .sort((a, b) => b.lag - a.lag)
+    .slice(0, countedSharesMax)
+  const admin = quickAdmin(clients)
+  const found = counted.map(({ groupId }) => admin.describeJobs(groupId, { deadMax: 0 }).catch(withoutResult))
+  return new Map<string, TopicJobs[] | undefined>(
+    (await Promise.all(found)).map((jobs, at) => [counted[at]!.groupId, jobs]),
+  )
+}
+
 export async function gather(clients: Inquirer, groups: readonly KnownGroup[], scope: Scope): Promise<GroupFacts[]> {
   const commits = await offsetsOf(clients, groups)
   const work = new WorkTime(clients.env)
@@ -80,7 +105,10 @@ export async function gather(clients: Inquirer, groups: readonly KnownGroup[], s
     return [...topics].filter((topic) => topic === (scope.topic ?? topic)).sort()
   })
   // The ends are read after the commits, so a correct commit is not after its end.
-  const logs = await readLogs(clients, [...new Set(topicsOfGroups.flat())], scope.silent)
+  const [logs, counted] = await Promise.all([
+    readLogs(clients, [...new Set(topicsOfGroups.flat())], scope.silent),
+    scope.counting?.then((jobs) => new Map([[groups[0]!.groupId, jobs]])) ?? jobsOf(clients, commits),
+  ])
   const readings = await work.map(groups, ({ described }, index) => {
     const own: Readings = new Map(topicsOfGroups[index]!.map((topic) => [topic, new Map()]))
     const set = ({ topic, partition }: Place, committed: number | null, memberId: string | null) => {
@@ -129,6 +157,10 @@ export async function gather(clients: Inquirer, groups: readonly KnownGroup[], s
       ...(untouched.get(topic)?.without(touched.keys()) ?? []),
     ])
     const single = partitions.filter(({ partition }) => partition >= 0)
+    const jobs = counted.get(groupId)?.filter(({ topic }) => topic === (scope.topic ?? topic))
+    const delayedOf = delayedIn(jobs)
+    for (const each of jobs === undefined ? [] : single)
+      if (each.lag !== null) Object.assign(each, { lag: Math.max(0, each.lag - delayedOf(each)) })
     const key = `${scope.topic ?? ""}/${groupId}`
     const { trend, stalledMs } = observationsOf(clients).observe(key, single, clock.monotonicMs())
     for (const [at, each] of single.entries()) Object.assign(each, { stalledMs: stalledMs[at]! })
@@ -141,6 +173,7 @@ export async function gather(clients: Inquirer, groups: readonly KnownGroup[], s
       partitions,
       failure: failures[index],
       trend,
+      jobs,
       nowMs,
     }
   })

@@ -2,17 +2,19 @@
  * Counts the records that a group has not committed, in all partitions of the topics that it reads or has offsets for.
  *
  * A partition without a commit counts from its first record. Deleted records do not count. For a share group, the start
- * offset takes the place of the commit, and finished records after it do not count.
+ * offset takes the place of the commit, and finished records and delayed jobs after it do not count.
  */
 import { groupBy } from "../../../core/base/group-by.js"
 import { partitionLag } from "../../../core/base/lag.js"
-import type { ClientError } from "../../errors.js"
+import { ClientError } from "../../errors.js"
 import { listGroupOffsets } from "../group-offsets.js"
 import { describeGroups, type GroupMember } from "../groups.js"
+import { describeJobs } from "../jobs.js"
 import { listOffsets } from "../records.js"
 import type { CallOptions, Routing, TopicPartition } from "../routing.js"
 import { listShareGroupOffsets } from "../share-groups.js"
 import { describeTopics } from "../topics.js"
+import { delayedIn } from "./delayed-jobs.js"
 
 export type PartitionLag = TopicPartition & {
   /** -1n: nothing is committed. */
@@ -36,6 +38,8 @@ export interface GroupLagOptions extends CallOptions {
 const absentTopic = new Set(["UNKNOWN_TOPIC_OR_PARTITION", "TOPIC_AUTHORIZATION_FAILED"])
 /** A partition that has no leader for longer is offline, and must not delay the lag of the others. */
 const electionMsMax = 2000
+/** Delayed jobs that are not counted in this time, and those on Apache Kafka, stay in the lag. */
+const countingMsMax = 5000
 const keyOf = ({ topic, partition }: TopicPartition): string => `${topic}/${partition}`
 
 /** Sorted by topic and partition. Errors: BrokerError, such as GROUP_ID_NOT_FOUND; ConnectionError; TimeoutError. */
@@ -66,7 +70,14 @@ export async function groupLag(
     const queries = (["earliest", "latest"] as const).flatMap((at) => some.map((each) => ({ ...each, at })))
     return listOffsets(routing, queries, isLeaderless ? briefly : options)
   })
-  const found = groupBy((await Promise.all(calls)).flat(), keyOf)
+  const timeoutMs = Math.min(options.timeoutMs ?? countingMsMax, countingMsMax)
+  const counting = commits.some(({ lag = 0n }) => lag > 0n)
+    ? describeJobs(routing, undefined, groupId, { ...options, timeoutMs }).catch((error: unknown) =>
+        error instanceof ClientError && !options.signal?.aborted ? [] : Promise.reject(error),
+      )
+    : []
+  const [jobs, ...offsets] = await Promise.all([counting, ...calls])
+  const [found, delayedOf] = [groupBy(offsets.flat(), keyOf), delayedIn(jobs)]
   const commitOf = new Map(commits.map((each) => [keyOf(each), each]))
   const readerOf = new Map(members.flatMap((member) => member.assignment.map((each) => [keyOf(each), member] as const)))
   return partitions.map((each): PartitionLag => {
@@ -76,6 +87,7 @@ export async function groupLag(
     if (end.error !== undefined) return { ...place, error: end.error }
     if (start.error !== undefined) return { ...place, error: start.error }
     const log = { start: Number(start.offset), end: Number(end.offset) }
-    return { ...place, end: end.offset, lag: BigInt(partitionLag(log, Number(committed), Number(lag))) }
+    const unfinished = partitionLag(log, Number(committed), Number(lag))
+    return { ...place, end: end.offset, lag: BigInt(Math.max(0, unfinished - delayedOf(each))) }
   })
 }

@@ -2,7 +2,7 @@
 import { countText, durationText, plural } from "../../../core/base/format.js"
 import { sumOfJobs } from "../jobs.js"
 import type { TopicJobs } from "../topic-jobs.js"
-import type { Finding } from "./types.js"
+import { deadLettersTitle, type Finding } from "./types.js"
 
 const placesMax = 5
 /** A ready job that has waited this long shows a lack of workers. */
@@ -27,7 +27,7 @@ export function jobFindings(jobs: readonly TopicJobs[], hasMembers: boolean): Fi
   const dead = jobs.reduce((sum, each) => sum + (each.dead ?? 0), 0)
   if (dead > 0) {
     const text = `Failed and not sent back: ${jobs[0]!.hasMoreDead ? "at least " : ""}${plural(dead, "job")}. ottla queue peek shows the reasons.`
-    findings.push({ title: "Dead letters", tone: "warn", text })
+    findings.push({ title: deadLettersTitle, tone: "warn", text })
   }
   const records = partitions
     .flatMap(({ topic, partition, firstUnfinishedOffset: offset }) =>
@@ -40,12 +40,14 @@ export function jobFindings(jobs: readonly TopicJobs[], hasMembers: boolean): Fi
 }
 
 function progressOf(jobs: readonly TopicJobs[], hasMembers: boolean): Finding {
-  const { ready, delayed, running, unexamined, oldestReadyAgeMs } = sumOfJobs(jobs)
+  const { ready, delayed, running, awaitingLetter, unexamined, oldestReadyAgeMs } = sumOfJobs(jobs)
   const age = oldestReadyAgeMs === null ? "" : ` The oldest ready job has waited ${durationText(oldestReadyAgeMs)}.`
   const doubt = unexamined === 0 ? "" : ` Up to ${countText(unexamined)} of the ready ones can be delayed or aborted.`
   const text = `Jobs: ${countText(ready)} ready, ${countText(delayed)} delayed, ${countText(running)} running.${age}${doubt}`
   if (!hasMembers)
     return { title: "No members", tone: ready > 0 ? "warn" : null, text: `No worker is connected. ${text}` }
+  const isClear = jobs.every(({ partitions }) => partitions.every(({ obstacle }) => obstacle === null))
+  if (isClear && ready + running + awaitingLetter === 0) return { title: "Up to date", tone: "good", text }
   if ((oldestReadyAgeMs ?? 0) < waitingMsMin) return { title: "Unfinished records", tone: null, text }
   const advice = running > 0 ? "Add workers, or look for handlers that hang." : "No worker asks for them."
   return { title: "Jobs wait for a worker", tone: "warn", text: `${text} ${advice}` }

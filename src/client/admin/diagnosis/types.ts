@@ -39,6 +39,9 @@ export interface GroupEvent {
   readonly text: string
 }
 
+/** The console replaces this finding with a link. */
+export const deadLettersTitle = "Dead letters"
+
 /** One statement about the lag of a group. */
 export interface Finding {
   /** A few words, the same for all groups with this finding. */

@@ -57,5 +57,10 @@ export const describeLoad = api({
       },
       { nullableVersions: "0+" },
     ),
+    // the jobs of share groups in the led partitions that a member or a call has used recently
+    jobs: array(
+      { groupId: string(), topic: string(), ready: int64(), delayed: int64(), running: int64() },
+      { taggedVersions: "0+", tag: 0 },
+    ),
   },
 })

@@ -17,6 +17,8 @@ export const describePositions = api({
       partition: int32(),
       // -1: `ageMs` is not wanted
       offset: int64(),
+      // not empty: the offset is the start of this share group
+      shareGroupId: string({ taggedVersions: "0+", tag: 0 }),
     }),
   },
   response: {
@@ -26,8 +28,10 @@ export const describePositions = api({
       // the log start offset and the high watermark; -1: not known, as below
       start: int64(),
       end: int64(),
-      // of the first record from `offset` on; 0: there is none
+      // of the first record from `offset` on; 0: there is none. For a share group: since its oldest job is due.
       ageMs: int64(),
+      // the jobs of a share group that wait for their time
+      delayed: int64({ taggedVersions: "0+", tag: 0, default: 0 }),
     }),
   },
 })

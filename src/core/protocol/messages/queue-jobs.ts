@@ -40,13 +40,22 @@ export const settleJobs = api({
   },
 })
 
+export const listedStates = { none: 0, ready: 1, delayed: 2 } as const
+
 export const describeJobs = api({
   name: "DescribeJobs",
   key: 20_051,
   versions: "0",
   flexible: "0+",
   unlisted: true,
-  request: { groupId: string(), partitions: array({ topicId: uuid(), partition: int32() }) },
+  request: {
+    groupId: string(),
+    partitions: array({ topicId: uuid(), partition: int32() }),
+    // One of `listedStates`. Such jobs of the first partition are listed, and nothing is counted.
+    listedState: int8({ taggedVersions: "0+", tag: 0, default: 0 }),
+    listedFrom: int64({ taggedVersions: "0+", tag: 1, default: 0 }),
+    listedMax: int32({ taggedVersions: "0+", tag: 2, default: 0 }),
+  },
   response: {
     errorCode: int16(),
     // null: the group has named none
@@ -67,6 +76,10 @@ export const describeJobs = api({
       oldestReadyMs: int64({ default: -1 }),
       // why records are not delivered or letters are not stored
       obstacle: string({ nullableVersions: "0+", default: null }),
+      // in the order of their offsets; notBeforeMs: 0 if the job was never delayed
+      jobs: array({ offset: int64(), deliveryCount: int16(), notBeforeMs: int64() }, { taggedVersions: "0+", tag: 0 }),
+      // where the list continues; -1: it is complete
+      nextOffset: int64({ taggedVersions: "0+", tag: 1, default: -1 }),
     }),
   },
 })

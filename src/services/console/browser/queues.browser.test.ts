@@ -13,13 +13,13 @@ test("a queue shows its workers and dead letters, which are dropped and sent bac
   await (isKafka ? c.page.getByText("Only Ottla's brokers") : c.row(group).getByRole("link", { name: /^4$/ })).waitFor()
   await c.checkAccessibility()
   await follow(group)
-  await follow("Members")
+  await follow(isKafka ? "Members" : "Workers")
   await c
     .row(`${group}-jobs`)
     .filter({ hasText: isKafka ? "127.0.0.1" : "stable" })
     .waitFor()
   await c.checkAccessibility()
-  await follow("Dead letters")
+  await follow(isKafka ? "Dead letters" : "Show the reasons")
   await c.row("cannot read a.png").waitFor()
   await c.checkAccessibility()
 
@@ -64,3 +64,31 @@ test("a dead letter shows its value as the list of records does", async (c) => {
       assert.ok(cells.includes(shown), `${place} lacks ${shown}`)
   }
 })
+
+test(
+  "a queue has one row of counts, a chart, and pages of its ready and delayed jobs",
+  async (c) => {
+    const [group, topic] = [unique("mailers"), unique("mails")]
+    const follow = (name: string) => c.page.getByRole("link", { name, exact: true }).click()
+    await c.client.admin().createTopics([{ name: topic, partitions: 1 }])
+    const producer = c.client.producer()
+    await producer.sendAll(Array.from({ length: 60 }, (_, at) => ({ topic, value: `later ${at}.`, delay: "1d" })))
+    await producer.send({ topic, value: "first" })
+    const queue = c.client.queue({ group, topics: [topic], from: "earliest" })
+    await (await queue.receive())[0]!.accept()
+    await queue.close()
+    await producer.send({ topic, value: '{"to": "ann"}' })
+    await c.open(`queues/${group}`)
+    await c.row('{"to":"ann"}').waitFor()
+    assert.match(await c.page.innerText(".facts"), /^Ready\s+1\s+Delayed\s+60\s+Running\s+0\s+Dead\s+0/)
+    assert.doesNotMatch(await c.page.innerText("main"), /Lag|Assignor|offsets/)
+    await c.page.locator(".legend", { hasText: "Delayed 60" }).waitFor()
+    await follow("Delayed")
+    await c.row("later 49.").waitFor()
+    await c.checkAccessibility()
+    await follow("Next page")
+    await c.row("later 59.").waitFor()
+    assert.equal(await c.page.locator("tbody tr").count(), 10)
+  },
+  { onlyOttla: "Apache Kafka does not count jobs" },
+)

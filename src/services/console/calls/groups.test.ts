@@ -285,17 +285,6 @@ test("a share group has the lag of its start offsets", () =>
     assert.deepEqual(await client.admin().listShareGroupOffsets("jobs"), [])
   }))
 
-test("the page of a share group counts the records in flight, retried and set aside", () =>
-  inWorld(async (c, client) => {
-    await using queue = client.queue({ group: "jobs", topics: ["t"], from: "earliest" })
-    const [rejected, released] = await queue.receive({ max: 2 })
-    await Promise.all([rejected!.reject(), released!.release()])
-    for (let count = 1; count === 1; ) count = (await queue.receive())[0]!.deliveryCount
-    const [counts] = (await c.call("groups.describe", { group: "jobs" })).deliveries!
-    assert.deepEqual([counts!.topic, counts!.redelivered, counts!.rejected], ["t", 1, 1])
-    assert.equal(counts!.locked, counts!.delivered - 2)
-  }))
-
 test("the facts of a list grow with the commits, give the results of the pages, and are collected with pauses", () =>
   inWorld(async (c, client) => {
     const { t } = c.g

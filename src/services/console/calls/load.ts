@@ -1,6 +1,7 @@
 /** Answers the calls for the charts, and for the present load. */
 import * as v from "valibot"
 import type { Handler, Handlers } from "../handler.js"
+import { isOttlaTopic } from "../internal-topics.js"
 import { chartsOf, known } from "../load/charts.js"
 import type { History } from "../load/history.js"
 import { columns, type Rows } from "../load/rates.js"
@@ -68,7 +69,7 @@ export const loadHandlers: Handlers<LoadCalls> = {
       if (visible.lag(key)) lags.set(groupOf(key), (lags.get(groupOf(key)) ?? 0) + (lag || 0))
     return {
       topics: topicRates(history, visible)
-        .filter((each) => history.sample?.topics?.get(each.topic)?.isInternal !== true)
+        .filter((each) => history.sample?.topics?.get(each.topic)?.isInternal !== true && !isOttlaTopic(each.topic))
         .filter((each) => bytesOf(each) > 0 || Boolean(each.recordsInPerS))
         .sort((a, b) => bytesOf(b) - bytesOf(a) || (b.recordsInPerS ?? 0) - (a.recordsInPerS ?? 0))
         .slice(0, rankedMax),
@@ -87,7 +88,7 @@ export const loadHandlers: Handlers<LoadCalls> = {
   "load.charts": {
     kind: "read",
     input: v.strictObject({
-      of: v.picklist(["cluster", "broker", "topic", "group"]),
+      of: v.picklist(["cluster", "broker", "topic", "group", "queue"]),
       name: v.pipe(v.string(), v.maxLength(nameLengthMax)),
       range: v.picklist(["live", "hour"]),
     }),

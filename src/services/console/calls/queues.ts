@@ -26,7 +26,8 @@ import type { Content } from "../shared/records.js"
 import type { WithGaps } from "../shared/topics.js"
 import { listGroups } from "./groups.js"
 import { findGroup } from "./groups/describe.js"
-import { askOttla, nameSchema } from "./requests.js"
+import { listJobs } from "./jobs.js"
+import { askOttla, nameSchema, offsetSchema, partitionSchema } from "./requests.js"
 
 /** Each queue costs requests to all its leaders, and a consumer for its letters. */
 const countedQueuesMax = 20
@@ -75,7 +76,12 @@ const letterOf = (
   isUnreadable,
 })
 
-async function listLetters(clients: UserClients, group: string, named: string | undefined): Promise<Letters> {
+async function listLetters(
+  clients: UserClients,
+  group: string,
+  named: string | undefined,
+  from: string,
+): Promise<Letters> {
   const { described } = await findGroup(clients, group)
   const maySearch = allows(described?.details.authorizedOperations ?? 0, "describeConfigs")
   const { letters, otherTopic = null } = await findLetters(
@@ -85,8 +91,8 @@ async function listLetters(clients: UserClients, group: string, named: string | 
   )
   const { topic } = letters
   if ((await readable(clients, [{ topic }])).length === 0)
-    return { topic, otherTopic, rows: null, hasMore: false, mayChange: false }
-  const found = await letters.peek({ max: shownLettersMax + 1 })
+    return { topic, otherTopic, rows: null, next: null, mayChange: false }
+  const found = await letters.page(from, shownLettersMax + 1)
   // A redrive writes to topics that may not exist yet. The right for them shows in the group's other topics.
   const written = await describableTopics(clients, [
     topic,
@@ -101,19 +107,29 @@ async function listLetters(clients: UserClients, group: string, named: string | 
     topic,
     otherTopic,
     rows,
-    hasMore: found.length > shownLettersMax,
+    next: found[shownLettersMax]?.id ?? null,
     mayChange: written.some((each) => allows(each.topicAuthorizedOperations, "write")),
   }
 }
 
 const name = v.pipe(nameSchema, v.nonEmpty())
+const letterId = v.pipe(v.string(), v.regex(/^(0|[1-9]\d{0,8}):(0|[1-9]\d{0,14})$/))
 
 export const queueHandlers: Handlers<QueueCalls> = {
   "queues.list": { kind: "read", input: v.strictObject({}), run: listQueues },
+  "jobs.list": {
+    kind: "read",
+    input: v.strictObject({
+      group: name,
+      state: v.picklist(["ready", "delayed"]),
+      from: v.optional(v.strictObject({ topic: name, partition: partitionSchema, offset: offsetSchema })),
+    }),
+    run: listJobs,
+  },
   "letters.list": {
     kind: "read",
-    input: v.strictObject({ group: name, topic: v.optional(name) }),
-    run: (clients, { group, topic }) => listLetters(clients, group, topic),
+    input: v.strictObject({ group: name, topic: v.optional(name), from: v.optional(letterId) }),
+    run: (clients, { group, topic, from = "0:0" }) => listLetters(clients, group, topic, from),
   },
   "letters.redrive": {
     kind: "change",

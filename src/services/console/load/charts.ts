@@ -1,10 +1,10 @@
-/** Selects the charts of a cluster, broker, topic or group from a history, and says what they lack. */
+/** Selects the charts of a cluster, broker, topic, group or queue from a history, and says what they lack. */
 import type { Chart, Line, Range, Subject } from "../shared/load.js"
 import type { History } from "./history.js"
 import { clusterKey, type ColumnName, columns } from "./rates.js"
-import { groupOf, topicOf } from "./sample.js"
+import { groupOf, jobLines, topicOf } from "./sample.js"
 import type { SeriesTable } from "./series-table.js"
-import { brokersMax, busyLagsMax, busyTopicsMax, type Track } from "./track.js"
+import { brokersMax, busyLagsMax, busyQueuesMax, busyTopicsMax, type Track } from "./track.js"
 import type { Visible } from "./visible.js"
 
 /** A chart with more lines shows the largest ones. */
@@ -20,6 +20,7 @@ export function chartsOf(history: History, visible: Visible, { of, name }: Subje
   const track = history.tracks[range]
   const isOttla = history.sample?.source !== "kafka"
   const notes = history.failure === undefined ? [] : [`The last sample has failed: ${history.failure}`]
+  if (of === "queue") return { charts: [jobChart(track, visible, name)], notes: [...notes, ...boundNotes(history, of)] }
   if (history.sample?.lags.hasAllGroups === false)
     notes.push("The lag of some groups is missing: their broker does not respond, or is older than Apache Kafka 3.0.")
   if (of !== "group" && !isOttla) notes.push(estimates)
@@ -85,6 +86,20 @@ function lagChart({ lags }: Track, visible: Visible, whose: Part, name: string, 
   return largest({ title: "Lag", unit: "records", lines }, notes)
 }
 
+/** The sums over the topics of the queue. */
+function jobChart({ jobs, times }: Track, visible: Visible, group: string): Chart {
+  const keys = jobs.keys().filter((key) => groupOf(key) === group && visible.lag(key))
+  const lines = jobLines.map((name, column): Line => {
+    const series = keys.map((key) => jobs.read(key, column))
+    const values = times.map((_, at) => {
+      const counts = series.flatMap((each) => known(each[at]) ?? [])
+      return counts.length === 0 ? null : counts.reduce((a, b) => a + b)
+    })
+    return { name, values }
+  })
+  return { title: "Jobs", unit: "jobs", lines: keys.length === 0 ? [] : lines }
+}
+
 /** The lines are sorted by name, so that their colours stay. */
 function largest(chart: Chart, notes: string[]): Chart {
   const { title, lines } = chart
@@ -100,6 +115,7 @@ function boundNotes({ values }: History, of: Subject["of"]): string[] {
   const bounds = [
     [of === "topic", values?.topics, busyTopicsMax, "topics"],
     [of === "topic" || of === "group", values?.lags, busyLagsMax, "lags"],
+    [of === "queue", values?.jobs, busyQueuesMax, "queues"],
     [of === "broker", values?.brokers, brokersMax, "brokers"],
   ] as const
   return bounds.flatMap(([applies, rows, max, what]) => {

@@ -101,6 +101,7 @@ class BrokerReader {
       ends: led,
       groups: groups ?? [],
       hasAllGroups: groups !== undefined && listed.errorCode === Errors.NONE,
+      jobs: [],
     }
   }
 

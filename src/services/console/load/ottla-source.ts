@@ -41,5 +41,6 @@ function reportOf({ incarnationId, nowMs, topics, broker, ...answer }: ResponseO
     ends: new Map(topics.map(({ name, ledPartitions }) => [name, ledPartitions])),
     groups: answer.groups,
     hasAllGroups: answer.hasAllGroups,
+    jobs: answer.jobs,
   }
 }

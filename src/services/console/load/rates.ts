@@ -19,6 +19,8 @@ export interface Values {
   readonly brokers: Rows
   /** One column, by `lagKey`. */
   readonly lags: Rows
+  /** As in a sample. */
+  readonly jobs: Rows
 }
 
 export const clusterKey = ""
@@ -67,6 +69,7 @@ export function valuesOf(before: Sample | undefined, now: Sample): Values {
     topics: new Map([...topics].map(([name, sums]) => [name, topicRow(name, sums)])),
     brokers,
     lags: new Map([...now.lags.ofReaders].map(([key, lag]) => [key, [lag]])),
+    jobs: now.jobs,
   }
 }
 

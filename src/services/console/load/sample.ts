@@ -41,6 +41,18 @@ export interface BrokerSample {
   readonly software: BrokerLoad["software"]
 }
 
+/** The jobs of a share group in the partitions of one topic that a broker leads. */
+export interface LedJobs {
+  readonly groupId: string
+  readonly topic: string
+  readonly ready: number
+  readonly delayed: number
+  readonly running: number
+}
+
+/** The names of the columns of `Sample.jobs`. */
+export const jobLines = ["Ready", "Delayed", "Running"] as const
+
 /** What a source reads from one broker. */
 export interface BrokerReport {
   readonly sample: BrokerSample
@@ -48,6 +60,7 @@ export interface BrokerReport {
   readonly ends: ReadonlyMap<string, readonly PartitionEnd[]>
   readonly groups: readonly Commits[]
   readonly hasAllGroups: boolean
+  readonly jobs: readonly LedJobs[]
 }
 
 export type TopicList = ReadonlyMap<string, { readonly topicId: string; readonly isInternal: boolean }>
@@ -75,6 +88,8 @@ export interface Sample extends Omit<SourceReport, "brokers"> {
   readonly mayDescribeCluster: boolean
   readonly brokers: ReadonlyMap<number, BrokerSample | undefined>
   readonly lags: Lags
+  /** By `lagKey`. */
+  readonly jobs: ReadonlyMap<string, readonly number[]>
   /** The number of topics, partitions and committed offsets that were read. */
   readonly items: number
 }

@@ -15,8 +15,24 @@ export async function takeSample(cluster: Cluster, list: BrokerList): Promise<Sa
     mayDescribeCluster: list.mayDescribeCluster,
     brokers: new Map([...report.brokers].map(([id, each]) => [id, each?.sample])),
     lags: lagsOf(report),
+    jobs: jobsOf(report),
     items: itemsOf(report),
   }
+}
+
+/** A broker that does not respond can have jobs of any queue. */
+function jobsOf({ brokers }: SourceReport): Sample["jobs"] {
+  const reports = [...brokers.values()]
+  const start = reports.includes(undefined) ? Number.NaN : 0
+  const sums = new Map<string, number[]>()
+  for (const { topic, groupId, ready, delayed, running } of reports.flatMap((report) => report?.jobs ?? [])) {
+    const key = lagKey(topic, groupId)
+    sums.set(
+      key,
+      [ready, delayed, running].map((count, column) => count + (sums.get(key)?.[column] ?? start)),
+    )
+  }
+  return sums
 }
 
 function itemsOf({ brokers }: SourceReport): number {

@@ -50,7 +50,7 @@ async function ask({ lookup: { cluster } }: UserClients, history: History): Prom
   const all = history.sample
   const own = await takeSample(cluster, await listBrokers(cluster))
   const names = topicsOf(own)
-  const keys = new Set(own.lags.ofReaders.keys())
+  const keys = new Set([...own.lags.ofReaders.keys(), ...own.jobs.keys()])
   const hiddenTopics = [...(all ? topicsOf(all) : [])].filter(
     (name) => !names.has(name) && !all?.topics?.get(name)?.isInternal,
   )

@@ -1,6 +1,5 @@
 /** Defines the calls for consumer groups. */
 import type { Finding, GroupEvent, GroupPartition, Member, Place } from "../../../client/admin/diagnosis/types.js"
-import type { TopicDeliveries } from "../../../client/admin/topic-deliveries.js"
 import type { TopicJobs } from "../../../client/admin/topic-jobs.js"
 import type { Call } from "./calls.js"
 import type { WithGaps } from "./topics.js"
@@ -38,7 +37,6 @@ export interface Group extends Omit<ListedGroup, "members" | "reason"> {
   /** The newest is the first. Null: the coordinator does not report them. */
   readonly events: readonly GroupEvent[] | null
   /** Null: it is not a share group, or the brokers do not report them. */
-  readonly deliveries: readonly TopicDeliveries[] | null
   readonly jobs: readonly TopicJobs[] | null
   /** Null: it is not a stream application, or the brokers do not describe it. */
   readonly tasks: readonly MemberTasks[] | null

@@ -23,7 +23,7 @@ export type Range = keyof typeof rangeMs
 
 /** The name of a broker is its id, and that of the cluster is empty. */
 export interface Subject {
-  readonly of: "cluster" | "broker" | "topic" | "group"
+  readonly of: "cluster" | "broker" | "topic" | "group" | "queue"
   readonly name: string
 }
 
@@ -35,7 +35,7 @@ export interface Line {
 
 export interface Chart {
   readonly title: string
-  readonly unit: "records/s" | "bytes/s" | "ms" | "records"
+  readonly unit: "records/s" | "bytes/s" | "ms" | "records" | "jobs"
   readonly lines: readonly Line[]
 }
 

@@ -1,10 +1,11 @@
 /** Defines the calls for queues, and for the dead letters of any group. */
 import type { Call, Nothing } from "./calls.js"
 import type { ListedGroup, Place } from "./groups.js"
-import type { Content } from "./records.js"
+import type { Content, ShownRecord } from "./records.js"
 import type { WithGaps } from "./topics.js"
 
 export const shownLettersMax = 100
+export const shownJobsMax = 50
 /** For one action, so that its request ends in time. */
 export const redrivenLettersMax = 10_000
 
@@ -19,6 +20,25 @@ export interface QueueJobs {
 export interface ListedQueue extends ListedGroup {
   /** Null: they were not counted. */
   readonly jobs: QueueJobs | null
+}
+
+export type JobState = "ready" | "delayed"
+export type JobPlace = Place & { readonly offset: number }
+
+export interface Job {
+  readonly place: JobPlace
+  readonly deliveryCount: number
+  /** The end of its delay. Null: it was never delayed. */
+  readonly dueMs: number | null
+  /** As in a list of records. Null: the user may not read it, or it is damaged or deleted. */
+  readonly record: Pick<ShownRecord, "timestamp" | "key" | "value"> | null
+}
+
+export interface Jobs {
+  /** In the order of topics, partitions and offsets. */
+  readonly rows: readonly Job[]
+  /** The `from` of the next page. Null: this is the last one. */
+  readonly next: JobPlace | null
 }
 
 export interface Letter {
@@ -41,7 +61,8 @@ export interface Letters {
   readonly otherTopic: string | null
   /** Null: the topic does not exist, or the user may not read it. */
   readonly rows: readonly Letter[] | null
-  readonly hasMore: boolean
+  /** The `from` of the next page. Null: this is the last one. */
+  readonly next: string | null
   readonly mayChange: boolean
 }
 
@@ -52,7 +73,12 @@ interface Source {
 
 export interface QueueCalls {
   "queues.list": Call<Nothing, WithGaps<ListedQueue>>
-  "letters.list": Call<{ readonly group: string; readonly topic?: string | undefined }, Letters>
+  "jobs.list": Call<{ readonly group: string; readonly state: JobState; readonly from?: JobPlace | undefined }, Jobs>
+  /** `from` is the id of a letter. */
+  "letters.list": Call<
+    { readonly group: string; readonly topic?: string | undefined; readonly from?: string | undefined },
+    Letters
+  >
   /** Without `id`: the oldest letters. */
   "letters.redrive": Call<
     Source & { readonly id?: string | undefined },

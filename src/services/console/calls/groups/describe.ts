@@ -45,11 +45,8 @@ export async function describeGroup(clients: UserClients, groupId: string): Prom
     known.type === "share"
       ? clients.admin.describeJobs(groupId, { deadMax, timeoutMs: answerMsMax }).catch(withoutResult)
       : undefined
-  const [{ facts, findings }, deliveries, tasks] = await Promise.all([
+  const [{ facts, findings }, tasks] = await Promise.all([
     diagnose(clients, known, explaining, counting),
-    known.type === "share"
-      ? askOttla(clients, () => quickAdmin(clients).describeDeliveries(groupId)).catch(withoutResult)
-      : undefined,
     described && hasTasks(described) ? tasksOf(clients, groupId).catch(withoutResult) : undefined,
   ])
   const may = (operation: OperationName) => !described || allows(described.details.authorizedOperations, operation)
@@ -67,7 +64,6 @@ export async function describeGroup(clients: UserClients, groupId: string): Prom
     }),
     findings,
     events: facts.events ?? null,
-    deliveries: deliveries ?? null,
     jobs: (await counting) ?? null,
     tasks: tasks ?? null,
     mayMoveOffsets: may("read") && ["classic", "consumer", "streams"].includes(facts.type),

@@ -22,6 +22,7 @@ const units: Readonly<Record<Chart["unit"], { name: string; text: Text; tickText
   "bytes/s": { name: " per second", text: byteRateText, tickText: bytesText },
   ms: { name: "", text: durationText, tickText: durationText },
   records: { name: " in records", text: countText, tickText: compact },
+  jobs: { name: "", text: countText, tickText: compact },
 }
 
 function summaryOf({ name, values }: Line, text: Text): string {

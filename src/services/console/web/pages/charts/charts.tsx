@@ -1,4 +1,4 @@
-/** Shows the charts of the cluster, a broker, a topic or a group. The parameter `range` selects the time. */
+/** Shows the charts of the cluster, a broker, a topic, a group or a queue. The parameter `range` selects the time. */
 import { type Range, rangeMs, type Subject } from "../../../shared/load.js"
 import { useCall } from "../../kit/api.js"
 import { durationText, timeZone } from "../../kit/format.js"

@@ -21,10 +21,19 @@ export function GroupActions({ group }: Props) {
       <Action id="move" title="Move offsets" isAllowed={group.mayMoveOffsets} button="primary" isWide>
         <MoveOffsets group={group} />
       </Action>
-      <Action id="delete-offsets" title="Delete offsets" isAllowed={group.mayDelete && topics.length > 0}>
+      <Action
+        id="delete-offsets"
+        title="Delete offsets"
+        isAllowed={group.mayDelete && group.jobs === null && topics.length > 0}
+      >
         <DeleteOffsets group={group} topics={topics} />
       </Action>
-      <Action id="delete" title="Delete group" isAllowed={group.mayDelete} button="danger">
+      <Action
+        id="delete"
+        title={group.type === "share" ? "Delete queue" : "Delete group"}
+        isAllowed={group.mayDelete}
+        button="danger"
+      >
         <DeleteGroup group={group} />
       </Action>
     </>
@@ -65,7 +74,10 @@ function DeleteGroup({ group }: Props) {
         return { text: `The group ${group.id} was deleted.`, leave: () => navigate(href(["groups"])) }
       }}
     >
-      <p>This deletes the group with all its committed offsets. The records stay.</p>
+      <p>
+        This deletes the group with {group.type === "share" ? "the state of all its jobs" : "all its committed offsets"}
+        . The records stay.
+      </p>
       <StopMembers group={group} />
     </ActionForm>
   )

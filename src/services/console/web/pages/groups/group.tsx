@@ -1,4 +1,4 @@
-/** The page of one group: why it is behind, and its partitions, members and rebalances. */
+/** The page of one group: why it is behind, and its partitions, members and rebalances. A queue has its own. */
 import type { Finding, Group } from "../../../shared/groups.js"
 import { refreshMs, useCall } from "../../kit/api.js"
 import { countText, durationText } from "../../kit/format.js"
@@ -6,7 +6,7 @@ import { Facts, Loaded, Note, Page, Tabs } from "../../kit/layout.js"
 import { href } from "../../kit/router.js"
 import { GroupCharts } from "../charts/group-charts.js"
 import { DeadLetters } from "../queues/letters.js"
-import { Deliveries } from "./deliveries.js"
+import { Queue } from "../queues/queue.js"
 import { GroupActions } from "./group-actions.js"
 import { Members, Partitions, Rebalances, recordHref, Tasks } from "./group-tabs.js"
 
@@ -19,27 +19,30 @@ export function GroupPage({ name }: { readonly name: string }) {
       actions={result.data && <GroupActions group={result.data} />}
     >
       <Loaded result={result}>
-        {(group) => (
-          <>
-            <section class="stack tight" aria-label="Reasons for the lag">
-              {group.findings.map((finding, index) => (
-                <Reason key={index} finding={finding} />
-              ))}
-            </section>
-            <Summary group={group} />
-            <Tabs
-              tabs={{
-                ...(group.type === "share" && { Jobs: () => <Deliveries group={group} /> }),
-                Partitions: () => <Partitions group={group} />,
-                Members: () => <Members group={group} />,
-                ...(group.tasks !== null && { Tasks: () => <Tasks group={group} /> }),
-                ...(group.tasks === null && { "Dead letters": () => <DeadLetters group={group} /> }),
-                Rebalances: () => <Rebalances group={group} />,
-                ...(group.type !== "share" && { Charts: () => <GroupCharts group={name} /> }),
-              }}
-            />
-          </>
-        )}
+        {(group) =>
+          group.jobs !== null ? (
+            <Queue group={group} jobs={group.jobs} />
+          ) : (
+            <>
+              <section class="stack tight" aria-label="Reasons for the lag">
+                {group.findings.map((finding, index) => (
+                  <Reason key={index} finding={finding} />
+                ))}
+              </section>
+              <Summary group={group} />
+              <Tabs
+                tabs={{
+                  Partitions: () => <Partitions group={group} />,
+                  Members: () => <Members group={group} />,
+                  ...(group.tasks !== null && { Tasks: () => <Tasks group={group} /> }),
+                  ...(group.tasks === null && { "Dead letters": () => <DeadLetters group={group} /> }),
+                  Rebalances: () => <Rebalances group={group} />,
+                  ...(group.type !== "share" && { Charts: () => <GroupCharts group={name} /> }),
+                }}
+              />
+            </>
+          )
+        }
       </Loaded>
     </Page>
   )
@@ -85,7 +88,7 @@ function Summary({ group }: { readonly group: Group }) {
             : `${isComplete ? "" : "at least "}${durationText(oldestMs)}`,
         Members: countText(members?.length),
         Type: type,
-        Assignor: assignor || undefined,
+        Assignor: (type !== "share" && assignor) || undefined,
         Coordinator: <a href={href(["brokers", coordinator])}>Broker {coordinator}</a>,
       }}
     />

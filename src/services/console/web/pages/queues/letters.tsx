@@ -4,24 +4,17 @@ import type { Group } from "../../../shared/groups.js"
 import type { Letter, Letters } from "../../../shared/queues.js"
 import { Action, useMayChange } from "../../kit/action.js"
 import { refreshMs, useCall } from "../../kit/api.js"
-import { Command, useOttla } from "../../kit/command.js"
 import { TextField } from "../../kit/fields.js"
 import { Empty, Loaded, Note, Time } from "../../kit/layout.js"
-import { href, hrefWith, useParam } from "../../kit/router.js"
+import { hrefWith, setParams, useParam } from "../../kit/router.js"
 import { type Column, Table } from "../../kit/table.js"
 import { ContentLine } from "../records/list.js"
-import { recordId } from "../records/view.js"
 import { RowAction, RowButton } from "../security/row-action.js"
+import { detailsHref, placeText } from "./jobs.js"
 import { Drop, Redrive } from "./letter-forms.js"
+import { Pager } from "./pager.js"
 
-const detailsHref = (place: Letter["place"]): string =>
-  href(["topics", place.topic], {
-    from: "offset",
-    partition: place.partition,
-    offset: place.offset,
-    record: recordId(place),
-  })
-const originText = ({ origin }: Letter): string => `${origin.topic}-${origin.partition}@${origin.offset}`
+const originText = ({ origin }: Letter): string => placeText(origin)
 const keyOf = ({ id }: Letter): string => id
 
 const columns: readonly Column<Letter>[] = [
@@ -64,12 +57,12 @@ const withButtons: readonly Column<Letter>[] = [
 ]
 
 function LetterTable({ group, letters }: { readonly group: Group; readonly letters: Letters }) {
-  const { topic, otherTopic, hasMore } = letters
+  const { topic, otherTopic, next } = letters
   const rows = letters.rows ?? []
   const isAllowed = useMayChange(letters.mayChange) && rows.length > 0
-  const ottla = useOttla()
+  const none = useParam("from")[0] === "" ? "There are no open dead letters" : "This page has no open dead letters"
   const empty = (
-    <Empty title={letters.rows === null ? "No dead letters were found" : "There are no open dead letters"}>
+    <Empty title={letters.rows === null ? "No dead letters were found" : none}>
       {letters.rows === null && <p>The topic {topic} does not exist, or you may not read it.</p>}
     </Empty>
   )
@@ -83,7 +76,8 @@ function LetterTable({ group, letters }: { readonly group: Group; readonly lette
       {otherTopic && (
         <Note>
           <p>
-            The newest worker stores its letters in <a href={hrefWith({ letters: otherTopic })}>{otherTopic}</a>.
+            The newest worker stores its letters in{" "}
+            <a href={hrefWith({ letters: otherTopic, from: undefined })}>{otherTopic}</a>.
           </p>
         </Note>
       )}
@@ -95,12 +89,7 @@ function LetterTable({ group, letters }: { readonly group: Group; readonly lette
         empty={empty}
         tools={tools}
       />
-      {hasMore && (
-        <Note>
-          <p>These are the first {rows.length} letters. To see more:</p>
-          <Command line={ottla(["queue", "peek"], [group.id], ["--dead-letter-topic", topic, "--max", 1000])} />
-        </Note>
-      )}
+      <Pager next={next} />
       <RowAction id="redrive-one" title="Send a letter back" isAllowed={isAllowed} rows={rows} keyOf={keyOf}>
         {({ id }) => <Redrive group={group} topic={topic} id={id} />}
       </RowAction>
@@ -112,12 +101,16 @@ function LetterTable({ group, letters }: { readonly group: Group; readonly lette
 }
 
 export function DeadLetters({ group }: { readonly group: Group }) {
-  const [topic, setTopic] = useParam("letters")
+  const [[topic], [from]] = [useParam("letters"), useParam("from")]
   const [typed, setTyped] = useState(topic)
-  const result = useCall("letters.list", { group: group.id, topic: topic || undefined }, refreshMs)
+  const result = useCall(
+    "letters.list",
+    { group: group.id, topic: topic || undefined, from: from || undefined },
+    refreshMs,
+  )
   const onSubmit = (event: Event): void => {
     event.preventDefault()
-    setTopic(typed)
+    setParams({ letters: typed, from: undefined })
   }
   return (
     <>

@@ -12,7 +12,7 @@ import { Gaps } from "../topics/parts.js"
 const columns: readonly Column<ListedQueue>[] = [
   { title: "Queue", value: ({ id }) => id, show: ({ id }) => <a href={href(["queues", id])}>{id}</a> },
   numberColumn("Lag", ({ lag }) => lag),
-  minor(numberColumn("Ready", ({ jobs }) => jobs?.ready ?? null)),
+  numberColumn("Ready", ({ jobs }) => jobs?.ready ?? null),
   minor(numberColumn("Delayed", ({ jobs }) => jobs?.delayed ?? null)),
   minor(numberColumn("Running", ({ jobs }) => jobs?.running ?? null)),
   {
@@ -33,6 +33,9 @@ const columns: readonly Column<ListedQueue>[] = [
   { title: "Topics", value: ({ topics }) => topics.join(", "), isMinor: true },
 ]
 
+/** The lag is only a substitute for counts that are missing. */
+const withoutLag = columns.filter(({ title }) => title !== "Lag")
+
 export function QueuesPage() {
   const queues = useCall("queues.list", {}, refreshMs)
   const ottla = useOttla()
@@ -51,7 +54,7 @@ export function QueuesPage() {
             <Table
               label="Queues"
               rows={rows}
-              columns={columns}
+              columns={rows.every(({ jobs }) => jobs !== null) ? withoutLag : columns}
               keyOf={({ id }) => id}
               empty={gaps.length > 0 ? null : empty}
             />

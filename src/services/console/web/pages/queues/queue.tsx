@@ -1,0 +1,97 @@
+/** Shows a share group whose jobs the brokers count: its problems, its counts, a chart, and lists of its jobs. */
+import { deadLettersTitle } from "../../../../../client/admin/diagnosis/types.js"
+import type { TopicJobs } from "../../../../../client/admin/topic-jobs.js"
+import type { Group } from "../../../shared/groups.js"
+import { countText, durationText, plural } from "../../kit/format.js"
+import { Facts, Note, Tabs } from "../../kit/layout.js"
+import { href, useLocation } from "../../kit/router.js"
+import { Charts } from "../charts/charts.js"
+import { Members } from "../groups/group-tabs.js"
+import { JobList } from "./jobs.js"
+import { DeadLetters } from "./letters.js"
+import "./queue.css"
+
+interface Props {
+  readonly group: Group
+  readonly jobs: readonly TopicJobs[]
+}
+
+const sumOf = (jobs: readonly TopicJobs[], name: "ready" | "delayed" | "running" | "dead"): number =>
+  jobs.reduce((sum, each) => sum + (each[name] ?? 0), 0)
+
+const hasMoreDead = (jobs: readonly TopicJobs[]): boolean => jobs.some((each) => each.hasMoreDead)
+
+/** The counts say what the other findings say. */
+function Problems({ group, jobs }: Props) {
+  const { path } = useLocation()
+  const problems = group.findings.filter(({ tone }) => tone === "warn" || tone === "bad")
+  if (problems.length === 0) return null
+  return (
+    <section class="stack tight" aria-label="Problems of the queue">
+      {problems.map(({ title, tone, text }, index) => (
+        <Note key={index} tone={tone!}>
+          <p>
+            <strong>{title}.</strong>{" "}
+            {title === deadLettersTitle ? (
+              <>
+                Failed and not sent back: {hasMoreDead(jobs) && "at least "}
+                {plural(sumOf(jobs, "dead"), "job")}.{" "}
+                <a
+                  href={href(path, { tab: "dead letters" })}
+                  onClick={() => document.querySelector(".tabs")?.scrollIntoView()}
+                >
+                  Show the reasons
+                </a>
+              </>
+            ) : (
+              text
+            )}
+          </p>
+        </Note>
+      ))}
+    </section>
+  )
+}
+
+function Counts({ group, jobs }: Props) {
+  const ages = jobs.flatMap(({ oldestReadyAgeMs }) => oldestReadyAgeMs ?? [])
+  const isDeadKnown = jobs.every(({ dead }) => dead !== null)
+  return (
+    <Facts
+      facts={{
+        Ready: countText(sumOf(jobs, "ready")),
+        Delayed: countText(sumOf(jobs, "delayed")),
+        Running: countText(sumOf(jobs, "running")),
+        Dead: isDeadKnown ? `${countText(sumOf(jobs, "dead"))}${hasMoreDead(jobs) ? "+" : ""}` : "–",
+        "Oldest ready": durationText(ages.length === 0 ? null : Math.max(...ages)),
+        Workers: countText(group.members?.length),
+        Topics: group.topics.map((topic, index) => (
+          <span key={topic}>
+            {index > 0 && ", "}
+            <a href={href(["topics", topic])}>{topic}</a>
+          </span>
+        )),
+      }}
+    />
+  )
+}
+
+export function Queue({ group, jobs }: Props) {
+  return (
+    <>
+      <Problems group={group} jobs={jobs} />
+      <Counts group={group} jobs={jobs} />
+      <Charts of="queue" name={group.id} />
+      <div class="stack job-lists">
+        <Tabs
+          tabs={{
+            Ready: () => <JobList group={group.id} state="ready" />,
+            Delayed: () => <JobList group={group.id} state="delayed" />,
+            "Dead letters": () => <DeadLetters group={group} />,
+            Workers: () => <Members group={group} />,
+          }}
+        />
+      </div>
+    </>
+  )
+}
