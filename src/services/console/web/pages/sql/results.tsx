@@ -11,7 +11,7 @@ type Row = readonly [key: string | number, cells: ReadonlyMap<string, string | n
 
 function Cell({ text, isTime }: { readonly text: string | null; readonly isTime: boolean }) {
   if (text === null) return <span class="muted">NULL</span>
-  return isTime && /^-?\d{1,15}$/.test(text) ? <Time ms={Number(text)} /> : <>{text}</>
+  return isTime && /^-?\d{1,15}$/.test(text) ? <Time ms={Number(text)} /> : <span>{text}</span>
 }
 
 function ResultTable({ result, label }: { readonly result: Result; readonly label: string }) {
