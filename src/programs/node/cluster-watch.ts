@@ -20,7 +20,7 @@ export function noVoterToSpare({ brokers }: Pick<MetadataImage, "brokers">, vote
       kind: "quorum",
       level: "near",
       text: `the metadata quorum has only ${count} (${voters.join(", ")}) and cannot spare one: while one is stopped, failed leaders are not replaced`,
-      remedy: `add voters until there are ${votersMin}: \`ottla cluster add-controller ID\``,
+      remedy: `add voters until there are ${votersMin}: \`ottla cluster add-controller ID\` names the steps for a running node`,
     },
   ]
 }

@@ -77,7 +77,7 @@ test("a node with other voters in its settings learns that those of the quorum a
     await t.stop(2)
     await t.start(2, { "controller.quorum.voters": t.voters([1, 2]) })
     await t.until("the warning is logged", () =>
-      t.hasLogged(/node-2 warn controller.quorum.voters differs from the voters.*"configured":"1,2","voters":"1,2,3"/)
+      t.hasLogged(/node-2 info controller.quorum.voters differs from the voters.*"configured":"1,2","voters":"1,2,3"/)
         ? true
         : undefined,
     )

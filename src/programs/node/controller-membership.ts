@@ -181,7 +181,7 @@ export class ControllerMembership {
     // Controllers join one after another.
     if (nowMs - this.#votersSinceMs < settledVotersMs) return
     this.#loggedVoters = voters
-    env.log.log("warn", "controller.quorum.voters differs from the voters of the metadata quorum, which are used", {
+    env.log.log("info", "controller.quorum.voters differs from the voters of the metadata quorum, which are used", {
       configured,
       voters,
     })

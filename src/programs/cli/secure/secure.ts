@@ -146,7 +146,7 @@ export const makeController = (io: Io, { dir }: Pick<Flags, "dir">, id: number):
       `Changed ${path}. If node ${id} runs in a copy of its folder, set these lines there:`,
       ...[...changes].map(([name, value]) => `  ${name}=${value}`),
       ...saveNodes(dir, before, nodes),
-      `Restart node ${id}.`,
+      `Restart node ${id} by hand. \`ottla cluster rolling-restart\` refuses while another node is down.`,
       ...asVoter(nodes),
     ]
   })
@@ -163,6 +163,7 @@ export const removeNode = (io: Io, { dir }: Pick<Flags, "dir">, id: number): Pro
     return [
       `Removed node ${id} from the files in ${dir}. If \`ottla cluster brokers\` still lists it, go on with \`ottla cluster drain ${id}\`.`,
       ...saveNodes(dir, before, nodes),
+      `Give applications and profiles these bootstrap addresses: ${addressesOf(nodes, "CLIENT")}`,
       `When it has left the cluster, delete ${join(dir, folderOf(node))} and its copy on ${node.host}: node.pem gives full access until it expires.`,
     ]
   })
@@ -202,8 +203,9 @@ function saveNodes(dir: string, before: readonly PlannedNode[], nodes: readonly 
 }
 
 function asVoter(nodes: readonly PlannedNode[]): string[] {
-  const count = nodes.filter(({ isController }) => isController).length
-  const even = `${count} voters survive no more failures than ${count - 1}. Add another one, or remove the node that it replaces, beginning with \`ottla cluster drain ID\`.`
+  const ids = nodes.filter(({ isController }) => isController).map(({ id }) => id)
+  const count = ids.length
+  const even = `The files now list ${count} voters (${ids.join(", ")}), which survive no more failures than ${count - 1}. If one has left the cluster, run \`ottla security remove-node ID\`. To remove one, begin with \`ottla cluster drain ID\`.`
   return ["It becomes a voter by itself, which `ottla cluster quorum` shows.", ...(count % 2 === 0 ? [even] : [])]
 }
 

@@ -95,7 +95,10 @@ test("the replicas of a lost broker are made again as soon as another broker can
     t.crash(1)
     await site.says(/warning: .*cannot replace broker 1 in 4 partitions.*add a broker/)
     await site.start(4)
-    assert.doesNotMatch(await site.says(/the balancer has nothing to move/), /not in sync|cannot replace/)
+    assert.doesNotMatch(
+      await site.says(/has nothing to move.*ottla cluster remove-broker 1/),
+      /not in sync|cannot replace/,
+    )
     assert.deepEqual(await site.counts(), [0, 4, 4, 4])
     await site.start(1)
     await site.says(/the balancer has nothing to move\nhealthy/)

@@ -54,7 +54,8 @@ export class Changes {
       if (lifeOf(was) !== lifeOf(is)) {
         this.#changedMs.set(id, this.clock.monotonicMs())
         change = `broker ${id} has ${lifeOf(is) === "absent" ? "stopped" : "started"}`
-      } else if (was !== undefined && is !== undefined && hasOpenDirectory(before, was) !== hasOpenDirectory(image, is))
+      } else if (is === undefined) change = `broker ${id} was removed`
+      else if (was !== undefined && hasOpenDirectory(before, was) !== hasOpenDirectory(image, is))
         change = `the cordon of broker ${id} has changed`
     }
     return change

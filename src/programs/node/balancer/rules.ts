@@ -91,8 +91,17 @@ export function workOf(state: ClusterState, usage: Usage): Work | Status {
   const full = sorted(usage.keys()).filter((id) => !keepsFree(usage.get(id)!, freeShares.nearlyFull))
   if (moves.length > 0) return { moves, ...reasonOf(moves, usage) }
   if (lost.length > 0) return unrepaired(state, lost)
-  const note = `. The disk of ${brokersText(full)} is nearly full, but no other broker can take its replicas`
-  return { text: `has nothing to move${full.length === 0 ? "" : note}` }
+  const gone = sorted(state.brokers.filter(({ fenced }) => fenced).map(({ id }) => id))
+  const notes = [
+    ...gone.map(
+      (id) =>
+        `Broker ${id} is stopped and has no replicas. If it does not return, run \`ottla cluster remove-broker ${id}\``,
+    ),
+    ...(full.length > 0
+      ? [`The disk of ${brokersText(full)} is nearly full, but no other broker can take its replicas`]
+      : []),
+  ]
+  return { text: ["has nothing to move", ...notes].join(". ") }
 }
 
 export class UnknownDisksError extends Error {}
