@@ -394,7 +394,10 @@ export class SharePartition implements AdvanceListener {
   }
 
   #plan(): void {
-    this.#expireIn(this.#loaded!.window.returnDue(this.home.env.clock.wallMs()))
+    const { clock, timers } = this.home.env
+    const dueInMs = this.#loaded!.window.returnDue(clock.wallMs())
+    timers.expectWork?.(dueInMs)
+    this.#expireIn(dueInMs)
     this.#loaded!.dead.follow()
   }
 

@@ -101,6 +101,11 @@ export interface Timers {
    * no timer.
    */
   soon(run: () => void): void
+  /**
+   * Announces that work of the user's program, such as a delayed job, is due after `inMs`. Only a clock that jumps has
+   * this method: it stops at that time.
+   */
+  expectWork?(inMs: number): void
 }
 
 export interface Random {

@@ -2,7 +2,8 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import type { Timer } from "../../core/env/env.js"
 import { World } from "../../core/sim/world.js"
-import { LiveTime, stepsMax } from "./live-time.js"
+import { LiveTime } from "./live-time.js"
+import { closeStopsMax, spacedStopsMax } from "./long-advance.js"
 import { createRealWorld, type RealWorld } from "./real-world.js"
 import { TimerQueue } from "./timer-queue.js"
 
@@ -67,7 +68,7 @@ test("advance resolves after all effects of a timer, including promises and furt
   assert.deepEqual(order, ["10", "after 10", "12", "15"])
 })
 
-test("a short advance runs a recurring timer each time, a long one once in each step", async () => {
+test("a short advance runs a recurring timer each time, a long one only a few times", async () => {
   const { live, timers } = inLiveTime()
   let count = 0
   const again = () => {
@@ -79,7 +80,34 @@ test("a short advance runs a recurring timer each time, a long one once in each 
   assert.equal(count, 60)
   count = 0
   await live.advance(8 * 86_400_000)
-  assert.equal(count, stepsMax)
+  assert.ok(count >= 5 && count <= 12, `${count} runs`)
+})
+
+test("a long advance runs expected work at its time, after the timers that were due before", async () => {
+  const { live, timers, clock } = inLiveTime()
+  const order: string[] = []
+  const note = (name: string) => () => order.push(`${name} at ${Math.round(clock.monotonicMs() / 1000)} s`)
+  timers.after(7_000_000, note("routine"))
+  for (const inMs of [9_000_000, 8_000_000]) {
+    timers.expectWork!(inMs)
+    timers.after(inMs, () => timers.after(5, note("work")))
+  }
+  await live.advance(300 * 86_400_000)
+  assert.deepEqual(order, ["routine at 8000 s", "work at 8000 s", "work at 9000 s"])
+})
+
+test("work that repeats without end gets a limited number of stops", async () => {
+  const { live, timers, clock } = inLiveTime()
+  let count = 0
+  const again = () => {
+    count += 1
+    timers.expectWork!(1000)
+    timers.after(1000, again)
+  }
+  again()
+  await live.advance(86_400_000)
+  assert.ok(count >= spacedStopsMax && count <= closeStopsMax + spacedStopsMax + 12, `${count} runs`)
+  assert.ok(Math.abs(clock.monotonicMs() - 86_400_000) < 0.1)
 })
 
 test("two simultaneous calls of advance run one after the other", async () => {

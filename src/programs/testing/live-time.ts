@@ -14,6 +14,7 @@ import type { Clock, Env, Timer, Timers } from "../../core/env/env.js"
 import { drain, drainWorks } from "../../core/sim/drain.js"
 import type { SimulatedNode } from "../../core/sim/node.js"
 import type { Owner, Scheduler } from "../../core/sim/scheduler.js"
+import { exactNsAfterStop, LongAdvance } from "./long-advance.js"
 import type { RealWorld } from "./real-world.js"
 import { ShortPauses } from "./short-pauses.js"
 import { StallWarnings } from "./stall-warnings.js"
@@ -35,8 +36,6 @@ const timerNsMin = 1_000
 const soonNs = 2_000
 /** Up to this duration, `advance` runs each timer exactly when it is due. */
 export const exactMsMax = 600_000
-/** A longer `advance` takes this number of steps, and a recurring timer runs once in each step. */
-export const stepsMax = 1_000
 /** After this number of turns of the event loop without an event, sockets and files are considered idle. */
 const quietTurns = 3
 
@@ -44,6 +43,7 @@ export class LiveTime {
   readonly timers = new TimerQueue()
   readonly pauses = new ShortPauses()
   readonly warnings: StallWarnings
+  readonly #longAdvance = new LongAdvance()
   readonly #startedMs: number
   /** Difference between the world's time and real time. */
   #aheadNs = 0
@@ -114,6 +114,7 @@ export class LiveTime {
         this.#wake()
         return timer
       },
+      expectWork: (inMs) => this.#longAdvance.expectWorkAt(this.scheduler.nowNs + inMs * 1e6),
       soon: (run) => {
         soon.push(run)
         if (soon.length > 1) return
@@ -291,8 +292,8 @@ export class LiveTime {
 
   /**
    * Lets time pass: everything that is due runs in its order, with all its effects. Up to `exactMsMax`, each timer runs
-   * exactly when it is due. A longer time takes `stepsMax` steps; timers that are due in a step run late and once, as
-   * on a busy machine. Simultaneous calls run one after the other.
+   * exactly when it is due. A longer time passes in jumps (`long-advance.ts`); timers that are due in a jump run late and
+   * once, as on a busy machine. Simultaneous calls run one after the other.
    */
   advance(ms: number): Promise<void> {
     const done = this.#advancing.then(() => this.#holding(() => this.#advance(ms)))
@@ -303,26 +304,25 @@ export class LiveTime {
   async #advance(ms: number): Promise<void> {
     const { scheduler } = this
     await this.settle()
-    const steps = ms <= exactMsMax ? 1 : stepsMax
-    const startNs = scheduler.nowNs
-    for (let step = 1; step <= steps; step++) {
-      const endNs = startNs + Math.round((ms * 1e6 * step) / steps)
-      if (steps === 1) while (await this.#turnWith(() => this.#runNext(endNs)));
-      else {
-        scheduler.passTo(endNs)
+    const endNs = scheduler.nowNs + Math.round(ms * 1e6)
+    if (ms <= exactMsMax) await this.#runExactly(endNs)
+    else
+      for (const stopNs of this.#longAdvance.stops(() => scheduler.nowNs, endNs)) {
+        scheduler.passTo(stopNs)
         await this.#runLate()
+        await this.#runExactly(Math.min(endNs, stopNs + exactNsAfterStop))
       }
-      scheduler.passTo(endNs)
-      if (this.hasRealWork) await this.#turn()
-    }
     await this.settle()
     this.#aheadNs += Math.round(ms * 1e6)
   }
 
-  /**
-   * Runs the timers that have become due, in their order. Timers that they set run in the next step. Network events
-   * come first.
-   */
+  async #runExactly(endNs: number): Promise<void> {
+    while (await this.#turnWith(() => this.#runNext(endNs)));
+    this.scheduler.passTo(endNs)
+    if (this.hasRealWork) await this.#turn()
+  }
+
+  /** Runs the timers that have become due, in their order, but not those that they set. Network events come first. */
   async #runLate(): Promise<void> {
     const { scheduler, timers } = this
     const limitNs = scheduler.nowNs

@@ -64,8 +64,8 @@ export class ShortPauses {
       ...env,
       clock: { wallMs: () => clock.wallMs(), monotonicMs },
       timers: {
+        ...timers,
         after: (delayMs, run) => (delayMs <= msMax ? pause(delayMs, run) : timers.after(delayMs, run)),
-        soon: (run) => timers.soon(run),
       },
     }
   }

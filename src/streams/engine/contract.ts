@@ -49,6 +49,8 @@ export interface TaskHost {
   pause(delayMs: number): Promise<void>
   /** An asynchronous function has finished, so `process` has work or throws. */
   wake(): void
+  /** As `Timers.expectWork`. */
+  readonly expectWork?: ((inMs: number) => void) | undefined
   /** The task needs to know how far other tasks are. */
   awaitsOthers?(): void
   /** Shared by all tasks of a thread. */

@@ -20,6 +20,8 @@ import { TaskTracing } from "./task-tracing.js"
 
 /** While a task is idle, its stream time advances at least this often. */
 const idleStepMsMax = 1000
+/** A clock that jumps does not stop for each run of work that is this frequent. */
+const frequentMsMax = 10_000
 /** `process` takes no further record after this time. */
 const processMsMax = 10
 
@@ -232,7 +234,9 @@ export class Task implements RunningTask {
     if (this.progress?.isWaiting) this.host.awaitsOthers?.()
     // The end of the running functions wakes the host.
     if (!isDone) return Number.POSITIVE_INFINITY
-    return Math.min(idleAt, ...context.schedules.wall.map(({ next }) => next.value))
+    const dueTimes = [idleAt, ...context.schedules.wall.map(({ next }) => next.value)]
+    for (const dueAt of dueTimes) if (dueAt - wallMs > frequentMsMax) this.host.expectWork?.(dueAt - wallMs)
+    return Math.min(...dueTimes)
   }
 
   /** Returns the wall time of the next call that is needed. */

@@ -224,6 +224,7 @@ export class StreamThread {
         monotonicMs: () => env.clock.monotonicMs(),
         after: (delayMs, run) => env.timers.after(delayMs, run),
         pause: (delayMs) => pause(env.timers, delayMs),
+        expectWork: env.timers.expectWork?.bind(env.timers),
         awaitsOthers: () => upstream.stir(),
         wake: () => loop.woken(),
         counts: this.#countsOf,

@@ -263,6 +263,7 @@ export class RecordWork {
       lane.isBehind = true
       for (const each of waiting) each.record = withOwnMemory(each.record)
     }
+    this.env.timers.expectWork?.(delayMs)
     const timer = this.env.timers.after(delayMs, () => {
       partition.delays.delete(timer)
       this.#ready.push(lane)
