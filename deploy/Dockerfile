@@ -4,8 +4,7 @@ ARG NODE_IMAGE=node:26-slim
 FROM ${NODE_IMAGE} AS build
 WORKDIR /source
 COPY . .
-# npm keeps the compiler, because it is also an optional peer of a dependency.
-RUN node scripts/prepare.mjs && npm ci --omit=dev --omit=peer --ignore-scripts && rm -rf node_modules/typescript
+RUN node scripts/prepare.mjs && npm ci --omit=dev --omit=peer --ignore-scripts
 
 FROM ${NODE_IMAGE}
 LABEL org.opencontainers.image.title="Ottla" org.opencontainers.image.licenses="Apache-2.0"

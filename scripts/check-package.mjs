@@ -5,6 +5,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { buildSync } from "esbuild"
 import { brokenLinks } from "./links.mjs"
+import { checkSizes } from "./package-sizes.mjs"
 import { root } from "./prepare.mjs"
 
 /** A program for each entry; it must compile against the shipped types with libraries checked, and run. */
@@ -133,6 +134,7 @@ async function main() {
   const large = Buffer.alloc(17 << 20, "text ")
   for (const compression of ["zstd", "gzip"]) await client.producer({ compression, maxRequestBytes: 32 << 20 }).send({ topic: "t", value: large })
   await client.producer({ compression: "zstd" }).send({ topic: "t", value: "last" })
+  for (const compression of ["lz4", "snappy"]) await client.producer({ compression }).send({ topic: "t", value: "text ".repeat(99) })
   const read = []
   for await (const { value } of client.consumer({ topics: ["t"], from: "earliest" }).records()) if (read.push(value) === 3) break
   assert.ok(large.equals(read[0]) && large.equals(read[1]) && String(read[2]) === "last")
@@ -228,7 +230,9 @@ try {
     if (/\.test\.|testing\/|node_modules/.test(path) && !/^(dist\/types\/programs\/testing\/|examples\/[^/]+$)/.test(path))
       problems.push(`${path} does not belong in the package`)
   const pages = files.map(({ path }) => path).filter((path) => path.endsWith(".md"))
-  problems.push(...brokenLinks(join(folder, "package"), pages))
+  // The package has no screenshots, because of their size.
+  problems.push(...brokenLinks(join(folder, "package"), pages).filter((line) => !/\.png leads/.test(line)))
+  problems.push(...checkSizes(folder))
   if (problems.length === 0) {
     run(process.execPath, [join(root, "node_modules/typescript/bin/tsc"), "-p", folder], root)
     for (const entry of Object.keys(programs)) run(process.execPath, [`${entry.replaceAll("/", "-")}.js`], folder)

@@ -13,10 +13,11 @@ import {
   writeFileSync,
 } from "node:fs"
 import { createRequire } from "node:module"
-import { dirname, join } from "node:path"
+import { basename, dirname, join } from "node:path"
 import { fileURLToPath } from "node:url"
-import { gzipSync } from "node:zlib"
+import { brotliCompressSync } from "node:zlib"
 import { buildConsole } from "./build-console.mjs"
+import { shrink } from "./shrink.mjs"
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)))
 const buildDir = join(root, "build")
@@ -71,9 +72,11 @@ export function install() {
 
 const common = { format: "esm", platform: "node", target: "node20.19", logLevel: "warning" }
 
+export const esbuild = () => createRequire(join(root, "package.json"))("esbuild")
+
 function buildSync(options) {
   try {
-    return createRequire(join(root, "package.json"))("esbuild").buildSync(options)
+    return esbuild().buildSync(options)
   } catch (error) {
     // esbuild has printed the errors in the source.
     if (error.errors?.length > 0) process.exit(1)
@@ -82,7 +85,9 @@ function buildSync(options) {
 }
 
 /** Everything is built again when one of these changes. */
-const recipe = ["package-lock.json", "scripts/prepare.mjs", "scripts/build-console.mjs"].map((name) => join(root, name))
+const recipe = ["package-lock.json", "scripts/prepare.mjs", "scripts/build-console.mjs", "scripts/shrink.mjs"].map(
+  (name) => join(root, name),
+)
 
 /** The size and time of each file that exists, by its path in the checkout. */
 function stampsOf(files) {
@@ -119,6 +124,12 @@ function runStep(step, output, inputs, make) {
   say(`built ${step} in ${Math.round(performance.now() - startedMs)} ms`)
 }
 
+/** The CommonJS modules that load packages. Each stays a file of its own in dist/. */
+const loaders = ["base/required-packages", "base/required-re2js", "schema/json/required-ajv"].map(
+  (path) => `src/core/${path}`,
+)
+const codecs = ["gzip", "lz4", "snappy", "zstd"]
+const builtCodec = (name) => join(buildDir, `src/core/base/wasm-${name}.cjs`)
 const consoleAssets = join(buildDir, "src/services/console/console-assets.cjs")
 
 /** Its inputs are the files of the web app, and the modules that it imported in the last build. */
@@ -143,17 +154,28 @@ export function buildModules() {
     if (entryPoints.length === 0) return
     buildSync({ ...common, entryPoints, outdir: buildDir, outbase: root, sourcemap: "linked" })
   })
-  const base = join(buildDir, "src/core/base")
-  const codecs = [join(root, "src/core/base/required-packages.cts"), ...sourceFiles("", ["src/core/protocol/compression/wasm"])]
-  runStep("codecs", join(base, "required-packages.cjs"), codecs, () => writeRequiredPackages(base))
+  buildLoaders()
   buildConsoleAssets()
 }
 
 /** Writes dist/ again if any file of the product has changed. */
 export function buildBundles() {
+  buildLoaders()
   buildConsoleAssets()
   const product = sourceFiles("", ["src"]).filter((path) => !/\.(test\.ts|md)$|[\\/](fixtures|testdata)[\\/]/.test(path))
   runStep("bundles", join(dist, "package.json"), product, writeBundles)
+}
+
+/**
+ * What stays outside the bundles: the packages that npm installs with Ottla, and the modules that are loaded on first
+ * use. Other packages are copied into the bundles, because Ottla uses a small part of their megabytes.
+ */
+export function externalModules() {
+  const { dependencies, optionalDependencies, peerDependencies } = JSON.parse(
+    readFileSync(join(root, "package.json"), "utf8"),
+  )
+  const installed = Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies })
+  return [...installed, ...loaders.map((path) => `*/${basename(path)}.cjs`), "*/console-assets.cjs"]
 }
 
 /** Bundles the command and the published modules into few files, because each module increases the start-up time. */
@@ -165,15 +187,19 @@ function writeBundles() {
     outExtension: { ".js": ".mjs" },
     bundle: true,
     splitting: true,
-    packages: "external",
-    external: ["*/required-packages.cjs", "*/console-assets.cjs"],
+    external: externalModules(),
     legalComments: "none",
     sourcemap: false,
   }
   mkdirSync(dist)
-  const bundle = (options) => {
+  const copied = new Set()
+  /** `headerOf` returns the lines that stay at the top of a file. */
+  const bundle = (options, headerOf = () => []) => {
     const { outputFiles } = buildSync({ ...bundled, ...options, write: false })
-    for (const { path, text } of outputFiles) writeFileSync(path, asAscii(text))
+    for (const { path, text } of outputFiles) {
+      for (const [, name] of text.matchAll(/^\/\/ .*node_modules\/((?:@[^/]+\/)?[^/]+)\//gm)) copied.add(name)
+      writeFileSync(path, [...headerOf(text), asAscii(shrink(esbuild(), text))].join("\n"))
+    }
   }
   bundle({
     entryPoints: {
@@ -190,11 +216,23 @@ function writeBundles() {
   })
   // A server has its own bundle. esbuild writes a file for each set of entry points that share code. Here all of them
   // import the code of the start, so that code is one file and not dozens.
+  bundle(
+    {
+      entryPoints: ["cli/server-main", "server/server-worker"].map((name) => join(root, `src/programs/${name}.ts`)),
+      inject: ["server-globals", "server-start"].map((name) => join(root, `src/programs/server/${name}.ts`)),
+      entryNames: "[name]",
+      chunkNames: "server-[hash]",
+    },
+    // A test reads from these lines which modules a start loads.
+    (text) => new Set(text.match(/^\/\/ src\/.*/gm)),
+  )
   bundle({
-    entryPoints: ["cli/server-main", "server/server-worker"].map((name) => join(root, `src/programs/${name}.ts`)),
-    inject: ["server-globals", "server-start"].map((name) => join(root, `src/programs/server/${name}.ts`)),
+    entryPoints: loaders.map((path) => join(root, `${path}.cts`)),
     entryNames: "[name]",
-    chunkNames: "server-[hash]",
+    outExtension: { ".js": ".cjs" },
+    format: "cjs",
+    splitting: false,
+    external: [...bundled.external, "./wasm-*"],
   })
   buildSync({
     ...common,
@@ -202,30 +240,37 @@ function writeBundles() {
     entryPoints: { ottla: join(root, "src/programs/cli/launch.cts") },
     outdir: dist,
   })
-  writeRequiredPackages(dist)
+  for (const path of codecs.map(builtCodec)) copyFileSync(path, join(dist, basename(path)))
+  writeFileSync(join(dist, "THIRD-PARTY-LICENSES"), [...copied].sort().map(licenceOf).join("\n"))
   copyFileSync(consoleAssets, join(dist, "console-assets.cjs"))
   writeFileSync(join(dist, "package.json"), '{ "type": "commonjs" }\n')
+}
+
+function licenceOf(name) {
+  const folder = join(root, "node_modules", name)
+  const { version, license } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"))
+  const file = readdirSync(folder).find((each) => /^licen[cs]e/i.test(each))
+  return `# ${name} ${version}\n\n${file === undefined ? license : readFileSync(join(folder, file), "utf8")}\n`
 }
 
 /** esbuild keeps other characters in comments and patterns. With one of them, Node decodes the whole file slowly. */
 const asAscii = (code) =>
   code.replace(/[\u0080-\uffff]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`)
 
-/** Writes `required-packages.cjs`, and the code and licence of each codec. */
-function writeRequiredPackages(folder) {
-  buildSync({
-    entryPoints: [join(root, "src/core/base/required-packages.cts")],
-    outfile: join(folder, "required-packages.cjs"),
-    format: "cjs",
-    platform: "node",
-    logLevel: "warning",
+/** Writes the modules that load packages on first use, and the code and licence of each codec. */
+function buildLoaders() {
+  const entryPoints = loaders.map((path) => join(root, `${path}.cts`))
+  const wasm = "src/core/protocol/compression/wasm"
+  runStep("codecs", builtCodec("zstd"), [...entryPoints, ...sourceFiles("", [wasm])], () => {
+    const output = { outdir: buildDir, outbase: root, outExtension: { ".js": ".cjs" } }
+    buildSync({ ...common, ...output, entryPoints, format: "cjs" })
+    for (const name of codecs) {
+      const from = join(root, wasm, name)
+      const code = brotliCompressSync(readFileSync(`${from}.wasm`)).toString("base64")
+      const licence = `/*! ${name}.wasm\n${readFileSync(`${from}.LICENSE`, "utf8")}*/`
+      writeFileSync(builtCodec(name), `${licence}\nmodule.exports = "${code}"\n`)
+    }
   })
-  for (const name of ["gzip", "lz4", "snappy", "zstd"]) {
-    const from = join(root, "src/core/protocol/compression/wasm", name)
-    const code = gzipSync(readFileSync(`${from}.wasm`)).toString("base64")
-    const licence = `/*! ${name}.wasm\n${readFileSync(`${from}.LICENSE`, "utf8")}*/`
-    writeFileSync(join(folder, `wasm-${name}.cjs`), `${licence}\nmodule.exports = "${code}"\n`)
-  }
 }
 
 export function prepare() {

@@ -1,10 +1,9 @@
 // Writes files to dist that only the npm package needs: type declarations, and CommonJS modules for Jest.
 // This takes seconds, so npm runs it only when it installs or packs the checkout.
 import { spawnSync } from "node:child_process"
-import { existsSync, readFileSync, writeFileSync } from "node:fs"
-import { createRequire } from "node:module"
-import { join } from "node:path"
-import { buildBundles, install, root, tools } from "./prepare.mjs"
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
+import { dirname, join } from "node:path"
+import { buildBundles, esbuild, externalModules, install, root, tools } from "./prepare.mjs"
 
 install()
 buildBundles()
@@ -16,7 +15,7 @@ if (existsSync(done)) process.exit(0)
 // Node can require ES modules, but Jest cannot before Node 24. All entries are in one file, so each class exists once.
 const folders = { client: "client", kafkajs: "client/kafkajs", streams: "streams", testing: "programs/testing" }
 const entries = Object.keys(folders)
-createRequire(join(root, "package.json"))("esbuild").buildSync({
+esbuild().buildSync({
   stdin: {
     contents: entries.map((name) => `export * as ${name} from "./src/${folders[name]}/index.ts"`).join("\n"),
     resolveDir: root,
@@ -27,10 +26,10 @@ createRequire(join(root, "package.json"))("esbuild").buildSync({
   platform: "node",
   target: "node20.19",
   bundle: true,
-  packages: "external",
-  external: ["*/required-packages.cjs", "*/console-assets.cjs"],
-  minifyWhitespace: true,
-  minifySyntax: true,
+  external: externalModules(),
+  minify: true,
+  keepNames: true,
+  lineLimit: 160,
   legalComments: "none",
   logLevel: "warning",
   define: { "import.meta.url": "moduleUrl" },
@@ -40,11 +39,24 @@ createRequire(join(root, "package.json"))("esbuild").buildSync({
 for (const name of entries)
   writeFileSync(join(dist, `${name}.cjs`), `module.exports = { ...require("./library.cjs").${name} }\n`)
 
+const declared = join(root, "build", "types")
+rmSync(declared, { recursive: true, force: true })
 const { status } = spawnSync(process.execPath, [tools.tsc, "-p", "tsconfig.types.json"], {
   cwd: root,
   stdio: "inherit",
 })
 if (status !== 0) process.exit(status ?? 1)
+
+/** Moves a declaration file to dist, with those that it imports. The others describe modules that no user sees. */
+function publish(path) {
+  const [from, to] = [join(declared, path), join(dist, "types", path)]
+  if (!existsSync(from)) return
+  mkdirSync(dirname(to), { recursive: true })
+  renameSync(from, to)
+  for (const [, module] of readFileSync(to, "utf8").matchAll(/(?:from |import[ (])"(\.[^"]+)\.js"/g))
+    publish(join(dirname(path), `${module}.d.ts`))
+}
+for (const name of entries) publish(join(folders[name], "index.d.ts"))
 // Since version 6, TypeScript loads Node's types only if something asks for them.
 for (const name of entries) {
   const path = join(dist, "types", folders[name], "index.d.ts")

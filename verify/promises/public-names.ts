@@ -17,7 +17,7 @@ const patterns: Readonly<Record<string, RegExp>> = {
   "diagnostics channels": /(?<=")ottla:\w+:\w+(?=")/g,
   "environment variables": /\bOTTLA_[A-Z_]+/g,
   "http events": /(?<=^event: |`event: )\w+$/gm,
-  "http problems": /(?<=slug: ")[a-z-]+/g,
+  "http problems": /(?<=slug: ?")[a-z-]+/g,
   "settings mirror": /(?<=")mirror\.[a-z\d.]+\w(?=")/g,
 }
 

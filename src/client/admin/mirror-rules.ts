@@ -1,5 +1,6 @@
 /** Decides which topics, groups and topic settings a mirror copies. Exact and translated mirrors use the same rules. */
-import { compileRegex } from "../../core/base/bounded-regex.js"
+import { compileBounded, type Re2js } from "../../core/base/bounded-regex.js"
+import { unbundledRequire } from "../../core/base/optional-packages.js"
 import { Operation, Permission, ResourceType } from "../../core/security/acl.js"
 import { ConfigError } from "../errors.js"
 import type { Acl } from "./acls.js"
@@ -20,6 +21,18 @@ export const patternsOf = (list = ""): string[] =>
     .map((pattern) => pattern.trim())
     .filter((pattern) => pattern !== "")
 
+/** Bundlers do not see this use of re2js, which would add 150 kB to every program that has a client. */
+function unbundledRe2js(): Re2js {
+  try {
+    return (unbundledRequire()("./required-re2js.cjs") as () => Re2js)()
+  } catch (error) {
+    if ((error as { code?: string }).code !== "MODULE_NOT_FOUND") throw error
+    throw new ConfigError(
+      "the patterns of a mirror need the file dist/required-re2js.cjs of the package ottla; copy it beside the bundle",
+    )
+  }
+}
+
 /** Accepts the names that one of these regular expressions matches as a whole. Errors: ConfigError. */
 export function matching(patterns: readonly string[]): NameFilter {
   if (patterns.length > patternsMax)
@@ -29,7 +42,9 @@ export function matching(patterns: readonly string[]): NameFilter {
   const expressions = patterns
     .filter((pattern) => !isName(pattern))
     .map((pattern) => {
-      const compiled = compileRegex(pattern)
+      // The default selection needs no engine.
+      if (pattern === ".*") return { matches: () => true }
+      const compiled = compileBounded(unbundledRe2js, pattern)
       if (typeof compiled !== "string") return compiled
       const advice = pattern.startsWith("*") ? ". Write .* for any text" : ""
       throw new ConfigError(`the pattern ${pattern.slice(0, 200)} is not valid: ${compiled}${advice}`)

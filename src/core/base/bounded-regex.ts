@@ -3,7 +3,9 @@
  *
  * The time to match a name is linear in its length, and the size of an expression is limited before it is compiled.
  */
-import { packages } from "./packages.js"
+import type loadRe2js from "./required-re2js.cjs"
+
+export type Re2js = ReturnType<typeof loadRe2js>
 
 export const regexLengthMax = 4096
 /**
@@ -22,17 +24,14 @@ export interface CompiledRegex {
   readonly cost: number
 }
 
-/**
- * Returns the compiled expression, or the reason why it is not valid. The engine is loaded at the first use, because
- * most brokers never need it.
- */
-export function compileRegex(regex: string): CompiledRegex | string {
+/** Returns the compiled expression, or the reason why it is not valid. */
+export function compileBounded(loadEngine: () => Re2js, regex: string): CompiledRegex | string {
   if (regex.length > regexLengthMax) return `it is longer than ${regexLengthMax} characters`
   const { cost, repetitions, hasCounts } = estimate(regex)
   const isPlain = !hasCounts && repetitions <= plainRegexRepetitionsMax
   if (cost > (isPlain ? plainRegexCostMax : regexCostMax))
     return "it is too expensive to match; use fewer or smaller repetitions"
-  const { RE2JS, RE2JSException } = packages.re2js()
+  const { RE2JS, RE2JSException } = loadEngine()
   try {
     const pattern = RE2JS.compile(regex)
     return { matches: (name) => pattern.matches(name), cost: isPlain ? 1 : Math.max(1, cost / 16) }

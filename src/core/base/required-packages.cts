@@ -6,9 +6,8 @@
  * these packages imports modules of Node, which would be missing in a bundle of ES modules.
  */
 export = {
-  re2js: (): typeof import("re2js") => require("re2js"),
   /**
-   * The WebAssembly modules of the codecs, compressed with gzip and encoded in base64, because bundlers include code
+   * The WebAssembly modules of the codecs, compressed with Brotli and encoded in base64, because bundlers include code
    * but no other files. Written by `scripts/prepare.mjs`.
    */
   wasmGzip: (): string => require("./wasm-gzip.cjs"),

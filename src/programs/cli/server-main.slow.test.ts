@@ -27,7 +27,7 @@ test("a start loads few files, and no feature that can wait for its first use", 
     [],
   )
   assert.deepEqual(
-    startScripts.filter((url) => /node_modules\/(?!@stricli|@koromix|@node-rs)|\/wasm-/.test(url)),
+    startScripts.filter((url) => /node_modules\/(?!@koromix|@node-rs)|\/wasm-/.test(url)),
     [],
   )
 })

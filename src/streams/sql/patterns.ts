@@ -1,5 +1,5 @@
 /** Compiles regular expressions and the patterns of LIKE for an engine that needs linear time. */
-import { packages } from "../../core/base/packages.js"
+import { loadRe2js } from "../../core/base/re2.js"
 import { patternSize, patternSizeMax } from "../../core/schema/json/patterns.js"
 
 const rememberedMax = 100
@@ -20,7 +20,7 @@ export function memoized<T>(create: (text: string) => T): (text: string) => T {
 export const regularExpression = memoized((source) => {
   if (patternSize(source) > patternSizeMax)
     throw new Error(`with its repetitions the pattern has more than ${patternSizeMax} characters`)
-  return packages.re2js().RE2JS.compile(source)
+  return loadRe2js().RE2JS.compile(source)
 })
 
 /** The first character of the text is the escape character, or "%" if there is none. */

@@ -1,5 +1,5 @@
 /** ListTransactions: returns the transactional ids that this broker coordinates, with optional filters (KIP-664). */
-import { compileRegex } from "../../../core/base/bounded-regex.js"
+import { compileRegex } from "../../../core/base/re2.js"
 import { statusNames } from "../../coordinator/transaction/transaction.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { listTransactions } from "../../../core/protocol/messages/list-transactions.js"

@@ -4,7 +4,7 @@
  * A module has no imports, so damaged data can affect nothing but its own memory, and its results are the same on every
  * machine. `scripts/build-codecs.mjs` builds the modules.
  */
-import { gunzipSync } from "node:zlib"
+import { brotliDecompressSync } from "node:zlib"
 import { DecompressError } from "./decompress-error.js"
 import { Pool, type Pooled } from "./pool.js"
 
@@ -108,8 +108,9 @@ export class WasmCodec implements Pooled {
   }
 }
 
-/** `code` returns the module, compressed with gzip and encoded in base64. It is called on first use. */
+/** `code` returns the module, compressed with Brotli and encoded in base64. It is called on first use. */
 export function wasmCodecs(code: () => string): Pool<WasmCodec> {
   let module: object | undefined
-  return new Pool(() => new WasmCodec((module ??= new WebAssembly.Module(gunzipSync(Buffer.from(code(), "base64"))))))
+  const compile = (): object => new WebAssembly.Module(brotliDecompressSync(Buffer.from(code(), "base64")))
+  return new Pool(() => new WasmCodec((module ??= compile())))
 }

@@ -1,5 +1,5 @@
 /** Checks the syntax of patterns, and runs them on an engine whose time is linear in the length of the text. */
-import { packages } from "../../base/packages.js"
+import { loadRe2js } from "../../base/re2.js"
 import { InvalidSchemaError } from "../format.js"
 import { shortened } from "./documents.js"
 import { lookAroundPattern, lookAroundsMax } from "./look-around.js"
@@ -101,7 +101,7 @@ export function compilePattern(source: string): Pattern {
     new InvalidSchemaError(`the pattern "${shortened(source)}" cannot be run in linear time: ${why}`)
   if (patternSize(source) > patternSizeMax)
     throw refuse(`with its repetitions it has over ${patternSizeMax} characters`)
-  const { RE2JS, RE2JSException } = packages.re2js()
+  const { RE2JS, RE2JSException } = loadRe2js()
   try {
     const conditions = conditionsOf(source).map(({ source, mustMatch }) => ({
       engine: RE2JS.compile(RE2JS.translateRegExp(withUnicodeSpaces(source))),

@@ -1,6 +1,5 @@
 /** Checks values against a bundled schema with ajv, with exact decimals and with a limit on the work. */
-import { Ajv2020, type ErrorObject, type FuncKeywordDefinition, type ValidateFunction } from "ajv/dist/2020.js"
-import { fullFormats } from "ajv-formats/dist/formats.js"
+import type { ErrorObject, FuncKeywordDefinition, ValidateFunction } from "ajv/dist/2020.js"
 import { InvalidSchemaError, SchemaValueError } from "../format.js"
 import { Decimal } from "../typed/decimal.js"
 import type { Bundle, BundledObject } from "./bundle.js"
@@ -8,6 +7,7 @@ import { isMultiple } from "./decimal.js"
 import { shortened } from "./documents.js"
 import { pointerSegment } from "./exact-json.js"
 import { compilePattern, isPattern, type Pattern, patternSize } from "./patterns.js"
+import required from "./required-ajv.cjs"
 
 /** References that one check may follow, and one more per character. Nested unions can make it exponential. */
 export const followedReferencesMax = 1_000_000
@@ -21,7 +21,10 @@ const formatNames = [
   ...(["date-time", "date", "time", "email", "hostname", "ipv4", "ipv6", "uri", "uri-reference"] as const),
   ...(["uri-template", "json-pointer", "relative-json-pointer"] as const),
 ]
-const formats = { ...Object.fromEntries(formatNames.map((name) => [name, fullFormats[name]])), regex: isPattern }
+const formats = {
+  ...Object.fromEntries(formatNames.map((name) => [name, required.fullFormats[name]])),
+  regex: isPattern,
+}
 
 function linearEngine(): { (source: string): Pattern; code: string } {
   const patterns = new Map<string, Pattern & { toString(): string }>()
@@ -92,7 +95,7 @@ export class Validator {
   /** Changes the schemas of the bundle. Errors: InvalidSchemaError. */
   constructor({ definitions, objects }: Bundle, checksFormats = true) {
     const references = objects.filter((each) => each.$ref !== undefined).length
-    const ajv = new Ajv2020({
+    const ajv = new required.Ajv2020({
       strict: false,
       meta: false,
       validateSchema: false,

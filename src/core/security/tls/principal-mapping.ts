@@ -3,12 +3,12 @@
  *
  * The patterns run in linear time (RE2), because clients choose the names.
  */
-import { packages } from "../../base/packages.js"
+import { loadRe2js } from "../../base/re2.js"
 import { SecuritySettingError } from "../settings.js"
 import { DerError } from "./der.js"
 import { distinguishedName } from "./distinguished-name.js"
 
-type Pattern = InstanceType<ReturnType<typeof packages.re2js>["RE2JS"]>
+type Pattern = InstanceType<ReturnType<typeof loadRe2js>["RE2JS"]>
 
 /** Returns undefined if the rule does not apply. */
 type Rule = (name: string) => string | undefined
@@ -43,7 +43,7 @@ export function nameMapper(text: string): Rule {
 
 function compile(pattern: string): Pattern {
   try {
-    return packages.re2js().RE2JS.compile(pattern)
+    return loadRe2js().RE2JS.compile(pattern)
   } catch (error) {
     throw wrong(`${(error as Error).message}; patterns have the syntax of RE2, without lookaround and back references`)
   }

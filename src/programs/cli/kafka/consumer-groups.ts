@@ -4,7 +4,7 @@
  * The tables are in `group-tables.ts`, the reset of offsets in `reset-offsets.ts`.
  */
 import type { Admin, ListedGroup } from "../../../client/index.js"
-import { compileRegex } from "../../../core/base/bounded-regex.js"
+import { compileRegex } from "../../../core/base/re2.js"
 import { exitCodes } from "../errors.js"
 import { type LagRow, lagRows } from "../group/lag.js"
 import type { Io } from "../io.js"

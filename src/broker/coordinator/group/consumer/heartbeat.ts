@@ -32,7 +32,7 @@ import {
   refused,
 } from "./heartbeat-request.js"
 import { nothingOwned, ownsSame, topicPartitionsOf } from "./owned-partitions.js"
-import { compileRegex } from "../../../../core/base/bounded-regex.js"
+import { compileRegex } from "../../../../core/base/re2.js"
 import { RegexResolution } from "./regular-expressions.js"
 
 /** A group that a member can join, with the records that create or convert it. */

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { emptyImage, type MetadataImage, type TopicImage } from "../../../metadata/image.js"
-import { compileRegex, regexLengthMax } from "../../../../core/base/bounded-regex.js"
+import { regexLengthMax } from "../../../../core/base/bounded-regex.js"
+import { compileRegex } from "../../../../core/base/re2.js"
 import { RegexResolution } from "./regular-expressions.js"
 
 const image = (names: readonly string[]): MetadataImage => ({

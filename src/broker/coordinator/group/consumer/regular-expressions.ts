@@ -3,7 +3,8 @@
  *
  * Topics are matched in small steps, so that no expression can block the broker.
  */
-import { type CompiledRegex, compileRegex } from "../../../../core/base/bounded-regex.js"
+import type { CompiledRegex } from "../../../../core/base/bounded-regex.js"
+import { compileRegex } from "../../../../core/base/re2.js"
 import type { MetadataImage } from "../../../metadata/image.js"
 
 /** Limit for the cost of one step of a resolution: characters times the cost of the expression. This takes a few ms. */

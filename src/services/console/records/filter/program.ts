@@ -4,7 +4,7 @@
  * As in CEL, a failure is a value: `false && x` is false and `true || x` is true, also if `x` fails and in any order.
  */
 import { closestName } from "../../../../core/base/closest-name.js"
-import { packages } from "../../../../core/base/packages.js"
+import { loadRe2js } from "../../../../core/base/re2.js"
 import { patternSize } from "../../../../core/schema/json/patterns.js"
 import { Failure } from "../schemas.js"
 import { binaryOperations, isMap, type Operation, typeOf, unaryOperations } from "./functions.js"
@@ -153,7 +153,7 @@ function unknown({ name, at }: { readonly name: string; readonly at: number }, k
 }
 
 function compilePattern(source: string, at: number): { test(text: string): boolean } {
-  const { RE2JS, RE2JSException } = packages.re2js()
+  const { RE2JS, RE2JSException } = loadRe2js()
   try {
     return RE2JS.compile(source)
   } catch (error) {
