@@ -292,8 +292,8 @@ export class LiveTime {
 
   /**
    * Lets time pass: everything that is due runs in its order, with all its effects. Up to `exactMsMax`, each timer runs
-   * exactly when it is due. A longer time passes in jumps (`long-advance.ts`); timers that are due in a jump run late and
-   * once, as on a busy machine. Simultaneous calls run one after the other.
+   * exactly when it is due. A longer time passes in jumps (`long-advance.ts`); timers that are due in a jump run late
+   * and once, as on a busy machine. Simultaneous calls run one after the other.
    */
   advance(ms: number): Promise<void> {
     const done = this.#advancing.then(() => this.#holding(() => this.#advance(ms)))

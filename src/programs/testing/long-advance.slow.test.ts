@@ -26,7 +26,7 @@ for (const clock of ["real", "manual"] as const)
       .windowedBy(tumbling("1m", { emit: "final" }))
       .count({ value: long })
       .toStream()
-      .forEach(() => note("window"))
+      .peek(() => note("window"))
     visits.process(() => ({
       process: () => [],
       schedules: [{ every: "12d", clock: "wall", run: () => note("schedule") }],
