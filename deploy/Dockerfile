@@ -4,8 +4,7 @@ ARG NODE_IMAGE=node:26-slim
 FROM ${NODE_IMAGE} AS build
 WORKDIR /source
 COPY . .
-# npm keeps the compiler, because it is also an optional peer of a dependency.
-RUN node scripts/prepare.mjs && npm ci --omit=dev --omit=peer --ignore-scripts && rm -rf node_modules/typescript
+RUN node scripts/prepare.mjs && npm ci --omit=dev --omit=peer --ignore-scripts
 RUN npm ci --prefix deploy/image --ignore-scripts
 
 FROM ${NODE_IMAGE}

@@ -1,5 +1,6 @@
 /** Decides which topics, groups and topic settings a mirror copies. Exact and translated mirrors use the same rules. */
-import { compileRegex } from "../../core/base/bounded-regex.js"
+import { type CompiledRegex, compileBounded, type Re2js } from "../../core/base/bounded-regex.js"
+import { unbundledRequire } from "../../core/base/optional-packages.js"
 import { Operation, Permission, ResourceType } from "../../core/security/acl.js"
 import { ConfigError } from "../errors.js"
 import type { Acl } from "./acls.js"
@@ -20,6 +21,25 @@ export const patternsOf = (list = ""): string[] =>
     .map((pattern) => pattern.trim())
     .filter((pattern) => pattern !== "")
 
+/**
+ * Returns the compiled pattern, or the reason why it is not valid. Bundlers do not see this use of re2js, which would
+ * add 150 kB to every program that has a client. A bundled program runs its patterns on the engine of JavaScript, whose
+ * strict mode refuses the syntax that it would read differently.
+ */
+function compile(pattern: string): Pick<CompiledRegex, "matches"> | string {
+  try {
+    return compileBounded(unbundledRequire()("./required-re2js.cjs") as () => Re2js, pattern)
+  } catch (error) {
+    if ((error as { code?: string }).code !== "MODULE_NOT_FOUND") throw error
+  }
+  try {
+    const whole = new RegExp(`^(?:${new RegExp(pattern, "u").source})$`, "u")
+    return { matches: (name) => whole.test(name) }
+  } catch (error) {
+    return `${(error as Error).message}. For the syntax of RE2, copy ottla/dist/required-re2js.cjs beside the bundle`
+  }
+}
+
 /** Accepts the names that one of these regular expressions matches as a whole. Errors: ConfigError. */
 export function matching(patterns: readonly string[]): NameFilter {
   if (patterns.length > patternsMax)
@@ -29,7 +49,7 @@ export function matching(patterns: readonly string[]): NameFilter {
   const expressions = patterns
     .filter((pattern) => !isName(pattern))
     .map((pattern) => {
-      const compiled = compileRegex(pattern)
+      const compiled = compile(pattern)
       if (typeof compiled !== "string") return compiled
       const advice = pattern.startsWith("*") ? ". Write .* for any text" : ""
       throw new ConfigError(`the pattern ${pattern.slice(0, 200)} is not valid: ${compiled}${advice}`)
