@@ -66,15 +66,15 @@ export async function groupLag(
       if (leader < 0) leaderless.add(keyOf({ topic: each.name, partition }))
     return each.partitions.map(({ partition }) => ({ topic: each.name, partition }))
   })
-  const { timeoutMs = electionMsMax, ...rest } = withReleasedNames("call", options)
-  const briefly = { ...rest, timeoutMs: Math.min(timeoutMs, electionMsMax) }
+  const call = withReleasedNames("call", options)
+  const briefly = { ...call, timeoutMs: Math.min(call.timeoutMs ?? electionMsMax, electionMsMax) }
   const calls = [...groupBy(partitions, (each) => leaderless.has(keyOf(each)))].map(([isLeaderless, some]) => {
     const queries = (["earliest", "latest"] as const).flatMap((at) => some.map((each) => ({ ...each, at })))
     return listOffsets(routing, queries, isLeaderless ? briefly : options)
   })
-  const timeoutMs = Math.min(options.timeoutMs ?? countingMsMax, countingMsMax)
+  const timeoutMs = Math.min(call.timeoutMs ?? countingMsMax, countingMsMax)
   const counting = commits.some(({ lag = 0n }) => lag > 0n)
-    ? describeJobs(routing, undefined, groupId, { ...options, timeoutMs }).catch((error: unknown) =>
+    ? describeJobs(routing, undefined, groupId, { ...call, timeoutMs }).catch((error: unknown) =>
         error instanceof ClientError && !options.signal?.aborted ? [] : Promise.reject(error),
       )
     : []
