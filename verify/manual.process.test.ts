@@ -30,6 +30,8 @@ const pagesWithPrograms = [
   "build/streams",
   "build/streams-monitoring",
   "build/streams-sql",
+  "reference/queues",
+  "reference/streams",
 ]
 /** These programs are only compiled here. A service does not end, and `npm run compat -- debezium` runs the others. */
 const pagesThatAreCompiled = ["build/service", "build/postgresql"]

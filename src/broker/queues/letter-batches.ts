@@ -12,7 +12,7 @@ export interface LetterOrigin {
 
 const headerPrefix = "__dlq.errors."
 const noContent: JobContent = { key: null, value: null, headers: [{ key: "ottla-unreadable", value: null }] }
-const tooLarge = "This letter has no content, because the record is too large for max.message.bytes of this topic"
+const tooLarge = "This dead letter has no content, because the record is too large for max.message.bytes of this topic"
 /** Upper limits for the lengths and numbers of a record and of a header. */
 const recordExtraBytes = 32
 const headerExtraBytes = 10

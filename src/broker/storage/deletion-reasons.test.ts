@@ -58,7 +58,7 @@ test("each place that deletes a file or an object, or moves a start offset, has 
 })
 
 test("the manual lists each reason", () => {
-  const manual = readFileSync("docs/concepts/durability.md", "utf8")
+  const manual = readFileSync("docs/reference/storage.md", "utf8")
   for (const name of Object.keys({ ...reasons, ...objectReasons })) assert.ok(manual.includes(`\`${name}\``), name)
 })
 

@@ -2,7 +2,7 @@
  * Lists the reasons for which records are deleted, each with the condition under which it applies.
  *
  * The code that deletes calls `checkDeletion` with the present state of the log. A missing or damaged file is no
- * reason. `deletion-reasons.test.ts` lists all places that delete, and docs/concepts/durability.md has the table for
+ * reason. `deletion-reasons.test.ts` lists all places that delete, and docs/reference/storage.md has the table for
  * operators.
  */
 import { invariant } from "../../core/base/assert.js"

@@ -138,7 +138,7 @@ export class DeadLetters {
   /** Closes letters without sending them back. Their records stay in the topic. Errors: as `redrive`. */
   async drop(options: RedriveOptions & { readonly ids: readonly string[] }): Promise<{ readonly dropped: number }> {
     const selection = selectionOf(options)
-    if (selection.ids === undefined) throw new ConfigError("ids: name the letters to drop")
+    if (selection.ids === undefined) throw new ConfigError("ids: name the dead letters to drop")
     const redrive = new Redrive(await this.#describe(), selection, undefined)
     await redrive.run()
     return { dropped: redrive.counts.dropped }

@@ -321,7 +321,8 @@ export class QueueRun implements Taker {
         break
       } catch (failure) {
         if (isTooLarge(failure) && delivery.lock.partition.isQueue) {
-          const line = "a job stays in its queue until max.message.bytes of the dead-letter topic allows its letter"
+          const line =
+            "a job stays in its queue until max.message.bytes of the dead-letter topic allows its dead letter"
           this.#failures.warn(line, delivery.record, failure, {})
           if (!job.delivery.lock.isSettled) job.delivery.lock.acknowledge(Ack.release)
           return

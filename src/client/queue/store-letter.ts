@@ -31,7 +31,7 @@ export async function storeLetter(
   } catch (failure) {
     if (isUnreadable || !isTooLarge(failure) || (lock?.partition.isQueue ?? true)) throw failure
     // Otherwise the record would end one run after another, and the broker would then give it up without a letter.
-    const note = "This letter has no content, because the record is too large for max.message.bytes of this topic"
+    const note = "This dead letter has no content, because the record is too large for max.message.bytes of this topic"
     const headers = [{ key: unreadableHeader, value: Buffer.from(contentDigestOf(record)) }]
     await failures.setAside({ ...empty, headers }, `${note}. ${thrownText(reason)}`, deliveryCount, signal)
   }

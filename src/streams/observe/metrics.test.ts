@@ -32,7 +32,7 @@ test("metrics count records, late ones, lag, state and commits, and the text for
     const text = app.metricsText()
     assert.ok(text.includes('ottla_streams_dropped_total{application="app",operator="count",reason="late"} 1\n'))
     assert.ok(text.includes('ottla_streams_stream_time_seconds{application="app",task="0_0"} 9\n'))
-    const page = readFileSync("docs/build/streams-monitoring.md", "utf8")
+    const page = readFileSync("docs/reference/streams-runtime.md", "utf8")
     for (const [name, { kind }] of Object.entries(streamsMetrics)) {
       assert.ok(text.includes(`# TYPE ${name} ${kind}\n`), name)
       assert.ok(page.includes(`\`${name.replace("ottla_streams_", "")}\``), name)

@@ -69,7 +69,7 @@ export const letterHeader = ({ headers }: ConsumerRecord, name: string): string 
 /** Errors: ConfigError. */
 export function placeOfId(id: string): [partition: number, offset: number] {
   const match = typeof id === "string" ? /^(0|[1-9]\d{0,8}):(0|[1-9]\d{0,15})$/.exec(id) : null
-  if (match === null) throw new ConfigError(`ids: ${String(id)} is not the id of a letter, such as "0:17"`)
+  if (match === null) throw new ConfigError(`ids: ${String(id)} is not the id of a dead letter, such as "0:17"`)
   return [Number(match[1]), Number(match[2])]
 }
 

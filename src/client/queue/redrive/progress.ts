@@ -81,8 +81,8 @@ export class Progress {
     const { group, topic, topicId } = this.letters
     const closed = this.closed.map(({ ranges }) => ranges)
     if (closed.flat().length > rangesMax) {
-      const what = `more than ${rangesMax} single letters of ${topic} are closed between other records`
-      throw new ClientError("TOO_MANY_SINGLE_LETTERS", `${what}. Send the older letters back without ids`, false)
+      const what = `more than ${rangesMax} single dead letters of ${topic} are closed between other records`
+      throw new ClientError("TOO_MANY_SINGLE_LETTERS", `${what}. Send the older dead letters back without ids`, false)
     }
     const stored: Stored = {
       version,

@@ -119,7 +119,7 @@ story(
     assert.deepEqual([await open(world), await letters.count()], ["ac", 2])
     await letters.redrive()
     assert.deepEqual(seen(await receiveAll(world.queue(), 3)), ["d1", "a1", "c1"])
-    await assert.rejects(letters.drop({} as never), /ids: name the letters/)
+    await assert.rejects(letters.drop({} as never), /ids: name the dead letters/)
     await assert.rejects(letters.drop({ ids: ["q-0@1"] }), /ids: q-0@1 is not/)
   },
   { brokers: 3 },
@@ -169,7 +169,7 @@ story("redrive names a letter that is refused, and further calls append nothing"
   }
   const changes = [{ name: "max.message.bytes", value: "2000" }]
   await world.client.admin().incrementalAlterConfigs([{ type: "topic", name: "q", changes }])
-  const refusal = /letter at offset 2 of q\.dead-letters-0 .* Drop the letter 0:2, or set .* q\.redrive to 3$/
+  const refusal = /letter at offset 2 of q\.dead-letters-0 .* Drop the dead letter 0:2, or set .* q\.redrive to 3$/
   for (let call = 0; call < 3; call++) await assert.rejects(world.deadLetters.redrive(), refusal)
   assert.equal((await broker.records("q")).length, 4 + 3)
 })

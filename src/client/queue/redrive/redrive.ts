@@ -210,7 +210,9 @@ export class Redrive {
       return outdated
     } catch (error) {
       if (!isForbidden(error)) throw error
-      this.#warn(`if ${topic} is compacted, letters can replace newer values. The check needs Read and DescribeConfigs`)
+      this.#warn(
+        `if ${topic} is compacted, dead letters can replace newer values. The check needs Read and DescribeConfigs`,
+      )
       return []
     }
   }
@@ -269,8 +271,8 @@ export class Redrive {
 
   #withAdvice(error: unknown, { id, record }: DeadLetter): unknown {
     if (!(error instanceof ClientError) || error.retriable || error.code.endsWith("AUTHORIZATION_FAILED")) return error
-    const what = `the letter at offset ${record.offset} of ${record.topic}-${record.partition} cannot be sent back`
-    const advice = `Drop the letter ${id}, or set the offset of the group ${redriveGroupOf(this.letters.group)} to ${record.offset + 1n}`
+    const what = `the dead letter at offset ${record.offset} of ${record.topic}-${record.partition} cannot be sent back`
+    const advice = `Drop the dead letter ${id}, or set the offset of the group ${redriveGroupOf(this.letters.group)} to ${record.offset + 1n}`
     return new ClientError(error.code, `${what}: ${error.message.replace(/\.$/, "")}. ${advice}`, false, error)
   }
 
@@ -285,7 +287,12 @@ function withRemedy(error: unknown, jobs: readonly ProducerRecord[]): unknown {
   if (!(error instanceof ClientError) || !isTooLarge(error) || jobs.length === 0) return error
   const topics = [...new Set(jobs.map(({ topic }) => topic))].join(", ")
   const advice = `Raise max.message.bytes of ${topics} above that of the dead-letter topic`
-  return new ClientError(error.code, `a job is too large to be sent back, so its letter stays. ${advice}`, false, error)
+  return new ClientError(
+    error.code,
+    `a job is too large to be sent back, so its dead letter stays. ${advice}`,
+    false,
+    error,
+  )
 }
 
 function contentOf({

@@ -57,7 +57,7 @@ async function fixStart({ client, admin, group }: LetterTopic, topic: string): P
     if (error.code !== "NON_EMPTY_GROUP" && !error.retriable) throw error
     await producer.send({ topic, partition: 0, value: null })
   }
-  const what = `no worker of ${group} has fetched from ${topic} within ${stepMsMax} ms, so its letters stay`
+  const what = `no worker of ${group} has fetched from ${topic} within ${stepMsMax} ms, so its dead letters stay`
   throw new TimeoutError(`${what}. Try again when a worker is free, or when all have stopped`)
 }
 

@@ -89,7 +89,7 @@ export const perGroupSettings = [
     internal: true,
   }),
   live("ottla.queue.dead.letter.topic", "string", "", {
-    text: "The dead-letter topic that a worker has named last. Only workers change where the letters of their topics go.",
+    text: "The dead-letter topic that a worker has named last. Only workers change where the dead letters of their topics go.",
     internal: true,
   }),
   live("ottla.queue.topics", "list", "", {

@@ -9,7 +9,7 @@ import type { WorkFlags } from "./work.js"
 
 const group = oneName("group", "Share group")
 const deadLetterTopic = text("topic", "Topic of the dead letters; default: GROUP.dead-letters")
-const id = texts("id", "Only the letter with this id, which peek shows; may be given several times")
+const id = texts("id", "Only the dead letter with this id, which peek shows; may be given several times")
 const max = (brief: string) => parsed(wholeNumber("--max", 1, 2 ** 31 - 1), "count", brief)
 const duration = (flag: string, min: string, brief: string) =>
   parsed(within(flag, parseDuration, min, "1d"), "duration", brief)
@@ -85,7 +85,7 @@ const peek = defineCommand({
     fullDescription: "Changes nothing.\nExample: ottla queue peek resizers --max 10",
   },
   parameters: {
-    flags: { ...listing, deadLetterTopic, id, max: max("Largest number of letters; default: 100") },
+    flags: { ...listing, deadLetterTopic, id, max: max("Largest number of dead letters; default: 100") },
     aliases: listingAliases,
     positional: group,
   },
@@ -102,7 +102,7 @@ const redrive = defineCommand({
       "A queue gets each of them once. For other groups they are appended to their topics, where all groups get them.\nExample: ottla queue redrive resizers",
   },
   parameters: {
-    flags: { ...listing, deadLetterTopic, id, max: max("Largest number of letters; default: all"), dryRun },
+    flags: { ...listing, deadLetterTopic, id, max: max("Largest number of dead letters; default: all"), dryRun },
     aliases: listingAliases,
     positional: group,
   },

@@ -58,7 +58,7 @@ async function lettersOf(session: Session, group: string, deadLetterTopic: strin
   const { letters, otherTopic } = await findLetters(session, group, deadLetterTopic)
   if (otherTopic !== undefined)
     session.say(
-      `this command uses ${letters.topic}. For the letters of the newest worker, add --dead-letter-topic ${otherTopic}`,
+      `this command uses ${letters.topic}. For the dead letters of the newest worker, add --dead-letter-topic ${otherTopic}`,
     )
   return letters
 }
@@ -108,7 +108,7 @@ export const redrive = (
     const letters = await lettersOf(session, group, deadLetterTopic)
     const plan = async () => {
       const found = await letters.peek({ ids, max: Math.min(max ?? dryRunLettersMax, dryRunLettersMax) })
-      if (found.length === dryRunLettersMax) say(`a dry run counts only the first ${dryRunLettersMax} letters`)
+      if (found.length === dryRunLettersMax) say(`a dry run counts only the first ${dryRunLettersMax} dead letters`)
       // A value in the header shows that the record can be read at its offset.
       const isLost = ({ key, value }: { key: string; value: unknown }) => key === unreadableHeader && value === null
       const unreadable = found.filter(({ record }) => record.headers.some(isLost)).length
@@ -127,10 +127,10 @@ export const drop = (
   group: string,
 ): Promise<number> =>
   runSession(io, flags, async (session) => {
-    if (ids.length === 0) throw new UsageError("name the letters with --id. ottla queue peek shows their ids")
+    if (ids.length === 0) throw new UsageError("name the dead letters with --id. ottla queue peek shows their ids")
     const letters = await lettersOf(session, group, deadLetterTopic)
     const dropped = dryRun ? await letters.count({ ids }) : (await letters.drop({ ids })).dropped
     const verb = dryRun ? "would be" : dropped === 1 ? "was" : "were"
-    const done = `${dropped} letter${dropped === 1 ? "" : "s"} of group ${group} ${verb} dropped`
+    const done = `${dropped} dead letter${dropped === 1 ? "" : "s"} of group ${group} ${verb} dropped`
     return printChanges(io, [{ name: group, done, data: { dropped, dryRun } }], flags.output)
   })

@@ -24,7 +24,7 @@ test("a queue shows its workers and dead letters, which are dropped and sent bac
   await c.checkAccessibility()
 
   await c.row("a.png").getByRole("button", { name: "Drop" }).click()
-  assert.match(await c.runShownCommand("--dry-run"), /1 letter of/)
+  assert.match(await c.runShownCommand("--dry-run"), /1 dead letter of/)
   await c.submit()
   await c.row("a.png").waitFor({ state: "detached" })
   await c.row("c.png").getByRole("button", { name: "Send back" }).click()

@@ -31,8 +31,8 @@ export function Redrive({ group, topic, id }: Props) {
     <ActionForm submit="Send back" command={ottla(["queue", "redrive"], [group.id], flags)} run={run}>
       <p>
         {id === undefined
-          ? `The group gets its open letters again, at most ${countText(redrivenLettersMax)}. The filter of the table does not apply.`
-          : `The group gets the letter ${id} again.`}
+          ? `The group gets its open dead letters again, at most ${countText(redrivenLettersMax)}. The filter of the table does not apply.`
+          : `The group gets the dead letter ${id} again.`}
       </p>
       <Note tone={group.type === "share" ? undefined : "warn"}>
         {group.type === "share"
@@ -46,7 +46,7 @@ export function Redrive({ group, topic, id }: Props) {
 export function Drop({ group, topic, id }: Required<Props>) {
   const ottla = useOttla()
   const run = async (): Promise<string> =>
-    `Dropped: ${plural((await call("letters.drop", { group: group.id, topic, id })).dropped, "letter")}.`
+    `Dropped: ${plural((await call("letters.drop", { group: group.id, topic, id })).dropped, "dead letter")}.`
   return (
     <ActionForm
       submit="Drop"

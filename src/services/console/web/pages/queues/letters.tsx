@@ -76,7 +76,7 @@ function LetterTable({ group, letters }: { readonly group: Group; readonly lette
       {otherTopic && (
         <Note>
           <p>
-            The newest worker stores its letters in{" "}
+            The newest worker stores its dead letters in{" "}
             <a href={hrefWith({ letters: otherTopic, from: undefined })}>{otherTopic}</a>.
           </p>
         </Note>
@@ -90,10 +90,10 @@ function LetterTable({ group, letters }: { readonly group: Group; readonly lette
         tools={tools}
       />
       <Pager next={next} />
-      <RowAction id="redrive-one" title="Send a letter back" isAllowed={isAllowed} rows={rows} keyOf={keyOf}>
+      <RowAction id="redrive-one" title="Send a dead letter back" isAllowed={isAllowed} rows={rows} keyOf={keyOf}>
         {({ id }) => <Redrive group={group} topic={topic} id={id} />}
       </RowAction>
-      <RowAction id="drop" title="Drop a letter" isAllowed={isAllowed} rows={rows} keyOf={keyOf}>
+      <RowAction id="drop" title="Drop a dead letter" isAllowed={isAllowed} rows={rows} keyOf={keyOf}>
         {({ id }) => <Drop group={group} topic={topic} id={id} />}
       </RowAction>
     </>
