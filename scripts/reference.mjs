@@ -99,7 +99,15 @@ function monitoringPage() {
   const alerts = [...rules.matchAll(/alert: (\w+).*?remedy: "(.*?)"/gs)].map(([, name, remedy]) => [code(name), remedy])
   return `# Monitoring
 
-A broker serves [metrics](../reference/metrics.md) for Prometheus at \`http://127.0.0.1:8082/metrics\`. [dashboards/ottla.json](../../dashboards/ottla.json) is a Grafana dashboard that shows all of them.
+A cluster hides the failure of one node from its clients, so you need monitoring to learn of it before a second one fails. Use a command for a quick check, and Prometheus for alerts.
+
+## Health
+
+\`ottla cluster health\` and the [console](console.md) check the whole cluster. They report problems such as partitions without a leader, replicas that are out of sync, and brokers that do not respond. The command then ends with exit code 1.
+
+They also warn early, with a remedy, of [conditions](../reference/metrics.md#conditions) such as a disk that is nearly full or a certificate that expires soon. A warning does not change the exit code.
+
+For probes and metrics, each broker serves these paths, by default at \`http://127.0.0.1:8082\`:
 
 | path | meaning |
 |---|---|
@@ -109,7 +117,7 @@ A broker serves [metrics](../reference/metrics.md) for Prometheus at \`http://12
 
 ## Prometheus
 
-On a [secured cluster](tls.md#create-a-secured-cluster), create a user as \`admin\`. Without these ACLs a scrape succeeds, but lacks the metrics of topics, groups and disks:
+On a [secured cluster](tls.md#create-a-secured-cluster), Prometheus needs a user of its own. Run these commands as \`admin\`. Without these ACLs a scrape succeeds, but lacks the metrics of topics, groups and disks:
 
 \`\`\`sh
 (umask 077 && openssl rand -hex 16 > prometheus.password)
@@ -136,36 +144,15 @@ Without security, use the addresses of \`ottla.http.listeners\`, and leave out \
 
 Check that \`up\` is 1 for each node. A job that has never reached a node, for example with a wrong password, causes no alert.
 
-## Health
-
-\`ottla cluster health\` and the [console](console.md) check a whole cluster: partitions without a leader, replicas that are out of sync, brokers that are fenced or do not respond, and the metadata quorum. They read the broker with the newest metadata. The command also warns of settings without effect, topics with too few replicas, and translated mirrors that copy nothing. Warnings do not change its exit code, which is 1 if it finds a problem.
-
-Each node also reports its **conditions**, each with a remedy. A resource near its end is a warning. If the node refuses or delays work, the cluster is not healthy. This needs Describe on the cluster, and no access to the listeners of controllers. \`ottla cluster rolling-restart\` does not wait for conditions, because many remedies need a restart.
-
-The kinds of conditions are ${conditionKinds.map(code).join(", ")}. These warn early:
-
-| kind | from when |
-|---|---|
-| \`disk-space\` | Less than 20 % of a disk is free. |
-| \`certificate\` | A node's certificate or its authority is in the last fifth of its life, for at most 30 days. An expired certificate is not healthy. |
-| \`mirror\` | A mirrored partition has failed, or a problem has kept it from copying for a minute. |
-| \`quorum\` | The cluster has three or more machines, but fewer than three voters. |
-| \`leaderships\` | A broker [has had to give up its leaderships](troubleshooting.md#in-the-log-of-a-node), and has not got them back. |
-| \`balancer\` | The [balancer](balancer.md) cannot go on without a person. |
-
-A node logs why it closes the connection of a client, with address, client id, API and version. These lines have a rate limit. Idle connections end without a line.
-
 ## Alerts
 
-Add [dashboards/alerts.yml](../../dashboards/alerts.yml) to \`rule_files\` of Prometheus. Give each cluster its own job, and scrape all nodes, also the controllers, at least once a minute. Scrape the [runners of translated mirrors](mirroring-translated.md) in another job. A rolling restart causes no alert if each partition can spare a replica and each node is back within five minutes.
+[dashboards/alerts.yml](../../dashboards/alerts.yml) has the rules below. They need a job for each cluster that scrapes all its nodes, including the controllers, at least once a minute. Scrape the [runners of translated mirrors](mirroring-translated.md) in another job. A rolling restart causes no alert if each partition can spare a replica and each node is back within five minutes.
 
 ${table(["alert", "remedy"], alerts)}
 
-Each problem and each condition that \`health\` prints has an alert, with the same limits. Only \`health\` warns of settings and numbers of replicas. Only the alerts report unclean elections and refused producers.
-
 These rules do not watch applications. For consumers and [SQL queries](query-service.md#records-that-fail), add a rule with your own limit, such as \`ottla_group_lag_max_seconds > 600\`.
 
-With another system, watch these first: whether every node responds, whether the sum of \`ottla_active_controller\` is 1, and \`ottla_condition\`. Without a controller, the numbers of offline and under-replicated partitions do not change. [Metrics of Apache Kafka](../reference/kafka-metrics.md) translates existing rules and dashboards.
+[dashboards/ottla.json](../../dashboards/ottla.json) is a Grafana dashboard with all [metrics](../reference/metrics.md). If you have rules and dashboards for Apache Kafka, look up [the counterparts of its metrics](../reference/kafka-metrics.md).
 `
 }
 
@@ -185,6 +172,25 @@ A node has at most 10,000 series of each metric, so groups and topics cannot pus
 ${generated("src/core/observe/metrics.ts")}
 
 ${table(["metric", "type", "labels", "meaning"], rows)}
+
+## Conditions
+
+Each node reports its conditions in \`ottla_condition\` and to \`ottla cluster health\`, which needs Describe on the cluster for them. A resource near its end is a warning. If the node refuses or delays work, the cluster is not healthy.
+
+The kinds of conditions are ${conditionKinds.map(code).join(", ")}. These warn early:
+
+| kind | from when |
+|---|---|
+| \`disk-space\` | Less than 20 % of a disk is free. |
+| \`certificate\` | A node's certificate or its authority is in the last fifth of its life, for at most 30 days. An expired certificate is not healthy. |
+| \`mirror\` | A mirrored partition has failed, or a problem has kept it from copying for a minute. |
+| \`quorum\` | The cluster has three or more machines, but fewer than three voters. |
+| \`leaderships\` | A broker [has had to give up its leaderships](messages.md#in-the-log-of-a-node), and has not got them back. |
+| \`balancer\` | The [balancer](../operate/balancer.md) cannot go on without a person. |
+
+Each problem and each condition that \`health\` prints has an alert, with the same limits. Only \`health\` warns of settings without effect and of topics with too few replicas. It also warns of translated mirrors that copy nothing. Only the alerts report unclean elections and refused producers.
+
+Without Prometheus, watch these first: whether every node responds, whether the sum of \`ottla_active_controller\` is 1, and \`ottla_condition\`. Without a controller, the numbers of offline and under-replicated partitions do not change.
 `
 }
 

@@ -36,7 +36,7 @@ const typicalLoads = [
 ]
 
 const source = "bench/results.json"
-const page = "docs/operate/clusters.md"
+const page = "docs/reference/sizing.md"
 const read = (path) => readFileSync(join(root, path), "utf8")
 
 function readCosts() {
@@ -71,7 +71,9 @@ export async function sizingFiles({ built, generated, table, code }) {
   const { defaultFlags, requirementsOf, sizeFlags } = await built("programs/cli/cluster/size-flags.js")
   const { diskModel } = await built("programs/cli/cluster/disk-operations.js")
   const { rules, sizeCluster, testedSize } = await built("programs/cli/cluster/sizing.js")
-  const { bitRateText, bytesText, countText, percentText, rateText } = await built("programs/cli/cluster/sizing-text.js")
+  const { bitRateText, bytesText, countText, percentText, rateText } = await built(
+    "programs/cli/cluster/sizing-text.js",
+  )
   // The built costs can be older than the results, so they are not used here.
   const costs = readCosts()
   const loadRow = (texts) => {
@@ -95,7 +97,7 @@ export async function sizingFiles({ built, generated, table, code }) {
 ottla cluster size --in 1GB/s --groups 5 --retention 7d --replicas 3 --disk 48TB
 \`\`\`
 
-The command needs no cluster. It prints each number with its arithmetic. \`--in\` is what all producers send, after compression. \`--disk\`, \`--disk-speed\`, \`--disk-operations\`, \`--network\` and \`--cores\` describe one machine. A machine runs as many [brokers](#one-broker-per-core) as its load needs, and they share its disks and its network.
+The command needs no cluster. It prints each number with its arithmetic. \`--in\` is what all producers send, after compression. \`--disk\`, \`--disk-speed\`, \`--disk-operations\`, \`--network\` and \`--cores\` describe one machine. A machine runs as many [brokers](clusters.md#one-broker-per-core) as its load needs, and they share its disks and its network.
 
 The table uses the defaults: ${option("--replicas", "replicas")}, ${option("--record-size", "recordSize")}, ${option("--batch-size", "batchSize")}, ${option("--compression", "compression")}, ${option("--cores", "cores")}, ${option("--network", "network")}, ${option("--disk-speed", "diskSpeed")}, ${option("--disk-operations", "diskOperations")}, no TLS. Network is the traffic of one machine, without room for peaks. Memory is the minimum of one machine.
 

@@ -16,12 +16,12 @@ test("the index links to every page", () => {
   assert.deepEqual(missing, [])
 })
 
-test("each message of the troubleshooting page is in the product's code", () => {
+test("each message of the page of messages is in the product's code", () => {
   const lines = filesIn("src", ".ts")
     .filter((path) => !/\.test\.ts$|\/(fixtures|testdata)\//.test(path))
     .flatMap((path) => read(`src/${path}`).split("\n"))
     .filter((line) => !/^\s*(\/\/|\/?\*)/.test(line))
-  const messages = read("docs/operate/troubleshooting.md").match(/(?<=^\| `)[^`]+/gm) ?? []
+  const messages = read("docs/reference/messages.md").match(/(?<=^\| `)[^`]+/gm) ?? []
   assert.ok(messages.length >= 30)
   const missing = messages.filter((message) => {
     const parts = message.split(" … ")

@@ -223,7 +223,7 @@ export function reportText(
     "Times are simulated and contain no CPU time. Only the figures named CPU are real time; they differ from run to run. Those of the controller leave out garbage collection, because all nodes share one heap.",
     "### Targets",
     targetLines(results, years).join("\n"),
-    "A killed process is noticed at once, because its connections are reset. A silent machine is noticed at most 900 ms after its last heartbeat ([Clusters](../docs/operate/clusters.md#fail-over)). A rack with the active controller takes longer, and all partitions together are [available less often](#a-year) than one.",
+    "A killed process is noticed at once, because its connections are reset. A silent machine is noticed at most 900 ms after its last heartbeat ([Clusters](../docs/reference/clusters.md#fail-over)). A rack with the active controller takes longer, and all partitions together are [available less often](#a-year) than one.",
     "### Time without a leader",
     `A leadership has moved when all running brokers know the new leader. Each partition that loses a replica or changes its leader is probed: a record is sent at that moment. A client repeats a failed request after ${retryBackoffMs} ms, and asks for metadata every ${lateMs} ms while a response is missing. A client that asks less often needs longer after a silent fault. Each scenario includes the return of the nodes and the election of the preferred leaders.${sizeSentences(result)}`,
     scenarioTable(result, waitColumns),
