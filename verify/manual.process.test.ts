@@ -32,6 +32,7 @@ const pagesWithPrograms = [
   "build/streams-sql",
   "reference/queues",
   "reference/streams",
+  "reference/testing",
 ]
 /** These programs are only compiled here. A service does not end, and `npm run compat -- debezium` runs the others. */
 const pagesThatAreCompiled = ["build/service", "build/postgresql"]

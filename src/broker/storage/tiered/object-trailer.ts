@@ -1,5 +1,5 @@
 /**
- * Encodes and decodes the trailer of a segment's object. docs/operate/tiered-storage.md describes the format.
+ * Encodes and decodes the trailer of a segment's object. docs/reference/formats.md describes the format.
  *
  * An object has the batches, the producer snapshot at their end, and the trailer: block index, aborted transactions,
  * leader epochs and footer. The metadata has the checksum of the trailer, and the trailer has those of all other bytes.

@@ -106,7 +106,7 @@ export async function recover(session: Session, flags: RecoverFlags): Promise<Co
   for (const line of blocked) say(line)
   if (blocked.length > 0)
     say(
-      "correct this, and run this command again. --accept-missing gives up the named offsets and objects. If the whole store is lost, first give the brokers an empty one that has the marker; see docs/operate/tiered-storage.md",
+      "correct this, and run this command again. --accept-missing gives up the named offsets and objects. If the whole store is lost, first give the brokers an empty one that has the marker; see docs/reference/tiered-storage.md",
     )
   const lost = waiting.filter(({ missing, storeProblem }) => missing.length === 0 && storeProblem === undefined)
   if (lost.length > 0)

@@ -72,7 +72,7 @@ const watch = defineCommand({
 
 const positionFlags = {
   to: { kind: "parsed", parse: String, brief: "New position", placeholder: "position" },
-  topic: text("topic", "Only this topic, also if the group has not read it yet"),
+  topic: text("topic", "Only this topic, even if the group has not read it yet"),
   partition: parsed(parsePartitions, "0,2-4", "Only these partitions of --topic"),
 } as const
 

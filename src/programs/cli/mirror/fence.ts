@@ -21,7 +21,7 @@ export interface FenceFlags extends ShowFlags, Omit<SourceFlags, "set"> {
   readonly yes: boolean
 }
 
-/** `allow.everyone.if.no.acl.found` ends for a topic with its first ACL, also if that ACL denies only writing. */
+/** `allow.everyone.if.no.acl.found` ends for a topic with its first ACL, even if that ACL denies only writing. */
 export function topicsWithoutAcl(topics: readonly string[], ofTopics: readonly Acl[]): string[] {
   const namesOf = (type: Acl["patternType"]) =>
     new Set(ofTopics.filter((acl) => acl.patternType === type && !isFenceAcl(acl)).map((acl) => acl.resourceName))

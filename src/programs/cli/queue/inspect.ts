@@ -115,7 +115,7 @@ export const redrive = (
       return { sent: found.length - unreadable, unreadable }
     }
     const { sent, unreadable } = await (dryRun ? plan() : letters.redrive({ max, ids }))
-    if (unreadable > 0) say(`letters without content, which cannot be sent back: ${unreadable}`)
+    if (unreadable > 0) say(`dead letters without content, which cannot be sent back: ${unreadable}`)
     const verb = dryRun ? "would be" : sent === 1 ? "was" : "were"
     const done = `${sent} record${sent === 1 ? "" : "s"} of group ${group} ${verb} sent back`
     return printChanges(io, [{ name: group, done, data: { sent, unreadable, dryRun } }], flags.output)
