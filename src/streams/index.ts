@@ -4,6 +4,7 @@ import { ConfigError } from "../client/errors.js"
 import type { ClientLogger } from "../client/options.js"
 import { thrownText } from "../client/thrown-text.js"
 import type { LogLevel } from "../core/env/env.js"
+import { isClosedOnSignal } from "../core/env/node/close-on-signal.js"
 import { createNodeEnv } from "../core/env/node/index.js"
 import { loadLmdb } from "../core/env/node/lmdb.js"
 import { untilStopSignal } from "../core/env/node/stop-signals.js"
@@ -35,11 +36,12 @@ export class Streams extends StreamsCore {
   }
 
   /**
-   * Starts, and resolves when the application is closed. `signal` closes it. Without one, SIGINT and SIGTERM close it,
-   * and then end the process unless it has its own listener. Errors: whatever has stopped it.
+   * Starts, and resolves when the application is closed. `signal` closes it. Without one or an earlier
+   * `closeOnSignal(app)`, SIGINT and SIGTERM close it, and then end the process unless it has its own listener.
+   * Errors: whatever has stopped it.
    */
   override run(options: Abortable = {}): Promise<void> {
-    if (options.signal !== undefined) return super.run(options)
+    if (options.signal !== undefined || isClosedOnSignal(this)) return super.run(options)
     return untilStopSignal(
       (signal) => super.run({ signal }),
       (error) => this.#logger.error?.(`the application has stopped: ${thrownText(error)}`),

@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { test } from "node:test"
+import { run } from "../../../verify/harness/processes.js"
 import { hangMs, until } from "../../../verify/harness/until.js"
 import { Streams } from "../index.js"
 import { realBroker } from "../threads/fixtures/real-broker.js"
@@ -39,6 +40,22 @@ test("a signal closes all applications, and then ends the process unless it has 
   assert.deepEqual(await stopped(bootstrap, "SIGINT"), { end: [null, "SIGINT"], closed: 2 })
   const listener = 'process.once("SIGTERM", () => {})'
   assert.deepEqual(await stopped(bootstrap, "SIGTERM", listener), { end: [0, null], closed: 2 })
+})
+
+test("an application that closeOnSignal has is closed in its turn, also during run", async () => {
+  await using broker = await realBroker()
+  const program = `
+    import { closeOnSignal, Streams } from ${urlOf("../index.js")}
+    import { copy } from ${urlOf("./fixtures/topologies.js")}
+    const app = new Streams(copy(String, { lines: "visits", copies: "copies" }), {
+      ...{ group: "app", bootstrap: "${broker.bootstrap}", logger: {} },
+      onStateChange: (state) => state === "running" && process.kill(process.pid, "SIGTERM"),
+    })
+    closeOnSignal(() => console.log(app.state), app)
+    await app.run()
+    console.log(app.state)`
+  const { code, stdout } = await run(process.execPath, ["--input-type=module", "-e", program], { timeoutMs: hangMs })
+  assert.deepEqual([code, stdout], [0, "running\nclosed\n"])
 })
 
 test("a second signal ends the process at once", async () => {

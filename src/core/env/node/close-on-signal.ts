@@ -7,12 +7,18 @@ const repeatedSignalMs = 500
 
 export type Closable = { close(): unknown } | (() => unknown)
 
+const givenParts = new WeakSet<Closable>()
+
+/** Such a part must not react to the signals itself, or it would close before its turn. */
+export const isClosedOnSignal = (part: Closable): boolean => givenParts.has(part)
+
 /**
  * At the first SIGINT or SIGTERM, closes the parts one after the other, and calls those that are functions. The process
  * then ends when it has nothing left to do. A second signal ends it at once. If a part fails, its error is printed, the
  * others are closed nevertheless, and the exit code is 1.
  */
 export function closeOnSignal(...parts: readonly Closable[]): void {
+  for (const part of parts) givenParts.add(part)
   let sinceMs: number | undefined
   const listener = async (signal: (typeof signals)[number]): Promise<void> => {
     if (sinceMs !== undefined) {
