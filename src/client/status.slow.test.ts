@@ -84,6 +84,22 @@ for (const groupProtocol of ["classic", "consumer"] as const)
       await Promise.all([client.close(), run])
     }))
 
+test("a member that has reached its coordinator late is not ready during the usual wait of a new group", () =>
+  inBrokerWorld(async (t) => {
+    await t.createTopic()
+    await t.restart({ "group.initial.rebalance.delay.ms": "3000" })
+    t.node.crash("kill")
+    const { client, count } = programOn(t)
+    const consumer = client.consumer({ group: "g", topics: ["t"] })
+    const run = consumer.run(ignore)
+    await t.passTime(5000)
+    t.node.restart()
+    await t.start()
+    while (!consumer.status.ready) await t.passTime(500)
+    assert.deepEqual([consumer.status.state, count(/other members/)], ["working", 0])
+    await Promise.all([client.close(), run])
+  }))
+
 test("a missing topic is named once, whoever waits for it", () =>
   inBrokerWorld(async (t) => {
     const { client, count } = programOn(t, { allowAutoTopicCreation: false })

@@ -182,7 +182,8 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     })
     this.#wait = new WaitForPartitions(env, groupId, {
       hasPartitions: () => this.#processed.all.length > 0,
-      isKnownToGroup: () => this.#membership.identity.epoch >= 0 || this.#loop.isJoining,
+      isAccepted: () => this.#membership.identity.epoch >= 0,
+      joiningMs: () => this.#loop.joiningMs,
       problem: () => cluster.problemOf(topics),
     })
     if (options.warnsOfSkippedRecords) this.#skipWarning = new SkipWarning(cluster, groupId)

@@ -44,7 +44,7 @@ const topicCreationMs = 2_000
 const creationErrors: readonly number[] = [Errors.UNKNOWN_TOPIC_OR_PARTITION, Errors.LEADER_NOT_AVAILABLE]
 
 export class MembershipLoop {
-  #isJoining = false
+  #joiningSinceMs: number | undefined
   #isAsking = false
   #isWorking = false
   #isPumping = false
@@ -72,9 +72,10 @@ export class MembershipLoop {
     return this.#ended.signal.aborted
   }
 
-  /** The group keeps a request to join waiting, until its other members have joined or are removed. */
-  get isJoining(): boolean {
-    return this.#isJoining && this.coordinator.isKnown
+  /** How long the group has kept a request to join waiting, for its other members to join or to be removed. */
+  get joiningMs(): number {
+    if (this.#joiningSinceMs === undefined || !this.coordinator.isKnown) return 0
+    return this.env.clock.monotonicMs() - this.#joiningSinceMs
   }
 
   /** Something has changed that the membership may react to. */
@@ -152,7 +153,8 @@ export class MembershipLoop {
 
   async #ask({ api, request, timeoutMs, answered }: Outgoing): Promise<void> {
     this.#isAsking = true
-    this.#isJoining = api.name === "JoinGroup"
+    const sentMs = this.env.clock.monotonicMs()
+    if (api.name === "JoinGroup") this.#joiningSinceMs ??= sentMs
     const { coordinator, membership } = this
     try {
       const errorCode = await coordinator.ask("membership", api, request, timeoutMs, (response) =>
@@ -166,7 +168,9 @@ export class MembershipLoop {
       if (error instanceof AuthenticationError) this.host.denied(error)
       else if (!(error instanceof ConnectionError)) this.#end(error)
     }
-    this.#isAsking = this.#isJoining = false
+    this.#isAsking = false
+    // A join that has reached its time limit is sent again, which continues the same wait.
+    if (this.env.clock.monotonicMs() - sentMs < timeoutMs) this.#joiningSinceMs = undefined
     this.stir()
   }
 

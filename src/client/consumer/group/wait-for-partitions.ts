@@ -2,16 +2,20 @@
 import type { Env, Timer } from "../../../core/env/env.js"
 import { type Status, starting, waiting, waitingForMembers, working } from "../../status.js"
 
-/** A rebalance among running members takes less: one heartbeat, or the delay of a new group's first rebalance. */
-const usualWaitMs = 4_000
+/** A join among running members takes less: one heartbeat, or the delay of a new group's first rebalance. */
+const usualJoinMs = 3_200
+/** Also includes finding the coordinator and taking the partitions. */
+const usualWaitMs = 3_500
 const lookAgainMs = 500
 /** A member that has not even reached its coordinator in this time has logged another reason. */
 const lookMsMax = 60_000
 
 export interface Member {
   hasPartitions(): boolean
-  /** The group has accepted the member, or keeps its request to join waiting. */
-  isKnownToGroup(): boolean
+  /** The group has accepted the member. */
+  isAccepted(): boolean
+  /** How long the group has kept its request to join waiting. */
+  joiningMs(): number
   /** Something else that it waits for. */
   problem(): string | undefined
 }
@@ -44,7 +48,7 @@ export class WaitForPartitions {
     if (problem !== undefined) return waiting(problem)
     if (member.hasPartitions()) return working
     const isLong = this.#waitedMs >= usualWaitMs
-    if (isLong && member.isKnownToGroup())
+    if (isLong && (member.isAccepted() || member.joiningMs() >= usualJoinMs))
       return waitingForMembers(`other members of the group ${groupId} have the partitions`)
     if (!this.#hasWorked) return starting(`the consumer joins the group ${groupId}`)
     return isLong ? waiting(`the consumer is out of the group ${groupId}, and joins it again`) : working
@@ -65,7 +69,7 @@ export class WaitForPartitions {
     this.#timer = this.env.timers.after(usualWaitMs, () => this.#look(false))
   }
 
-  /** Logs only at the second look, because the member may have reached its coordinator a moment ago. */
+  /** Logs only at the second look, because the group may have accepted the member a moment ago. */
   #look(wasHeld: boolean): void {
     const { state, ready, reason } = this.status
     const isHeld = state === "waiting" && ready
