@@ -3,7 +3,7 @@
  *
  * Data is written to stdout, everything else to stderr.
  */
-import { type Admin, Client, type ClientOptions } from "../../client/index.js"
+import { type Admin, Client, type ClientLogger, type ClientOptions } from "../../client/index.js"
 import { isNotFound } from "../../client/admin/routing.js"
 import { HiddenStateError } from "../../client/admin/placement/permissions.js"
 import { ClientError, ConfigError, TimeoutError, withSecurityAdvice } from "../../client/errors.js"
@@ -39,6 +39,23 @@ export const logOptions = (io: Io): LoggerOptions => ({ json: false, write: (lin
 /** Without modules that only brokers need, because loading them takes longer than listing topics. */
 export const commandEnv = (io: Io): Env => createNodeEnv({ ...logOptions(io), native: false })
 
+/** Words of the client's log lines that name an option, and what a command says in their place. */
+type Rewording = readonly (readonly [option: string, flag: string])[]
+
+const commonRewording: Rewording = [
+  ["Clients use bootstrap", "Commands use --bootstrap-server"],
+  ["its sessionTimeout", "its session"],
+]
+
+/** Returns a log line of the client with flags in place of options. `own`: the flags of one command. */
+export const withFlags = (line: string, own: Rewording = []): string =>
+  [...commonRewording, ...own].reduce((text, [option, flag]) => text.replace(option, flag), line)
+
+export function commandLogger(io: Io, own?: Rewording): ClientLogger {
+  const print = (line: string): void => say(io, withFlags(line, own))
+  return { info: print, warn: print, error: print }
+}
+
 /**
  * Runs a command with a client; `options` change the client. Resolves with the exit code, which is what the command
  * returns, or 0. Never rejects for a mistake of the user.
@@ -58,7 +75,7 @@ export async function runSession(
       const clientOptions: ClientOptions = {
         clientId: "ottla-cli",
         allowAutoTopicCreation: false,
-        logger: { info: sayLine, warn: sayLine, error: sayLine },
+        logger: commandLogger(io),
         ...options,
         ...(await clientOptionsFor(io, env, flags)),
       }

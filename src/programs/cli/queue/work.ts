@@ -4,7 +4,7 @@ import { outliveReaders } from "../broken-pipe.js"
 import { CommandError, UsageError } from "../errors.js"
 import type { Io } from "../io.js"
 import { whenAskedToStop } from "../run-until-stopped.js"
-import { runSession, say, type SessionFlags } from "../session.js"
+import { commandLogger, runSession, say, type SessionFlags, withFlags } from "../session.js"
 import { isProgram, Programs } from "./programs.js"
 
 export interface WorkFlags extends SessionFlags {
@@ -101,7 +101,7 @@ export const work = (
     },
     {
       allowAutoTopicCreation: true,
-      logger: { info: (line) => say(io, line), warn: warn.bind(undefined, io), error: warn.bind(undefined, io) },
+      logger: { ...commandLogger(io), warn: warn.bind(undefined, io), error: warn.bind(undefined, io) },
     },
   )
 
@@ -112,5 +112,6 @@ function warn(io: Io, line: string, fields: object = {}): void {
   const place = offset === undefined ? subject : `: ${topic}-${partition}@${offset}`
   const why = error ?? reason
   const cause = why === undefined ? "" : `: ${String(why).split("\n")[0]}`
-  say(io, `${line}${place}${attempt === undefined ? "" : `, attempt ${attempt}`}${cause}`)
+  const text = withFlags(line, [['from: "earliest"', "--from earliest"]])
+  say(io, `${text}${place}${attempt === undefined ? "" : `, attempt ${attempt}`}${cause}`)
 }

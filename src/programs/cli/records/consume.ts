@@ -8,7 +8,7 @@ import { locate, type LocatedPartition } from "../../../client/admin/positions.j
 import type { Io } from "../io.js"
 import { parsePosition } from "../position.js"
 import type { DecodingFlags } from "../schema/records.js"
-import { runSession, type Session } from "../session.js"
+import { commandLogger, runSession, type Session } from "../session.js"
 import { partitionsOf } from "../topic/change.js"
 import { createIfMissing } from "../topic/missing-topic.js"
 import { parseFormat } from "./record-format.js"
@@ -35,31 +35,35 @@ export interface ConsumeFlags extends ReadingFlags {
 const lookIntervalMs = 200
 
 export const consume = (io: Io, flags: ConsumeFlags, topic: string): Promise<number> =>
-  runSession(io, flags, async (session) => {
-    const format = parseFormat(flags.format, { key: flags.keySchema, value: flags.schema })
-    if (flags.end && flags.follow) throw new UsageError("--end and --follow cannot be used together")
-    const hasSchema = flags.schema || flags.keySchema
-    if (!hasSchema && flags.registry !== undefined) throw new UsageError("--registry needs --schema or --key-schema")
-    if (!hasSchema && flags.logicalTypes) throw new UsageError("--logical-types needs --schema or --key-schema")
-    const decode = hasSchema && (await (await import("../schema/records.js")).recordDecoder(session, flags))
-    const stopping = new AbortController()
-    whenAskedToStop(io, () => stopping.abort())
-    const reading =
-      flags.group === undefined
-        ? await readAlone(session, flags, topic)
-        : await readAsMember(io, session, flags, topic, () => createIfMissing(session, topic))
-    const counts = { printed: 0, skipped: 0 }
-    const isInTime = await printRecords(session.env, reading, flags, stopping.signal, async (given) => {
-      const records = decode ? await decodeAll(given, decode, reading, session) : given
-      counts.printed += records.length
-      counts.skipped += given.length - records.length
-      if (!io.stdout.write(Buffer.concat(records.map(format)))) await once(io.stdout, "drain")
-    })
-    if (!isInTime) session.say(`no records within ${flags.timeout} ms`)
-    await reading.finish()
-    if (!isInTime) return exitCodes.timedOut
-    return counts.skipped === 0 ? exitCodes.ok : counts.printed > 0 ? exitCodes.partial : exitCodes.failed
+  runSession(io, flags, (session) => printTopic(io, session, flags, topic), {
+    logger: commandLogger(io, [['from: "earliest"', "--offset earliest"]]),
   })
+
+async function printTopic(io: Io, session: Session, flags: ConsumeFlags, topic: string): Promise<number> {
+  const format = parseFormat(flags.format, { key: flags.keySchema, value: flags.schema })
+  if (flags.end && flags.follow) throw new UsageError("--end and --follow cannot be used together")
+  const hasSchema = flags.schema || flags.keySchema
+  if (!hasSchema && flags.registry !== undefined) throw new UsageError("--registry needs --schema or --key-schema")
+  if (!hasSchema && flags.logicalTypes) throw new UsageError("--logical-types needs --schema or --key-schema")
+  const decode = hasSchema && (await (await import("../schema/records.js")).recordDecoder(session, flags))
+  const stopping = new AbortController()
+  whenAskedToStop(io, () => stopping.abort())
+  const reading =
+    flags.group === undefined
+      ? await readAlone(session, flags, topic)
+      : await readAsMember(io, session, flags, topic, () => createIfMissing(session, topic))
+  const counts = { printed: 0, skipped: 0 }
+  const isInTime = await printRecords(session.env, reading, flags, stopping.signal, async (given) => {
+    const records = decode ? await decodeAll(given, decode, reading, session) : given
+    counts.printed += records.length
+    counts.skipped += given.length - records.length
+    if (!io.stdout.write(Buffer.concat(records.map(format)))) await once(io.stdout, "drain")
+  })
+  if (!isInTime) session.say(`no records within ${flags.timeout} ms`)
+  await reading.finish()
+  if (!isInTime) return exitCodes.timedOut
+  return counts.skipped === 0 ? exitCodes.ok : counts.printed > 0 ? exitCodes.partial : exitCodes.failed
+}
 
 /** Reports and leaves out the records that are invalid. After any other error, none of the records is committed. */
 async function decodeAll(
@@ -165,7 +169,9 @@ export async function readAsMember(
   await prepareTopic()
   const partitions = await partitionsOf({ admin }, topic, undefined)
   const located = await locate(admin, partitions, { kind: "latest" }, isolationLevel === "read_committed")
-  const consumer = client.consumer({ groupId: flags.group!, topics: [topic], from, isolationLevel })
+  // Without `from`, a new group warns of the records that it skips.
+  const start = flags.offset === undefined ? {} : { from }
+  const consumer = client.consumer({ group: flags.group!, topics: [topic], ...start, isolationLevel })
   return {
     consumer,
     located,
