@@ -225,7 +225,7 @@ try {
     else writeFileSync(join(folder, `${entry.slice(2).replaceAll("/", "-")}.ts`), program)
   }
   for (const { path } of files)
-    if (/\.test\.|testing\/|node_modules/.test(path) && !/^(dist\/types\/programs\/testing\/|examples\/[^/]+$)/.test(path))
+    if (/\.test\.|testing\/|node_modules/.test(path) && !/^(dist\/types\/programs\/testing\/|examples\/(shop\/src\/)?[^/]+$)/.test(path))
       problems.push(`${path} does not belong in the package`)
   const pages = files.map(({ path }) => path).filter((path) => path.endsWith(".md"))
   problems.push(...brokenLinks(join(folder, "package"), pages))

@@ -21,7 +21,7 @@ const ownOptions = [...Object.keys(kinds), "all", "long"].map((name) => `--${nam
 const wantedKinds = Object.keys(kinds).filter((kind) => options.includes(`--${kind}`) || options.includes("--all"))
 // These examples need other packages. `npm run compat -- examples` installs them, checks the types and runs the tests.
 const { exclude } = JSON.parse(readFileSync(join(root, "tsconfig.json"), "utf8"))
-const needsPackages = (file) => exclude.includes(file.replace(/test\.ts$/, "*"))
+const needsPackages = (file) => exclude.includes(file.replace(/test\.ts$/, "*")) || file.startsWith("examples/shop/")
 const all = sourceFiles(".test.ts").map((file) => relative(root, file).replaceAll("\\", "/"))
 const selected = select(all, words, wantedKinds).filter((file) => !needsPackages(file))
 if (selected.length === 0) {

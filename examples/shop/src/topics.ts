@@ -1,0 +1,19 @@
+/** Declares the records and topics of the shop. */
+import { type Client, json, string, topic } from "ottla/client"
+import { z } from "zod"
+
+export const Order = z.object({
+  id: z.string().min(1),
+  email: z.email(),
+  item: z.string().min(1),
+})
+
+export const orders = topic("orders", { key: string, value: json(Order) })
+export const reminders = topic("reminders", { key: string, value: json(Order) })
+
+/** Creates the topics that are missing. Each instance calls it at its start. */
+export async function createTopics(client: Client): Promise<void> {
+  const topics = [orders, reminders].map(({ name }) => ({ name, partitions: 6 }))
+  for (const { error } of await client.admin().createTopics(topics))
+    if (error !== undefined && error.code !== "TOPIC_ALREADY_EXISTS") throw error
+}

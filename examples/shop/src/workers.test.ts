@@ -1,0 +1,37 @@
+import { createBroker } from "ottla/testing"
+import { expect, test, vi } from "vitest"
+import { createTopics, orders } from "./topics.js"
+import { createWorkers } from "./workers.js"
+
+const order = { id: "7", email: "ann@example.com", item: "tea" }
+
+test("an order is confirmed at once, and its reminder follows after the delay", async () => {
+  await using broker = await createBroker({ clock: "manual" })
+  const client = broker.client()
+  await createTopics(client)
+  const sendMail = vi.fn(async () => {})
+  void createWorkers(client, { sendMail, reminderDelay: "1h" }).run()
+
+  await orders.send(client.producer(), { value: order })
+  await broker.until.groupLag("confirmations")
+  await broker.clock.advance("59m")
+  expect(sendMail).toHaveBeenCalledExactlyOnceWith({ to: order.email, subject: "We have your order 7" })
+
+  await broker.clock.advance("1m")
+  await broker.until.groupLag("reminders")
+  expect(sendMail).toHaveBeenCalledTimes(2)
+  expect(sendMail).toHaveBeenLastCalledWith({ to: order.email, subject: "Please rate your order 7" })
+})
+
+test("an order that cannot be confirmed becomes a dead letter", async () => {
+  await using broker = await createBroker({ clock: "manual" })
+  const client = broker.client()
+  await createTopics(client)
+  const sendMail = vi.fn().mockRejectedValue(new Error("no such mailbox"))
+  void createWorkers(client, { sendMail, reminderDelay: "1h" }).run()
+
+  await orders.send(client.producer(), { value: order })
+  await broker.until.groupLag("confirmations", 0, { timeout: "1m" })
+  const letters = await client.deadLetters({ group: "confirmations" }).peek()
+  expect(letters).toMatchObject([{ deliveryCount: 4, message: "Error: no such mailbox" }])
+})
