@@ -24,7 +24,8 @@ import { consoleKafka } from "./clients/console-kafka.js"
 import { dashboardBrowser } from "./clients/dashboard-browser.js"
 import { dataDirectoryChecks } from "./clients/data-directory.js"
 import { dataDirectoryTransactionChecks } from "./clients/data-directory-transactions.js"
-import { examples } from "./clients/examples.js"
+import { examples, examplesOfReleases } from "./clients/examples.js"
+import { shop } from "./clients/shop.js"
 import { franzGo } from "./clients/franz-go.js"
 import { gatewayKeys } from "./clients/gateway-keys.js"
 import { groupToolChecks } from "./clients/group-tools.js"
@@ -114,6 +115,8 @@ const checks: readonly Check[] = [
   wire,
   ...readmeChecks,
   examples,
+  examplesOfReleases,
+  shop,
   ...platformChecks,
   kcat,
   ottlaClient,

@@ -44,6 +44,8 @@ export const releaseChecks: readonly string[] = [
   "balancer",
   // The package and its promises.
   "examples",
+  "examples-of-releases",
+  "shop",
   "smoke-node-22",
   "smoke-node-24",
   "smoke-node-26",
@@ -61,6 +63,7 @@ export const timedChecks: readonly string[] = [
   "mirror-rate",
   "security-quotas",
   "share-answers",
+  "shop",
   "unreachable-broker",
   "busy-cluster",
   "one-full-disk",

@@ -1,12 +1,16 @@
 /**
- * Runs the tests of the examples as a user would: with the packed package, under node:test, vitest and jest.
+ * Runs the tests of the examples as a user would: with the packed package, under node:test, vitest and jest. The
+ * examples of the releases run with the same package, under node:test.
  *
  * The other packages of `examples/package.json` are installed once. The package is packed and unpacked in each run.
  */
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { findCommit } from "../../bench/regression/release.js"
+import { releases, shortName } from "../../verify/promises/releases.js"
 import type { Check } from "../check.js"
-import { expect, repository, run, runOk, Skip, tail, temporaryDirectory, workDirectory } from "../work.js"
+import { expect, installer, repository, run, runOk, tail, temporaryDirectory, workDirectory } from "../work.js"
+import { installPacked } from "./packed.js"
 
 const project = join(workDirectory, "examples")
 const timeoutMs = 300_000
@@ -37,27 +41,15 @@ async function checkMocking(): Promise<void> {
   expect(code === 0, `jest cannot mock the entries:\n${tail(stdout + stderr, 80)}`)
 }
 
-/** Creates the project from the examples in the package, with the package file in place of the checkout. */
-async function installExamples(): Promise<void> {
-  const packed = temporaryDirectory("examples")
-  const pack = ["pack", "--loglevel=error", "--pack-destination", packed]
-  const file = (await runOk("npm", pack, { cwd: repository, timeoutMs })).trim().split("\n").at(-1)!
-  await runOk("tar", ["xzf", file], { cwd: packed })
+const installExamples = installer(async (): Promise<void> => {
   mkdirSync(project, { recursive: true })
   for (const name of readdirSync(project))
     if (name !== "node_modules") rmSync(join(project, name), { recursive: true, force: true })
   // npm would keep the earlier package, because the version is the same.
   for (const name of ["ottla", "kafkajs", ".package-lock.json"])
     rmSync(join(project, "node_modules", name), { recursive: true, force: true })
-  cpSync(join(packed, "package", "examples"), project, { recursive: true })
-  const manifest = join(project, "package.json")
-  writeFileSync(manifest, readFileSync(manifest, "utf8").replaceAll("file:..", `file:${join(packed, file)}`))
-  const install = ["install", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"]
-  const { code, stderr } = await run("npm", install, { cwd: project, timeoutMs })
-  if (code !== 0 && /ENOTFOUND|ECONNREFUSED|EAI_AGAIN|ETIMEDOUT/.test(stderr))
-    throw new Skip(`npm could not reach its registry: ${tail(stderr, 2)}`)
-  expect(code === 0 && existsSync(join(project, "node_modules", "ottla")), `npm install: ${tail(stderr, 20)}`)
-}
+  await installPacked("examples", project)
+})
 
 export const examples: Check = {
   name: "examples",
@@ -78,5 +70,40 @@ export const examples: Check = {
     expect(counts.size === 1 && !counts.has(undefined), `the runners passed ${[...counts].join(", ")} tests`)
     await checkMocking()
     return `${[...counts][0]} tests pass under each of ${Object.keys(runners).join(", ")}; jest mocks each entry`
+  },
+}
+
+/** Returns the number of tests that have passed. */
+async function testRelease(release: string): Promise<string | undefined> {
+  const unpacked = temporaryDirectory("release")
+  const archive = join(unpacked, "examples.tar")
+  const commit = await findCommit(
+    { run: (program, args) => runOk(program, args, { cwd: repository }) },
+    repository,
+    release,
+  )
+  await runOk("git", ["archive", "--output", archive, commit, "examples"], { cwd: repository })
+  await runOk("tar", ["xf", archive], { cwd: unpacked })
+  const cwd = join(unpacked, "examples")
+  symlinkSync(join(project, "node_modules"), join(cwd, "node_modules"))
+  // The examples of the first release are no project of their own, and one test is about the README of its checkout.
+  for (const name of ["package.json", "tsconfig.json"])
+    if (!existsSync(join(cwd, name))) cpSync(join(project, name), join(cwd, name))
+  rmSync(join(cwd, "readme.test.ts"), { force: true })
+  const [script, passed] = runners["node:test"]
+  const { code, stdout, stderr } = await run("npm", ["run", script], { cwd, env: { NO_COLOR: "1" }, timeoutMs })
+  expect(code === 0, `${shortName(release)}: exit code ${code}\n${tail(stdout + stderr, 80)}`)
+  return passed.exec(stdout)?.[1]
+}
+
+export const examplesOfReleases: Check = {
+  name: "examples-of-releases",
+  about: "the packed package",
+  needsBroker: false,
+  async run() {
+    await installExamples()
+    const counts: string[] = []
+    for (const release of releases) counts.push(`${await testRelease(release)} of ${shortName(release)}`)
+    return `they compile, and their tests pass: ${counts.join(", ")}`
   },
 }

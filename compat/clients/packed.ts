@@ -1,0 +1,27 @@
+/** Installs a project of the packed package as a user would: a copy of its folder, with the package file. */
+import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { expect, installer, repository, run, runOk, Skip, tail, temporaryDirectory } from "../work.js"
+
+const timeoutMs = 300_000
+
+const pack = installer(async (): Promise<{ file: string; content: string }> => {
+  const packed = temporaryDirectory("packed")
+  const args = ["pack", "--loglevel=error", "--pack-destination", packed]
+  const file = (await runOk("npm", args, { cwd: repository, timeoutMs })).trim().split("\n").at(-1)!
+  await runOk("tar", ["xzf", file], { cwd: packed })
+  return { file: join(packed, file), content: join(packed, "package") }
+})
+
+/** Copies `folder` of the package to `project`, and installs its dependencies. Errors: `Skip`. */
+export async function installPacked(folder: string, project: string): Promise<void> {
+  const { file, content } = await pack()
+  cpSync(join(content, folder), project, { recursive: true })
+  const manifest = join(project, "package.json")
+  writeFileSync(manifest, readFileSync(manifest, "utf8").replaceAll(/file:[./]+/g, `file:${file}`))
+  const install = ["install", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline", "--loglevel=error"]
+  const { code, stderr } = await run("npm", install, { cwd: project, timeoutMs })
+  if (code !== 0 && /ENOTFOUND|ECONNREFUSED|EAI_AGAIN|ETIMEDOUT/.test(stderr))
+    throw new Skip(`npm could not reach its registry: ${tail(stderr, 2)}`)
+  expect(code === 0 && existsSync(join(project, "node_modules", "ottla")), `npm install: ${tail(stderr, 20)}`)
+}

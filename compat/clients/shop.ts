@@ -1,0 +1,165 @@
+/**
+ * Installs `examples/shop` outside the checkout, runs its tests, and replaces its instances under load.
+ *
+ * The broker has its default settings. The mails in the logs of the instances show when each order was handled.
+ */
+import { setTimeout as sleep } from "node:timers/promises"
+import { RunningTool } from "../../verify/harness/running-tool.js"
+import { eventually, until } from "../../verify/harness/until.js"
+import type { Check } from "../check.js"
+import { RestartableBroker } from "../restartable-broker.js"
+import { expect, expectEqual, freePort, run, start, tail, temporaryDirectory } from "../work.js"
+import { installPacked } from "./packed.js"
+
+const replacements = 20
+const orderEveryMs = 50
+const waitMsMax = 5_000
+const reminderDelayMs = 3_000
+/** For the last mails and counts. */
+const settleMs = 60_000
+const scriptMsMax = 300_000
+
+interface Order {
+  readonly sentMs: number
+  readonly confirmedMs: number[]
+  readonly remindedMs: number[]
+}
+
+interface Instance {
+  readonly tool: RunningTool
+  readonly url: string
+}
+
+class Deployment {
+  /** By id. */
+  readonly orders: Order[] = []
+  /** The ready instances, oldest first. */
+  readonly serving: Instance[] = []
+  readonly warnings: string[] = []
+  readonly #started: RunningTool[] = []
+  #request: Promise<unknown> = Promise.resolve()
+
+  constructor(
+    private readonly project: string,
+    private readonly bootstrap: string,
+  ) {}
+
+  async add(): Promise<void> {
+    const port = await freePort()
+    const env = { BOOTSTRAP: this.bootstrap, PORT: `${port}`, REMINDER_DELAY: `${reminderDelayMs}ms` }
+    const child = start(process.execPath, ["build/main.js"], { cwd: this.project, env })
+    const tool = new RunningTool(`instance ${this.#started.length + 1}`, child)
+    this.#started.push(tool)
+    tool.onLine((line, stream) => (stream === "stdout" ? this.#read(line) : this.warnings.push(line)))
+    const url = `http://127.0.0.1:${port}`
+    const isReady = async () => (await (await fetch(`${url}/ready`)).json()) as { ready: boolean }
+    await tool.until("it is ready", async () => (await isReady().catch(() => undefined))?.ready)
+    this.serving.push({ tool, url })
+  }
+
+  /** Like a load balancer, it first stops sending requests to the instance. */
+  async removeOldest(): Promise<void> {
+    const { tool } = this.serving.shift()!
+    await this.#request
+    const code = await tool.end("SIGTERM")
+    expect(code === 0, `${tool.name} ended with ${code ?? tool.child.signalCode}:\n${tool.lastLines}`)
+  }
+
+  async order(): Promise<void> {
+    const id = this.orders.push({ sentMs: Date.now(), confirmedMs: [], remindedMs: [] }) - 1
+    const { url, tool } = this.serving[id % this.serving.length]!
+    const body = JSON.stringify({ id: `${id}`, email: `customer${id % 100}@example.com`, item: "tea" })
+    const answer = fetch(`${url}/orders`, {
+      method: "POST",
+      headers: { "Content-Type": "application/json" },
+      body,
+    }).then(
+      async (response) => `${response.status} ${await response.text()}`,
+      (error: Error) => `${error.cause ?? error}\n${tool.lastLines}`,
+    )
+    this.#request = answer
+    expectEqual(await answer, `202 {"id":"${id}"}`, `the response of ${tool.name}`)
+  }
+
+  async kill(): Promise<void> {
+    for (const tool of this.#started) await tool.kill()
+  }
+
+  #read(line: string): void {
+    const { level, time, msg, subject } = JSON.parse(line) as {
+      level: number
+      time: number
+      msg: string
+      subject: string
+    }
+    if (level >= 40) this.warnings.push(msg)
+    if (msg !== "mail") return
+    const order = this.orders[Number(subject.split(" ").at(-1))]!
+    order[subject.startsWith("We have") ? "confirmedMs" : "remindedMs"].push(time)
+  }
+}
+
+async function replaceUnderLoad(deployment: Deployment): Promise<void> {
+  let isOver = false
+  const load = async (): Promise<void> => {
+    while (!isOver) await Promise.all([deployment.order(), sleep(orderEveryMs)])
+  }
+  const replace = async (): Promise<void> => {
+    for (let round = 0; round < replacements && !isOver; round++) {
+      await deployment.add()
+      await deployment.removeOldest()
+    }
+  }
+  await Promise.all([load, replace].map((work) => work().finally(() => (isOver = true))))
+}
+
+async function expectCounts({ url, tool }: Instance, count: number): Promise<void> {
+  const response = await fetch(`${url}/orders-per-minute`)
+  const minutes = (await response.json()) as { orders: number }[]
+  expect(response.ok, JSON.stringify(minutes))
+  const sum = minutes.reduce((sum, { orders }) => sum + orders, 0)
+  expectEqual(sum, count, `the sum of the minutes of ${tool.name}`)
+}
+
+async function deploy(deployment: Deployment): Promise<string> {
+  const { orders, serving, warnings } = deployment
+  const idsOf = (matches: (order: Order) => boolean) => orders.flatMap((order, id) => (matches(order) ? [id] : []))
+  await Promise.all([deployment.add(), deployment.add()])
+  await replaceUnderLoad(deployment)
+
+  const lacking = () => idsOf(({ confirmedMs, remindedMs }) => confirmedMs.length === 0 || remindedMs.length === 0)
+  const state = () => `not ${lacking()}\n${warnings.join("\n")}`
+  await until("each order has both mails", () => lacking().length === 0, { withinMs: settleMs, state })
+  for (const instance of serving)
+    await eventually("all orders are counted", () => expectCounts(instance, orders.length), { withinMs: settleMs })
+  while (serving.length > 0) await deployment.removeOldest()
+
+  const waitMs = ({ sentMs, confirmedMs }: Order) => confirmedMs[0]! - sentMs
+  const longestMs = Math.max(...orders.map(waitMs))
+  const faults: Record<string, (order: Order) => boolean> = {
+    "were confirmed twice": ({ confirmedMs }) => confirmedMs.length > 1,
+    "had two reminders": ({ remindedMs }) => remindedMs.length > 1,
+    "had an early reminder": ({ confirmedMs, remindedMs }) => remindedMs[0]! < confirmedMs[0]! + reminderDelayMs,
+    [`waited too long, up to ${longestMs} ms`]: (order) => waitMs(order) > waitMsMax,
+  }
+  for (const [fault, matches] of Object.entries(faults)) expectEqual(idsOf(matches), [], `orders that ${fault}`)
+  const summary = `${orders.length} orders over ${replacements} replacements, each confirmed, reminded and counted once; longest wait ${longestMs} ms`
+  return [summary, ...new Set(warnings)].join("\n")
+}
+
+export const shop: Check = {
+  name: "shop",
+  about: "the packed package",
+  needsBroker: false,
+  async run({ against }) {
+    const project = temporaryDirectory("shop")
+    await installPacked("examples/shop", project)
+    for (const script of ["build", "test"]) {
+      const { code, stdout, stderr } = await run("npm", ["run", script], { cwd: project, timeoutMs: scriptMsMax })
+      expect(code === 0, `npm run ${script}: exit code ${code}\n${tail(stdout + stderr, 80)}`)
+    }
+    const broker = await RestartableBroker.start({ against, brokerSettings: {} })
+    const deployment = new Deployment(project, broker.bootstrap)
+    return broker.during(() => deploy(deployment).finally(() => deployment.kill()))
+  },
+}
