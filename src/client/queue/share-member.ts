@@ -57,6 +57,9 @@ const keepLocksMsDefault = 3_000
 /** How long records stay with a member that has no takers. With Apache Kafka, a release costs an attempt. */
 const unclaimedMsMax = 5_000
 
+/** Node's timers count whole milliseconds, so one can run this much before its time. */
+const timerErrorMs = 1
+
 const isNotBefore = ({ key }: { readonly key: string }): boolean => key === notBeforeHeader
 
 export class ShareMember implements SessionHost, KeeperHost {
@@ -277,7 +280,7 @@ export class ShareMember implements SessionHost, KeeperHost {
     // This may be the last delivery. If the member ended during the delay, the record would get no dead letter.
     else if (deliveryCount > (this.attempts?.count ?? Number.POSITIVE_INFINITY))
       refuse(`the record has used up its attempts in ${deliveryCount - 1} deliveries before its time`)
-    else keeper.hold(lock, delayMs, bytes, () => this.#offer(lock, record, deliveryCount, undefined))
+    else keeper.hold(lock, delayMs + timerErrorMs, bytes, () => this.#offer(lock, record, deliveryCount, undefined))
   }
 
   #offer(lock: Lock, record: ConsumerRecord, deliveryCount: number, error: ClientError | undefined): void {
