@@ -136,13 +136,14 @@ async function deploy(deployment: Deployment): Promise<string> {
 
   const waitMs = ({ sentMs, confirmedMs }: Order) => confirmedMs[0]! - sentMs
   const longestMs = Math.max(...orders.map(waitMs))
-  const faults: Record<string, (order: Order) => boolean> = {
-    "were confirmed twice": ({ confirmedMs }) => confirmedMs.length > 1,
-    "had two reminders": ({ remindedMs }) => remindedMs.length > 1,
-    "had an early reminder": ({ confirmedMs, remindedMs }) => remindedMs[0]! < confirmedMs[0]! + reminderDelayMs,
-    [`waited too long, up to ${longestMs} ms`]: (order) => waitMs(order) > waitMsMax,
-  }
-  for (const [fault, matches] of Object.entries(faults)) expectEqual(idsOf(matches), [], `orders that ${fault}`)
+  const earlyMs = ({ confirmedMs, remindedMs }: Order) => confirmedMs[0]! + reminderDelayMs - remindedMs[0]!
+  const faults = Object.entries({
+    "were confirmed twice": idsOf(({ confirmedMs }) => confirmedMs.length > 1),
+    "had two reminders": idsOf(({ remindedMs }) => remindedMs.length > 1),
+    [`had a reminder up to ${Math.max(...orders.map(earlyMs))} ms early`]: idsOf((order) => earlyMs(order) > 0),
+    "waited too long": idsOf((order) => waitMs(order) > waitMsMax),
+  }).flatMap(([fault, ids]) => (ids.length === 0 ? [] : [`these orders ${fault}: ${ids}`]))
+  expect(faults.length === 0, [`longest wait ${longestMs} ms`, ...faults, ...new Set(warnings)].join("\n"))
   const summary = `${orders.length} orders over ${replacements} replacements, each confirmed, reminded and counted once; longest wait ${longestMs} ms`
   return [summary, ...new Set(warnings)].join("\n")
 }
