@@ -85,7 +85,7 @@ story("at timeoutMs the signal aborts, the attempt has failed, and a late result
   void world.queue().run((_, { signal }) => sleep(700).then(() => reasons.push(signal.reason?.code)), options)
   await until(() => reasons.length === 2)
   assert.deepEqual(reasons, ["TIMED_OUT", "TIMED_OUT"])
-  assert.match((await world.deadLetters.peek())[0]!.message, /timeoutMs = 500/)
+  assert.match((await world.deadLetters.peek())[0]!.message, /timeout = 500 ms/)
 })
 
 for (const tell of [story, plainStory])
