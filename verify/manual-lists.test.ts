@@ -16,6 +16,12 @@ test("the index links to every page", () => {
   assert.deepEqual(missing, [])
 })
 
+test("the programs of the tutorial are the files of the shop", () => {
+  const programs = [...read("docs/tutorial.md").matchAll(/Write `(src\/[\w.]+)`.*\n\n```ts\n([\s\S]*?)```/g)]
+  assert.equal(programs.length, 6)
+  for (const [, file, program] of programs) assert.equal(program, read(`examples/shop/${file}`), file)
+})
+
 test("each message of the page of messages is in the product's code", () => {
   const lines = filesIn("src", ".ts")
     .filter((path) => !/\.test\.ts$|\/(fixtures|testdata)\//.test(path))

@@ -106,7 +106,8 @@ test("every page that contains a program is tested", () => {
     .filter((name) => name.endsWith(".md"))
     .map((name) => name.replace(/\.md$/, ""))
   const withPrograms = names.filter((name) => blocksOf("ts", page(name)).length > 0)
-  assert.deepEqual(withPrograms.sort(), [...pagesWithPrograms, ...pagesThatAreCompiled].sort())
+  // `npm run compat -- shop` runs the programs of the tutorial.
+  assert.deepEqual(withPrograms.sort(), [...pagesWithPrograms, ...pagesThatAreCompiled, "tutorial"].sort())
 })
 
 test("the client's page describes every option", () => {

@@ -85,7 +85,7 @@ export const parts = {
       for (;;);
     }
     const streams = await mapping(bootstrap, "loop", endless, { functionTimeoutMs: 500 })
-    await assert.rejects(streams.run(), /functionTimeoutMs/)
+    await assert.rejects(streams.run(), /has not returned within/)
   },
 
   async testBroker() {

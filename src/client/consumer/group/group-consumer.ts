@@ -107,6 +107,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   #hasStopped = false
   #topicTimer: Timer | undefined
   #hasMissingTopics = false
+  #hasWarnedAtClose = false
   /** The group has refused this consumer permanently, with this error. */
   #refusal: ClientError | undefined
   #closing: Promise<void> | undefined
@@ -515,7 +516,8 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
       signal?.removeEventListener("abort", end)
       if (stopMs !== undefined) await work.stopGently(stopMs)
       else await work.stop(this.#closing === undefined ? maxPollIntervalMs : lastHandlersMs)
-      if (stopMs !== undefined && work.oldestStartMs !== undefined) this.#warnOfRunningHandlers(stopMs)
+      const limitMs = stopMs ?? (this.#closing === undefined ? undefined : lastHandlersMs)
+      if (limitMs !== undefined && work.oldestStartMs !== undefined) this.#warnOfRunningHandlers(limitMs)
       await this.#commits.byItself()
       await failures.close()
       this.#takeBack(work)
@@ -618,7 +620,10 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     if (!hasEnded) this.#warnOfRunningHandlers(lastHandlersMs)
   }
 
+  /** `close` and its run can both find that the time is over. */
   #warnOfRunningHandlers(waitedMs: number): void {
+    if (this.#hasWarnedAtClose) return
+    this.#hasWarnedAtClose = this.#closing !== undefined
     const message = "the consumer closes before its handlers have finished. Their records are read again"
     this.env.log.log("warn", message, { groupId: this.options.groupId, waitedMs })
   }
