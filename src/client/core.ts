@@ -185,7 +185,7 @@ export class ClientCore implements AsyncDisposable {
    * Creates a consumer. With `group`, it is a member of that group. Without, it reads the given topics or partitions
    * and commits nothing. Errors: ConfigError.
    */
-  consumer<const T extends ReadTopic>(
+  consumer<const T extends ReadTopic = string>(
     config: ConsumerGroupConfig<T> | GroupConsumerConfig<T>,
   ): GroupConsumer<RecordOf<T>>
   consumer<const T extends ReadTopic = string>(config: ConsumerConfig<T> & WithoutGroup): Consumer<RecordOf<T>>

@@ -60,6 +60,8 @@ export class Position {
   fetchOffset: number | undefined
   /** Offset of the next record to return. */
   offset = -1
+  /** Offset of the first record that a poll has taken and is still decoding. */
+  decodingFrom: number | undefined
   /** Set until the offset for this start is known. */
   reset: Reset | undefined
   /** No record at or after this offset is returned. */
@@ -140,6 +142,11 @@ export class Position {
   /** All records before `endOffset` were returned. */
   get isAtEnd(): boolean {
     return this.unknown === undefined && this.offset >= this.endOffset && this.isInLog
+  }
+
+  /** Offset after the records that the program has got. Nothing beyond it may be committed. */
+  get returnedOffset(): number {
+    return Math.min(this.decodingFrom ?? this.offset, this.offset)
   }
 
   /** Records that are skipped, until the next seek. */

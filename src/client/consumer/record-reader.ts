@@ -13,7 +13,7 @@ import type { Position, Reset } from "./position.js"
 import type { ConsumerRecord } from "./record.js"
 import type { Duration } from "../duration.js"
 import { type ReleasedTimeout, withReleasedNames } from "../released-names.js"
-import type { ReadTopics } from "../read-topics.js"
+import type { DecodingTopic, ReadTopics } from "../read-topics.js"
 import { failed, type Status, stopped } from "../status.js"
 
 export interface TopicPartition {
@@ -30,6 +30,8 @@ export interface PollOptions extends ReleasedTimeout {
 /** Default of `max`. */
 export const batchRecordsMax = 500
 
+const anotherPoll = (): ConfigError => new ConfigError("poll: another poll or an iteration is already waiting")
+
 export interface ReaderOptions extends FetcherOptions, Pick<ReadTopics, "typedTopics"> {}
 
 export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposable {
@@ -39,6 +41,8 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   #failure: ClientError | undefined
   /** The error of the last call that has read. */
   #lastError: { readonly error: unknown } | undefined
+  /** A poll of a consumer with typed topics is running. */
+  #isTypedPoll = false
   #isClosed = false
   #wasAtEnd = false
 
@@ -125,39 +129,50 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
    */
   async poll(options: PollOptions = {}): Promise<R[]> {
     const given = options.timeout === undefined ? options : withReleasedNames("call", options)
-    this.asked()
     const { tracing, typedTopics } = this.fetcherOptions
+    if (this.#isTypedPoll) throw anotherPoll()
+    this.asked()
+    this.#isTypedPoll = typedTopics.size > 0
     try {
-      const taken = this.take(given)
-      const records = await (tracing?.look() ? tracing.poll(this.groupId, taken, (record) => record) : taken)
-      return (typedTopics.size === 0 ? records : await this.#decoded(records)) as R[]
+      for (;;) {
+        const taken = this.take(given)
+        const records = await (tracing?.look() ? tracing.poll(this.groupId, taken, (record) => record) : taken)
+        const typed = records.length === 0 ? undefined : typedTopics.get(records[0]!.topic)
+        const result = typed === undefined ? records : await this.#decoded(typed, records)
+        if (result !== undefined) return result as R[]
+      }
     } catch (error) {
       this.failedWith(error)
       throw error
+    } finally {
+      this.#isTypedPoll = false
     }
   }
 
-  /** Returns the records before the first one that cannot be decoded. The next poll starts with that one, and fails. */
-  async #decoded(records: readonly ConsumerRecord[]): Promise<readonly unknown[]> {
-    const typed = records.length === 0 ? undefined : this.fetcherOptions.typedTopics.get(records[0]!.topic)
-    if (typed === undefined) return records
-    const { topic, partition } = records[0]!
-    const position = this.positionOf(topic, partition)
-    const endOffset = position.offset
+  /**
+   * Returns the records before the first one that cannot be decoded. The next poll starts with that one, and fails.
+   * Undefined: meanwhile the partition has moved to another member, or the program has chosen another offset.
+   */
+  async #decoded(typed: DecodingTopic, records: readonly ConsumerRecord[]): Promise<readonly unknown[] | undefined> {
+    const { topic, partition, offset } = records[0]!
     const decoded: unknown[] = []
+    let failure: { readonly error: unknown } | undefined
     try {
       for (const record of records) decoded.push(await typed.decode(record))
     } catch (error) {
-      const { offset } = records[decoded.length]!
-      // Meanwhile the partition may have moved to another member, or the program may have chosen another offset.
-      if (this.fetcher.position(topic, partition) === position && position.offset === endOffset) {
-        // `seek` of a group would count the returned records as processed.
-        if (decoded.length > 0) this.#seek(position, offset)
-        else this.seek(topic, partition, offset)
-      }
-      if (decoded.length === 0) throw error
+      failure = { error }
     }
     if (this.#isClosed) throw new ClosedError("the consumer")
+    const position = this.fetcher.position(topic, partition)
+    if (position?.decodingFrom === undefined) return undefined
+    if (failure !== undefined && decoded.length === 0) {
+      this.seek(topic, partition, offset)
+      throw failure.error
+    }
+    if (failure !== undefined) this.#seek(position, records[decoded.length]!.offset)
+    position.decodingFrom = undefined
+    // A commit during the decoding has ended the time in which the records count as unprocessed.
+    this.handedOut(position, Number(offset), records)
     return decoded
   }
 
@@ -177,7 +192,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
         if (records.length > 0) return records
         this.waitsForRecords()
         if (isOver || this.isAtEnd) return records
-        if (this.#wake !== undefined) throw new ConfigError("poll: another poll or an iteration is already waiting")
+        if (this.#wake !== undefined) throw anotherPoll()
         await new Promise<void>((resolve) => {
           this.#wake = resolve
         })
@@ -207,6 +222,8 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
         // The records before the error are returned first. The next call throws the same error.
         if (records.length === 0) throw error
       }
+      if (this.#isTypedPoll && records.length > 0 && this.fetcherOptions.typedTopics.has(position.topic))
+        position.decodingFrom = fromOffset
       this.handedOut(position, fromOffset, records)
       if (this.#observed.hasSubscribers && records.length > 0) this.#observe(position, records)
       if (!position.hasBuffered || position.bufferedBytes < this.fetcherOptions.partitionMaxBytes / 2)
@@ -267,7 +284,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
 
   /** Offset of the next record that is returned. Undefined: not known yet. */
   position(topic: string, partition: number): bigint | undefined {
-    const offset = this.positionOf(topic, partition).offset
+    const offset = this.positionOf(topic, partition).returnedOffset
     return offset < 0 ? undefined : BigInt(offset)
   }
 
@@ -282,6 +299,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   }
 
   #seek(position: Position, to: bigint | Reset): void {
+    position.decodingFrom = undefined
     if (typeof to === "bigint") position.seek(Number(to), position.epochFor(Number(to)))
     else position.resetTo(to)
     this.fetcher.stir()

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { type SimulatedWorld, simulate } from "../../programs/testing/index.js"
+import { deferred } from "../../core/env/waiting.js"
 import { json, string } from "../codecs.js"
 import { SchemaRegistryError } from "../schema/errors.js"
 import { type CodecError, topic } from "../topic.js"
@@ -94,6 +95,73 @@ test("transactions get decoded records, and commit those before one that cannot 
       (await world.broker.records("out")).map(({ value }) => String(value)),
       ["10", "20"],
     )
+  }))
+
+/** A topic whose codec waits at the value "slow" until the test lets it go on. */
+function slowNotes() {
+  const [reached, released] = [deferred(), deferred()]
+  const decode = async (bytes: Buffer) => {
+    if (String(bytes) === "slow") {
+      reached.resolve()
+      await released.promise
+    }
+    return String(bytes)
+  }
+  return { topics: [topic("notes", { key: string, value: { ...string, decode } })], reached, released }
+}
+
+test("a close during decoding commits no record that the transaction's handler has not got", () =>
+  withTopics(async (world) => {
+    await world.broker.produce("notes", "a", "slow")
+    const { topics, reached, released } = slowNotes()
+    const client = world.client()
+    const consumer = client.consumer({ group: "g", topics, autoCommit: false, from: "earliest" })
+    const seen: unknown[] = []
+    const handler = (records: { value: unknown }[]) => seen.push(...records.map(({ value }) => value))
+    const processing = client.producer({ transactionalId: "x" }).process(consumer, handler, { max: 1 })
+    await reached.promise
+    const closing = client.close()
+    released.resolve()
+    await Promise.all([processing, closing])
+    assert.deepEqual([seen, await committed(world)], [["a"], 1n])
+  }))
+
+test("a commit during decoding leaves out the records of that poll, also afterwards", () =>
+  withTopics(async (world) => {
+    await world.broker.produce("notes", "slow", "b")
+    const { topics, reached, released } = slowNotes()
+    const consumer = world.client().consumer({ group: "g", topics, from: "earliest" })
+    const polled = consumer.poll()
+    await reached.promise
+    await consumer.commit()
+    released.resolve()
+    assert.equal((await polled).length, 2)
+    await world.sleep("10s")
+    assert.equal(await committed(world), 0n)
+  }))
+
+test("a seek during decoding decides what that poll returns", () =>
+  withTopics(async (world) => {
+    await world.broker.produce("notes", "slow", "b")
+    const { topics, reached, released } = slowNotes()
+    const consumer = world.client().consumer({ topics, from: "earliest" })
+    const polled = consumer.poll()
+    await reached.promise
+    consumer.seek("notes", 0, 1n)
+    released.resolve()
+    assert.deepEqual(
+      (await polled).map(({ value }) => value),
+      ["b"],
+    )
+  }))
+
+test("topics of unknown type give plain records", () =>
+  withTopics(async ({ broker, client }) => {
+    await broker.produce("raw", "r")
+    const [record] = await client()
+      .consumer({ group: "g", topics: JSON.parse('["raw"]'), ...all })
+      .poll()
+    assert.equal(record!.value?.length, 1)
   }))
 
 test("what is neither a name nor a typed topic is refused at once", () =>

@@ -195,6 +195,7 @@ export const jsonKeys = {
     "reassigningPartitions",
     "problems",
     "warnings",
+    "balancer",
   ],
   "cluster brokers": [
     "id",

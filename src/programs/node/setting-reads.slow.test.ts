@@ -14,6 +14,10 @@ const readElsewhere: Readonly<Record<string, string>> = {
   "leader.replication.throttled.rate": "programs/node",
   "mirror.replication.throttled.rate": "programs/node",
   "mirror.support.unclean.leader.election": "broker/replication",
+  "ottla.balancer.broker.absence.ms": "programs/node/balancer",
+  "ottla.balancer.delay.ms": "programs/node/balancer",
+  "ottla.balancer.enable": "programs/node/balancer",
+  "ottla.balancer.throttle.bytes.per.second": "programs/node/balancer",
   "ottla.query.count.max": "programs/server",
   "ottla.query.memory.bytes": "programs/server",
   "ottla.query.secret": "programs/server",
@@ -28,7 +32,7 @@ const readElsewhere: Readonly<Record<string, string>> = {
 /** Without tests and the declarations of settings. */
 const codeIn = (folder: string): string =>
   readdirSync(`src/${folder}`, { recursive: true, encoding: "utf8" })
-    .filter((path) => path.endsWith(".ts") && !/\.test\.|fixtures|^settings\W/.test(path))
+    .filter((path) => path.endsWith(".ts") && !/\.test\.|fixtures|^settings[\\/]/.test(path))
     .map((path) => readFileSync(`src/${folder}/${path}`, "utf8"))
     .join()
 

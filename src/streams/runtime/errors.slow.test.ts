@@ -19,7 +19,10 @@ test("wrong options are refused with their name", () => {
   refused({ state: "disk" }, /needs the option stateDir/)
   refused({ applicationServer: "host" }, /Use host:port/)
   refused({ producer: { acks: 1 } }, /acks follows from processingGuarantee/)
-  refused({ commitIntervalMs: "1s" }, /^commitIntervalMs: this option takes a number of milliseconds.*"1s"/)
+  refused(
+    { commitIntervalMs: "1s" },
+    /^commitIntervalMs: this option takes a number of milliseconds.*use commitInterval$/,
+  )
   refused({ requestTimeoutMs: "1s" }, /^requestTimeoutMs: this option takes a number of milliseconds/)
   refused({ producer: { lingerMs: "5ms" } }, /^lingerMs: this option takes a number of milliseconds/)
   refused({ futureMsMax: "1h" }, /^futureMsMax: this option takes a number of milliseconds/)

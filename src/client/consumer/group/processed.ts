@@ -165,6 +165,6 @@ export class Processed {
     const unprocessed = this.#pending?.position === position ? this.#pending.offset : this.work?.unfinished(position)[0]
     // The position where reading starts is also committed. Otherwise the next member might start later and skip
     // records. The position is lower than the first unprocessed record if the log has lost that record.
-    return Math.min(unprocessed ?? position.offset, position.offset)
+    return Math.min(unprocessed ?? position.offset, position.returnedOffset)
   }
 }

@@ -105,7 +105,7 @@ export class TransactionalReading {
     const { groupId, instanceId } = this.options
     const read = processed.all.flatMap((assigned) => {
       const { topic, partition, position, committed } = assigned
-      const { offset } = position
+      const offset = position.returnedOffset
       if (offset < 0 || offset === committed) return []
       return { assigned, entry: { topic, partition, offset, leaderEpoch: position.epochFor(offset), metadata: "" } }
     })
@@ -143,6 +143,7 @@ export class TransactionalReading {
     for (const { position, uncommittedFrom } of processed.all) {
       if (uncommittedFrom === undefined) continue
       processed.forgetRecords(position)
+      position.decodingFrom = undefined
       position.seek(uncommittedFrom, position.epochFor(uncommittedFrom))
     }
     for (const assigned of processed.all) assigned.uncommittedFrom = undefined

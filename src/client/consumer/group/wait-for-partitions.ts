@@ -49,7 +49,7 @@ export class WaitForPartitions {
     if (member.hasPartitions()) return working
     const isLong = this.#waitedMs >= usualWaitMs
     if (isLong && (member.isAccepted() || member.joiningMs() >= usualJoinMs))
-      return waitingForMembers(`other members of the group ${groupId} have the partitions`)
+      return waitingForMembers(`other members of the group ${groupId} have the partitions, or are still joining`)
     if (!this.#hasWorked) return starting(`the consumer joins the group ${groupId}`)
     return isLong ? waiting(`the consumer is out of the group ${groupId}, and joins it again`) : working
   }
