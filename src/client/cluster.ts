@@ -74,6 +74,8 @@ export class Cluster {
   readonly #brokers = new Map<number, PeerAddress>()
   readonly #connections: Connections
   readonly #topics = new Map<string, TopicView>()
+  /** Missing topics that the broker was asked to create, each with the number of `views` at that time. */
+  readonly #created = new Map<string, number>()
   readonly #waiting = new Set<() => void>()
   #refreshing = false
   #isWanted = false
@@ -124,6 +126,12 @@ export class Cluster {
   forget(name: string): void {
     this.interest.forget(name)
     this.#topics.delete(name)
+    this.#created.delete(name)
+  }
+
+  /** Whether the topic was missing in a response after this number of `views`. It is true for only one call. */
+  takeCreation(name: string, sinceViews: number): boolean {
+    return (this.#created.get(name) ?? -1) >= sinceViews && this.#created.delete(name)
   }
 
   get isClosed(): boolean {
@@ -232,6 +240,7 @@ export class Cluster {
     const needed = this.interest.needed()
     const wanted = unknown.flatMap(({ name }) => (name !== null && needed.has(name) ? [name] : []))
     if (wanted.length === 0) return first
+    for (const name of wanted) this.#created.set(name, this.#views)
     const second = await ask(wanted, true)
     return { ...second, response: { ...second.response, topics: [...topics, ...second.response.topics] } }
   }

@@ -182,13 +182,15 @@ export class ClientCore implements AsyncDisposable {
   }
 
   /**
-   * Creates a consumer. With `group`, it is a member of that group. Without, it reads the given topics or partitions
-   * and commits nothing. Errors: ConfigError.
+   * Creates a consumer that reads the given topics or partitions and commits nothing. With `group`, it is a member of
+   * that group. Errors: ConfigError.
    */
+  consumer<const T extends ReadTopic = string>(config: ConsumerConfig<T> & WithoutGroup): Consumer<RecordOf<T>>
+  /** Creates a member of a group. Errors: ConfigError. */
+  // Of equally wrong overloads the compiler reports the last, so this one is not the first.
   consumer<const T extends ReadTopic = string>(
     config: ConsumerGroupConfig<T> | GroupConsumerConfig<T>,
   ): GroupConsumer<RecordOf<T>>
-  consumer<const T extends ReadTopic = string>(config: ConsumerConfig<T> & WithoutGroup): Consumer<RecordOf<T>>
   consumer(config: ConsumerConfig & WithoutGroup): Consumer
   consumer(given: AnyConsumerConfig): Consumer<unknown> | GroupConsumer<unknown> {
     const isMember = (given.group ?? given.groupId) !== undefined

@@ -25,7 +25,7 @@ test("a client that cannot reach a broker logs one warning within three seconds,
     async (t) => {
       const { client, lines } = talking(t)
       const sent = client.producer().send({ topic: "t", value: "v" })
-      const polled = client.consumer({ topics: ["t"], from: "earliest" }).poll()
+      const polled = client.consumer({ partitions: [{ topic: "t", partition: 0 }], from: "earliest" }).poll()
       await t.passTime(20_000)
       assert.equal(lines.length, 1)
       const [warning] = lines

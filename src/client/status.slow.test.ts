@@ -121,6 +121,33 @@ test("a missing topic is named once, whoever waits for it", () =>
     await Promise.allSettled([client.close(), ...waits])
   }))
 
+test("a reader says once that its topic was created, because the name may be wrong", () =>
+  inBrokerWorld(async (t) => {
+    const { client, lines } = programOn(t)
+    const runs = [
+      client.consumer({ group: "c", topics: ["ordres"] }).run(ignore),
+      client.queue({ group: "q", topics: ["remindres"] }).run(ignore),
+    ]
+    await client.producer().send({ topic: "new", value: "v" })
+    await t.passTime(20_000)
+    assert.deepEqual(lines.map((line) => /^the topic (\w+) did not exist and was created/.exec(line)?.[1]).sort(), [
+      "ordres",
+      "remindres",
+    ])
+    await Promise.all([client.close(), ...runs])
+  }))
+
+test("a run names an unknown option, and the record whose handler has ended it", () =>
+  inBrokerWorld(async (t) => {
+    await t.createTopic()
+    await t.produce(batchOf(["a"]))
+    const { client, count } = programOn(t)
+    const consumer = client.consumer({ group: "c", topics: ["t"], from: "earliest" })
+    await assert.rejects(consumer.run(() => Promise.reject(new Error("boom")), { retries: 2 } as object))
+    assert.deepEqual([count(/^retries: .* no such option/), count(/has failed, which ends the run/)], [1, 1])
+    await client.close()
+  }))
+
 for (const [what, address] of [
   ["refuses connections", (t: BrokerWorld) => `${t.node.address}:9999`],
   ["does not respond", (t: BrokerWorld) => `${unplugged(t)}:9092`],

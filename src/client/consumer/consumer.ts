@@ -33,7 +33,7 @@ export class Consumer<R = ConsumerRecord> extends RecordReader<R> {
   ) {
     super(env, cluster, options)
     cluster.interest.add(this.#neededTopics)
-    this.#missing = new MissingTopics(env, cluster, options.maxBlockMs)
+    this.#missing = new MissingTopics(env, cluster, options)
     for (const { topic, partition } of options.partitions) this.fetcher.add(topic, partition, options.from)
     if (options.topics.length > 0) this.#discover(true)
   }

@@ -1,5 +1,5 @@
 /**
- * Decides when a missing topic is an error.
+ * Decides when a missing topic is an error, and logs one that was created for a reader, because its name may be wrong.
  *
  * An invalid or forbidden topic is an error immediately. An unknown topic is an error after `maxBlockMs`.
  */
@@ -11,12 +11,15 @@ import { topicRefusal } from "../topic-refusal.js"
 
 export class MissingTopics {
   #sinceMs: number | undefined
+  readonly #firstViews: number
 
   constructor(
     private readonly env: Env,
     private readonly cluster: Cluster,
-    private readonly maxBlockMs: number,
-  ) {}
+    private readonly options: { readonly topics: readonly string[]; readonly maxBlockMs: number },
+  ) {
+    this.#firstViews = cluster.views
+  }
 
   /** Whether the verdict is about the login or a permission. The consumer then asks again, because both can change. */
   isRefused(missing: readonly string[]): boolean {
@@ -25,6 +28,13 @@ export class MissingTopics {
 
   /** Returns the error, or undefined if there is none yet. */
   verdict(missing: readonly string[]): ClientError | undefined {
+    const { topics, maxBlockMs } = this.options
+    for (const topic of topics)
+      if (!missing.includes(topic) && this.cluster.takeCreation(topic, this.#firstViews))
+        this.env.log.log(
+          "info",
+          `the topic ${topic} did not exist and was created. If you expect records, check its name`,
+        )
     for (const topic of missing) {
       const refusal = this.cluster.refusalOf(topic)
       if (refusal !== undefined) return refusal
@@ -36,8 +46,8 @@ export class MissingTopics {
     const nowMs = this.env.clock.monotonicMs()
     if (missing.length === 0) this.#sinceMs = undefined
     else this.#sinceMs ??= nowMs
-    if (this.#sinceMs === undefined || nowMs - this.#sinceMs < this.maxBlockMs) return undefined
+    if (this.#sinceMs === undefined || nowMs - this.#sinceMs < maxBlockMs) return undefined
     const why = this.cluster.failure instanceof Error ? this.cluster.failure.message : "it does not exist"
-    return new TimeoutError(`topic ${missing.join(", ")}: not found within maxBlock = ${this.maxBlockMs} ms: ${why}`)
+    return new TimeoutError(`topic ${missing.join(", ")}: not found within maxBlock = ${maxBlockMs} ms: ${why}`)
   }
 }

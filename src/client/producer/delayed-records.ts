@@ -21,7 +21,7 @@ export function problemOfDelay({ notBefore, delay }: ProducerRecord): string | u
     durationMs(delay)
     return undefined
   } catch {
-    return `delay: ${String(delay)} is neither a number of milliseconds nor a text such as "10m"`
+    return `delay: ${typeof delay === "string" ? JSON.stringify(delay) : String(delay)} is neither a number of milliseconds nor a text with a unit, such as "10m"`
   }
 }
 

@@ -55,7 +55,7 @@ export async function warnOfSkippedRecords(
     )
     for (const [topic, count] of await existingRecords(admin, partitions, call)) {
       const what = `the queue ${group} starts at the end of ${topic} and skips its existing records (up to ${count})`
-      const advice = `A new queue reads them with from: "earliest". To read them now, stop the workers and use ottla group seek`
+      const advice = `A new queue reads them with from: "earliest". To read them now, stop the workers and run \`ottla group seek ${group} --topic ${topic} --to earliest\``
       lines.push(`${what}. ${advice}`)
       env.log.log("warn", lines.at(-1)!, { groupId: group, topic })
     }

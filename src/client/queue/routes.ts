@@ -27,7 +27,7 @@ export class Routes {
     /** A topic that was created again is read only when this has resolved. */
     private readonly beforeNewTopic: () => Promise<void>,
   ) {
-    this.#missing = new MissingTopics(host.env, host.cluster, options.maxBlockMs)
+    this.#missing = new MissingTopics(host.env, host.cluster, options)
   }
 
   update(): void {

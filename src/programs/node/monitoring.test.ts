@@ -68,11 +68,34 @@ test("series stay while their group and topic exist, and end with them on all no
     assert.match(text, /ottla_group_members\{.*group="readers"\} 0/)
     assert.match(text, /ottla_group_committed_offset\{.*group="readers",topic="jobs",partition="0"\} 1/)
     await admin.deleteGroups(["workers", "readers"])
-    await t.passTime(endedCheckIntervalMs + 1000)
+    // The scrape has loaded the partitions with unfinished jobs, and they stay for up to two minutes.
+    await t.passTime(120_000 + endedCheckIntervalMs + 1000)
     assert.equal((await scrapeAll(t)).match(/.*group=".*/), null)
     await admin.deleteTopics(["jobs"])
     await t.passTime(1000)
     assert.equal((await scrapeAll(t)).match(/.*"jobs".*/), null)
+  }))
+
+test("a worker continues where its group was moved to after a scrape", () =>
+  inThreeNodes(async (t, admin, client) => {
+    await admin.createTopics([{ name: "jobs", partitions: 1 }])
+    await client.producer().sendAll(["a", "b", "c", "d"].map((value) => ({ topic: "jobs", value })))
+    const next = async () => {
+      await using queue = client.queue({ group: "workers", topics: ["jobs"], from: "earliest" })
+      const [job] = await queue.receive()
+      await job!.accept()
+      return String(job!.record.value)
+    }
+    assert.equal(await next(), "a")
+    for (const [offset, value] of [
+      [3n, "d"],
+      [0n, "a"],
+    ] as const) {
+      await client.producer().send({ topic: "jobs", value: "later" })
+      await scrapeAll(t)
+      await admin.alterShareGroupOffsets("workers", [{ topic: "jobs", partition: 0, offset }])
+      assert.equal(await next(), value)
+    }
   }))
 
 test("changes of in-sync sets and unclean elections are counted", () =>

@@ -17,6 +17,9 @@ export async function shareBacklog(
   startOffset: Offset,
   deadlineMs: number,
 ): Promise<Pick<DescribedPosition, "ageMs" | "delayed">> {
+  // A scrape must not download a backlog from the object store, so delayed jobs there count as lag.
+  if (startOffset < partition.log.localStartOffset)
+    return { ageMs: await recordAgeMs(partition, startOffset, env.clock.wallMs(), tiered?.tiering), delayed: 0 }
   const leftMs = Math.max(0, deadlineMs - env.clock.monotonicMs())
   const found = await resultWithin(env.timers, leftMs, shares.backlog(groupId, partition, examinationMs))
   if (found === undefined || "errorCode" in found) return { ageMs: -1, delayed: 0 }

@@ -75,6 +75,7 @@ export interface RunOptions extends FailureOptions {
   readonly stopTimeout?: Duration | undefined
 }
 
+const runOptionNames = "concurrency, order, retry, deadLetterTopic, timeout, signal, stopTimeout"
 const concurrencyDefault = 8
 const concurrencyMax = 10_000
 /** How long handlers may continue after their partition was lost or the consumer is closed. */
@@ -135,11 +136,11 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     private readonly producer: () => Producer,
   ) {
     super(env, cluster, options)
-    const { groupId, topics, rebalanceTimeoutMs, maxBlockMs } = options
+    const { groupId, topics, rebalanceTimeoutMs } = options
     this.#activeMs = env.clock.monotonicMs()
     this.#processed = new Processed(env)
     this.#listeners = new RebalanceListeners(env, groupId, rebalanceTimeoutMs)
-    this.#missing = new MissingTopics(env, cluster, maxBlockMs)
+    this.#missing = new MissingTopics(env, cluster, options)
     this.#coordinator = new Coordinator(env, cluster, groupId)
     this.#membership = membershipOf(env, cluster, options, {
       processed: () => {
@@ -485,6 +486,9 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
       throw new ConfigError(`order: "${order}" is neither "partition" nor "key"`)
     if (this.#closing !== undefined) throw new ClosedError("the consumer")
     const { groupId, topics, typedTopics, tracing, maxPollIntervalMs } = this.options
+    // Earlier releases have ignored unknown options here, so they are not refused.
+    for (const name of Object.keys(onFailure).filter((name) => name !== "retry" && name !== "deadLetterTopic"))
+      this.env.log.log("warn", `${name}: a run of a consumer has no such option. Its options are ${runOptionNames}`)
     const failures = new FailedRecords({ env: this.env, groupId, topics, producer: this.producer }, onFailure)
     this.asked()
     const stop = new AbortController()

@@ -241,6 +241,7 @@ export class RecordWork {
     const failed = (error: unknown) => {
       // A handler whose signal has aborted may throw.
       if (!partition.isAborted) {
+        this.options.failures.warn("a handler has failed, which ends the run", entry.record, error, {})
         this.failure ??= { error }
         this.halt()
       }

@@ -35,7 +35,7 @@ export class SkipWarning {
         if (this.#warned.has(topic)) continue
         this.#warned.add(topic)
         const what = `the group ${groupId} starts at the end of ${topic} and skips its existing records (up to ${count})`
-        const advice = `A new group reads them with from: "earliest". To read them now, stop the consumers and use ottla group seek`
+        const advice = `A new group reads them with from: "earliest". To read them now, stop the consumers and run \`ottla group seek ${groupId} --topic ${topic} --to earliest\``
         cluster.env.log.log("warn", `${what}. ${advice}`, { groupId, topic })
       }
     } catch (error) {
