@@ -346,6 +346,6 @@ story("invalid options are refused with their names", async (world) => {
   await assert.rejects(a!.release({ delayMs: 1 } as never), /delayMs: a call of release has no such option/)
   await assert.rejects(queue.run(fails, { concurrency: 0 }), /concurrency: 0 /)
   await assert.rejects(queue.run(fails, { deadLetterTopic: "q" }), /deadLetterTopic: /)
-  await assert.rejects(world.send({ value: "v", delay: "soon" }), /delay: soon /)
+  await assert.rejects(world.send({ value: "v", delay: "soon" }), /delay: "soon" /)
   await assert.rejects(world.send({ value: "v", notBefore: new Date(Number.NaN) }), /notBefore: /)
 })
