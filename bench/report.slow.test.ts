@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { withSection } from "../verify/harness/page.js"
-import { type Occasion, resultsText, Samples, verdicts } from "./report.js"
+import { type Occasion, plainTable, resultsText, Samples, verdicts } from "./report.js"
 import { type Figure, figures, rows, selectRows } from "./rows.js"
 
 const on = (date: string, machine = "2 cores"): Occasion => ({ date, machine })
@@ -126,8 +126,14 @@ test("every limit is calculated from figures that exist", () => {
 test("rounding does not show a missed ratio as its target", () => {
   const samples = new Samples()
   samples.add("start/ratio", "ottla", 1.103)
-  assert.match(resultsText(samples.results({}, on("2026-01-02")), skipped), / 1\.1030 .*<= 1\.10 \(missed\)/)
+  assert.match(plainTable(samples.results({}, on("2026-01-02")), rows), / 1\.1030 .*<= 1\.10 \(missed\)/)
   samples.add("drain-cached/rate", "ottla", 1098)
   samples.add("drain-cached/rate", "kafka", 1000)
-  assert.match(resultsText(samples.results({}, on("2026-01-02")), skipped), / 1\.0980 .*>= 1\.1 x \(missed\)/)
+  assert.match(plainTable(samples.results({}, on("2026-01-02")), rows), / 1\.0980 .*>= 1\.1 x \(missed\)/)
+})
+
+test("the terminal shows the targets, and the page does not", () => {
+  const results = { "start/time": { ...on("2026-01-02"), runs: 3, ottla: 100 } }
+  assert.match(plainTable(results, rows), /<= 300 ms \(met\)/)
+  assert.doesNotMatch(resultsText(results, skipped), /\| target|\(met\)/)
 })

@@ -167,9 +167,9 @@ function cells(figure: Figure, medians: Medians): string[] {
   ]
 }
 
-/** The table for the terminal: only the figures of this run, in aligned columns. */
+/** The table for the terminal: only the figures of this run, with their targets, in aligned columns. */
 export function plainTable(results: Results, list: readonly Row[]): string {
-  const lines = tableCells(results, list)
+  const lines = tableCells(results, list, true)
   const widths = lines[0]!.map((_name, column) => Math.max(...lines.map((line) => line[column]!.length)))
   const padded = (cell: string, column: number): string =>
     column < 2 ? cell.padEnd(widths[column]!) : cell.padStart(widths[column]!)
@@ -177,14 +177,16 @@ export function plainTable(results: Results, list: readonly Row[]): string {
 }
 
 /** The header and a line for each measured figure. Columns without a value are left out. */
-function tableCells(results: Results, list: readonly Row[]): string[][] {
+function tableCells(results: Results, list: readonly Row[], hasTargets: boolean): string[][] {
   const lines = list.flatMap(({ row, figures }) =>
     figures
       .filter(({ id }) => results[id])
       .map((figure, index) => [index === 0 ? row : "", ...cells(figure, results[figure.id]!)]),
   )
-  const isUsed = (_cell: string, column: number): boolean => lines.some((line) => !["", "-"].includes(line[column]!))
-  return [["row", ...header], ...lines].map((line) => line.filter(isUsed))
+  const names = ["row", ...header]
+  const isUsed = (_cell: string, column: number): boolean =>
+    (hasTargets || names[column] !== "target") && lines.some((line) => !["", "-"].includes(line[column]!))
+  return [names, ...lines].map((line) => line.filter(isUsed))
 }
 
 const round = (_key: string, value: unknown) => (typeof value === "number" ? Number(value.toPrecision(6)) : value)
@@ -214,10 +216,9 @@ export function resultsText(
     .map((row) => ({ ...row, figures: row.figures.filter(({ id }) => results[id]) }))
     .filter((row) => row.figures.length > 0)
   return [
-    "`npm run bench` measures Ottla beside Apache Kafka on one machine, which the load generator shares. `npm run bench -- NAME` measures one row or group, and `main` selects the groups mission, ordinary, cloud and start. The systems run alternately, after loads that let their compilers finish. Figures are medians, and ratios differ by 10 to 20 % between two measurements. Rows with different dates or machines cannot be compared.",
+    "`npm run bench` measures Ottla beside Apache Kafka on one machine, which the load generator shares. `npm run bench -- NAME` measures one row or group, and `main` selects the groups mission, ordinary, cloud and start. The systems run alternately, after loads that let their compilers finish. Figures are medians, and ratios differ by 10 to 20 % between two measurements. The command also prints the project's target for each figure.",
     "Both systems have their default settings: Ottla syncs each record before it acknowledges it, Apache Kafka does not. Within a host, Ottla and the limits use TCP's congestion control Reno, and Apache Kafka uses the system's. If that is BBR, Ottla saves CPU in every row that sends records within the host, also between replicas. It does not save this between machines. CPU is the processor time of the broker; CPU-s/GB is per 10^9 bytes of records.",
     "The limit is what a minimal program reaches on the same machine. A broker can exceed the limit of a single loop by doing several things at once. Another host is a network namespace on this machine, connected by veth.",
-    'The targets are the goals of the project; "x" is the ratio to Apache Kafka.',
     "",
     "The group mission has three nodes with three replicas, and its limit is a model in Node.js with the system's congestion control. [Performance](../docs/reference/performance.md#three-replicas) describes the load and the model.",
     "",
@@ -240,7 +241,7 @@ export function resultsText(
 
 function groupLines(results: Results, list: readonly Row[]): string[] {
   const line = (texts: readonly string[]) => `| ${texts.join(" | ")} |`
-  const [names = [], ...lines] = tableCells(results, list)
+  const [names = [], ...lines] = tableCells(results, list, false)
   const remarks = list.flatMap((row) => {
     const text = [...limitSentences(results, row), ...(row.text === undefined ? [] : [row.text])].join(" ")
     return text === "" ? [] : [`- ${row.row}: ${text}`]

@@ -6,7 +6,6 @@
  */
 import { missionRows } from "./mission/rows.js"
 import { ordinaryRow, ordinaryRows } from "./ordinary/rows.js"
-import { releaseCommit } from "./regression/release.js"
 import * as limits from "./row-limits.js"
 import { rowTexts } from "./row-texts.js"
 
@@ -259,7 +258,7 @@ const declaredRows: readonly Row[] = [
     figures: [
       { id: "start/time", work: "start to first metadata answer", unit: "ms", better: "less", absolute: 300 },
       { id: "start/resident", work: "resident memory then", unit: "MB", better: "less", absolute: 90 },
-      time("start/release", `start of the first release, ${releaseCommit.slice(0, 7)}`),
+      time("start/release", "start of the first release"),
       {
         id: "start/ratio",
         work: "start, divided by that of the first release",

@@ -69,23 +69,21 @@ export async function measureCodecs(context: CodecContext, system: System): Prom
   return samples
 }
 
-/** The lines for one operation with one codec. The fastest other library has the target. */
+/** The lines for one operation with one codec. */
 function tableLines(work: string, samples: readonly CodecSample[]): string[] {
   const of = (library: Library, figure: keyof Result): number =>
     median(samples.filter((sample) => sample.library === library).map((sample) => sample[figure])) ?? 0
-  const best = Math.max(...libraries.map((library) => (library === "ottla" ? 0 : of(library, "rate"))))
   return libraries.flatMap((library) => {
     const rate = of(library, "rate")
     if (rate === 0) return []
     const ratio = (figure: keyof Result): string =>
       library === "ottla" ? "" : `${(of("ottla", figure) / of(library, figure)).toFixed(2)} x`
-    const target = rate === best ? `>= 1 x (${of("ottla", "rate") >= best ? "met" : "missed"})` : ""
     const figures = [
       Math.round(rate).toLocaleString("en"),
       of(library, "cpuMicros").toFixed(2),
       Math.round(of(library, "residentMb")),
     ]
-    return `| ${[work, library, ...figures, ratio("rate"), ratio("cpuMicros"), target].join(" | ")} |`
+    return `| ${[work, library, ...figures, ratio("rate"), ratio("cpuMicros")].join(" | ")} |`
   })
 }
 
@@ -105,8 +103,8 @@ export async function codecSection(context: CodecContext, system: System): Promi
 
 ${machineLine(context.work)}, ${new Date().toISOString().slice(0, 10)}.
 
-| work | client | records/s | CPU of the client, us per record | resident memory, MB | ratio of Ottla's client: rate | CPU | target |
-|---|---|---:|---:|---:|---:|---:|---|
+| work | client | records/s | CPU of the client, us per record | resident memory, MB | ratio of Ottla's client: rate | CPU |
+|---|---|---:|---:|---:|---:|---:|
 ${lines.join("\n")}
 `
 }

@@ -28,11 +28,6 @@ const loads = [
 /** kafkajs gets fewer records, because it takes far longer. Only rates are compared. */
 const slowerBy: Partial<Record<Library, number>> = { kafkajs: 4 }
 const operations = ["produce", "consume"] as const
-/** Minimum ratio of Ottla's rate to the rate of a library. For consuming, the fastest library counts. */
-const targets: Record<(typeof operations)[number], Partial<Record<Library | "best", number>>> = {
-  produce: { kafkajs: 5, "@platformatic/kafka": 1.5, "node-rdkafka": 1.5 },
-  consume: { best: 1.5 },
-}
 
 const say = (line: string) => process.stderr.write(`bench: ${line}\n`)
 const runs = Number(optionOf("--runs")) || 3
@@ -91,30 +86,25 @@ async function measure(
 
 function table(systems: readonly System[], present: readonly Library[]): string {
   const lines = [
-    "| broker | work | client | records/s | CPU of the client, us per record | resident memory, MB | ratio of Ottla's client: rate | CPU | target |",
-    "|---|---|---|---:|---:|---:|---:|---:|---|",
+    "| broker | work | client | records/s | CPU of the client, us per record | resident memory, MB | ratio of Ottla's client: rate | CPU |",
+    "|---|---|---|---:|---:|---:|---:|---:|",
   ]
   for (const { title } of systems)
     for (const operation of operations)
       for (const { recordBytes } of loads) {
         const of = (library: Library, figure: keyof Result) =>
           median((figures.get(keyOf(title, operation, recordBytes, library)) ?? []).map((result) => result[figure]))
-        const others = present.filter((library) => library !== "ottla")
-        const best = Math.max(...others.map((library) => of(library, "rate") ?? 0))
         for (const library of present) {
           const [rate, cpu, resident] = [of(library, "rate"), of(library, "cpuMicros"), of(library, "residentMb")]
           if (rate === undefined || cpu === undefined || resident === undefined) continue
           const ratio = of("ottla", "rate")! / rate
-          const target = targets[operation][library] ?? (rate === best ? targets[operation].best : undefined)
-          const verdict =
-            library === "ottla" || target === undefined ? "" : `>= ${target} x (${ratio >= target ? "met" : "missed"})`
           const against =
             library === "ottla"
               ? ["", ""]
               : [`${ratio.toFixed(2)} x`, `${(of("ottla", "cpuMicros")! / cpu).toFixed(2)} x`]
           const work = `${operation} ${recordBytes} B`
           lines.push(
-            `| ${title} | ${work} | ${library} | ${Math.round(rate).toLocaleString("en")} | ${cpu.toFixed(2)} | ${Math.round(resident)} | ${against.join(" | ")} | ${verdict} |`,
+            `| ${title} | ${work} | ${library} | ${Math.round(rate).toLocaleString("en")} | ${cpu.toFixed(2)} | ${Math.round(resident)} | ${against.join(" | ")} |`,
           )
         }
       }

@@ -5,7 +5,6 @@
  * `rebalance-worker.ts` runs the members.
  */
 import { rmSync } from "node:fs"
-import { loadavg } from "node:os"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { machineLine } from "../../verify/harness/machine.js"
@@ -65,25 +64,24 @@ function rows(broker: string, results: readonly (readonly Pauses[])[]): string[]
     const meansMs = pausesMs.map((each) => each.reduce((sum, ms) => sum + ms, 0) / each.length)
     return libraries.map((library, index) => {
       const ratio = meansMs[index]! / meansMs[libraries.indexOf("kafkajs")]!
-      const verdict =
-        library === "kafkajs" ? " | " : `${ratio.toFixed(2)} x | <= 1 x (${ratio <= 1 ? "met" : "missed"})`
+      const ratioText = library === "kafkajs" ? "" : `${ratio.toFixed(2)} x`
       const each = pausesMs[index]!.map(Math.round).join(", ")
-      return `| ${broker} | ${changes[change]} | ${library} | ${Math.round(meansMs[index]!)} | ${each} | ${verdict} |`
+      return `| ${broker} | ${changes[change]} | ${library} | ${Math.round(meansMs[index]!)} | ${each} | ${ratioText} |`
     })
   })
 }
 
 export async function rebalanceSection(parts: RebalanceParts, systems: readonly System[]): Promise<string> {
   const lines = [
-    "| broker | a member | client | time without records, mean, ms | in each phase, ms | ratio to kafkajs | target |",
-    "|---|---|---|---:|---|---:|---|",
+    "| broker | a member | client | time without records, mean, ms | in each phase, ms | ratio to kafkajs |",
+    "|---|---|---|---:|---|---:|",
   ]
   for (const system of systems) lines.push(...rows(system.title, await measure(parts, system)))
   return `\`npm run bench -- clients --only rebalances\` measures the longest time in which a group gets no new record of a partition, when a second member joins and when it leaves. The members have default settings. Each of ${partitions} partitions gets a record every 10 ms. The clients run alternately; kafkajs has version 2.2.4.
 
 A member learns about a rebalance from its next heartbeat, which all three clients send every 3 s. So each change is made ${phasesMs.join(", ")} ms after a heartbeat. After a join, the first member reads until its next heartbeat. After a leave, the partitions wait for that heartbeat, which takes 1,500 ms on average.
 
-${machineLine(parts.work)}, ${new Date().toISOString().slice(0, 10)}. Load average of the last five minutes: ${loadavg()[1]!.toFixed(1)}. Differences below the time between two records are noise.
+${machineLine(parts.work)}, ${new Date().toISOString().slice(0, 10)}. Differences below the time between two records are noise.
 
 ${lines.join("\n")}
 `

@@ -10,8 +10,8 @@ import { Client } from "../../src/client/index.js"
 import { launchChromium } from "../../src/services/console/browser/fixtures/chromium.js"
 import { cpuSeconds, machineLine } from "../../verify/harness/machine.js"
 import { writeSection } from "../../verify/harness/page.js"
-import { Processes } from "../processes.js"
-import { addedStartMs, startBroker, starts } from "../registry/server.js"
+import { exitOnSignals } from "../processes.js"
+import { startBroker } from "../registry/server.js"
 import { median } from "../../verify/harness/statistics.js"
 import { firstPage, framesPerSecond, nextRecordMs, openPage, openRecord, otherPageMs, searchMs } from "./browsing.js"
 import { runShop } from "./shop.js"
@@ -21,7 +21,6 @@ const runs = 5
 const cpuMs = { small: 20_000, large: 65_000 }
 const partitions = 10_000
 const manyRecords = 2_000_000
-const lastCommitWithoutConsole = "22c145c3ee491619ea4fd784517fa1c161831697"
 const places = [
   ...["topics", "topics/orders", "topics/orders?tab=partitions", "topics/orders?tab=charts", "groups"],
   ...["groups/shipping", "brokers", "schemas", "schemas/orders-value", "transactions", "security"],
@@ -31,13 +30,11 @@ const places = [
 const root = process.cwd()
 const work = join(root, "bench", ".work", "console")
 mkdirSync(work, { recursive: true })
-const processes = new Processes()
-const lines = ["| work | measured | target |", "|---|---:|---|"]
+exitOnSignals()
+const lines = ["| work | measured |", "|---|---:|"]
 
-function row(title: string, value: number, unit: string, limit?: number, isMinimum = false): void {
-  const verdict = (isMinimum ? value >= limit! : value <= limit!) ? "met" : "missed"
-  const target = limit === undefined ? "" : `${isMinimum ? ">=" : "<="} ${limit} (${verdict})`
-  lines.push(`| ${title} | ${value.toFixed(unit === "%" ? 1 : 0)} ${unit} | ${target} |`)
+function row(title: string, value: number, unit: string): void {
+  lines.push(`| ${title} | ${value.toFixed(unit === "%" ? 1 : 0)} ${unit} |`)
   process.stderr.write(`${lines.at(-1)}\n`)
 }
 
@@ -64,34 +61,24 @@ async function measurePages(): Promise<void> {
     await pause(cpuMs.small)
     const idle = await percentOfCore(cpuMs.small)
     row(`${cluster}: share of a core without an open page`, idle, "%")
-    for (const place of open) row(`the same: added by \`#/${place}\``, (await percentOfCore(ms, place)) - idle, "%", 1)
+    for (const place of open) row(`the same: added by \`#/${place}\``, (await percentOfCore(ms, place)) - idle, "%")
   }
   try {
     const stop = await runShop(bootstrap, url)
     await pause(10_000)
     await stop()
     const { ms, bytes } = await firstPage(browser, url)
-    row("first page, in a new browser and a broker that has served none", ms, "ms", 1000)
-    row("its size on the network", bytes / 1000, "kB", 150)
+    row("first page, in a new browser and a broker that has served none", ms, "ms")
+    row("its size on the network", bytes / 1000, "kB")
     const page = await openPage(browser, url)
     const times: [number, string][] = []
     for (const place of places) times.push([await medianOf(() => otherPageMs(page, url, place)), place])
     const [slowestMs, slowest] = times.sort(([a], [b]) => b - a)[0]!
-    row(
-      `${places.length} other pages, from the click until they have their data`,
-      median(times.map(([t]) => t))!,
-      "ms",
-      100,
-    )
-    row(`the slowest of them, \`#/${slowest}\``, slowestMs, "ms", 100)
+    row(`${places.length} other pages, from the click until they have their data`, median(times.map(([t]) => t))!, "ms")
+    row(`the slowest of them, \`#/${slowest}\``, slowestMs, "ms")
     await otherPageMs(page, url, "topics/orders")
     await openRecord(page)
-    row(
-      "the next record, from the key until its details are shown",
-      await medianOf(() => nextRecordMs(page)),
-      "ms",
-      100,
-    )
+    row("the next record, from the key until its details are shown", await medianOf(() => nextRecordMs(page)), "ms")
     await page.goto("about:blank")
     await pageCosts("21 partitions", cpuMs.small, ["", "topics/orders", "groups/shipping"])
 
@@ -108,7 +95,6 @@ async function measurePages(): Promise<void> {
       "2 million records of 100 B: the newest",
       await medianOf(() => otherPageMs(page, url, "topics/page-views")),
       "ms",
-      100,
     )
     for (const [what, filter] of Object.entries({ text: "contains=missing", expression: "where=value.id==-1" }))
       row(`searching all of them, ${what}`, await searchMs(page, url, `topics/page-views?${filter}`), "ms")
@@ -120,7 +106,7 @@ async function measurePages(): Promise<void> {
     )
     for (const place of ["topics", "topics/wide", "brokers?tab=tiered+storage", "topics/wide?tab=partitions"])
       row(`10,000 partitions: \`#/${place}\``, await medianOf(() => otherPageMs(page, url, place)), "ms")
-    row("scrolling its 10,000 rows", await medianOf(() => framesPerSecond(page)), "frames/s", 50, true)
+    row("scrolling its 10,000 rows", await medianOf(() => framesPerSecond(page)), "frames/s")
     await page.close()
     await pageCosts("10,000 partitions", cpuMs.large, ["", "topics/wide?tab=partitions"])
   } finally {
@@ -129,8 +115,6 @@ async function measurePages(): Promise<void> {
 }
 
 await measurePages()
-const addedMs = await addedStartMs(processes, root, work, lastCommitWithoutConsole)
-row(`start of a broker, minus that of the last commit without a console (${starts} runs)`, addedMs, "ms", 5)
 
 const text = `\`npm run bench -- console\` measures one broker and a headless Chromium without a GPU on the same machine. Times of other pages are medians of ${runs} runs. The broker's CPU is measured without clients for ${cpuMs.small / 1000} s, and with a page of 10,000 partitions for ${cpuMs.large / 1000} s.
 

@@ -24,8 +24,6 @@ interface Load {
   /** Number of records in a request; undefined for event streams. */
   readonly records?: number
   readonly connections: number
-  /** Minimum rate, in `unit`. */
-  readonly target?: number
 }
 
 const loads: readonly Load[] = [
@@ -34,14 +32,12 @@ const loads: readonly Load[] = [
     unit: "requests/s",
     records: 1,
     connections,
-    target: 20_000,
   })),
   ...[64, 256].map((connections) => ({
     title: `${batchRecords.toLocaleString("en")} records of ${recordBytes} B a request`,
     unit: "records/s",
     records: batchRecords,
     connections,
-    target: 300_000,
   })),
   { title: `event streams that all get ${readerRecords} records`, unit: "events/s", connections: readers },
 ]
@@ -130,22 +126,18 @@ async function measure(processes: Processes, seconds: number, runs: number): Pro
 
 function table(found: ReadonlyMap<Load, readonly Measured[]>): string {
   const lines = [
-    "| load | connections | rate | CPU of the server, us per request or event | seconds | target |",
-    "|---|---:|---:|---:|---:|---|",
+    "| load | connections | rate | CPU of the server, us per request or event | seconds |",
+    "|---|---:|---:|---:|---:|",
   ]
   for (const [load, measured] of found) {
     const of = (figure: "rate" | "seconds" | "openSeconds") => median(measured.map((each) => each[figure])) ?? 0
     const cpu = median(measured.flatMap(({ cpuMicros }) => (cpuMicros === undefined ? [] : [cpuMicros])))
-    const verdict =
-      load.target === undefined
-        ? `all of ${number(readers)} readers get all (met)`
-        : `>= ${number(load.target)} (${of("rate") >= load.target ? "met" : "missed"})`
     const seconds =
       load.records === undefined
         ? `${of("seconds").toFixed(1)}, after ${of("openSeconds").toFixed(1)} to open`
         : of("seconds").toFixed(1)
     lines.push(
-      `| ${load.title} | ${number(load.connections)} | ${number(of("rate"))} ${load.unit} | ${cpu?.toFixed(1) ?? "not told"} | ${seconds} | ${verdict} |`,
+      `| ${load.title} | ${number(load.connections)} | ${number(of("rate"))} ${load.unit} | ${cpu?.toFixed(1) ?? "not told"} | ${seconds} |`,
     )
   }
   return lines.join("\n")

@@ -38,22 +38,22 @@ async function measure(sites: Sites): Promise<string> {
   const lags = await lag(sites, lagBytesPerSecond, lagSeconds)
   const times: number[] = []
   for (let run = 0; run < promotions; run++) times.push(await promotion(sites, run, promotedPartitions))
-  const row = (title: string, figure: keyof Copying, digits: number, target: string): string => {
+  const row = (title: string, figure: keyof Copying, digits: number): string => {
     const [mirror, replica] = (["mirror", "replica"] as const).map(
       (by) => median(copies.map((each) => each[by][figure]))!,
     )
-    return `| ${title} | ${mirror!.toFixed(digits)} | ${replica!.toFixed(digits)} | ${(mirror! / replica!).toFixed(2)} | ${target} |`
+    return `| ${title} | ${mirror!.toFixed(digits)} | ${replica!.toFixed(digits)} | ${(mirror! / replica!).toFixed(2)} |`
   }
   return `\`npm run bench -- mirror\` copies ${bytes / 1e6} MB in ${loadPartitions} partitions, with records of ${recordBytes} bytes, from one broker: alternately by an exact mirror and by a new replica. All brokers run on the same machine. Figures are medians of ${runs} runs, for the promotion of ${promotions}.
 
 ${machineLine(work)}, ${new Date().toISOString().slice(0, 10)}.
 
-| | mirror | replica | ratio | target |
-|---|---|---|---|---|
-${row("catching up, MB/s", "megabytesPerSecond", 0, "ratio >= 0.8")}
-${row("CPU of the copying broker, s/GB", "cpuSecondsPerGigabyte", 2, "")}
-| lag at ${lagBytesPerSecond / 1e6} MB/s for ${lagSeconds} s, p50 and p99 in ms | ${[0.5, 0.99].map((q) => quantile(lags, q)!.toFixed(0)).join(", ")} | | | p99 <= 500 |
-| promoting 1,000 partitions without a lost record or offset, s | ${(median(times)! / 1000).toFixed(2)} | | | <= 5 |
+| | mirror | replica | ratio |
+|---|---|---|---|
+${row("catching up, MB/s", "megabytesPerSecond", 0)}
+${row("CPU of the copying broker, s/GB", "cpuSecondsPerGigabyte", 2)}
+| lag at ${lagBytesPerSecond / 1e6} MB/s for ${lagSeconds} s, p50 and p99 in ms | ${[0.5, 0.99].map((q) => quantile(lags, q)!.toFixed(0)).join(", ")} | | |
+| promoting 1,000 partitions without a lost record or offset, s | ${(median(times)! / 1000).toFixed(2)} | | |
 `
 }
 

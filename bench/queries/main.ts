@@ -25,7 +25,6 @@ const records = 2 * keys
 const partitions = 4
 const warmingShare = 0.2
 const pulls = { warming: 1000, measured: 2000 }
-const targets = { ratio: 0.7, p99Ms: 10 }
 const queries = {
   filter: "CREATE STREAM $name AS SELECT id, UCASE(item) AS item, amount * 2 AS twice FROM orders WHERE amount >= 100",
   sum: "CREATE TABLE $name AS SELECT id, COUNT(*) AS n, SUM(amount) AS total FROM orders GROUP BY id",
@@ -46,7 +45,6 @@ const client = new Client({ bootstrap: broker.bootstrap })
 const admin = client.admin()
 
 const whole = (value: number): string => Math.round(value).toLocaleString("en")
-const verdict = (isMet: boolean): string => (isMet ? "met" : "missed")
 const scattered = (index: number): number => (index * 7919) % keys
 
 async function writeOrders(): Promise<void> {
@@ -119,9 +117,9 @@ async function pullTable(table: string): Promise<string> {
   const [p50, p99] = [0.5, 0.99].map((share) => quantile(times.slice(pulls.warming), share)!) as [number, number]
   return `${whole(pulls.measured)} pull queries by key go over HTTP, one at a time, while no records arrive. The first one copies the table.
 
-| rows | first, ms | p50, ms | p99, ms | CPU of the service, ms | target |
-|---:|---:|---:|---:|---:|---|
-| ${whole(keys)} | ${whole(times[0]!)} | ${p50.toFixed(2)} | ${p99.toFixed(2)} | ${cpuMs.toFixed(2)} | p99 <= ${targets.p99Ms} ms (${verdict(p99 <= targets.p99Ms)}) |`
+| rows | first, ms | p50, ms | p99, ms | CPU of the service, ms |
+|---:|---:|---:|---:|---:|
+| ${whole(keys)} | ${whole(times[0]!)} | ${p50.toFixed(2)} | ${p99.toFixed(2)} | ${cpuMs.toFixed(2)} |`
 }
 
 try {
@@ -141,7 +139,7 @@ try {
       whole(code.rate),
       ...[query.cpuUs, code.cpuUs, ratio].map((each) => each.toFixed(2)),
     ]
-    lines.push(`| ${name} | ${cells.join(" | ")} | >= ${targets.ratio} (${verdict(ratio >= targets.ratio)}) |`)
+    lines.push(`| ${name} | ${cells.join(" | ")} |`)
     if (name === "sum") lines.push("", await pullTable(name + runs))
   }
   await askSql(port, "TERMINATE ALL")
@@ -149,8 +147,8 @@ try {
 
 ${machineLine(work)}, ${new Date().toISOString().slice(0, 10)}, runs: ${runs}.
 
-| work | SQL, records/s | TypeScript, records/s | SQL, CPU us per record | TypeScript, CPU us per record | ratio of the rates | target |
-|---|---:|---:|---:|---:|---:|---|
+| work | SQL, records/s | TypeScript, records/s | SQL, CPU us per record | TypeScript, CPU us per record | ratio of the rates |
+|---|---:|---:|---:|---:|---:|
 ${lines.join("\n")}
 `
   process.stdout.write(text)

@@ -52,7 +52,6 @@ const settings = [
 const processes = new Processes(endEverything)
 
 const text = (value: number): string => (value >= 100 ? Math.round(value).toLocaleString("en") : value.toPrecision(3))
-const verdict = (isMet: boolean): string => (isMet ? "met" : "missed")
 
 async function started(system: System, directory: string): Promise<Server> {
   await system.prepare(directory)
@@ -71,19 +70,18 @@ async function throughputText(folder: string): Promise<string> {
         process.stderr.write(`${title}, ${systems[index]!.title}: ${text(result.recordsPerSecond)} records/s\n`)
         if (run >= 0) results[index]!.push(result)
       }
-    const row = (work: string, name: keyof Throughput, hasTarget: boolean) => {
+    const row = (work: string, name: keyof Throughput) => {
       const [own = 0, other = 0] = results.map((all) => median(all.map((each) => each[name])))
-      const target = hasTarget ? `>= 2 x (${verdict(own >= 2 * other)})` : ""
-      lines.push(`| ${work} | ${text(own)} | ${text(other)} | ${(own / other).toFixed(2)} | ${target} |`)
+      lines.push(`| ${work} | ${text(own)} | ${text(other)} | ${(own / other).toFixed(2)} |`)
     }
-    row(`${title}, records/s`, "recordsPerSecond", true)
-    row("CPU of the broker, µs per record", "cpuMicrosPerRecord", false)
+    row(`${title}, records/s`, "recordsPerSecond")
+    row("CPU of the broker, µs per record", "cpuMicrosPerRecord")
   }
   await Promise.all(servers.map((server) => server.kill()))
   return `${workerCount} workers share one partition and accept each record. They take ${recordsPerPoll} records per poll. Records have 1 KB, and are in batches of ${recordsPerBatch}. Both brokers get the same small client, on the same machine. Ottla syncs each delivery and each acknowledgement to the disk before it responds. Apache Kafka does not store deliveries and does not sync. Figures are medians of ${runs} alternating runs, after ${warmUps} that are not counted.
 
-| work | Ottla | ${systems[1]!.title} | ratio | target |
-|---|---|---|---|---|
+| work | Ottla | ${systems[1]!.title} | ratio |
+|---|---|---|---|
 ${lines.join("\n")}`
 }
 
@@ -97,13 +95,13 @@ async function memoryText(folder: string): Promise<string> {
   const { beforeBytes, afterBytes } = await hold(server, queue)
   await server.kill()
   const [growthMb, allMb] = [(afterBytes - beforeBytes) / 1e6, afterBytes / 1e6]
-  return `With ${text(heldPartitions * heldPerPartition)} records in flight over ${text(heldPartitions)} partitions, the resident memory of the broker grows by ${text(growthMb)} MB to ${text(allMb)} MB. This includes the share coordinator. Target: at most 200 MB more (${verdict(growthMb <= 200)}).`
+  return `With ${text(heldPartitions * heldPerPartition)} records in flight over ${text(heldPartitions)} partitions, the resident memory of the broker grows by ${text(growthMb)} MB to ${text(allMb)} MB. This includes the share coordinator.`
 }
 
 async function failOverText(folder: string): Promise<string> {
   const { gapsMs } = await killUnderLoad(3, kills, join(folder, "cluster"))
   const longestMs = Math.max(...gapsMs)
-  return `In a cluster of three nodes, the leader of the partition and its share coordinator get \`kill -9\` in turn, ${kills} times in all. No acknowledgement is confirmed for ${text(median(gapsMs)!)} ms in the median, and for ${text(longestMs)} ms at most. Target: 1,000 ms (${verdict(longestMs <= 1000)}). No record is lost or delivered more often than its limit.`
+  return `In a cluster of three nodes, the leader of the partition and its share coordinator get \`kill -9\` in turn, ${kills} times in all. No acknowledgement is confirmed for ${text(median(gapsMs)!)} ms in the median, and for ${text(longestMs)} ms at most. No record is lost or delivered more often than its limit.`
 }
 
 async function jobsText(folder: string): Promise<string> {
@@ -121,24 +119,25 @@ async function jobsText(folder: string): Promise<string> {
         await server.kill()
         process.stderr.write(`${system}: ${JSON.stringify(results[system].at(-1))}\n`)
       }
-    return (work: string, name: keyof R, target: string, isMet: (own: number, other: number) => boolean): string => {
+    return (work: string, name: keyof R): string => {
       const [own = 0, other = 0] = Object.values(results).map((all) => median(all.map((each) => Number(each[name]))))
-      return `| ${work} | ${text(own)} | ${text(other)} | ${target} (${verdict(isMet(own, other))}) |`
+      return `| ${work} | ${text(own)} | ${text(other)} |`
     }
   }
   const ofBacklog = await measure(backlog, backlogJobs, runs)
   const ofDelayed = await measure(delayed, delayedJobs, 1)
-  const arrival = ["<= 50", (own: number) => own <= 50] as const
-  return `${jobWorkers} worker processes with a concurrency of ${concurrency} run jobs of ${jobBytes} bytes with an empty handler. Ottla has one partition, and Redis has \`appendfsync always\`. Each run has a new server. The backlog counts from its first job to its last, as the median of ${runs} alternating runs. The delayed jobs have different times, and are sent while the workers run. An arrival lasts from the send to the handler.
+  return `### Beside BullMQ
 
-| work | Ottla | BullMQ ${bullMqVersion}, Redis ${redisVersion} | target |
-|---|---|---|---|
-${ofBacklog(`backlog of ${text(backlogJobs)} jobs, jobs/s`, "jobsPerSecond", ">= 3 x", (own, other) => own >= 3 * other)}
-${ofBacklog("bytes that workers receive for each byte of a job", "bytesPerJobByte", "<= 3", (own) => own <= 3)}
-${ofDelayed(`arrival of a ready job directly after ${text(delayedJobs)} delayed ones, ms`, "firstMs", ...arrival)}
-${ofDelayed(`the next ${readyJobs} ready jobs, median, ms`, "medianMs", ...arrival)}
-${ofDelayed("the slowest of them, ms", "slowestMs", ...arrival)}
-${ofDelayed("growth of the server's resident memory with the delayed jobs, MB", "growthMb", "<= 100", (own) => own <= 100)}`
+${jobWorkers} worker processes with a concurrency of ${concurrency} run jobs of ${jobBytes} bytes with an empty handler. Ottla has one partition, and Redis has \`appendfsync always\`. Each run has a new server. The backlog counts from its first job to its last, as the median of ${runs} alternating runs. The delayed jobs have different times, and are sent while the workers run. An arrival lasts from the send to the handler.
+
+| work | Ottla | BullMQ ${bullMqVersion}, Redis ${redisVersion} |
+|---|---|---|
+${ofBacklog(`backlog of ${text(backlogJobs)} jobs, jobs/s`, "jobsPerSecond")}
+${ofBacklog("bytes that workers receive for each byte of a job", "bytesPerJobByte")}
+${ofDelayed(`arrival of a ready job directly after ${text(delayedJobs)} delayed ones, ms`, "firstMs")}
+${ofDelayed(`the next ${readyJobs} ready jobs, median, ms`, "medianMs")}
+${ofDelayed("the slowest of them, ms", "slowestMs")}
+${ofDelayed("growth of the server's resident memory with the delayed jobs, MB", "growthMb")}`
 }
 
 const parts = { throughput: throughputText, memory: memoryText, "fail-over": failOverText, jobs: jobsText }

@@ -12,7 +12,6 @@ import { runs } from "./server.js"
 
 const clients = { "@confluentinc/schemaregistry": "1.10.1", "@kafkajs/confluent-schema-registry": "4.1.0" }
 const runMs = 500
-const targets = { clients: 3, library: 0.8 }
 
 const order = {
   ...{ id: "a81bc81b-dead-4e5d-abff-90865d1e13b1", customer: "customer-1042", sku: "TEA-500", currency: "EUR" },
@@ -112,7 +111,7 @@ export async function codecTable(processes: Processes, work: string, url: string
   const load = createRequire(join(work, "package.json"))
   const names = Object.entries(clients).map(([name, version]) => `${name} ${version}`)
   const lines = [
-    `| records/s | Ottla | library alone | ${names.join(" | ")} | to the library, >= ${targets.library} | to the faster client, >= ${targets.clients} |`,
+    `| records/s | Ottla | library alone | ${names.join(" | ")} | to the library | to the faster client |`,
     "|---|---:|---:|---:|---:|---|---|",
   ]
   for (const type of Object.keys(texts) as Type[]) {
@@ -122,11 +121,9 @@ export async function codecTable(processes: Processes, work: string, url: string
     for (let run = 0; run <= runs; run++) for (const [at, trip] of all.entries()) found[at]!.push(await rateOf(trip))
     const rates = found.map((each) => median(each.slice(1))!)
     const [own, library, ...others] = rates as [number, number, ...number[]]
-    const ratio = (to: number, target: number) => `${(own / to).toFixed(2)} (${own / to >= target ? "met" : "missed"})`
+    const ratios = [library, Math.max(...others)].map((other) => (own / other).toFixed(2))
     const cells = rates.map((rate) => Math.round(rate).toLocaleString("en"))
-    lines.push(
-      `| ${[type, ...cells, ratio(library, targets.library), ratio(Math.max(...others), targets.clients)].join(" | ")} |`,
-    )
+    lines.push(`| ${[type, ...cells, ...ratios].join(" | ")} |`)
   }
   return lines.join("\n")
 }

@@ -1,4 +1,4 @@
-/** Measures the registry of a broker: loading, lookups by id, compatibility checks, and its cost when it is unused. */
+/** Measures the registry of a broker: loading, lookups by id and compatibility checks. */
 import { once } from "node:events"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
@@ -6,17 +6,14 @@ import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import type { Processes } from "../processes.js"
-import { buildCommit } from "../regression/release.js"
 import { median } from "../../verify/harness/statistics.js"
 import { host, ottla, type OttlaServer } from "../systems.js"
 
 export const runs = 5
 const schemas = 10_000
 const versions = 100
-export const starts = 31
 const connections = 64
 const lookupSeconds = 2
-const lastCommitWithoutRegistry = "274c69436f064a583b7a90a56f83f0fbe270500f"
 const worker = fileURLToPath(new URL("../http/load-worker.js", import.meta.url))
 
 const names = (extra: string): string[] => [..."abcdefghi", extra]
@@ -88,19 +85,6 @@ async function limitRate(processes: Processes, body: string): Promise<number> {
   return lookupRate(processes, (server.address() as AddressInfo).port).finally(() => server.close())
 }
 
-/** The median of this build minus that of the commit, in ms. */
-export async function addedStartMs(processes: Processes, root: string, work: string, commit: string): Promise<number> {
-  const roots = [root, await buildCommit(processes, root, work, commit)]
-  const found = roots.map((): number[] => [])
-  for (let run = 0; run < starts; run++)
-    for (const index of run % 2 === 0 ? [0, 1] : [1, 0]) {
-      const broker = await startBroker(roots[index]!, work, true)
-      found[index]!.push(broker.startMs)
-      await broker.kill()
-    }
-  return median(found[0]!)! - median(found[1]!)!
-}
-
 export async function serverTable(processes: Processes, root: string, work: string): Promise<string> {
   const figures = new Map<string, number[]>()
   const add = (name: string, value: number) => figures.set(name, [...(figures.get(name) ?? []), value])
@@ -127,27 +111,18 @@ export async function serverTable(processes: Processes, root: string, work: stri
     }
   }
   const of = (name: string): number => median(figures.get(name)!)!
-  const row = (title: string, value: number, unit: string, limit: number, isMinimum = false): string => {
-    const verdict = (isMinimum ? value >= limit : value <= limit) ? "met" : "missed"
-    const [measured, target] = [value, limit].map((each) => Math.round(each).toLocaleString("en"))
-    return `| ${title} | ${measured} ${unit} | ${isMinimum ? ">=" : "<="} ${target} (${verdict}) |`
-  }
+  const row = (title: string, value: number, unit: string): string =>
+    `| ${title} | ${Math.round(value).toLocaleString("en")} ${unit} |`
   const check = `check against ${versions} versions with 10 fields, FULL_TRANSITIVE`
   return [
-    "| work | measured | target |",
-    "|---|---:|---|",
-    row(`first request after a start, which loads ${schemas.toLocaleString("en")} schemas`, of("load"), "ms", 1000),
-    row(`lookups by id, ${connections} connections`, of("lookups"), "requests/s", 20_000, true),
-    `| the same response from \`node:http\` alone | ${Math.round(of("limit")).toLocaleString("en")} requests/s | |`,
+    "| work | measured |",
+    "|---|---:|",
+    row(`first request after a start, which loads ${schemas.toLocaleString("en")} schemas`, of("load"), "ms"),
+    row(`lookups by id, ${connections} connections`, of("lookups"), "requests/s"),
+    row("the same response from `node:http` alone", of("limit"), "requests/s"),
     ...Object.keys(texts).flatMap((type) => [
-      row(`${type}: ${check}, first after a start`, of(`${type} first`), "ms", 100),
-      row(`${type}: the same again`, of(`${type} later`), "ms", 100),
+      row(`${type}: ${check}, first after a start`, of(`${type} first`), "ms"),
+      row(`${type}: the same again`, of(`${type} later`), "ms"),
     ]),
-    row(
-      `start of a broker, minus that of the last commit without a registry (${starts} runs)`,
-      await addedStartMs(processes, root, work, lastCommitWithoutRegistry),
-      "ms",
-      5,
-    ),
   ].join("\n")
 }

@@ -23,14 +23,12 @@ import { inputsOf, type Result, type Row, rowsOf, warmingShare } from "./rows.js
 const say = (line: string) => process.stderr.write(`bench: ${line}\n`)
 const root = process.cwd()
 const work = join(root, "bench", ".work", "streams")
-const goldenSecondsMax = 10
 
-const head = `| work | library | records/s | seconds | CPU, us per record | peak memory, MB | ratio: rate | CPU | memory | target |
-|---|---|---:|---:|---:|---:|---:|---:|---:|---|`
+const head = `| work | library | records/s | seconds | CPU, us per record | peak memory, MB | ratio: rate | CPU | memory |
+|---|---|---:|---:|---:|---:|---:|---:|---:|`
 
 const whole = (value: number): string => (Number.isNaN(value) ? "" : Math.round(value).toLocaleString("en"))
 const fixed = (value: number): string => (Number.isNaN(value) ? "" : value.toFixed(2))
-const verdict = (target: string, isMet: boolean): string => `${target} (${isMet ? "met" : "missed"})`
 
 function figuresOf(results: readonly Result[]) {
   const of = (figure: (result: Result) => number) => median(results.map(figure)) ?? Number.NaN
@@ -42,14 +40,9 @@ function figuresOf(results: readonly Result[]) {
   }
 }
 
-function line({ title, targets }: Row, library: string, results: readonly Result[], javaResults?: readonly Result[]) {
+function line({ title }: Row, library: string, results: readonly Result[], javaResults?: readonly Result[]) {
   const [own, java] = [figuresOf(results), figuresOf(javaResults ?? [])]
   const [rate, cpu, memory] = [own.rate / java.rate, own.cpu / java.cpu, own.memory / java.memory]
-  const verdicts = [
-    targets.rate && !Number.isNaN(rate) && verdict(`rate >= ${targets.rate}`, rate >= targets.rate),
-    targets.memory && !Number.isNaN(memory) && verdict(`memory <= ${targets.memory}`, memory <= targets.memory),
-    targets.seconds && javaResults && verdict(`<= ${targets.seconds} s`, own.seconds <= targets.seconds),
-  ].filter(Boolean)
   const cells = [
     whole(own.rate),
     fixed(own.seconds),
@@ -57,7 +50,7 @@ function line({ title, targets }: Row, library: string, results: readonly Result
     whole(own.memory),
     ...[rate, cpu, memory].map(fixed),
   ]
-  return `| ${title} | ${library} | ${cells.join(" | ")} | ${verdicts.join(", ")} |`
+  return `| ${title} | ${library} | ${cells.join(" | ")} |`
 }
 
 async function measure(row: Row, runs: number, own: Library, java: Library | undefined): Promise<string[]> {
@@ -78,18 +71,6 @@ async function measure(row: Row, runs: number, own: Library, java: Library | und
     }
   const javaResults = sides.find(({ library }) => library === java)?.results ?? []
   return sides.map((side) => line(row, titleOf(side), side.results, side.library === own ? javaResults : undefined))
-}
-
-async function goldenLine(processes: Processes, runs: number): Promise<string> {
-  const samples: number[] = []
-  for (let run = 0; run < runs; run++) {
-    const startMs = performance.now()
-    await processes.run("npm", ["run", "golden", "--", "verify/golden/testdata/cases.json"])
-    samples.push((performance.now() - startMs) / 1000)
-  }
-  const seconds = median(samples)!
-  const target = verdict(`<= ${goldenSecondsMax} s`, seconds <= goldenSecondsMax)
-  return `| all golden cases in the test driver | Ottla | | ${fixed(seconds)} | | | | | | ${target} |`
 }
 
 function section(runs: number, share: number, lines: readonly string[]): string {
@@ -131,7 +112,7 @@ async function main(): Promise<void> {
   const client = new Client({ bootstrap })
   try {
     const rows = rowsOf({ processes, client, bootstrap, work }, share)
-    const known = [...rows.map(({ name }) => name), "golden"]
+    const known = rows.map(({ name }) => name)
     const unknown = names.find((name) => !known.includes(name))
     if (unknown !== undefined) throw new UsageError(`there is no row ${unknown}. The rows are ${known.join(", ")}`)
     const isSelected = (name: string) => names.length === 0 || names.includes(name)
@@ -143,7 +124,6 @@ async function main(): Promise<void> {
     for (const row of rows)
       if (isSelected(row.name))
         lines.push(...(await measure(row, runs, own, typeof java === "string" ? undefined : java)))
-    if (isSelected("golden")) lines.push(await goldenLine(processes, runs))
 
     const text = section(runs, share, lines)
     process.stdout.write(text)

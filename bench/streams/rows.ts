@@ -1,4 +1,4 @@
-/** Declares the rows of `npm run bench -- streams`: their inputs, their targets, and one run of each. */
+/** Declares the rows of `npm run bench -- streams`: their inputs, and one run of each. */
 import { join } from "node:path"
 import type { Client } from "../../src/client/index.js"
 import { settleDisk } from "../../verify/harness/machine.js"
@@ -33,7 +33,6 @@ export interface Row {
   readonly title: string
   /** Ottla's stores. Each gets a line, and Java runs once for all. */
   readonly states: readonly Launch["state"][]
-  readonly targets: { readonly rate?: number; readonly memory?: number; readonly seconds?: number }
   /** Writes the input, unless an earlier row has done so. */
   prepare(): Promise<unknown>
   run(library: Library, state: Launch["state"]): Promise<Result>
@@ -115,20 +114,14 @@ export function rowsOf({ processes, client, bootstrap, work }: Bench, share: num
     { work: "count", title: "count in windows", inputs: [visits], check: () => checkCounts(visits) },
     { work: "join", title: "stream-table join", inputs: [orders, rows], check: () => checkJoin(orders, rows) },
   ] as const
-  const plainTargets = {
-    stateless: { rate: 1 },
-    asynchronous: {},
-    count: { rate: 0.8, memory: 0.5 },
-    join: { rate: 0.8 },
-  }
 
   const rateRows = (guarantee: Guarantee): Row[] =>
     loads
       .filter(({ work }) => work !== "asynchronous" || guarantee === "at_least_once")
       .map(({ work, title, inputs, check }) => ({
         ...(guarantee === "at_least_once"
-          ? { name: work, title, targets: plainTargets[work] }
-          : { name: `${work}-exactly-once`, title: `${title}, exactly-once`, targets: { rate: 0.8 } }),
+          ? { name: work, title }
+          : { name: `${work}-exactly-once`, title: `${title}, exactly-once` }),
         states: ["memory"],
         prepare: prepare(...inputs),
         async run(library, state) {
@@ -138,7 +131,7 @@ export function rowsOf({ processes, client, bootstrap, work }: Bench, share: num
       }))
 
   const firstResult: Row = {
-    ...{ name: "first-result", title: "first result of the count, exactly-once", targets: { seconds: 0.5 } },
+    ...{ name: "first-result", title: "first result of the count, exactly-once" },
     states: ["memory"],
     prepare: prepare(few),
     async run(library, state) {
@@ -158,7 +151,7 @@ export function rowsOf({ processes, client, bootstrap, work }: Bench, share: num
   }
 
   const restore: Row = {
-    ...{ name: "restore", title: `restore of ${share} GB`, states: ["memory", "disk"], targets: { rate: 0.8 } },
+    ...{ name: "restore", title: `restore of ${share} GB`, states: ["memory", "disk"] },
     prepare: prepare(few, changelog),
     async run(library, state) {
       const launch = { work: "restore", guarantee: "at_least_once", state } as const

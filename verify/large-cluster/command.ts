@@ -84,7 +84,7 @@ function runInThread(options: RunOptions): Promise<RunResult> {
   })
 }
 
-/** Returns false if a record was lost. A missed target of time is only reported. */
+/** Returns false if a record was lost. */
 export async function runLarge(plan: LargePlan, seed: number): Promise<boolean> {
   const { brokers, scenarios, restartsMax, settings, writes } = plan
   const alone = new Map<number, readonly Work[]>()

@@ -2,11 +2,13 @@ import assert from "node:assert/strict"
 import { before, test } from "node:test"
 import { drawYears } from "./availability.js"
 import { measureController } from "./controller-alone.js"
-import { availabilityMin, heirsOf, leaderlessMs, leaderlessMsMax, reportText } from "./report.js"
+import { heirsOf, leaderlessMs, reportText } from "./report.js"
 import { type Figures, type RunResult, runLargeCluster } from "./run.js"
 import { type ScenarioName, scenarioNames } from "./scenarios.js"
 import type { Size } from "./size.js"
 
+const leaderlessMsMax = 1000
+const availabilityMin = 0.9999
 const size: Size = {
   brokers: 10,
   topics: 16,
@@ -59,11 +61,11 @@ test("the load of the controller and the metadata responses are counted", () => 
   assert.equal(of("quiet").load.decisionsCpuMs, 0)
 })
 
-test("the report has a verdict for each target", () => {
+test("the report has the moved leaderships and the lost records", () => {
   const text = reportText([result], 1, "")
-  assert.match(text, /broker killed: 16 leaderships .*\(met\)/)
-  assert.match(text, /broker silent: .*\(met\)/)
-  assert.match(reportText([{ ...result, lost: 1 }], 1, ""), /records lost: 1 .*\(missed\)/)
+  assert.match(text, /broker killed: 16 leaderships move in [\d.]+ ms/)
+  assert.match(text, /broker silent: \d+ leaderships/)
+  assert.match(reportText([{ ...result, lost: 1 }], 1, ""), /records lost: 1 of/)
   assert.doesNotMatch(text, /NaN|undefined|Infinity/)
 })
 

@@ -1,4 +1,4 @@
-/** Turns the figures of the large cluster into tables in Markdown, and compares them with the targets. */
+/** Turns the figures of the large cluster into tables in Markdown. */
 import { quantile } from "../harness/statistics.js"
 import { drawYears, hasScenariosOfYear, type Year } from "./availability.js"
 import { operations, type Work } from "./controller-alone.js"
@@ -11,8 +11,6 @@ import { minInsyncReplicas, racks, replicationFactor } from "./size.js"
 import { countEach, type Range } from "./spread.js"
 import { recordIntervalMs } from "./traffic.js"
 
-export const leaderlessMsMax = 1000
-export const availabilityMin = 0.9999
 const yearCount = 100
 
 type Column<T> = readonly [title: string, cell: (row: T) => string | number | undefined]
@@ -20,9 +18,8 @@ type Column<T> = readonly [title: string, cell: (row: T) => string | number | un
 const numberText = (value: number, digits = value < 10 ? 1 : 0): string =>
   value.toLocaleString("en-US", { maximumFractionDigits: digits })
 const rangeText = ({ least, most }: Range): string => `${least} to ${most}`
-/** Rounds down, so that a missed target never looks met. */
+/** Rounds down, so that an availability never looks better than it is. */
 const percentText = (share: number): string => `${(Math.floor(share * 1e6) / 1e4).toFixed(4)} %`
-const verdict = (isMet: boolean): string => (isMet ? "met" : "missed")
 const most = (values: readonly number[]): number | undefined => quantile(values, 1)
 
 function table<T>(rows: readonly T[], columns: readonly Column<T>[]): string {
@@ -117,7 +114,7 @@ function scenarioTable(result: RunResult, columns: readonly Column<Figures>[]): 
   return table([...result.scenarios], [["scenario", ([name]) => scenarios[name].title], ...cells])
 }
 
-function targetLines(results: readonly RunResult[], years: readonly Year[]): string[] {
+function summaryLines(results: readonly RunResult[], years: readonly Year[]): string[] {
   const total = (of: (result: RunResult) => number): number => results.reduce((sum, each) => sum + of(each), 0)
   const lost = total((each) => each.lost)
   const lines = (["killed", "silent"] as const).flatMap((name) => {
@@ -125,16 +122,14 @@ function targetLines(results: readonly RunResult[], years: readonly Year[]): str
     if (figures === undefined) return []
     const ms = leaderlessMs(figures) ?? 0
     const moved = `${figures.takeovers.length} leaderships move in ${numberText(ms)} ms`
-    return `${scenarios[name].title}: ${moved}; target <= ${numberText(leaderlessMsMax)} ms (${verdict(ms <= leaderlessMsMax)})`
+    return `${scenarios[name].title}: ${moved}`
   })
   const [year] = years
   if (year !== undefined)
     lines.push(
-      `computed availability in the year of the seed, mean of the partitions: ${percentText(year.ofPartition)}; target >= ${availabilityMin * 100} % (${verdict(year.ofPartition >= availabilityMin)})`,
+      `computed availability in the year of the seed, mean of the partitions: ${percentText(year.ofPartition)}`,
     )
-  lines.push(
-    `records lost: ${lost} of ${numberText(total((each) => each.acknowledged))} that were acknowledged; target 0 (${verdict(lost === 0)})`,
-  )
+  lines.push(`records lost: ${lost} of ${numberText(total((each) => each.acknowledged))} that were acknowledged`)
   return lines.map((line) => `- ${line}`)
 }
 
@@ -153,7 +148,6 @@ function yearParts(years: readonly Year[]): string[] {
     ],
     ["time in which all partitions can be written", (year) => year.ofAllPartitions, percentText, 0],
   ]
-  const meeting = years.filter(({ ofPartition }) => ofPartition >= availabilityMin).length
   return [
     "### A year",
     "The year is computed. The quiet time between faults is not executed. The faults are drawn from the seed, and each costs the waiting time that its scenario had above. While faults overlap, a partition with too few replicas cannot be written; without a majority of controllers, all partitions count as not writable. Faults of the whole site (power, cooling, core network), mistakes of operators and defects of the software are not included.",
@@ -170,7 +164,7 @@ function yearParts(years: readonly Year[]): string[] {
       [`median of ${years.length} years`, ([, of, text]) => text(quantile(years.map(of), 0.5)!)],
       ["worst", ([, of, text, worst]) => text(quantile(years.map(of), worst)!)],
     ]),
-    `The figures of a partition are the mean of all partitions. ${meeting} of ${years.length} years meet the target.`,
+    "The figures of a partition are the mean of all partitions.",
   ]
 }
 
@@ -221,8 +215,8 @@ export function reportText(
     origin,
     `The simulator runs the real nodes: ${size.brokers} brokers and ${racks} controllers in ${racks} racks, with ${numberText(size.topics)} topics, ${numberText(placement.length)} partitions x ${replicationFactor} replicas and \`min.insync.replicas=${minInsyncReplicas}\`. ${numberText(clients)} clients write and read one small record per partition every ${recordIntervalMs / 1000} s with \`acks=all\`. So logs are short: the figures show the cost of coordination, not of copying or checking records. A load of gigabytes per second is not simulated.`,
     "Times are simulated and contain no CPU time. Only the figures named CPU are real time; they differ from run to run. Those of the controller leave out garbage collection, because all nodes share one heap.",
-    "### Targets",
-    targetLines(results, years).join("\n"),
+    "### Summary",
+    summaryLines(results, years).join("\n"),
     "A killed process is noticed at once, because its connections are reset. A silent machine is noticed at most 900 ms after its last heartbeat ([Clusters](../docs/reference/clusters.md#fail-over)). A rack with the active controller takes longer, and all partitions together are [available less often](#a-year) than one.",
     "### Time without a leader",
     `A leadership has moved when all running brokers know the new leader. Each partition that loses a replica or changes its leader is probed: a record is sent at that moment. A client repeats a failed request after ${retryBackoffMs} ms, and asks for metadata every ${lateMs} ms while a response is missing. A client that asks less often needs longer after a silent fault. Each scenario includes the return of the nodes and the election of the preferred leaders.${sizeSentences(result)}`,
@@ -245,7 +239,7 @@ export function reportText(
     ...aloneParts(alone),
     ...yearParts(years),
     "### Costs",
-    "A source in code font is a figure of `npm run bench -- limits`, from 21 December 2026 on a slower Intel Xeon than that of the limits above.",
+    "The simulation has these fixed costs. A source in code font is a row of `npm run bench -- limits`, as measured on an Intel Xeon.",
     table(Object.values(costs), [
       ["cost", ({ what }) => what],
       ["value", ({ value, unit }) => `${numberText(value, 2)} ${unit}`],
