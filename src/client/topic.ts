@@ -179,6 +179,7 @@ export class Topic<K, V, SentK = K, SentV = V, _Name extends string = string> {
    * Returns the decoded records of a consumer one by one, until it is closed or `signal` aborts. `onInvalid` is called
    * for each record that cannot be decoded, and the record is skipped. Without `onInvalid`, or if it throws, the
    * iteration ends with the error. The next iteration starts with the same record, unless the consumer seeks past it.
+   * The consumer must have the name of the topic, not the typed topic.
    */
   async *read(
     consumer: RecordReader,
@@ -187,6 +188,9 @@ export class Topic<K, V, SentK = K, SentV = V, _Name extends string = string> {
       signal,
     }: { readonly onInvalid?: (error: CodecError) => void | Promise<void>; readonly signal?: AbortSignal } = {},
   ): AsyncGenerator<TypedRecord<K, V>> {
+    // Decoded records would look invalid, and `onInvalid` would skip them all.
+    if (consumer.hasTypedTopics)
+      throw new ConfigError(`read: this consumer already decodes its records. Give it topics: ["${this.name}"]`)
     for await (const record of consumer.records({ signal })) {
       let typed: TypedRecord<K, V>
       try {

@@ -88,6 +88,11 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     return this.hasItsPartitions
   }
 
+  /** @internal */
+  get hasTypedTopics(): boolean {
+    return this.fetcherOptions.typedTopics.size > 0
+  }
+
   protected get isClosed(): boolean {
     return this.#isClosed
   }

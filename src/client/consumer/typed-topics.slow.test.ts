@@ -169,3 +169,11 @@ test("what is neither a name nor a typed topic is refused at once", () =>
     for (const topics of [[/orders/], "orders", orders])
       assert.throws(() => client().consumer({ group: "g", topics } as never), /^ConfigError: topics: /)
   }))
+
+test("read refuses a consumer that has decoded its records, instead of skipping them as invalid", () =>
+  withTopics(async ({ broker, client }) => {
+    await broker.produce("orders", first)
+    const consumer = client().consumer({ topics: [orders], ...all })
+    const reading = orders.read(consumer as never, { onInvalid: () => {} })
+    await assert.rejects(reading.next(), { name: "ConfigError", message: /topics: \["orders"\]/ })
+  }))
