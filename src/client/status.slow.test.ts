@@ -184,3 +184,16 @@ test("a new group warns that it skips records, unless the program has chosen tha
     assert.match(lines[0]!, /^the group new starts at the end of t and skips its existing records \(up to 2\)/)
     await client.close()
   }))
+
+test("a consumer that stops polling says so once for each pause", () =>
+  inBrokerWorld(async (t) => {
+    await t.createTopic()
+    const { client, count } = programOn(t)
+    const consumer = client.consumer({ group: "g", topics: ["t"], maxPollInterval: "20s" })
+    for (const pauses of [1, 2]) {
+      await consumer.poll({ timeout: "10s" })
+      await t.passTime(60_000)
+      assert.equal(count(/longer than maxPollInterval/), pauses)
+    }
+    await client.close()
+  }))

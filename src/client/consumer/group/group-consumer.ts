@@ -103,6 +103,8 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   readonly #skipWarning: SkipWarning | undefined
   /** When the program last asked for records or a handler ended. */
   #activeMs: number
+  /** The last deadline for a poll that was logged as missed. */
+  #missedDeadlineMs: number | undefined
   #run: { readonly end: () => void; readonly ended: Promise<void>; readonly stopMs?: number | undefined } | undefined
   /** A run has ended, and the program has not read since. */
   #hasStopped = false
@@ -154,7 +156,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
         this.#changing(() => this.#revoke(partitions, isLost)),
       assign: (partitions: readonly TopicPartition[]) => this.#changing(() => this.#assign(partitions)),
       deadlineMs: () => this.#deadlineMs(),
-      pollTimedOut: () => this.#pollTimedOut(),
+      pollTimedOut: (deadlineMs) => this.#pollTimedOut(deadlineMs),
       joined: (joined: Joined) => {
         for (const listener of this.#joinListeners)
           try {
@@ -314,12 +316,13 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     return this.isWaiting ? Number.POSITIVE_INFINITY : this.#activeMs + maxPollIntervalMs
   }
 
-  #pollTimedOut(): void {
+  #pollTimedOut(deadlineMs: number): void {
     const { groupId, maxPollIntervalMs } = this.options
     const isRunning = this.#processed.work !== undefined
     const why = isRunning ? "a handler has been processing one record" : "the program has not polled"
     const message = `${why} for longer than maxPollInterval. The consumer leaves its group, and joins it again afterwards`
-    this.env.log.log("warn", message, { groupId, maxPollIntervalMs })
+    if (deadlineMs !== this.#missedDeadlineMs) this.env.log.log("warn", message, { groupId, maxPollIntervalMs })
+    this.#missedDeadlineMs = deadlineMs
     // The records are not processed, but the rebalance must not wait for them any longer.
     this.#processed.endWaits()
   }

@@ -26,7 +26,7 @@ export interface MembershipHost {
   assign(partitions: readonly TopicPartition[]): Promise<void>
   /** When the program must have asked for more records. Infinite: it has no unprocessed records. */
   deadlineMs(): number
-  pollTimedOut(): void
+  pollTimedOut(deadlineMs: number): void
   /** The member has taken its partitions, even if there are none. */
   joined(joined: Joined): void
   failed(error: ClientError): void
@@ -104,7 +104,7 @@ export class MembershipLoop {
     const deadlineMs = host.deadlineMs()
     if (nowMs >= deadlineMs) {
       membership.pollTimedOut()
-      host.pollTimedOut()
+      host.pollTimedOut(deadlineMs)
     }
     if (!this.#isWorking) {
       const work = membership.work()
