@@ -61,3 +61,8 @@ test("a wait without its own limit describes the state before a test runner ends
   await broker.produce("t", "a")
   await Promise.all(waits)
 })
+
+test("until.groupLag refuses options in the place of the lag", async () => {
+  await using broker = await createBroker({ clock: "manual" })
+  await assert.rejects(broker.until.groupLag("g", { timeout: "1s" } as never), /options come after the lag/)
+})

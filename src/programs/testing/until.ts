@@ -3,7 +3,7 @@
  *
  * With a manual clock, time passes during the wait. Unknown topics and stopped brokers do not end the wait.
  */
-import { ClientError, TimeoutError } from "../../client/errors.js"
+import { ClientError, ConfigError, TimeoutError } from "../../client/errors.js"
 import { type GroupState, describeGroup } from "./group-state.js"
 import type { RecordsOptions, Observer, TopicState } from "./observer.js"
 import type { WorldTime } from "./cluster.js"
@@ -46,7 +46,8 @@ export class Until {
    * it has committed or is assigned count; those without a commit count from their first offset.
    * Errors: TimeoutError with lag, assignments and end offsets.
    */
-  groupLag(groupId: string, lag = 0, options: UntilOptions = {}): Promise<GroupState> {
+  async groupLag(groupId: string, lag = 0, options: UntilOptions = {}): Promise<GroupState> {
+    if (typeof lag === "object") throw new ConfigError("the options come after the lag: groupLag(group, 0, options)")
     return this.#until(`group ${groupId} has a lag of at most ${lag}`, options, {
       read: () => describeGroup(this.observer, groupId),
       isThere: (group) => group.offsets.length > 0 && lagOf(group) <= lag,
