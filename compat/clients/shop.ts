@@ -30,6 +30,10 @@ interface Instance {
   readonly url: string
 }
 
+async function readinessOf(url: string): Promise<{ ready: boolean; parts: { state: string }[] }> {
+  return (await fetch(`${url}/ready`)).json() as never
+}
+
 class Deployment {
   /** By id. */
   readonly orders: Order[] = []
@@ -52,8 +56,7 @@ class Deployment {
     this.#started.push(tool)
     tool.onLine((line, stream) => (stream === "stdout" ? this.#read(line) : this.warnings.push(line)))
     const url = `http://127.0.0.1:${port}`
-    const isReady = async () => (await (await fetch(`${url}/ready`)).json()) as { ready: boolean }
-    await tool.until("it is ready", async () => (await isReady().catch(() => undefined))?.ready)
+    await tool.until("it is ready", async () => (await readinessOf(url).catch(() => undefined))?.ready)
     this.serving.push({ tool, url })
   }
 
@@ -125,6 +128,9 @@ async function deploy(deployment: Deployment): Promise<string> {
   const { orders, serving, warnings } = deployment
   const idsOf = (matches: (order: Order) => boolean) => orders.flatMap((order, id) => (matches(order) ? [id] : []))
   await Promise.all([deployment.add(), deployment.add()])
+  // A new group waits for further members before it assigns partitions, and each replacement would extend that wait.
+  for (const { url, tool } of serving)
+    await tool.until("it works", async () => (await readinessOf(url)).parts.every(({ state }) => state === "working"))
   await replaceUnderLoad(deployment)
 
   const lacking = () => idsOf(({ confirmedMs, remindedMs }) => confirmedMs.length === 0 || remindedMs.length === 0)
