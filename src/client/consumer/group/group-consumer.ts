@@ -156,7 +156,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
         this.#changing(() => this.#revoke(partitions, isLost)),
       assign: (partitions: readonly TopicPartition[]) => this.#changing(() => this.#assign(partitions)),
       deadlineMs: () => this.#deadlineMs(),
-      pollTimedOut: (deadlineMs) => this.#pollTimedOut(deadlineMs),
+      pollTimedOut: (deadlineMs: number) => this.#pollTimedOut(deadlineMs),
       joined: (joined: Joined) => {
         for (const listener of this.#joinListeners)
           try {
