@@ -109,11 +109,21 @@ test("the leader requests the partition counts of all topics and computes the as
   )
 })
 
+test("heartbeats are frequent for one interval after a rebalance, so that a member that then leaves is noticed soon", () => {
+  const t = new MemberTest("range")
+  t.join(1, [0])
+  assert.equal(t.does(), "assign 0")
+  t.waitsUntil(300)
+  t.beat("NONE")
+  t.waitsUntil(3_300)
+  t.beat("NONE")
+  t.waitsUntil(9_000)
+})
+
 test("a member with an eager assignor gives up all partitions before it joins again", () => {
   const t = new MemberTest("range")
   t.join(1, [0, 1])
   assert.equal(t.does(), "assign 0 1")
-  t.waitsUntil(3_000)
   t.beat("REBALANCE_IN_PROGRESS")
   assert.equal(t.does(), "revoke 0 1")
   t.join(2, [1])

@@ -84,7 +84,7 @@ export class ClassicMembership implements Membership {
   #assignments: readonly MemberAssignment[] = []
   /** Becomes `joined` when the partitions are taken. */
   #synced: Joined | undefined
-  /** When a cooperative member has received its assignment. Another rebalance follows if partitions move. */
+  /** When the member has received its assignment. Another rebalance often follows; see `heartbeatDueMs`. */
   #handOverSinceMs = Number.NEGATIVE_INFINITY
   #leaderId = ""
   #joiningSinceMs: number | undefined
@@ -317,7 +317,7 @@ export class ClassicMembership implements Membership {
       ...(ignoredTopics.length > 0 && { ignoredTopics }),
     }
     this.#joiningSinceMs = undefined
-    if (this.#isCooperative) this.#handOverSinceMs = nowMs
+    this.#handOverSinceMs = nowMs
     this.#last = own
     this.#lastGenerationId = this.#generationId
     this.#target = new Map(partitionsOf(own).map((each) => [partitionKey(each.topic, each.partition), each]))

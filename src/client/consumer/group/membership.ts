@@ -149,8 +149,9 @@ export const heartbeatTimeoutMs = ({ sessionTimeoutMs, requestTimeoutMs }: Membe
 const handOverHeartbeats = 10
 
 /**
- * When the next heartbeat is due. A member that has joined at `joinedMs` may get partitions that others must give up
- * first. They do so within one interval, and only a heartbeat shows it. So heartbeats are more frequent in this time.
+ * When the next heartbeat is due. Heartbeats are more frequent for one interval after `joinedMs`, because further
+ * partitions often come then, and only a heartbeat shows it: other members give them up for this one, or a deployment
+ * stops an old process as soon as its replacement is ready.
  */
 export function heartbeatDueMs(lastMs: number, intervalMs: number, joinedMs: number): number {
   const shortMs = Math.ceil(intervalMs / handOverHeartbeats)
