@@ -18,6 +18,8 @@ const bootstrap = `127.0.0.1:${port}`
 const recordEveryMs = 10
 /** How long the measurement continues after the partitions have their new owners. */
 const afterMs = 300
+/** Ottla's client sends more heartbeats for about 3 s after a rebalance. The changes are made after that. */
+const settleMs = 4000
 const waitMsMax = 60_000
 
 type Take = (partition: number, offset: number) => void
@@ -72,6 +74,7 @@ async function untilFirstReads(count: number): Promise<void> {
 
 let onHeartbeat = (): void => {}
 async function pauseMs(change: () => Promise<unknown>, partitionsOfFirst: number): Promise<number> {
+  await delay(settleMs)
   await new Promise<void>((resolve) => (onHeartbeat = resolve))
   await delay(Number(phaseText))
   longestMs = 0
