@@ -21,6 +21,11 @@ export class MissingTopics {
     this.#firstViews = cluster.views
   }
 
+  /** The last metadata has refused a topic for lack of a permission. */
+  get hasForbidden(): boolean {
+    return this.options.topics.some((name) => this.cluster.topic(name)?.errorCode === Errors.TOPIC_AUTHORIZATION_FAILED)
+  }
+
   /** Whether the verdict is about the login or a permission. The consumer then asks again, because both can change. */
   isRefused(missing: readonly string[]): boolean {
     return missing.some((topic) => this.cluster.refusalOf(topic) !== undefined)

@@ -158,6 +158,8 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
       deadlineMs: () => this.#deadlineMs(),
       pollTimedOut: (deadlineMs: number) => this.#pollTimedOut(deadlineMs),
       joined: (joined: Joined) => {
+        // A topic that has become forbidden is not assigned any more, so no fetch would report the refusal.
+        if (!this.#hasMissingTopics && this.#missing.hasForbidden) this.#watchTopics()
         for (const listener of this.#joinListeners)
           try {
             listener(joined)
