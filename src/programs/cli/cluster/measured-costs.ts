@@ -5,31 +5,31 @@
  */
 export const measuredCosts = {
   /** In CPU-s/GB: write records of 1 KB, one in each request. */
-  writeSingle: { figure: "flood/none/100/1/cpu", value: 48.7 },
+  writeSingle: { figure: "flood/none/100/1/cpu", value: 29.9 },
   /** In CPU-s/GB: write records of 1 KB in batches of 16. */
-  writeBatch: { figure: "flood/none/10/16/cpu", value: 7.55 },
+  writeBatch: { figure: "flood/none/10/16/cpu", value: 4.97 },
   /** In CPU-s/GB: write batches of 50 records with lz4, per GB before compression. */
-  lz4: { figure: "flood/lz4/10/50/cpu", value: 4.47 },
+  lz4: { figure: "flood/lz4/10/50/cpu", value: 2.48 },
   /** In CPU-s/GB: write batches of 50 records with snappy, per GB before compression. */
-  snappy: { figure: "flood/snappy/10/50/cpu", value: 4.2 },
+  snappy: { figure: "flood/snappy/10/50/cpu", value: 3.01 },
   /** In CPU-s/GB: write batches of 50 records with zstd, per GB before compression. */
-  zstd: { figure: "flood/zstd/10/50/cpu", value: 8.75 },
+  zstd: { figure: "flood/zstd/10/50/cpu", value: 4.71 },
   /** In CPU-s/GB: write batches of 50 records with gzip, per GB before compression. */
-  gzip: { figure: "flood/gzip/10/50/cpu", value: 5.29 },
+  gzip: { figure: "flood/gzip/10/50/cpu", value: 3.75 },
   /** In CPU-s/GB: write records of 1 KB, one replica. */
-  write: { figure: "produce-1k/cpu", value: 1.74 },
+  write: { figure: "produce-1k/cpu", value: 1.05 },
   /** In CPU-s/GB: write records of 100 B, one replica. */
-  writeSmall: { figure: "produce-100/cpu", value: 3.58 },
+  writeSmall: { figure: "produce-100/cpu", value: 1.85 },
   /** In CPU-s/GB: write records of 1 KB, three replicas together. */
-  writeReplicated: { figure: "replicated/cpu", value: 8.14 },
+  writeReplicated: { figure: "replicated/cpu", value: 6.2 },
   /** In CPU-s/GB: write records of 1 KB with TLS, one replica. */
-  writeTls: { figure: "tls-produce/cpu", value: 7.13 },
+  writeTls: { figure: "tls-produce/cpu", value: 6.07 },
   /** In CPU-s/GB: read records from another host. */
-  read: { figure: "remote-cached/cpu", value: 0.271 },
+  read: { figure: "remote-cached/cpu", value: 0.325 },
   /** In CPU-s/GB: read records with TLS. */
-  readTls: { figure: "tls-consume/cpu", value: 2.38 },
+  readTls: { figure: "tls-consume/cpu", value: 1.71 },
   /** In MB: memory of a broker without partitions. */
-  emptyBroker: { figure: "start/resident", value: 74.4 },
+  emptyBroker: { figure: "start/resident", value: 86.3 },
   /** In MB: memory of a broker with 10,000 replicas. */
-  fullBroker: { figure: "many-replicas/resident", value: 180 },
+  fullBroker: { figure: "many-replicas/resident", value: 187 },
 }
