@@ -1,5 +1,5 @@
 /** Writes and checks the kinds of data that exist since 59bd54e: keys, queries, redrives, delays and backups. */
-import { readdirSync } from "node:fs"
+import { existsSync, readdirSync } from "node:fs"
 import { join } from "node:path"
 import { run, runOk } from "../../verify/harness/processes.js"
 import { eventually } from "../../verify/harness/until.js"
@@ -81,9 +81,9 @@ const backups: DataKind = async (old) => {
   succeeded(await old.admin.createTopics([{ name: "saved", assignments: [[1]] }]))
   await old.send("saved", values)
   await setInterval(10_000)
-  await waitFor("the release has stored a backup", () =>
-    readdirSync(store, { recursive: true, encoding: "utf8" }).some((path) => /manifests.\d[\d-]*$/.test(path)),
-  )
+  // The first object creates the folder of the store.
+  const paths = (): string[] => (existsSync(store) ? readdirSync(store, { recursive: true, encoding: "utf8" }) : [])
+  await waitFor("the release has stored a backup", () => paths().some((path) => /manifests.\d[\d-]*$/.test(path)))
   // No later version writes a backup.
   await setInterval(0)
   return async (now) => {
