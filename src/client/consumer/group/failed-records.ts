@@ -7,6 +7,7 @@
  */
 import type { Env } from "../../../core/env/env.js"
 import { backoffMs } from "../../../core/env/waiting.js"
+import type { Cluster } from "../../cluster.js"
 import { ClientError, ConfigError, optionError } from "../../errors.js"
 import { checkedOptions } from "../../option-names.js"
 import { limitOption } from "../../options.js"
@@ -37,6 +38,8 @@ export interface FailureOptions {
 
 export interface FailedRecordsParts {
   readonly env: Env
+  /** Undefined: the caller creates the dead-letter topic. */
+  readonly cluster?: Cluster
   readonly groupId: string
   readonly topics: readonly string[]
   /** Creates a producer, which the caller closes. */

@@ -494,7 +494,8 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     // Earlier releases have ignored unknown options here, so they are not refused.
     for (const name of Object.keys(onFailure).filter((name) => name !== "retry" && name !== "deadLetterTopic"))
       this.env.log.log("warn", `${name}: a run of a consumer has no such option. Its options are ${runOptionNames}`)
-    const failures = new FailedRecords({ env: this.env, groupId, topics, producer: this.producer }, onFailure)
+    const parts = { env: this.env, cluster: this.cluster, groupId, topics, producer: this.producer }
+    const failures = new FailedRecords(parts, onFailure)
     this.asked()
     const stop = new AbortController()
     const end = () => {
