@@ -12,7 +12,7 @@ export const ciChecks: readonly string[] = [
   "kafkajs-facade",
   "answers",
   "smoke-node-20",
-  "upgrade-59bd54e",
+  "upgrade-2e13f11",
 ]
 
 /** One check for each other client and feature. */
@@ -55,6 +55,7 @@ export const releaseChecks: readonly string[] = [
   "deploy-chart-refusals",
   "upgrade-ebdbab7",
   "upgrade-67cfb06",
+  "upgrade-59bd54e",
 ]
 
 /** They measure times or rates, or use the one set of network namespaces that a process has. */

@@ -10,6 +10,7 @@ import { buildRelease, checkout, importFrom, releases, shortName } from "../../v
 import type { Check } from "../check.js"
 import { expect } from "../work.js"
 import { applicationData } from "./application-data.js"
+import { balancerData } from "./balancer-data.js"
 import { brokerData } from "./broker-data.js"
 import { nodeIds, UpgradedCluster } from "./cluster.js"
 import { firstData } from "./first-data.js"
@@ -20,7 +21,7 @@ import { type DataKind, rootLogin, Stage, waitFor } from "./stage.js"
 const buildTimeoutMs = 600_000
 
 /** The kinds of data that each release has added, in the order of `releases`. */
-const newKinds = [firstData, { ...brokerData, ...applicationData }, serviceData]
+const newKinds = [firstData, { ...brokerData, ...applicationData }, serviceData, balancerData]
 
 export const runner: Parameters<typeof buildRelease>[0] = {
   run: (command, args, options) =>
