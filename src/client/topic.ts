@@ -75,7 +75,7 @@ export class Topic<K, V, SentK = K, SentV = V, _Name extends string = string> {
 
   /**
    * Encodes a record. Returns no promise if both codecs return none. Throws or rejects with CodecError or
-   * SchemaRegistryError. Throws ConfigError for a record without a value or with an unknown field.
+   * SchemaRegistryError. Throws ConfigError for a record without a value.
    */
   encode(record: TypedProducerRecord<SentK, SentV>): ProducerRecord | Promise<ProducerRecord> {
     const problem = problemOfShape(record)

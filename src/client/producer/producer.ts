@@ -28,6 +28,7 @@ import {
 import { PartitionQueue, type ReportedLog } from "./partition-queue.js"
 import { type Bytes, type Headers, ProducerBatch } from "./producer-batch.js"
 import { problemOf } from "./record-problems.js"
+import { warnOfUnknownField } from "./unknown-fields.js"
 import { Sender, type SenderEvents, type SenderOptions } from "./sender.js"
 import type { SenderTransactions } from "./sender-transactions.js"
 import { WaitingRecords } from "./waiting-records.js"
@@ -120,6 +121,7 @@ export class Producer implements AsyncDisposable {
   readonly #emptied: (() => void)[] = []
   #closing: Promise<void> | undefined
   readonly #neededTopics = (): string[] => [...this.#waiting.topics, ...this.#sender.topics]
+  readonly #warnOfField = (name: string): void => warnOfUnknownField(this.cluster, name)
 
   constructor(
     private readonly env: Env,
@@ -296,7 +298,7 @@ export class Producer implements AsyncDisposable {
   }
 
   #problemOf(record: ProducerRecord): ClientError | undefined {
-    const problem = problemOf(record)
+    const problem = problemOf(record, this.#warnOfField)
     if (problem !== undefined) return new ConfigError(problem)
     const { key, value, headers } = record
     const { requestBytesMax } = this.options

@@ -8,8 +8,8 @@ import { isDelayed, problemOfDelay } from "./delayed-records.js"
 import type { ProducerRecord } from "./producer.js"
 
 /** Returns a message that names the field and its allowed values. Undefined: the record is valid. */
-export function problemOf(record: ProducerRecord): string | undefined {
-  const ofShape = problemOfShape(record)
+export function problemOf(record: ProducerRecord, onIgnored?: (name: string) => void): string | undefined {
+  const ofShape = problemOfShape(record, onIgnored)
   if (ofShape !== undefined) return ofShape
   const { topic, key, value, headers, partition, timestamp } = record
   if (typeof topic !== "string" || topic === "") return "topic: the name of a topic is missing"
@@ -24,17 +24,22 @@ export function problemOf(record: ProducerRecord): string | undefined {
 }
 
 /**
- * Refuses what is not a record, and fields that a record does not have. If they were ignored, a record with its content
- * under another name would be stored as a tombstone.
+ * Refuses what is not a record, and an unknown field in a record without a value. That field may have the content, and
+ * the record would be stored as a tombstone. `onIgnored` gets the unknown fields of a record that has a value.
  */
-export function problemOfShape(record: unknown): string | undefined {
+export function problemOfShape(record: unknown, onIgnored?: (name: string) => void): string | undefined {
   if (typeof record !== "object" || record === null || Symbol.iterator in record)
     return `record: ${nameOf(record)} is not a record. Use an object with the field value`
-  for (const name in record)
-    if (!isField(name as Field) && isMistake(record, name))
-      return `${name}: a record has no such field. Its fields are topic, key, value, headers, partition, timestamp, notBefore, delay`
+  for (const name in record) {
+    if (!isUnknown(record, name)) continue
+    if ((record as ProducerRecord).value === undefined) return noSuchField(name)
+    onIgnored?.(name)
+  }
   return undefined
 }
+
+export const noSuchField = (name: string): string =>
+  `${name}: a record has no such field. Its fields are topic, key, value, headers, partition, timestamp, notBefore, delay`
 
 /** A record that was read can be sent again. */
 type Field = keyof ProducerRecord | keyof ConsumerRecord
@@ -59,21 +64,20 @@ function isField(name: Field): boolean {
   }
 }
 
-/**
- * Decides about an unknown field. A record that has a value may have one that is undefined. If it is an instance of a
- * class, it may have any, for example those that its getters read.
- */
-function isMistake(record: object, name: string): boolean {
-  if (!Object.hasOwn(record, name)) return false
-  if (!("value" in record)) return true
-  // Objects of another context, as under Jest, have another Object.prototype.
-  const isInstance = Object.getPrototypeOf(Object.getPrototypeOf(record) ?? Object.prototype) !== null
-  return !isInstance && (record as Record<string, unknown>)[name] !== undefined
-}
+/** A field that is undefined counts only if it may be a misspelled `value`. */
+const isUnknown = (record: object, name: string): boolean =>
+  !isField(name as Field) &&
+  Object.hasOwn(record, name) &&
+  (Reflect.get(record, name) !== undefined || !("value" in record))
 
-/** Returns the fields that are set, except topic, key and value. A spread would omit the getters of a class. */
-export function detailsOf({ headers, partition, timestamp, notBefore, delay }: Details): Details {
-  const details: { -readonly [Name in keyof Details]: Details[Name] } = {}
+/**
+ * Returns the fields that are set, except topic, key and value. A spread would omit the getters of a class. Unknown
+ * fields are included, so that the producer warns of them.
+ */
+export function detailsOf(record: Details): Details {
+  const { headers, partition, timestamp, notBefore, delay } = record
+  let details: { -readonly [Name in keyof Details]: Details[Name] } = {}
+  for (const name in record) if (isUnknown(record, name)) details = { ...details, [name]: Reflect.get(record, name) }
   if (headers !== undefined) details.headers = headers
   if (partition !== undefined) details.partition = partition
   if (timestamp !== undefined) details.timestamp = timestamp

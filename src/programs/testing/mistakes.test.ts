@@ -10,7 +10,7 @@ class Order {
   readonly id = 1
 }
 
-test("a record with an unknown field is refused in each way of sending, and nothing is stored", async () => {
+test("a record with an unknown field and no value is refused in each way of sending", async () => {
   await using broker = await createBroker({ topics: { orders: 1 } })
   const client = broker.client()
   const producer = client.producer()
@@ -24,7 +24,7 @@ test("a record with an unknown field is refused in each way of sending, and noth
   for (const send of ways) {
     await assert.rejects(send({ topic: "orders", messages: [{ value: "tea" }] } as never), refusal(/^messages: /))
     await assert.rejects(
-      send({ topic: "orders", value: "later", delayMs: 60_000 } as never),
+      send({ topic: "orders", value: undefined, delayMs: 60_000 } as never),
       refusal(/^delayMs: a record has no such field. Its fields are .*\bdelay\b/),
     )
     await assert.rejects(send({ topic: "orders", body: undefined } as never), refusal(/^body: /))
@@ -45,6 +45,29 @@ test("a record with an unknown field is refused in each way of sending, and noth
     /vaule: /,
   )
   assert.deepEqual(await broker.records("orders"), [])
+})
+
+test("a record with a value is stored in each way of sending, with one warning for each unknown field", async () => {
+  await using broker = await createBroker({ topics: { orders: 1 } })
+  const warnings: string[] = []
+  const client = broker.client({ logger: { warn: (line: string) => void warnings.push(line) } })
+  const transactional = client.producer({ transactionalId: "shop" })
+  const ways: Record<string, (record: never) => Promise<unknown>> = {
+    send: (record) => client.producer().send(record),
+    sendAll: (record) => client.producer().sendAll([record]),
+    sendAllSettled: (record) => client.producer().sendAllSettled([record]),
+    typed: (record) => orders.send(client.producer(), record),
+    transaction: (record) => transactional.transaction((open) => open.send(record)),
+    typedTransaction: (record) => transactional.transaction((open) => orders.send(open, record)),
+  }
+  for (const [name, send] of Object.entries(ways))
+    for (const value of ["tea", null]) await send({ topic: "orders", value, [name]: 1 } as never)
+  await broker.produce("orders", { value: "tea", id: 1 } as never)
+  assert.equal((await broker.records("orders")).length, 13)
+  assert.deepEqual(
+    warnings.map((line) => line.split(": a record has no such field")[0]),
+    Object.keys(ways),
+  )
 })
 
 test("something that is not a record is refused by a typed topic and by the test broker", async () => {
