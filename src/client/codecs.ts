@@ -3,11 +3,14 @@
  *
  * A codec is never called with null: missing keys and tombstones stay null.
  */
+import { isPlain } from "../core/schema/json/exact-json.js"
+import { checkNoLoss } from "../core/schema/json/losses.js"
 import { parseJson, printJson } from "../core/schema/typed/json.js"
 import { jsonCodecs } from "./codec-origins.js"
 import type { ConsumerRecord } from "./consumer/record.js"
 import type { Headers } from "./producer/producer-batch.js"
 import { type StandardSchema, validate } from "./standard-schema.js"
+import { validateStored } from "./stored-dates.js"
 
 /** `T` is the type that is read. `Sent` is the type that is sent, if it differs. */
 export interface Codec<T, Sent = T> {
@@ -57,8 +60,9 @@ type SentBy<Output, Input> = unknown extends Input ? Output : Input
  * JSON. With a schema, values that do not match it are neither sent nor returned. Any library that implements Standard
  * Schema can be used, such as Zod, Valibot or ArkType.
  *
- * A schema may change values, for example a text to a `Date`. Its input type is sent unchanged, and its output type is
- * read. With `logicalTypes`, a number that `JSON.parse` would round is a `bigint` or a `Decimal`.
+ * A schema may change values. Its input is stored unchanged, and its output is read. A `Date` is stored as text, and is
+ * read as a `Date` where the schema asks for one. A value whose content JSON would lose, such as a `Map`, is refused.
+ * With `logicalTypes`, a number that `JSON.parse` would round is a `bigint` or a `Decimal`.
  */
 export function json<Output = unknown, Input = unknown>(
   schema?: StandardSchema<Output, Input>,
@@ -77,6 +81,7 @@ function jsonCodec<Output>(
   const text = (value: unknown): string => {
     const written: string | undefined = format.stringify(value)
     if (written === undefined) throw new Error(`a value of type ${typeof value} cannot be written as JSON`)
+    if (!isPlain(value)) checkNoLoss(value, false)
     return written
   }
   const parse = (value: Buffer): unknown => format.parse(value.toString("utf8"))
@@ -86,6 +91,6 @@ function jsonCodec<Output>(
       await validate(schema, value)
       return text(value)
     },
-    decode: (value) => validate(schema, parse(value)),
+    decode: async (value) => validateStored(schema, () => parse(value)),
   }
 }
