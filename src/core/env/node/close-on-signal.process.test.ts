@@ -1,4 +1,8 @@
 import assert from "node:assert/strict"
+import { once } from "node:events"
+import { connect as connectHttp2 } from "node:http2"
+import { connect } from "node:net"
+import { text } from "node:stream/consumers"
 import { test } from "node:test"
 import { start } from "../../../../verify/harness/processes.js"
 import { RunningTool } from "../../../../verify/harness/running-tool.js"
@@ -33,3 +37,58 @@ test("a later signal ends a process that is stuck", async () => {
   await tool.printed(/stuck/)
   assert.equal(await tool.end("SIGTERM"), 143)
 })
+
+/** Its server responds to `/slow` some time after the signal, and finishes no other request. */
+async function serving(module: string, parts: string, limits: object): Promise<[RunningTool, port: number]> {
+  const program = `
+    import { createServer } from "node:${module}"
+    import { closeOnSignalWithin } from ${JSON.stringify(new URL("./close-on-signal.js", import.meta.url))}
+    const server = createServer((request, response) => {
+      if (request.url === "/slow") process.once("SIGTERM", () => setTimeout(() => response.end("finished"), 200))
+      console.log("got", request.url)
+    })
+    server.on("upgrade", () => console.log("got /socket")).on("close", () => console.log("server"))
+    const limits = { streamsMs: 0, requestsMs: 1e6, ...${JSON.stringify(limits)} }
+    closeOnSignalWithin(limits, [${parts}, () => console.log("last")])
+    server.listen(0, "127.0.0.1", () => console.log("port", server.address().port))`
+  const tool = new RunningTool("the program", start(process.execPath, ["--input-type=module", "-e", program]))
+  return [tool, Number((await tool.printed(/port (\d+)/))[1])]
+}
+
+/** Resolves with all that the server has sent when it closes the connection. */
+function get(port: number, path: string, ...headers: string[]): Promise<string> {
+  const socket = connect(port, "127.0.0.1")
+  socket.write([`GET ${path} HTTP/1.1`, "Host: a", ...headers, "", ""].join("\r\n"))
+  return text(socket).catch(String)
+}
+
+for (const part of ["server", "() => void server.close()"])
+  test(`running requests finish, and event streams and WebSockets are closed: ${part}`, async () => {
+    const [tool, port] = await serving("http", part, {})
+    const slow = get(port, "/slow")
+    void get(port, "/events", "Accept: text/event-stream")
+    void get(port, "/socket", "Connection: Upgrade", "Upgrade: websocket")
+    await tool.printed(/(got .*\n){3}/)
+    assert.equal(await tool.end("SIGTERM"), 0)
+    assert.match(await slow, /Connection: close.*finished/s)
+    assert.match(tool.output, /server\nlast\n$/)
+  })
+
+test("a session of HTTP/2 ends after its running request", async () => {
+  const [tool, port] = await serving("http2", "server", {})
+  const session = connectHttp2(`http://127.0.0.1:${port}`)
+  const ended = Promise.all([text(session.request({ ":path": "/slow" })), once(session, "close")])
+  await tool.printed(/got/)
+  assert.equal(await tool.end("SIGTERM"), 0)
+  assert.equal((await ended)[0], "finished")
+})
+
+for (const module of ["http", "net"])
+  test(`a connection of node:${module} that does not finish is closed at the limit`, async () => {
+    const [tool, port] = await serving(module, "server", { requestsMs: 100 })
+    void get(port, "/never")
+    await tool.printed(/got/)
+    assert.equal(await tool.end("SIGTERM"), 0)
+    assert.match(tool.stderr, /still has connections after 100 ms/)
+    assert.match(tool.stdout, /last/)
+  })
