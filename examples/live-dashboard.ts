@@ -2,10 +2,15 @@
  * A live dashboard: a page that shows each new record of a topic once, also across restarts of the broker, and stores
  * notes in that topic.
  *
- * A proxy sends `/` to this server and `/api/` to the HTTP API. For nginx:
+ * A proxy sends `/` to this server, and exactly two paths to the HTTP API. With the whole API, a visitor could delete
+ * topics. For nginx and the topic `events`:
  *
  *   location / { proxy_pass http://127.0.0.1:3000; }
- *   location /api/ { proxy_pass http://127.0.0.1:8082/; }
+ *   location = /api/topics/events/stream { proxy_pass http://127.0.0.1:8082/topics/events/stream; }
+ *   location = /api/topics/events/messages { proxy_pass http://127.0.0.1:8082/topics/events/messages; }
+ *
+ * Each visitor can read all records of this topic, and with the last line store any record in it. So let the proxy
+ * check a login, unless the topic is public.
  *
  * The broker needs the address of the page: `ottla.http.allowed.origins=https://dashboard.example.com`. A proxy that
  * forwards the header Host needs `ottla.http.allowed.hosts=dashboard.example.com` instead.

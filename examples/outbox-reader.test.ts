@@ -1,34 +1,42 @@
 import assert from "node:assert/strict"
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
-import { tmpdir } from "node:os"
-import { join } from "node:path"
 import { createBroker } from "ottla/testing"
-import { sendOutbox } from "./outbox-reader.js"
+import { type Database, type Row, sendOutbox } from "./outbox-reader.js"
 import { test } from "./test-runner.js"
 
-test("every row of an outbox is sent once and in order, and new rows the next time", async () => {
-  await using broker = await createBroker({ topics: { mails: 1 } })
-  const directory = mkdtempSync(join(tmpdir(), "ottla-outbox-"))
-  try {
-    const [table, position] = [join(directory, "table"), join(directory, "position")]
-    const write = (count: number) =>
-      writeFileSync(
-        table,
-        Array.from({ length: count }, (_, index) =>
-          JSON.stringify({ id: index + 1, topic: "mails", key: "k", payload: { number: index + 1 } }),
-        ).join("\n"),
-      )
-    write(1_200)
-    assert.equal(await sendOutbox(broker.client(), table, position), 1_200)
-    assert.equal(await sendOutbox(broker.client(), table, position), 0)
-    write(1_201)
-    assert.equal(await sendOutbox(broker.client(), table, position), 1)
-    const numbers = (await broker.records("mails")).map(({ value }) => JSON.parse(String(value)).number)
-    assert.deepEqual(
-      numbers,
-      Array.from({ length: 1_201 }, (_, index) => index + 1),
-    )
-  } finally {
-    rmSync(directory, { recursive: true, force: true })
+/** Answers the two statements of the reader. It has only the rows of committed transactions. */
+class Outbox implements Database {
+  rows: Row[] = []
+
+  commit(ids: readonly string[]): void {
+    this.rows.push(...ids.map((id) => ({ id, topic: "mails", key: null, value: id })))
   }
+
+  async query(text: string, [value]: unknown[]): Promise<{ rows: Row[] }> {
+    if (text.startsWith("SELECT")) return { rows: this.rows.slice(0, value as number) }
+    this.rows = this.rows.filter(({ id }) => !(value as string[]).includes(id))
+    return { rows: [] }
+  }
+}
+
+test("each row is sent once, also if it is committed after rows with higher ids", async () => {
+  await using broker = await createBroker({ topics: { mails: 1 } })
+  const producer = broker.client().producer()
+  const outbox = new Outbox()
+  const early = Array.from({ length: 1_200 }, (_, index) => String(index + 2))
+  outbox.commit(early)
+  assert.equal(await sendOutbox(producer, outbox), 1_200)
+  outbox.commit(["1"])
+  assert.equal(await sendOutbox(producer, outbox), 1)
+  const values = (await broker.records("mails")).map(({ value }) => String(value))
+  assert.deepEqual(values, [...early, "1"])
+})
+
+test("a row that is not stored stays in the table", async () => {
+  await using broker = await createBroker()
+  const producer = broker.client().producer()
+  const outbox = new Outbox()
+  outbox.commit(["1"])
+  await producer.close()
+  await assert.rejects(sendOutbox(producer, outbox))
+  assert.equal(outbox.rows.length, 1)
 })

@@ -1,42 +1,40 @@
 /**
- * An outbox reader: sends the rows that a service has written to a table next to its own data as records, in order and
- * without gaps.
+ * An outbox reader for PostgreSQL. A service inserts its events into this table, in the same transaction as its data:
  *
- * The position in the table moves after the rows before it are stored. After a crash, the rows since the last position
- * are sent again. Consumers recognise these duplicates by the row id. In this example the table is a file with one line
- * of JSON per row.
+ *   CREATE TABLE outbox (id bigserial PRIMARY KEY, topic text NOT NULL, key text, value text NOT NULL);
+ *
+ * The reader sends the rows, and then deletes exactly these. It keeps no position such as the highest id: transactions
+ * commit in another order than they get their ids, so it would skip rows.
+ *
+ * After a crash or an error, rows can be sent again. Consumers recognise them by the header `outbox-id`.
+ *
+ * To keep the order of a key, run one reader at a time. Each writer must also lock the data of that key, as an UPDATE
+ * does, before it inserts the event.
  */
-import { existsSync } from "node:fs"
-import { readFile, rename, writeFile } from "node:fs/promises"
-import type { Client } from "ottla/client"
+import type { Producer } from "ottla/client"
 
-interface Row {
-  readonly id: number
+export interface Row {
+  readonly id: string
   readonly topic: string
-  readonly key: string
-  readonly payload: unknown
+  readonly key: string | null
+  readonly value: string
+}
+
+/** For example a `Pool` of the package pg. */
+export interface Database {
+  query(text: string, values: unknown[]): Promise<{ rows: Row[] }>
 }
 
 const rowsAtOnce = 500
 
-/** Sends the rows that were not sent yet. Resolves with their number. */
-export async function sendOutbox(client: Client, tablePath: string, positionPath: string): Promise<number> {
-  const position = existsSync(positionPath) ? Number(await readFile(positionPath, "utf8")) : 0
-  const lines = (await readFile(tablePath, "utf8")).split("\n").filter((line) => line !== "")
-  const rows = lines.map((line) => JSON.parse(line) as Row).filter(({ id }) => id > position)
-  await using producer = client.producer()
-  for (let first = 0; first < rows.length; first += rowsAtOnce) {
-    const some = rows.slice(first, first + rowsAtOnce)
-    await producer.sendAll(
-      some.map(({ id, topic, key, payload }) => ({
-        topic,
-        key,
-        value: JSON.stringify(payload),
-        headers: { "outbox-id": String(id) },
-      })),
-    )
-    await writeFile(`${positionPath}.new`, String(some.at(-1)!.id))
-    await rename(`${positionPath}.new`, positionPath)
+/** Sends rows until the table is empty, and resolves with their number. Call it again after a short pause. */
+export async function sendOutbox(producer: Producer, database: Database): Promise<number> {
+  let count = 0
+  for (;;) {
+    const { rows } = await database.query("SELECT id, topic, key, value FROM outbox ORDER BY id LIMIT $1", [rowsAtOnce])
+    if (rows.length === 0) return count
+    await producer.sendAll(rows.map(({ id, ...record }) => ({ ...record, headers: { "outbox-id": String(id) } })))
+    await database.query("DELETE FROM outbox WHERE id = ANY($1)", [rows.map(({ id }) => id)])
+    count += rows.length
   }
-  return rows.length
 }

@@ -2,7 +2,10 @@
  * A worker with retries: sends mails, tries again with growing delays, and stores those that still fail in a
  * dead-letter topic. `redrive` sends them back after the problem is fixed.
  *
- * The recipient is the key. Mails to one recipient stay in order, and a mail that fails delays no other recipient.
+ * The recipient is the key. A mail that fails delays the later mails to its recipient, and no others.
+ *
+ * A dead letter that is sent back arrives after newer mails. Work that must stay in order, such as changes to a
+ * database, needs `attempts: Infinity` and no dead-letter topic.
  */
 import { type Client, json, string, topic } from "ottla/client"
 

@@ -19,6 +19,7 @@ export function createWorkers(client: Client, { sendMail, reminderDelay }: Worke
         await sendMail({ to: order.email, subject: `We have your order ${order.id}` })
         await reminders.send(producer, { key, value: order, delay: reminderDelay })
       },
+      // One mail does not depend on another. Work that must stay in order needs endless retries instead.
       { retry: { attempts: 4, delay: "1s" }, deadLetterTopic: "confirmations.dead-letters" },
     )
 
