@@ -25,6 +25,12 @@ export const differences: readonly KnownDifference[] = [
         (label.includes("DeleteGroups v0") && ottla.includes('"errorCode":69') && kafka.includes('"errorCode":0'))),
   },
   {
+    // Kafka waits if the offset is in the newest segment, although the response cannot grow.
+    reason: "Ottla does not wait for the minimum bytes of a fetch if a partition has more records than fit",
+    matches: ({ label, ottla, kafka }) =>
+      label.includes("more than the log has") && ottla.replace('"hasWaited":false', '"hasWaited":true') === kafka,
+  },
+  {
     // Kafka resolves expressions asynchronously, and the member gets the result with one of its next heartbeats.
     reason: "Ottla returns the topics of an expression in the response to the heartbeat that sent it",
     matches: ({ label, ottla, kafka }) =>

@@ -92,7 +92,7 @@ const logAndBrokerMutants: readonly Mutant[] = [
   one(
     "serves beyond the high watermark",
     "broker/replication/partition-reads.js",
-    'const readableOffset = isolation === "read_uncommitted" ? highWatermark : isolation === "read_committed" ? lastStableOffset : log.writtenOffset;',
+    "const readableOffset = readableOffsetOf(log, isolation);",
     "const readableOffset = log.logEndOffset;",
   ),
   one(

@@ -130,8 +130,8 @@ export const transactionMutants: readonly Mutant[] = [
   one(
     "returns records of open transactions as committed",
     "broker/replication/partition-reads.js",
-    'isolation === "read_committed" ? lastStableOffset',
-    'isolation === "read_committed" ? highWatermark',
+    'isolation === "read_committed" ? log.lastStableOffset',
+    'isolation === "read_committed" ? log.highWatermark',
   ),
   one(
     "an open transaction does not limit readers of committed records",

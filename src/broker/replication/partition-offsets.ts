@@ -10,8 +10,9 @@ import type { Offset } from "../../core/base/ids.js"
 import type { ErrorCode } from "../../core/protocol/errors.js"
 import type { Reason } from "../storage/deletion-reasons.js"
 import type { Log } from "../storage/log.js"
+import { AdvanceListeners } from "./advance-listeners.js"
 import type { LeaderState, ReplicaBrokers } from "./leader-state.js"
-import { AdvanceListeners, OffsetWaiters } from "./waiters.js"
+import { OffsetWaiters } from "./waiters.js"
 
 /** The replica with these offsets. */
 export interface MeasuredReplica {
@@ -27,18 +28,17 @@ export class PartitionOffsets {
   /** Requests that wait until their records are committed (acks=all). */
   readonly acknowledged = new OffsetWaiters()
   /** Fetch requests that wait for records. */
-  readonly readers = new AdvanceListeners()
+  readonly readers: AdvanceListeners
   #safeHere: OffsetWaiters | undefined
   #deletedEverywhere: OffsetWaiters | undefined
-  /** The last offsets that were reported to the readers. */
-  #reportedWrittenOffset: Offset
+  /** The last one that was reported to the readers. */
   #reportedLogStartOffset: Offset
 
   constructor(
     private readonly replica: MeasuredReplica,
     private readonly brokers: ReplicaBrokers,
   ) {
-    this.#reportedWrittenOffset = replica.log.writtenOffset
+    this.readers = new AdvanceListeners(replica)
     this.#reportedLogStartOffset = replica.log.logStartOffset
   }
 
@@ -92,16 +92,12 @@ export class PartitionOffsets {
 
   /** The log has written or synced more records, or its start offset has changed. */
   logAdvanced(): void {
-    const { writtenOffset, logStartOffset } = this.replica.log
-    if (logStartOffset !== this.#reportedLogStartOffset) this.#logStartMoved()
+    if (this.replica.log.logStartOffset !== this.#reportedLogStartOffset) this.#logStartMoved()
     if (this.replica.leadership === undefined) {
       this.replica.followerAdvanced()
       return
     }
-    if (writtenOffset !== this.#reportedWrittenOffset) {
-      this.#reportedWrittenOffset = writtenOffset
-      this.readers.written()
-    }
+    this.readers.written()
     this.#safeHere?.reached(this.locallySafeOffset)
     this.advanceHighWatermark()
   }
@@ -123,7 +119,7 @@ export class PartitionOffsets {
     log.updateHighWatermark(offset)
     invariant(log.highWatermark === offset, "acknowledged records must be below the high watermark")
     this.acknowledged.reached(offset)
-    this.readers.committed(offset)
+    this.readers.committed()
   }
 
   /**
@@ -136,7 +132,7 @@ export class PartitionOffsets {
     if (offset <= before) return
     log.updateHighWatermark(offset)
     invariant(log.highWatermark >= before, "only a truncation lowers the high watermark")
-    if (log.highWatermark > before) this.readers.committed(log.highWatermark)
+    if (log.highWatermark > before) this.readers.committed()
   }
 
   /** Deletes the records below `offset`. Returns false if it is above the high watermark. */
@@ -163,7 +159,7 @@ export class PartitionOffsets {
 
   /** Appends from `endOffset` on were undone. */
   lost(endOffset: Offset, error: ErrorCode): void {
-    this.readers.lost(endOffset)
+    this.readers.changed()
     this.#failAppends(endOffset + 1, error)
   }
 

@@ -46,6 +46,14 @@ export interface ReadRequest {
 /** How far a reader may read. `written` is for followers: everything in the leader's file. */
 export type Isolation = "read_uncommitted" | "read_committed" | "written"
 
+export type LogEnds = Pick<Log, "logEndOffset" | "writtenOffset" | "highWatermark" | "lastStableOffset">
+
+/** Where the records end for a reader. */
+export function readableOffsetOf(log: LogEnds, isolation: Isolation): Offset {
+  if (isolation === "written") return log.writtenOffset
+  return isolation === "read_committed" ? log.lastStableOffset : log.highWatermark
+}
+
 export const failedRead = (errorCode: ErrorCode): PartitionRead => ({
   errorCode,
   highWatermark: -1,
@@ -92,12 +100,7 @@ export function readRecords(
   isolation: Isolation,
 ): PartitionRead | Promise<PartitionRead> {
   const { log, highWatermark, lastStableOffset, logStartOffset } = partition
-  const readableOffset =
-    isolation === "read_uncommitted"
-      ? highWatermark
-      : isolation === "read_committed"
-        ? lastStableOffset
-        : log.writtenOffset
+  const readableOffset = readableOffsetOf(log, isolation)
   const read: Draft = {
     errorCode: Errors.NONE,
     highWatermark,

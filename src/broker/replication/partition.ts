@@ -19,12 +19,19 @@ import {
   refusedAppend,
   silentListener,
 } from "../storage/log.js"
+import type { AdvanceListener } from "./advance-listeners.js"
 import { type FollowerFetch, LeaderState, type ReplicaBrokers } from "./leader-state.js"
-import { checkPosition, failedRead, type PartitionRead, type ReadRequest, readRecords } from "./partition-reads.js"
+import {
+  checkPosition,
+  failedRead,
+  type Isolation,
+  type PartitionRead,
+  type ReadRequest,
+  readRecords,
+} from "./partition-reads.js"
 import { PartitionOffsets } from "./partition-offsets.js"
 import { PartitionTransactions } from "./partition-transactions.js"
 import { laterEpochRemedy } from "./refused-leaderships.js"
-import type { AdvanceListener, ReaderKind } from "./waiters.js"
 
 /** What the partitions of a broker share. */
 export interface PartitionHome extends ReplicaBrokers {
@@ -382,7 +389,9 @@ export class Partition implements LogListener {
     // would need a third more processor time.
     const isCold = !this.#wasRead && !this.offsets.readers.hasConsumers
     const { nowMs, release } = options
-    return this.#log.append(batches, { origin: "replication", leaderEpoch: -1, nowMs, release, isCold })
+    const result = this.#log.append(batches, { origin: "replication", leaderEpoch: -1, nowMs, release, isCold })
+    if (result.ok) this.offsets.readers.appended(result.lastOffset + 1, batches.length)
+    return result
   }
 
   /** Appends verified batches of a mirror's source as the leader. They keep their offsets and epochs. */
@@ -535,12 +544,12 @@ export class Partition implements LogListener {
     return this.#log.endOffsetForEpoch(leaderEpoch)
   }
 
-  addAdvanceListener(listener: AdvanceListener, kind: ReaderKind): BagEntry<AdvanceListener> {
-    return this.offsets.readers.add(listener, kind)
+  addAdvanceListener(listener: AdvanceListener, isolation: Isolation): BagEntry<AdvanceListener> {
+    return this.offsets.readers.add(listener, isolation)
   }
 
-  removeAdvanceListener(entry: BagEntry<AdvanceListener>, kind: ReaderKind): void {
-    this.offsets.readers.remove(entry, kind)
+  removeAdvanceListener(entry: BagEntry<AdvanceListener>, isolation: Isolation): void {
+    this.offsets.readers.remove(entry, isolation)
   }
 
   onAdvance(): void {

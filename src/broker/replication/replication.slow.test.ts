@@ -64,7 +64,7 @@ test("records that a follower has fetched but not synced are not acknowledged", 
 test("a follower keeps records in memory only if it has consumers", async () => {
   await inReplicationWorld(async (t) => {
     await t.createTopic()
-    t.replica(2).addAdvanceListener({ advanced() {}, noted() {} }, "consumer")
+    t.replica(2).addAdvanceListener({ advanced() {}, changed() {}, noted() {} }, "read_uncommitted")
     await t.produceAll(3)
     await t.pass(1500)
     const isInMemory = async (id: number) => {
@@ -521,7 +521,7 @@ test("consumers of a follower hear when its own retention moves its log start", 
     await t.pass(1500)
     let heardStart = 0
     const hear = () => (heardStart = t.log(2).logStartOffset)
-    t.replica(2).addAdvanceListener({ advanced: hear, noted: hear }, "consumer")
+    t.replica(2).addAdvanceListener({ advanced: hear, changed: hear, noted: hear }, "read_uncommitted")
     await t.log(2).deleteOldSegments(Number.MAX_SAFE_INTEGER)
     assert.equal(heardStart, 6)
   })

@@ -145,7 +145,9 @@ export class ShareFetchRound implements Waiter {
     )
   }
 
+  /** Infinite: there are more records than the fetch has read. */
   #preparedBytes(served: readonly FetchTarget[], settings: ShareSettings): number {
+    if (served.filter(({ shared }) => shared!.unseen(settings) > 0).length > readsMax) return Number.POSITIVE_INFINITY
     return served.reduce((sum, { shared }) => sum + shared!.preparedBytes(settings), 0)
   }
 

@@ -10,7 +10,7 @@ import type { LeaderEpoch, Offset } from "../../core/base/ids.js"
 import type { Env, Timer } from "../../core/env/env.js"
 import { type ErrorCode, Errors } from "../../core/protocol/errors.js"
 import type { Partition } from "../replication/partition.js"
-import type { AdvanceListener } from "../replication/waiters.js"
+import type { AdvanceListener } from "../replication/advance-listeners.js"
 import type { ShareSettings, ShareSettingsOf } from "../requests/share-settings.js"
 import { type AcquiredRange, Acquisition, type Demand } from "./acquisition.js"
 import { Chunk, type ChunkBatch, type SearchedBatch } from "./chunk.js"
@@ -106,7 +106,8 @@ export class SharePartition implements AdvanceListener {
     private readonly onDropped: () => void,
   ) {
     this.leaderEpoch = partition.leaderEpoch
-    this.#listening = partition.addAdvanceListener(this, "consumer")
+    // The isolation of a group can change, so `offer` looks at its end whenever the high watermark moves.
+    this.#listening = partition.addAdvanceListener(this, "read_uncommitted")
     this.#loading = this.#load().catch(home.onBroken)
   }
 
@@ -144,7 +145,7 @@ export class SharePartition implements AdvanceListener {
     // Otherwise a group that begins at the end would miss the records that arrive before its next load.
     if (isNew) this.verify()
     this.#expire()
-    this.advanced(0)
+    this.changed()
   }
 
   #partsOf(window: DeliveryWindow, stateEpoch: number): Loaded {
@@ -162,7 +163,7 @@ export class SharePartition implements AdvanceListener {
       writer: new StateWriter(window, home.env.timers, write, (refusal) => this.drop(refusal)),
       endOffset: () => this.#endOffset(home.settings(key.groupId)),
       read: (offset, bytes) => home.chunks.read(partition, offset, bytes, home.settings(key.groupId).isolation),
-      changed: () => this.#changed(),
+      changed: () => this.#windowChanged(),
     }
     const dead = new DeadJobs(loaded, home.letters, home.onBroken)
     return { ...loaded, stateEpoch, dead, census: new JobCensus(loaded) }
@@ -186,7 +187,7 @@ export class SharePartition implements AdvanceListener {
     this.#loaded?.dead.stop()
     this.#timer?.cancel()
     this.home.chunks.forget(this)
-    this.partition.removeAdvanceListener(this.#listening, "consumer")
+    this.partition.removeAdvanceListener(this.#listening, "read_uncommitted")
     this.onDropped()
     for (const waiter of [...this.waiters]) waiter.wake()
   }
@@ -208,11 +209,13 @@ export class SharePartition implements AdvanceListener {
     void this.#loaded?.writer.confirm()
   }
 
-  advanced(bytes: number): void {
-    if (bytes === 0) {
-      if (this.partition.checkLeader(this.leaderEpoch) !== Errors.NONE) this.drop()
-      else this.#followLogStart()
-    }
+  advanced(): void {
+    this.offer()
+  }
+
+  changed(): void {
+    if (this.partition.checkLeader(this.leaderEpoch) !== Errors.NONE) this.drop()
+    else this.#followLogStart()
     this.offer()
   }
 
@@ -359,7 +362,7 @@ export class SharePartition implements AdvanceListener {
     if (refusal !== undefined) return refusal
     const renews = ranges.some((range) => range.acknowledgeTypes.includes(acknowledgeTypes.renew))
     if (renews) this.#expireIn(lockMs)
-    this.#changed()
+    this.#windowChanged()
     // A leader that was replaced must not renew a lock.
     return renews ? writer.confirm() : writer.flush()
   }
@@ -374,7 +377,7 @@ export class SharePartition implements AdvanceListener {
     const wallMs = clock.wallMs()
     const outcomes = jobs.map((job) => settleJob(loaded.window, job, renewed, wallMs))
     this.#expireIn(lockMs)
-    this.#changed()
+    this.#windowChanged()
     return (await loaded.writer.confirm()) ?? outcomes
   }
 
@@ -383,10 +386,10 @@ export class SharePartition implements AdvanceListener {
     if (window === undefined || window.sizes.acquired === 0) return
     followSession(window, memberId, change, this.home.env.clock.monotonicMs())
     this.#expireIn(0)
-    this.#changed()
+    this.#windowChanged()
   }
 
-  #changed(): void {
+  #windowChanged(): void {
     if (this.#droppedFor !== undefined) return
     this.#plan()
     void this.#loaded!.writer.flush()
@@ -416,6 +419,6 @@ export class SharePartition implements AdvanceListener {
     if (this.#droppedFor !== undefined) return
     this.#timerMs = Number.POSITIVE_INFINITY
     this.#expireIn(expireLocks(this.window!, this.home.env.clock.monotonicMs()))
-    this.#changed()
+    this.#windowChanged()
   }
 }

@@ -186,6 +186,18 @@ rule("a fetch waits for minBytes", async (q, t) => {
   assert.equal(await waiting, "0-1:1")
 })
 
+rule("a fetch does not wait for minBytes that are spread over more partitions than it reads", async (q, t) => {
+  const partitions = Array.from({ length: 40 }, (_, partition) => partition)
+  q.topicId = await t.createTopic("wide", partitions.length)
+  for (const partition of partitions) {
+    await q.initialize(1, -1, partition)
+    await t.produce("a", { topic: "wide", partition })
+  }
+  const beganMs = t.world.nowMs
+  await (await q.member(partitions)).acquire({ minBytes: partitions.length * batchOf(["a"]).length, maxWaitMs: 5000 })
+  assert.ok(t.world.nowMs - beganMs < 1000)
+})
+
 rule(
   "a group that begins at the end keeps this offset while it has no members",
   async (q) => {

@@ -85,7 +85,7 @@ test("a fetch that waits for bytes responds when they are available, not before"
   })
 })
 
-test("available records that do not fit count for minBytes, up to the limit of the partition", async () => {
+test("a fetch waits for minBytes only if all available records fit", async () => {
   await inBrokerWorld(async (t) => {
     await t.createTopic()
     for (let number = 0; number < 5; number++) await t.produce("x".repeat(300))

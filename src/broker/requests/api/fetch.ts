@@ -4,7 +4,7 @@
  * Behaviour: partitions are read in the requested order; a session moves partitions with data to the end. The first one
  *            with records returns at least one whole batch of any size. Batches are never decoded. A request that finds
  *            less than `minBytes` waits until there is enough, something else changes, or `maxWaitMs` is over.
- *            Available data that does not fit counts for `minBytes`. A request with a replica id comes from a follower:
+ *            It does not wait if there are more records than fit. A request with a replica id comes from a follower:
  *            it reads up to the end of the leader's file, and reports the follower's position. The next request of a
  *            follower ends the wait of the previous one. Followers do not get records that are only in the object
  *            store (KIP-405).
@@ -20,7 +20,7 @@ import { fetch } from "../../../core/protocol/messages/fetch.js"
 import { finalSessionEpoch, initialSessionEpoch } from "../../../core/protocol/session-epochs.js"
 import type { Partition } from "../../replication/partition.js"
 import { FetchingConnection } from "../fetch/fetching-connection.js"
-import { followerOf, Reading } from "../fetch/reading.js"
+import { consumerIsolationOf, followerOf, Reading } from "../fetch/reading.js"
 import { responseOf } from "../fetch/response.js"
 import { type FetchSession, noSessionId } from "../fetch/sessions.js"
 import type { Check, FetchRequest, WatchList } from "../fetch/watch-list.js"
@@ -31,13 +31,15 @@ export const fetchHandler = handler(fetch, (services, request, context) => {
   const { version, identity } = context
   const connection = FetchingConnection.of(services, context.connection)
   const isFollower = followerOf(request) >= 0
+  const isolation = isFollower ? "written" : consumerIsolationOf(request)
   if (request.sessionEpoch === initialSessionEpoch || request.sessionEpoch === finalSessionEpoch) {
     fetchSessions.close(request.sessionId, identity.principal)
-    const list = connection.listFor(request, version, isFollower ? "follower" : "consumer")
+    const list = connection.listFor(request, version, isolation)
     new FetchRound(services, request, context, connection, list, undefined).start()
   } else {
     const session = fetchSessions.continue(request, version >= 13, identity.principal, context.beganMs)
     if (typeof session === "number") return { errorCode: session, sessionId: noSessionId, responses: [] }
+    session.list.followIsolation(isolation)
     new FetchRound(services, request, context, connection, session.list, session).start()
   }
   return isFollower ? acceptedForLater : respondsLater
@@ -124,10 +126,10 @@ class FetchRound extends Expiring implements Deferred {
     return availableBytes >= Math.min(this.request.minBytes, maxBytes)
   }
 
-  /** See `AdvanceListener`. */
-  advanced(bytes: number): void {
+  /** More bytes have become readable during the wait. */
+  addBytes(bytes: number): void {
     this.#reading.availableBytes += bytes
-    if (bytes === 0 || this.#hasEnough) this.wake()
+    if (this.#hasEnough) this.wake()
   }
 
   expire(): void {

@@ -15,7 +15,7 @@ test("a connection keeps its partitions only while it goes on fetching", async (
     const request = fetch.request.create({ topics: [] })
     const listAfter = async (ms: number) => {
       await world.sleep(ms)
-      const list = fetching.listFor(request, 12, "consumer")
+      const list = fetching.listFor(request, 12, "read_uncommitted")
       fetching.keep(list, request, 12)
       return list
     }

@@ -6,7 +6,7 @@
  */
 import { Bag } from "../../../core/base/bag.js"
 import { Expiring } from "../../../core/env/deadline-queue.js"
-import type { ReaderKind } from "../../replication/waiters.js"
+import type { Isolation } from "../../replication/partition-reads.js"
 import type { RequestConnection, Services } from "../services.js"
 import { type FetchRequest, WatchList } from "./watch-list.js"
 
@@ -24,7 +24,7 @@ export class FetchingConnection extends Expiring {
   /** Monotonic time. */
   #keptUntilMs = 0
   /** Of the request that has left the list. Its checks are true only for the same values. */
-  readonly #keptFor = { version: -1, isolationLevel: -1, rackId: "" }
+  readonly #keptFor = { version: -1, rackId: "" }
 
   private constructor(
     private readonly services: Timing,
@@ -43,29 +43,24 @@ export class FetchingConnection extends Expiring {
   }
 
   /** Returns a list with the partitions of the request. It belongs to the caller until `keep`. */
-  listFor(request: FetchRequest, version: number, kind: ReaderKind): WatchList {
+  listFor(request: FetchRequest, version: number, isolation: Isolation): WatchList {
     const kept = this.#kept
     this.#kept = undefined
     const before = this.#keptFor
-    const fits =
-      kept?.kind === kind &&
-      version === before.version &&
-      request.isolationLevel === before.isolationLevel &&
-      request.rackId === before.rackId
+    const fits = kept?.isolation === isolation && version === before.version && request.rackId === before.rackId
     if (!fits) kept?.end()
-    const list = fits ? kept : new WatchList(kind, version >= 13)
+    const list = fits ? kept : new WatchList(isolation, version >= 13)
     list.replace(request.topics)
     return list
   }
 
-  keep(list: WatchList, { isolationLevel, rackId }: FetchRequest, version: number): void {
+  keep(list: WatchList, { rackId }: FetchRequest, version: number): void {
     if (this.isClosed || this.#kept !== undefined) {
       list.end()
       return
     }
     this.#kept = list
     this.#keptFor.version = version
-    this.#keptFor.isolationLevel = isolationLevel
     this.#keptFor.rackId = rackId
     this.#keptUntilMs = this.services.env.clock.monotonicMs() + keptMsMax
     if (!this.hasDeadline) this.services.deadlines.add(this, this.#keptUntilMs)

@@ -21,11 +21,14 @@ import type { Asked, Check, FetchRequest, Locator, WatchedPartition, WatchList }
 export const followerOf = ({ replicaId, replicaState }: FetchRequest): BrokerId =>
   replicaId >= 0 ? replicaId : Math.max(-1, replicaState.replicaId)
 
+export const consumerIsolationOf = ({ isolationLevel }: FetchRequest): ConsumerIsolation =>
+  isolationLevel === 1 ? "read_committed" : "read_uncommitted"
+
 const none: readonly never[] = []
 
 export class Reading implements Locator {
   checks: readonly Check[] = none
-  /** Bytes that count for `minBytes`: also those of records that are there and did not fit. */
+  /** Bytes that count for `minBytes`: those that were read, and those that have become readable since. */
   availableBytes = 0
   /** Waiting cannot improve the response. */
   isFinal = false
@@ -48,7 +51,7 @@ export class Reading implements Locator {
     private readonly list: WatchList,
   ) {
     this.replicaId = followerOf(request)
-    this.isolation = request.isolationLevel === 1 ? "read_committed" : "read_uncommitted"
+    this.isolation = consumerIsolationOf(request)
     this.maxBytes = Math.min(request.maxBytes, services.limits.fetchBytesMax)
     const isUnrestricted = this.replicaId >= 0 || services.authorizer.isUnrestricted(context.identity)
     this.#access = isUnrestricted ? undefined : accessOf(services, context)
@@ -161,10 +164,10 @@ export class Reading implements Locator {
     if (read.isRemote === true) this.#reserveRemote(check, index)
     const bytes = check.recordBytes
     const hasMore = (read.records?.nextOffset ?? fetchOffset) < read.readableOffset
-    if (this.replicaId < 0) this.availableBytes += hasMore ? Math.max(bytes, partitionMaxBytes) : bytes
-    else {
-      // Records that did not fit do not count for a follower, because a quota may hold them back.
-      this.availableBytes += bytes
+    this.availableBytes += bytes
+    // A reader with a backlog does not wait. A follower that got nothing does, because a quota may hold its records back.
+    if (hasMore && (this.replicaId < 0 || bytes > 0)) this.isFinal = true
+    if (this.replicaId >= 0) {
       const hadOnlyRest = this.#bytes > 0 && this.maxBytes - this.#bytes < partitionMaxBytes
       if (hadOnlyRest && read.records !== undefined) {
         // Consumers get Kafka's order. Two partitions can almost fill each of the small responses to a follower.

@@ -22,7 +22,7 @@ const requestOf = (topic: string, count: number) => ({
 })
 
 function begin(sessions: FetchSessions, request: ReturnType<typeof requestOf>, nowMs = 0): number {
-  const list = new WatchList("consumer", false)
+  const list = new WatchList("read_uncommitted", false)
   list.replace(request.topics)
   return sessions.begin(list, request, undefined, "User:a", nowMs)
 }

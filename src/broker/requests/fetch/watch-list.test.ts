@@ -3,7 +3,7 @@ import { test } from "node:test"
 import { zeroUuid } from "../../../core/base/ids.js"
 import { fetch } from "../../../core/protocol/messages/fetch.js"
 import type { Partition } from "../../replication/partition.js"
-import { AdvanceListeners } from "../../replication/waiters.js"
+import { AdvanceListeners } from "../../replication/advance-listeners.js"
 import { type Check, type WatchedPartition, WatchList } from "./watch-list.js"
 
 /** Each partition is its index, or its index and the fetch offset. */
@@ -16,9 +16,10 @@ function requestOf(...named: (number | [number, number])[]) {
 }
 
 function reader(kind: "consumer" | "follower") {
-  const list = new WatchList(kind, false)
+  const list = new WatchList(kind === "follower" ? "written" : "read_uncommitted", false)
+  const log = { logEndOffset: 0, writtenOffset: 0, highWatermark: 0, lastStableOffset: 0 }
   const replicas = [0, 1, 2].map(() => {
-    const readers = new AdvanceListeners()
+    const readers = new AdvanceListeners({ log })
     const [addAdvanceListener, removeAdvanceListener] = [readers.add.bind(readers), readers.remove.bind(readers)]
     return { readers, isStopped: false, addAdvanceListener, removeAdvanceListener }
   })
@@ -47,7 +48,7 @@ test("a repeated request reads only the partitions that have changed or have ano
   const { list, replicas, located, take } = reader("consumer")
   list.replace(requestOf(0, 1, 2).topics)
   assert.deepEqual(take().read, [0, 1, 2])
-  replicas[2]!.readers.committed(1)
+  replicas[2]!.readers.committed()
   list.replace(requestOf(2, 0, [1, 5]).topics)
   const { checks, read } = take()
   assert.deepEqual(

@@ -13,9 +13,9 @@ import type { Offset, Uuid } from "../../../core/base/ids.js"
 import { Errors, type ErrorCode } from "../../../core/protocol/errors.js"
 import type { RequestOf } from "../../../core/protocol/message.js"
 import type { fetch } from "../../../core/protocol/messages/fetch.js"
+import type { Advance, AdvanceListener } from "../../replication/advance-listeners.js"
 import type { Partition } from "../../replication/partition.js"
-import { failedRead, type PartitionRead } from "../../replication/partition-reads.js"
-import type { AdvanceListener, ReaderKind } from "../../replication/waiters.js"
+import { failedRead, type Isolation, type PartitionRead } from "../../replication/partition-reads.js"
 
 export type FetchRequest = RequestOf<typeof fetch>
 /** The position and the limits that a reader has sent for a partition. */
@@ -99,9 +99,9 @@ export class WatchedPartition implements AdvanceListener {
   }
 
   watch(partition: Partition | undefined): void {
-    this.#partition?.removeAdvanceListener(this.#listening!, this.list.kind)
+    this.#partition?.removeAdvanceListener(this.#listening!, this.list.isolation)
     this.#partition = partition
-    this.#listening = partition?.addAdvanceListener(this, this.list.kind)
+    this.#listening = partition?.addAdvanceListener(this, this.list.isolation)
   }
 
   /** The check has found that the reader has all records. It counts unless a later request has named the partition. */
@@ -114,10 +114,23 @@ export class WatchedPartition implements AdvanceListener {
     this.watch(undefined)
   }
 
-  advanced(bytes: number): void {
-    this.list.touch(this)
-    this.list.hasAdvanced = true
-    this.list.waiting?.advanced(bytes)
+  advanced({ endOffset, bytes }: Advance): void {
+    // A reader can be ahead of its end: inside an open transaction, or on a follower.
+    if (endOffset <= this.asked.fetchOffset) this.noted()
+    else this.#tellWaiting(bytes)
+  }
+
+  changed(): void {
+    this.#tellWaiting(undefined)
+  }
+
+  /** Without a number of bytes, the wait ends. */
+  #tellWaiting(bytes: number | undefined): void {
+    const { list } = this
+    list.touch(this)
+    list.hasAdvanced = true
+    if (bytes === undefined) list.waiting?.wake()
+    else list.waiting?.addBytes(bytes)
   }
 
   noted(): void {
@@ -139,14 +152,15 @@ export class WatchList {
   /** A change since the last check would have ended a wait. */
   hasAdvanced = false
   /** The request that waits for a change. */
-  waiting: Pick<AdvanceListener, "advanced"> | undefined = undefined
+  waiting: { addBytes(bytes: number): void; wake(): void } | undefined = undefined
   /** The number of the last request. */
   requests = 0
   #acls: object | undefined
   #identity: object | undefined
 
   constructor(
-    readonly kind: ReaderKind,
+    /** Only `followIsolation` changes it. */
+    public isolation: Isolation,
     readonly usesTopicIds: boolean,
   ) {}
 
@@ -163,7 +177,7 @@ export class WatchList {
       for (const asked of each.partitions) {
         const watched = topic.partitions.get(asked.partition) ?? this.#add(topic, asked)
         // Each request of a follower shows that it is still there.
-        if (this.kind === "follower" || !isSamePosition(asked, watched.asked)) watched.isTouched = true
+        if (this.isolation === "written" || !isSamePosition(asked, watched.asked)) watched.isTouched = true
         watched.asked = asked
         watched.isNamed = watched.isDirty = true
         watched.isOnlyBehind = false
@@ -248,6 +262,17 @@ export class WatchList {
     if (acls === this.#acls && identity === this.#identity) return
     this.#acls = acls
     this.#identity = identity
+    this.#unwatchAll()
+  }
+
+  /** Each request has its own isolation, also within a session. With another one, all partitions have another end. */
+  followIsolation(isolation: Isolation): void {
+    if (isolation === this.isolation) return
+    this.#unwatchAll()
+    this.isolation = isolation
+  }
+
+  #unwatchAll(): void {
     for (const watched of this.#all()) {
       watched.watch(undefined)
       this.touch(watched)
@@ -313,7 +338,7 @@ export class WatchList {
 
   end(): void {
     for (const watched of this.#all()) watched.forget()
-    this.waiting?.advanced(0)
+    this.waiting?.wake()
   }
 }
 
