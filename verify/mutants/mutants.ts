@@ -20,6 +20,7 @@ import { transactionMutants } from "./transaction-mutants.js"
 import { failBackMutants } from "./fail-back-mutants.js"
 import { translatedMirrorMutants } from "./translated-mirror-mutants.js"
 import { restoreMutants } from "./restore-mutants.js"
+import { waitsMutants } from "./waits-mutants.js"
 
 export interface MutantEdit {
   /** Path below `src/` in the built program. */
@@ -50,6 +51,7 @@ export interface Mutant {
     | "fail-back"
     | "translated-mirror"
     | "restore"
+    | "waits"
   /** Runs only seeds whose options contain these words, such as a story of the operations workload. */
   readonly story?: string
   /** The test file that finds the fault, from `found-by-tests.ts`. */
@@ -315,6 +317,7 @@ export const mutants: readonly Mutant[] = [
   ...failBackMutants,
   ...translatedMirrorMutants,
   ...restoreMutants,
+  ...waitsMutants,
   ...clusterMutants,
   ...operationsMutants,
 ].map((mutant) => ({ ...mutant, test: testOf.get(mutant.name) }))

@@ -22,6 +22,7 @@ const shares: Readonly<Record<string, number>> = {
   journal: 1,
   broker: 2,
   groups: 2,
+  reading: 1,
   queue: 1,
   transactions: 2,
   streams: 2,
@@ -35,6 +36,7 @@ const shares: Readonly<Record<string, number>> = {
   tiered: 1,
   share: 1,
   operations: 3,
+  waits: 1,
 }
 const failuresMaxDefault = 5
 const batchStackFrames = 3

@@ -21,6 +21,7 @@ import { tieredWorkload } from "../workloads/tiered-workload.js"
 import { transactionWorkload } from "../workloads/transaction-workload.js"
 import { translatedMirrorWorkload } from "../workloads/translated-mirror-workload.js"
 import { failBackWorkload } from "../workloads/fail-back-workload.js"
+import { waitsWorkload } from "../workloads/waits-workload.js"
 import { runSeed, type SeedResult, type Workload } from "../workloads/workload.js"
 import { readState } from "../../src/client/admin/placement/read-state.js"
 import { recover } from "../../src/programs/cli/cluster/recover.js"
@@ -54,6 +55,7 @@ export const workloads: readonly Workload[] = [
       return count === 1 ? [{}] : brokersOfMachine(env, config, count)
     },
   }),
+  waitsWorkload,
 ]
 
 const logLinesShown = 40

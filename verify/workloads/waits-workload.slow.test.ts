@@ -1,0 +1,4 @@
+import { waitsWorkload } from "./waits-workload.js"
+import { workloadConformance } from "./workload.conformance.js"
+
+workloadConformance("waits", waitsWorkload, { good: 6 })
