@@ -10,10 +10,14 @@ import { relayClient } from "../protocol/messages/relay-client.js"
 import { saslAuthenticate } from "../protocol/messages/sasl-authenticate.js"
 import { saslHandshake } from "../protocol/messages/sasl-handshake.js"
 import type { ConnectionSecurity, SaslLogin } from "../security/connection-security.js"
+import { SecuritySettingError } from "../security/settings.js"
 import { type Denial, type PeerAddress, PeerError } from "./peer.js"
 
 /** Messages of one login. SCRAM has two. */
 const messagesMax = 16
+
+/** Logins that a peer has accepted. All connections of a client use the same object. */
+const provenLogins = new WeakSet<SaslLogin>()
 
 export interface LoginChannel {
   readonly address: PeerAddress
@@ -32,7 +36,9 @@ const denied = (channel: LoginChannel, what: string, denial: Denial = "SASL_AUTH
 export async function logIn(channel: LoginChannel, login: SaslLogin): Promise<number> {
   await chooseMechanism(channel, login.mechanism)
   try {
-    return await exchangeMessages(channel, login)
+    const lifetimeMs = await exchangeMessages(channel, login)
+    provenLogins.add(login)
+    return lifetimeMs
   } catch (error) {
     if (error instanceof PeerError) throw error
     const what = `needs a login, but ${login.mechanism} has failed: ${error instanceof Error ? error.message : error}`
@@ -54,11 +60,25 @@ async function chooseMechanism(channel: LoginChannel, mechanism: string): Promis
     )
 }
 
+/**
+ * Gets the first message, for which a mechanism fetches its credentials. If the login has worked before, an error here
+ * becomes a NetworkError and is retried: the source of the credentials is probably away for a while.
+ */
+async function begin({ address }: LoginChannel, login: SaslLogin) {
+  try {
+    const exchange = login.begin(address)
+    return { exchange, first: await exchange.next(undefined) }
+  } catch (error) {
+    if (!provenLogins.has(login) || error instanceof SecuritySettingError) throw error
+    throw new NetworkError("EAGAIN", error instanceof Error ? error.message : String(error))
+  }
+}
+
 async function exchangeMessages(channel: LoginChannel, login: SaslLogin): Promise<number> {
-  const exchange = login.begin(channel.address)
+  const { exchange, first } = await begin(channel, login)
   let last: ResponseOf<typeof saslAuthenticate> | undefined
   for (let sent = 0; sent <= messagesMax; sent++) {
-    const authBytes = await exchange.next(last && Buffer.from(last.authBytes))
+    const authBytes = last === undefined ? first : await exchange.next(Buffer.from(last.authBytes))
     if (authBytes === undefined) return Number(last?.sessionLifetimeMs ?? 0)
     last = await channel.ask(saslAuthenticate, { authBytes })
     if (last.errorCode !== Errors.NONE)

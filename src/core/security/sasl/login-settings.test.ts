@@ -53,7 +53,10 @@ test("connections share a token, which is replaced before it expires and kept wh
   assert.match(await first(170_000), /Bearer t2/)
   await assert.rejects(first(180_000), { name: "NetworkError" })
   state.status = 401
-  await assert.rejects(first(190_000), { name: "Error", message: /status 401 \(invalid_client\) and no token$/ })
+  await assert.rejects(first(190_000), {
+    name: "SecuritySettingError",
+    message: /status 401 \(invalid_client\) and no token$/,
+  })
 })
 
 test("a token file is read for each login", async () => {

@@ -11,6 +11,8 @@ const refreshShare = 0.75
 const assumedLifetimeMs = 60_000
 /** After a failure, the provider is not asked again for this time. */
 const retryPauseMs = 1000
+/** With these, a provider refuses the credentials or the scope. */
+const refusalStatuses: readonly number[] = [400, 401, 403]
 
 export interface ClientCredentials {
   /** The URL at which the identity provider issues tokens. */
@@ -56,7 +58,7 @@ export class TokenEndpoint {
     this.#name = `the token endpoint ${url.origin}${url.pathname}`
   }
 
-  /** Rejects with NetworkError if a later attempt may succeed. */
+  /** Rejects with NetworkError if the provider is not available, and with SecuritySettingError if it refuses. */
   token(): Promise<string> {
     if (this.#current === undefined || this.#env.clock.monotonicMs() >= this.#refreshMs) this.#current = this.#refresh()
     return this.#current
@@ -104,7 +106,8 @@ export class TokenEndpoint {
     if (status >= 300 || typeof value !== "string") {
       // Only the code is shown, because a description may repeat the secret.
       const code = typeof error === "string" && /^\w{1,40}$/.test(error) ? ` (${error})` : ""
-      throw new Error(`${this.#name} responded with status ${status}${code} and no token`)
+      const message = `${this.#name} responded with status ${status}${code} and no token`
+      throw refusalStatuses.includes(status) ? new SecuritySettingError(message) : new Error(message)
     }
     const { exp } = fieldsOf(Buffer.from(value.split(".")[1] ?? "", "base64url"))
     const lifetimesMs = [Number(seconds) * 1000, Number(exp) * 1000 - clock.wallMs()].filter((ms) => ms > 0)
