@@ -91,3 +91,11 @@ groups:
         annotations:
           summary: "Node {{ $labels.node }} refuses producers with {{ $labels.error }}."
           remedy: "Find the topic in `ottla_topic_failed_produce_requests_total`, and correct its settings or its producer."
+
+      # The part after `or` finds the first letters of a new topic, whose counter was never scraped at 0.
+      - alert: OttlaDeadLetters
+        expr: sum by (job, topic) (increase(ottla_topic_dead_letters_total[60m]) > 0 or (ottla_topic_dead_letters_total > 0 unless last_over_time(ottla_topic_dead_letters_total[1440m] offset 60m)))
+        labels: { severity: warning }
+        annotations:
+          summary: "Handlers have failed: {{ $labels.topic }} has got dead letters in the last hour."
+          remedy: "Read the reasons with `ottla queue peek GROUP` or in the console. Remove the cause, and send the dead letters back or drop them. The alert ends an hour after the last one."

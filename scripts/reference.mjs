@@ -150,7 +150,7 @@ Check that \`up\` is 1 for each node. A job that has never reached a node, for e
 
 ${table(["alert", "remedy"], alerts)}
 
-These rules do not watch applications. For consumers and [SQL queries](query-service.md#records-that-fail), add a rule with your own limit, such as \`ottla_group_lag_max_seconds > 600\`.
+Of applications, these rules watch only the [dead letters](../reference/queues.md#where-dead-letters-show). For consumers and [SQL queries](query-service.md#records-that-fail), add a rule with your own limit, such as \`ottla_group_lag_max_seconds > 600\`.
 
 [dashboards/ottla.json](../../dashboards/ottla.json) is a Grafana dashboard with all [metrics](../reference/metrics.md). If you have rules and dashboards for Apache Kafka, look up [the counterparts of its metrics](../reference/kafka-metrics.md).
 `

@@ -37,6 +37,7 @@ const diskMiB = 200
 
 interface Site {
   readonly cluster: Cluster
+  readonly client: Client
   readonly admin: Admin
   readonly prometheus: Prometheus
   /** Of node 3. */
@@ -55,6 +56,15 @@ interface Fault {
 
 /** Each continues from the state that the one before has left. */
 const faults: readonly Fault[] = [
+  {
+    alerts: ["OttlaDeadLetters"],
+    async cause({ admin, client }) {
+      await admin.createTopics([{ name: "orders", partitions: 1 }])
+      await client.producer().send({ topic: "orders", value: "tea" })
+      await using consumer = client.consumer({ group: "billing", topics: ["orders"], until: "latest" })
+      await consumer.run(() => Promise.reject(new Error("declined")), { deadLetterTopic: "unpaid" })
+    },
+  },
   {
     alerts: ["OttlaProducersRefused"],
     cause: ({ admin }) => setTopic(admin, "load", "max.message.bytes", "100"),
@@ -188,11 +198,11 @@ async function tryExpressions(prometheus: Prometheus): Promise<string> {
   return `${ofDashboard.length} expressions of the dashboard and ${ofTable.length} of the table are valid`
 }
 
-async function underLoad(site: Site, client: Client): Promise<string> {
+async function underLoad(site: Site): Promise<string> {
   await site.admin.createTopics([{ name: "load", partitions: 3 }])
   await until("all nodes are scraped", async () => (await site.prometheus.query("up == 1")).length === 3)
   const stop = new AbortController()
-  const producing = produce(client, stop.signal)
+  const producing = produce(site.client, stop.signal)
   const lines: string[] = []
   try {
     lines.push(await restartInTurn(site), await tryExpressions(site.prometheus))
@@ -231,10 +241,14 @@ export const alerts: Check = {
     const client = new Client({ bootstrap: cluster.bootstrap, logger: {} })
     try {
       await cluster.start()
-      return await underLoad(
-        { cluster, admin: client.admin(), prometheus, disk: directories[2]!, runnerTarget },
+      return await underLoad({
+        cluster,
         client,
-      )
+        admin: client.admin(),
+        prometheus,
+        disk: directories[2]!,
+        runnerTarget,
+      })
     } finally {
       await client.close()
       await prometheus.process.kill()

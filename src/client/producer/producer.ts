@@ -219,6 +219,14 @@ export class Producer implements AsyncDisposable {
   }
 
   /**
+   * The client allows the creation of missing topics.
+   * @internal
+   */
+  get createsTopics(): boolean {
+    return this.cluster.options.allowAutoTopicCreation
+  }
+
+  /**
    * Records wait for memory or for their topic.
    * @internal
    */

@@ -1,4 +1,4 @@
-/** Creates a topic for the dead letters or the retries of a queue, as durable as the topics of its jobs. */
+/** Creates a topic for the dead letters or the retries of a group, as durable as the topics that it reads. */
 import { letterTopicFor, type TopicDurability, weaknesses } from "../../core/config/letter-topics.js"
 import type { Env } from "../../core/env/env.js"
 import type { Admin } from "../admin/admin.js"

@@ -23,18 +23,18 @@ const strengths: Readonly<Record<string, (value: string) => number>> = {
   [sizeSetting]: Number,
 }
 
-/** The setting of a group with the topic that its newest worker has named. */
+/** The setting of a group with the topic that its newest worker or consumer has named. */
 export const lettersSetting = "ottla.queue.dead.letter.topic"
 
 /** Between the group and the topic in the name of a retry topic. */
 export const retryInfix = ".redriven."
 
-const suffix = ".dead-letters"
+export const lettersSuffix = ".dead-letters"
 const topicLengthMax = 249
 
 /** Characters that the name of a topic cannot have become "_". */
 export const defaultDeadLetterTopic = (group: string): string =>
-  group.replace(/[^\w.-]/g, "_").slice(0, topicLengthMax - suffix.length) + suffix
+  group.replace(/[^\w.-]/g, "_").slice(0, topicLengthMax - lettersSuffix.length) + lettersSuffix
 
 /** A topic without the policy `delete` has no retention, whatever the setting says. */
 const effective = ({ settings }: TopicDurability): Readonly<Record<string, string>> =>

@@ -77,6 +77,11 @@ export const metrics = {
     ["node", "topic"],
     "Records that this broker appended as the leader.",
   ),
+  ottla_topic_dead_letters_total: metric(
+    "counter",
+    ["node", "topic"],
+    "Records that this broker appended as the leader of a dead-letter topic: one whose name ends in `.dead-letters`, or that a queue or a consumer has named.",
+  ),
   ottla_topic_failed_produce_requests_total: metric(
     "counter",
     ["node", "topic"],

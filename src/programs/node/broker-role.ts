@@ -465,7 +465,7 @@ export class BrokerRole {
     const { env, nodeId } = this.options.node
     collectMetadata(samples, this.#metadata.image, nodeId)
     const slices = new WorkSlices(env.timers)
-    await collectPartitions(samples, this.replicas, slices)
+    await collectPartitions(samples, this.replicas, this.#metadata.image, slices)
     for (const part of this.#parts) await part.collect(samples, slices)
   }
 

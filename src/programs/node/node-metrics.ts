@@ -1,5 +1,7 @@
 /** Collects the metrics of a broker's partitions, directories, metadata and transactions on request, in short turns. */
 import type { MetadataImage } from "../../broker/metadata/image.js"
+import { namedLetterTopics } from "../../broker/metadata/queues.js"
+import { lettersSuffix } from "../../core/config/letter-topics.js"
 import type { Samples } from "../../core/observe/exposition.js"
 import type { WorkSlices } from "../../core/observe/work-slices.js"
 import type { Partition, TopicTraffic } from "../../broker/replication/partition.js"
@@ -9,7 +11,12 @@ import { endReasons } from "../../broker/coordinator/transaction/transaction-sha
 import type { LogCleaner } from "../../broker/storage/compaction/log-cleaner.js"
 import type { LogManager } from "../../broker/storage/log-manager.js"
 
-export async function collectPartitions(samples: Samples, replicas: ReplicaManager, slices: WorkSlices): Promise<void> {
+export async function collectPartitions(
+  samples: Samples,
+  replicas: ReplicaManager,
+  image: MetadataImage,
+  slices: WorkSlices,
+): Promise<void> {
   const topics = new Map<string, TopicTraffic>()
   let count = 0
   let led = 0
@@ -35,9 +42,12 @@ export async function collectPartitions(samples: Samples, replicas: ReplicaManag
     if (isr.length < minIsr) underMinIsr++
     if (isr.length === minIsr) atMinIsr++
   }
+  const letterTopics = namedLetterTopics(image)
   for (const [topic, { bytesIn, recordsIn, bytesOut, failedWrites, failedBytes }] of topics) {
     samples.add("ottla_topic_bytes_in_total", bytesIn, { topic })
     samples.add("ottla_topic_records_in_total", recordsIn, { topic })
+    if (topic.endsWith(lettersSuffix) || letterTopics.has(topic))
+      samples.add("ottla_topic_dead_letters_total", recordsIn, { topic })
     samples.add("ottla_topic_bytes_out_total", bytesOut, { topic })
     samples.add("ottla_topic_failed_produce_requests_total", failedWrites, { topic })
     samples.add("ottla_topic_rejected_bytes_total", failedBytes, { topic })

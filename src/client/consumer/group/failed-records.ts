@@ -12,11 +12,13 @@ import { ClientError, ConfigError, optionError } from "../../errors.js"
 import { checkedOptions } from "../../option-names.js"
 import { limitOption } from "../../options.js"
 import type { Producer } from "../../producer/producer.js"
-import { thrownText } from "../../thrown-text.js"
 import type { ConsumerRecord } from "../record.js"
 import type { Duration } from "../../duration.js"
 import type { ReleasedRetryOptions } from "../../released-names.js"
 import { CodecError } from "../../topic.js"
+import { FailureLog, type Place } from "./failure-log.js"
+import { causesOf, stackOf, textOf } from "./failure-text.js"
+import { LetterTopics } from "./letter-topics.js"
 
 export interface RetryOptions extends ReleasedRetryOptions {
   /** Number of calls of the handler for one record, including the first. Default: 5. */
@@ -49,24 +51,17 @@ export interface FailedRecordsParts {
 }
 
 export const headerPrefix = "__dlq.errors."
-/** A longer message could make a dead letter too large for its topic. */
-const messageLengthMax = 1_000
-const stackLengthMax = 4_000
-const causesMax = 5
 const sizeErrors: ReadonlySet<string> = new Set(["MESSAGE_TOO_LARGE", "RECORD_LIST_TOO_LARGE", "RECORD_TOO_LARGE"])
-/** Further warnings within this time have the level `debug`. */
-const warningGapMs = 1_000
 
 export const isTooLarge = (error: unknown): boolean => error instanceof ClientError && sizeErrors.has(error.code)
-
-type Place = Pick<ConsumerRecord, "topic" | "partition" | "offset">
 
 export class FailedRecords {
   readonly #attempts: number
   readonly #delayMs: number
   readonly #delayMaxMs: number
   #producer: Producer | undefined
-  readonly #warnedMs = new Map<string, number>()
+  readonly #log: FailureLog
+  readonly #letterTopics: LetterTopics | undefined
 
   /** Errors: ConfigError. */
   constructor(
@@ -83,6 +78,8 @@ export class FailedRecords {
     this.#delayMs = limitOption("retry.delayMs", delayMs, 1_000)
     this.#delayMaxMs = limitOption("retry.delayMaxMs", delayMaxMs, Math.max(60_000, this.#delayMs))
     if (deadLetterTopic !== undefined && typeof deadLetterTopic !== "function") this.#checked(deadLetterTopic)
+    this.#log = new FailureLog(parts.env, parts.groupId)
+    this.#letterTopics = parts.cluster && new LetterTopics(parts.cluster, parts.groupId, parts.topics)
   }
 
   /** False: the first error ends the run. */
@@ -140,6 +137,9 @@ export class FailedRecords {
     attempts: number,
     signal: AbortSignal,
   ): Promise<void> {
+    const producer = (this.#producer ??= this.parts.producer())
+    // The producer decides, because the cluster of a consumer with `until` never creates topics.
+    if (this.#letterTopics !== undefined) await this.#letterTopics.prepare(to, producer.createsTopics, signal)
     const message = textOf(error)
     const origin = { topic, partition, offset, group: this.parts.groupId, "delivery.count": attempts, message }
     const details = { "retry.topic": this.parts.retryTopicOf?.(topic), stack: stackOf(error), cause: causesOf(error) }
@@ -149,8 +149,7 @@ export class FailedRecords {
       const added = Object.entries(fields)
         .filter(([, text]) => text !== undefined)
         .map(([name, text]) => ({ key: headerPrefix + name, value: String(text) }))
-      this.#producer ??= this.parts.producer()
-      return this.#producer.send({ topic: to, key, value, headers: [...own, ...added] }, { signal })
+      return producer.send({ topic: to, key, value, headers: [...own, ...added] }, { signal })
     }
     try {
       await send({ ...origin, ...details }).catch((failure: unknown) =>
@@ -163,38 +162,13 @@ export class FailedRecords {
     }
   }
 
-  warn(line: string, { topic, partition, offset }: Place, error: unknown, fields: object): void {
-    const { env, groupId } = this.parts
-    const nowMs = env.clock.monotonicMs()
-    const isDue = nowMs >= (this.#warnedMs.get(line) ?? Number.NEGATIVE_INFINITY) + warningGapMs
-    if (isDue) this.#warnedMs.set(line, nowMs)
-    const place = { groupId, topic, partition, offset: Number(offset) }
-    env.log.log(isDue ? "warn" : "debug", line, { ...place, ...fields, error: textOf(error) })
+  warn(line: string, place: Place, error: unknown, fields: object): void {
+    this.#log.warn(line, place, error, fields)
   }
 
   /** No handler runs any more. */
   async close(): Promise<void> {
+    this.#letterTopics?.close()
     await this.#producer?.close({ timeoutMs: 0 })
   }
 }
-
-function stackOf(error: unknown): string | undefined {
-  if (error instanceof ClientError && error.code === "ATTEMPTS_USED_UP") return undefined
-  const { stack } = Object(error) as Partial<Error>
-  return typeof stack === "string" ? stack.slice(0, stackLengthMax) : undefined
-}
-
-function causesOf(error: unknown): string | undefined {
-  // A failed connection to a host with several addresses is an AggregateError without a message.
-  const behind = (each: unknown): unknown => Object(each).cause ?? Object(each).errors?.[0]
-  const lines: string[] = []
-  for (let cause = behind(error); cause !== undefined && lines.length < causesMax; cause = behind(cause))
-    lines.push(textOf(cause))
-  return lines.length === 0 ? undefined : lines.join("\n")
-}
-
-/** The advice of a CodecError is for programs that read without a handler. */
-const textOf = (error: unknown): string =>
-  thrownText(error)
-    .replace(/\. To skip this record, seek to offset \d+$/, "")
-    .slice(0, messageLengthMax)

@@ -28,6 +28,6 @@ test("each problem that health reports has an alert, and so has each kind and le
 
 test("no alert rule has a limit of its own, which could differ from that of health", () => {
   for (const [name, expression] of rules)
-    for (const number of expression.replace(/\[\d+m\]/g, "").match(/\b\d[\d.e]*/g) ?? [])
+    for (const number of expression.replace(/\b\d+m\b/g, "").match(/\b\d[\d.e]*/g) ?? [])
       assert.match(number, /^[012]$/, name)
 })
