@@ -13,6 +13,8 @@ import { type Run, sizeOf } from "./runs.js"
 export interface JobSizes {
   readonly ready: number
   readonly delayed: number
+  /** A part of `delayed`. */
+  readonly retrying: number
   readonly running: number
   readonly unexamined: number
 }
@@ -92,7 +94,7 @@ export class JobCensus {
     const { env, window } = this.loaded
     const { runs, waiting } = window
     const wallMs = env.clock.wallMs()
-    const due = waiting.dueCount(wallMs)
+    const { due, retrying } = waiting.countsAt(wallMs)
     const running = window.sizes.acquired
     const { ready: readyRuns, spans } = openOffsets(this.loaded)
     let [ready, delayed, unexamined] = [readyRuns.reduce((sum, run) => sum + sizeOf(run), due), waiting.count - due, 0]
@@ -117,7 +119,7 @@ export class JobCensus {
       }
       unexamined += Math.max(0, end - offset)
     }
-    return { ready: ready + unexamined, delayed, running, unexamined, oldestMs, firstReady: readyRuns[0] }
+    return { ready: ready + unexamined, delayed, retrying, running, unexamined, oldestMs, firstReady: readyRuns[0] }
   }
 
   #obstacle(letterFailure: Error | undefined): string | null {

@@ -1,8 +1,10 @@
 /** Lists the ready or the delayed jobs of one share partition, in the order of their offsets. It locks no job. */
 import type { Offset } from "../../core/base/ids.js"
+import { listedRetries } from "../../core/protocol/messages/queue-jobs.js"
 import { Chunk, notBeforeOf } from "./chunk.js"
 import { openOffsets } from "./job-census.js"
 import type { LoadedPartition } from "./loaded-partition.js"
+import { isRetry } from "./waiting-records.js"
 
 export interface ListedJob {
   readonly offset: Offset
@@ -13,6 +15,8 @@ export interface ListedJob {
 
 export interface JobSelection {
   readonly isDelayed: boolean
+  /** One of `listedRetries`. */
+  readonly retries: number
   readonly from: Offset
   readonly max: number
 }
@@ -30,7 +34,7 @@ const waitingBatchesMax = 10_000
 /** After the monotonic time `deadlineMs` it begins no further read, so the list can be short and still continue. */
 export async function listJobs(
   loaded: LoadedPartition,
-  { isDelayed, from, max }: JobSelection,
+  { isDelayed, retries, from, max }: JobSelection,
   deadlineMs: number,
 ): Promise<JobList> {
   const { env, window } = loaded
@@ -53,12 +57,16 @@ export async function listJobs(
   const [addWaiting, addReady, addRead] = [collector(), collector(), collector()]
   const later = isDelayed ? window.waiting.from(from, waitingBatchesMax) : []
   if (later.length === waitingBatchesMax) end = later.at(-1)!.lastOffset + 1
-  for (const batch of isDelayed ? later.filter(({ notBeforeMs }) => notBeforeMs > wallMs) : window.waiting.due(wallMs))
+  const onlyRetries = isDelayed && retries === listedRetries.only
+  const delayed = later
+    .filter(({ notBeforeMs }) => notBeforeMs > wallMs)
+    .filter((batch) => retries === listedRetries.included || isRetry(batch) === onlyRetries)
+  for (const batch of isDelayed ? delayed : window.waiting.due(wallMs))
     if (!addWaiting(batch.firstOffset, batch.lastOffset, batch)) break
   const { ready, spans } = openOffsets(loaded)
   for (const run of isDelayed ? [] : ready) if (!addReady(run.first, run.last, run)) break
   let hasRead = false
-  for (const [first, spanEnd] of spans)
+  for (const [first, spanEnd] of onlyRetries ? [] : spans)
     for (let offset = Math.max(first, from); offset < Math.min(spanEnd, end); hasRead = true) {
       const isLate = hasRead && env.clock.monotonicMs() >= deadlineMs
       const chunk = isLate ? undefined : await loaded.read(offset, readBytes)

@@ -5,13 +5,17 @@
  */
 import type { Offset } from "../../core/base/ids.js"
 import { StateBatches } from "../coordinator/share/state-batches.js"
+import { attemptsOf } from "./runs.js"
 import type { StateBatch } from "./state-client.js"
 
 const countOf = ({ firstOffset, lastOffset }: StateBatch): number => lastOffset - firstOffset + 1
 
+export const isRetry = (batch: StateBatch): boolean => attemptsOf(batch) > 0
+
 export class WaitingRecords {
   readonly #batches = new StateBatches()
   #count = 0
+  #retries = 0
   #dueMs = Number.POSITIVE_INFINITY
 
   get count(): number {
@@ -30,8 +34,13 @@ export class WaitingRecords {
 
   add(batch: StateBatch): void {
     this.#batches.add([batch])
-    this.#count += countOf(batch)
+    this.#changeCounts(batch, countOf(batch))
     this.#dueMs = Math.min(this.#dueMs, batch.notBeforeMs)
+  }
+
+  #changeCounts(batch: StateBatch, by: number): void {
+    this.#count += by
+    if (isRetry(batch)) this.#retries += by
   }
 
   at(offset: Offset): StateBatch | undefined {
@@ -49,10 +58,14 @@ export class WaitingRecords {
     return this.#batches.until(wallMs)
   }
 
-  dueCount(wallMs: number): number {
-    let count = 0
-    for (const batch of this.#batches.until(wallMs)) count += countOf(batch)
-    return count
+  /** `retrying`: records that have had an attempt and are not due. */
+  countsAt(wallMs: number): { due: number; retrying: number } {
+    let [due, retrying] = [0, this.#retries]
+    for (const batch of this.#batches.until(wallMs)) {
+      due += countOf(batch)
+      if (isRetry(batch)) retrying -= countOf(batch)
+    }
+    return { due, retrying }
   }
 
   /** Removes and returns at most `max` records that are due, those with the lowest offsets first. */
@@ -65,8 +78,10 @@ export class WaitingRecords {
       taken.push({ ...batch, lastOffset })
       left -= countOf(taken.at(-1)!)
     }
-    for (const batch of taken) this.#batches.removeStart(batch, batch.lastOffset)
-    this.#count -= max - left
+    for (const batch of taken) {
+      this.#batches.removeStart(batch, batch.lastOffset)
+      this.#changeCounts(batch, -countOf(batch))
+    }
     this.#dueMs = this.#batches.earliestMs()
     return taken
   }
@@ -74,7 +89,7 @@ export class WaitingRecords {
   removeBelow(offset: Offset): void {
     for (const batch of this.#batches.until(Number.POSITIVE_INFINITY)) {
       if (batch.firstOffset >= offset) break
-      this.#count -= Math.min(countOf(batch), offset - batch.firstOffset)
+      this.#changeCounts(batch, -Math.min(countOf(batch), offset - batch.firstOffset))
     }
     this.#batches.removeBelow(offset)
   }

@@ -23,7 +23,7 @@ import { describeGroupDetails } from "./group-details.js"
 import { groupLag } from "./diagnosis/group-lag.js"
 import * as groupOffsets from "./group-offsets.js"
 import { describeDeliveries } from "./deliveries.js"
-import { type CountLetters, describeJobs, type JobOptions } from "./jobs.js"
+import { type CountLetters, describeJobs, type JobOptions, lettersWithin } from "./jobs.js"
 import * as groups from "./groups.js"
 import { ExactMirrors } from "./mirrors.js"
 import * as quotas from "./quotas.js"
@@ -31,7 +31,7 @@ import * as records from "./records.js"
 import * as recovery from "./recovery.js"
 import { describeRemoteLogs } from "./remote-logs.js"
 import * as replicas from "./replicas.js"
-import { Routing } from "./routing.js"
+import { type CallOptions, Routing } from "./routing.js"
 import * as shareGroups from "./share-groups.js"
 import { describeStreamsGroups } from "./streams-groups.js"
 import * as topics from "./topics.js"
@@ -125,6 +125,16 @@ export class Admin {
   /** Counts the ready, delayed, running and dead jobs of a queue, by topic. Only Ottla's brokers do this. */
   readonly describeJobs = this.#method((routing: Routing, groupId: string, options?: JobOptions) =>
     describeJobs(routing, this.#countLetters, groupId, options),
+  )
+  /**
+   * Counts at most `max` open dead letters of any group.
+   * @internal
+   */
+  readonly countDeadLetters = this.#method(
+    async (routing: Routing, source: Parameters<CountLetters>[0], max: number, options: CallOptions) => {
+      const count = this.#countLetters
+      return count && lettersWithin(routing, routing.begin(options), max, (limits) => count(source, limits))
+    },
   )
   /** Deletes groups that have no members. */
   readonly deleteGroups = this.#method(groups.deleteGroups)

@@ -76,12 +76,13 @@ export async function describeJobs(
   })
 }
 
-interface Letters {
+export interface Letters {
   readonly counts: ReadonlyMap<string, number>
   readonly hasMore: boolean
 }
 
-async function lettersWithin(
+/** Undefined: they cannot be read. */
+export async function lettersWithin(
   routing: Routing,
   call: Call,
   max: number,
@@ -120,6 +121,7 @@ export function sumOfJobs(all: readonly JobCounts[]): JobCounts {
   return {
     ready: sum("ready"),
     delayed: sum("delayed"),
+    retrying: sum("retrying"),
     running: sum("running"),
     awaitingLetter: sum("awaitingLetter"),
     unexamined: sum("unexamined"),

@@ -5,6 +5,8 @@ export interface JobCounts {
   readonly ready: number
   /** They wait for their time or their next attempt. */
   readonly delayed: number
+  /** The part of `delayed` that has had an attempt. Brokers before 0.4 report 0. */
+  readonly retrying: number
   readonly running: number
   /** They have no attempts left, and their dead letters are not stored yet. */
   readonly awaitingLetter: number

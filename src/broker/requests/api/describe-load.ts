@@ -63,12 +63,13 @@ async function jobsOf({ env, shares }: Services, sees: Sees): Promise<NonNullabl
     if ("errorCode" in loaded) continue
     const own = await loaded.census.sizes(Math.min(endMs, env.clock.monotonicMs() + examinationMs.partition))
     const key = `${topic} ${groupId}`
-    const { ready = 0, delayed = 0, running = 0 } = sums.get(key) ?? {}
+    const { ready = 0, delayed = 0, retrying = 0, running = 0 } = sums.get(key) ?? {}
     sums.set(key, {
       groupId,
       topic,
       ready: ready + own.ready,
       delayed: delayed + own.delayed,
+      retrying: retrying + own.retrying,
       running: running + own.running,
     })
   }

@@ -39,7 +39,7 @@ export const describeJobsHandler = handler(describeJobs, async (services, reques
   const isList = listedState !== listedStates.none
   const partitions = isList ? request.partitions.slice(0, 1) : request.partitions
   const max = Math.max(1, Math.min(listedMax, listedJobsMax))
-  const selection = { isDelayed: listedState === listedStates.delayed, from, max }
+  const selection = { isDelayed: listedState === listedStates.delayed, retries: request.listedRetries, from, max }
   const { shares, env } = services
   const access = accessOf(services, context)
   const deadlineMs = env.clock.monotonicMs() + examinationMs

@@ -8,23 +8,37 @@ import type { GroupFacts } from "./facts.js"
 import { findingsOf } from "./findings.js"
 import { gather, type KnownGroup } from "./gather.js"
 import { type Inquirer, quickAdmin, readable, withoutResult } from "./inquirer.js"
+import { type LetterReader, openLettersOf } from "./open-letters.js"
 import type { Finding, Place } from "./types.js"
+
+const countedLettersMax = 1_000
 
 /** Only Ottla's coordinators give an explanation. Errors: ClientError. */
 export async function diagnose(
-  clients: Inquirer,
+  clients: LetterReader,
   group: KnownGroup,
   explaining: GroupExplanation | Promise<GroupExplanation | undefined> | undefined,
   counting?: Promise<GroupFacts["jobs"]>,
 ): Promise<{ facts: GroupFacts; findings: Finding[] }> {
-  const [[gathered], explanation] = await Promise.all([
+  const [[gathered], explanation, letters] = await Promise.all([
     gather(clients, [group], { fetchedLagMax: Number.POSITIVE_INFINITY, counting }),
     explaining,
+    lettersOf(clients, group, counting).catch(withoutResult),
   ])
   const facts = explanation === undefined ? gathered! : explained(gathered!, explanation)
   const blocked = facts.partitions.filter(({ isBlocked }) => isBlocked)
   const transactionalIds = await transactionsIn(clients, blocked).catch(withoutResult)
-  return { facts, findings: findingsOf({ ...facts, transactionalIds }) }
+  return { facts, findings: findingsOf({ ...facts, transactionalIds, letters }) }
+}
+
+/** The counts of a queue's jobs include its dead letters. */
+async function lettersOf(
+  clients: LetterReader,
+  { groupId, described }: KnownGroup,
+  counting: Promise<GroupFacts["jobs"]> | undefined,
+): Promise<GroupFacts["letters"]> {
+  if (described === undefined || ((await counting)?.length ?? 0) > 0) return undefined
+  return openLettersOf(clients, [{ ...described, groupId }], countedLettersMax)
 }
 
 /** The time of the last commit shows a member that is stuck without a second observation. */

@@ -1,6 +1,6 @@
 /** Defines the facts from which the lag of a group is explained. */
 import type { TopicJobs } from "../topic-jobs.js"
-import type { GroupEvent, GroupPartition, Member } from "./types.js"
+import type { GroupEvent, GroupPartition, Member, OpenLetters } from "./types.js"
 
 export interface PartitionFacts extends GroupPartition {
   readonly hasLeader: boolean
@@ -40,6 +40,8 @@ export interface GroupFacts {
   readonly transactionalIds?: readonly string[] | undefined
   /** Of a share group, if the brokers count them. */
   readonly jobs?: readonly TopicJobs[] | undefined
+  /** Of a group without `jobs`. */
+  readonly letters?: readonly OpenLetters[] | undefined
   /** Wall time. */
   readonly nowMs: number
 }

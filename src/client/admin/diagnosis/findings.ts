@@ -7,7 +7,7 @@ import { partitionsText } from "../../../core/base/partitions-text.js"
 import { countText, durationText, plural, rateText } from "../../../core/base/format.js"
 import type { Finding, Place } from "./types.js"
 import type { GroupFacts, PartitionFacts, Trend } from "./facts.js"
-import { jobFindings } from "./job-findings.js"
+import { jobFindings, letterFinding } from "./job-findings.js"
 
 /** Most clients commit every 5 s. A lag of twice this time is normal. */
 const normalLagMs = 10_000
@@ -302,10 +302,11 @@ const tones: readonly Finding["tone"][] = ["bad", "warn", "good", null]
 
 /** Returns at least one finding. Problems come first. */
 export function findingsOf(group: GroupFacts): Finding[] {
-  const { type, jobs = [] } = group
+  const { type, jobs = [], letters = [] } = group
   const applied = jobs.length > 0 ? rulesBesideJobs : type === "share" ? shareRules : rules
   const findings = applied.flatMap((rule) => rule(group) || [])
   if (jobs.length > 0) findings.push(...jobFindings(jobs, hasMembers(group)))
+  findings.push(...letters.map(letterFinding))
   if (findings.length > 0) return findings.sort((a, b) => tones.indexOf(a.tone) - tones.indexOf(b.tone))
   const text = `This ${group.type} group has no committed offsets and no assigned partitions that you may see.`
   return [{ title: "No offsets", tone: null, text }]

@@ -1,8 +1,8 @@
-/** Explains in sentences why the jobs of a queue are not finished. */
+/** Explains in sentences why the jobs of a queue are not finished, and that a group has dead letters. */
 import { countText, durationText, plural } from "../../../core/base/format.js"
 import { sumOfJobs } from "../jobs.js"
 import type { TopicJobs } from "../topic-jobs.js"
-import { deadLettersTitle, type Finding } from "./types.js"
+import { deadLettersTitle, type Finding, type OpenLetters } from "./types.js"
 
 const placesMax = 5
 /** A ready job that has waited this long shows a lack of workers. */
@@ -39,11 +39,19 @@ export function jobFindings(jobs: readonly TopicJobs[], hasMembers: boolean): Fi
   return findings
 }
 
+export function letterFinding({ topic, count, hasMore }: OpenLetters): Finding {
+  if (count === 0)
+    return { title: "Dead letters unknown", tone: null, text: `The dead letters in ${topic} could not be counted.` }
+  const text = `Failed and not sent back: ${hasMore ? "at least " : ""}${plural(count, "record")} in ${topic}. ottla queue peek shows the reasons.`
+  return { title: deadLettersTitle, tone: "warn", text }
+}
+
 function progressOf(jobs: readonly TopicJobs[], hasMembers: boolean): Finding {
-  const { ready, delayed, running, awaitingLetter, unexamined, oldestReadyAgeMs } = sumOfJobs(jobs)
+  const { ready, delayed, retrying, running, awaitingLetter, unexamined, oldestReadyAgeMs } = sumOfJobs(jobs)
   const age = oldestReadyAgeMs === null ? "" : ` The oldest ready job has waited ${durationText(oldestReadyAgeMs)}.`
   const doubt = unexamined === 0 ? "" : ` Up to ${countText(unexamined)} of the ready ones can be delayed or aborted.`
-  const text = `Jobs: ${countText(ready)} ready, ${countText(delayed)} delayed, ${countText(running)} running.${age}${doubt}`
+  const retries = retrying === 0 ? "" : ` (${countText(retrying)} of them retrying)`
+  const text = `Jobs: ${countText(ready)} ready, ${countText(delayed)} delayed${retries}, ${countText(running)} running.${age}${doubt}`
   if (!hasMembers)
     return { title: "No members", tone: ready > 0 ? "warn" : null, text: `No worker is connected. ${text}` }
   const isClear = jobs.every(({ partitions }) => partitions.every(({ obstacle }) => obstacle === null))

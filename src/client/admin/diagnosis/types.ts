@@ -42,6 +42,16 @@ export interface GroupEvent {
 /** The console replaces this finding with a link. */
 export const deadLettersTitle = "Dead letters"
 
+/** The dead letters of a group in one topic that are neither sent back nor dropped. */
+export interface OpenLetters {
+  readonly group: string
+  readonly topic: string
+  /** It is 0 only with `hasMore`. */
+  readonly count: number
+  /** The count has failed or has ended at a limit. */
+  readonly hasMore: boolean
+}
+
 /** One statement about the lag of a group. */
 export interface Finding {
   /** A few words, the same for all groups with this finding. */

@@ -59,7 +59,15 @@ export const describeLoad = api({
     ),
     // the jobs of share groups in the led partitions that a member or a call has used recently
     jobs: array(
-      { groupId: string(), topic: string(), ready: int64(), delayed: int64(), running: int64() },
+      {
+        groupId: string(),
+        topic: string(),
+        ready: int64(),
+        delayed: int64(),
+        running: int64(),
+        // a part of `delayed`
+        retrying: int64({ taggedVersions: "0+", tag: 0, default: 0 }),
+      },
       { taggedVersions: "0+", tag: 0 },
     ),
   },

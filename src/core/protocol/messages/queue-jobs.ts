@@ -41,6 +41,7 @@ export const settleJobs = api({
 })
 
 export const listedStates = { none: 0, ready: 1, delayed: 2 } as const
+export const listedRetries = { included: 0, excluded: 1, only: 2 } as const
 
 export const describeJobs = api({
   name: "DescribeJobs",
@@ -55,6 +56,8 @@ export const describeJobs = api({
     listedState: int8({ taggedVersions: "0+", tag: 0, default: 0 }),
     listedFrom: int64({ taggedVersions: "0+", tag: 1, default: 0 }),
     listedMax: int32({ taggedVersions: "0+", tag: 2, default: 0 }),
+    // One of `listedRetries`: whether a list of delayed jobs has those that have had an attempt.
+    listedRetries: int8({ taggedVersions: "0+", tag: 3, default: 0 }),
   },
   response: {
     errorCode: int16(),
@@ -80,6 +83,8 @@ export const describeJobs = api({
       jobs: array({ offset: int64(), deliveryCount: int16(), notBeforeMs: int64() }, { taggedVersions: "0+", tag: 0 }),
       // where the list continues; -1: it is complete
       nextOffset: int64({ taggedVersions: "0+", tag: 1, default: -1 }),
+      // the part of `delayed` that has had an attempt
+      retrying: int64({ taggedVersions: "0+", tag: 2, default: 0 }),
     }),
   },
 })

@@ -23,13 +23,13 @@ type Explained = GroupExplanation & {
 /** Errors: those of the client. */
 export async function explainGroup(admin: Admin, groupId: string): Promise<Explained> {
   const explanation = await admin.explainGroup(groupId)
-  const described = (await admin.describeGroupDetails([groupId]))[0]!
+  const described = (await admin.describeGroupDetails([groupId], { withOperations: true }))[0]!
   if (described.error !== undefined) throw described.error
   const { cluster } = admin
   const inquirer = { env: cluster.env, hasSecurity: cluster.options.security !== undefined, lookup: { cluster } }
   const group = { ...described, protocolType: described.details.protocolType, described }
   const counting = group.type === "share" ? admin.describeJobs(groupId).catch(withoutResult) : undefined
-  const { findings } = await diagnose(inquirer, group, explanation, counting)
+  const { findings } = await diagnose({ ...inquirer, admin }, group, explanation, counting)
   return {
     ...explanation,
     findings: findings.map(({ records = [], transactionalIds = [], ...rest }) => ({

@@ -1,16 +1,27 @@
-/** Lists a page of the ready or delayed jobs of a queue. Their leaders name the offsets, and a fetch reads them. */
+/** Lists a page of the waiting jobs of a queue. Their leaders name the offsets, and a fetch reads them. */
 import { answerMsMax, readable, withoutResult } from "../../../client/admin/diagnosis/inquirer.js"
-import { describeJobs, listedStates } from "../../../core/protocol/messages/queue-jobs.js"
+import type { JobCounts } from "../../../client/admin/topic-jobs.js"
+import { describeJobs, listedRetries, listedStates } from "../../../core/protocol/messages/queue-jobs.js"
 import type { UserClients } from "../handler.js"
 import { Decoder } from "../records/decoder.js"
 import type { Place } from "../shared/groups.js"
-import { type Job, type JobPlace, type Jobs, type QueueCalls, shownJobsMax } from "../shared/queues.js"
+import { type Job, type JobPlace, type Jobs, type JobState, type QueueCalls, shownJobsMax } from "../shared/queues.js"
 
 type Input = QueueCalls["jobs.list"]["input"]
 
 const readBytes = 256 << 10
 /** Of one fetch. A job that is further away gets its own. */
 const readRecordsMax = 2000
+
+const selections = {
+  ready: { listedState: listedStates.ready },
+  delayed: { listedState: listedStates.delayed, listedRetries: listedRetries.excluded },
+  retrying: { listedState: listedStates.delayed, listedRetries: listedRetries.only },
+} as const
+
+/** Records that the broker has not examined count as ready, but can be delayed. */
+const mayHave = ({ ready, delayed, retrying, unexamined }: JobCounts, state: JobState): boolean =>
+  ({ ready, delayed: delayed - retrying + unexamined, retrying })[state] > 0
 
 const isSame = (a: Place, b: Place): boolean => a.topic === b.topic && a.partition === b.partition
 const order = (a: Place, b: Place): number =>
@@ -19,7 +30,7 @@ const order = (a: Place, b: Place): number =>
 async function jobsIn({ lookup }: UserClients, { group, state }: Input, from: JobPlace, listedMax: number) {
   const { topic, partition, offset } = from
   const partitions = [{ topicId: (await lookup.find(topic)).topicId, partition }]
-  const request = { groupId: group, partitions, listedState: listedStates[state], listedFrom: offset, listedMax }
+  const request = { groupId: group, partitions, ...selections[state], listedFrom: offset, listedMax }
   const answer = await lookup.askLeader(
     topic,
     partition,
@@ -53,10 +64,9 @@ async function contentsOf(clients: UserClients, decoder: Decoder, { topic, parti
 export async function listJobs(clients: UserClients, input: Input): Promise<Jobs> {
   const { group, state, from } = input
   const counted = await clients.admin.describeJobs(group, { deadMax: 0, timeoutMs: answerMsMax })
-  // Records that the broker has not examined count as ready, but can be delayed.
   const places = counted
     .flatMap(({ topic, partitions }) =>
-      partitions.flatMap((each) => (each[state] + each.unexamined > 0 ? { topic, partition: each.partition } : [])),
+      partitions.flatMap((each) => (mayHave(each, state) ? { topic, partition: each.partition } : [])),
     )
     .filter((place) => from === undefined || order(place, from) >= 0)
     .sort(order)

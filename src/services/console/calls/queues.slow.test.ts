@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { ClientCore } from "../../../client/core.js"
 import { exposition } from "../../../core/observe/exposition.js"
+import { explainGroup } from "../../../programs/cli/group/explain.js"
 import { type ConsoleCaller, inConsoleWorld } from "../fixtures/console-world.js"
 import type { Job, JobPlace, JobState, Letters } from "../shared/queues.js"
 
@@ -79,7 +80,7 @@ test("the lag in time of a job begins at the end of its delay", () =>
     assert.deepEqual(await lags(c, client), { records: [1, 1, 1], minutes: 0, reason: "Unfinished records null" })
   }))
 
-test("the pages of a queue have each ready and each delayed job once, and take none", () =>
+test("the pages of a queue have each ready, delayed and retrying job once, and take none", () =>
   inWorld(async (c, client) => {
     await send(client, names("d", 120), { delay: dayMs })
     await client.producer().sendAll(["retried", "released"].map((value) => ({ topic: "t", partition: 0, value })))
@@ -91,14 +92,18 @@ test("the pages of a queue have each ready and each delayed job once, and take n
     await send(client, names("e", 70), { delay: dayMs })
     const [ready, delayed] = [await allJobs(c, "ready"), await allJobs(c, "delayed")]
     assert.deepEqual(valuesOf(ready), [...names("r", 130), "released"].sort())
-    assert.deepEqual(valuesOf(delayed), [...names("d", 120), ...names("e", 70), "retried"].sort())
+    assert.deepEqual(valuesOf(delayed), [...names("d", 120), ...names("e", 70)].sort())
     const hoursOf = ({ dueMs }: Job) => Math.round((dueMs! - c.g.t.clients.env.clock.wallMs()) / 3_600_000)
-    assert.deepEqual(new Set(delayed.map((job) => `${job.deliveryCount} ${hoursOf(job)}`)), new Set(["0 24", "1 1"]))
+    assert.deepEqual(new Set(delayed.map((job) => `${job.deliveryCount} ${hoursOf(job)}`)), new Set(["0 24"]))
+    const retrying = await allJobs(c, "retrying")
+    assert.deepEqual([valuesOf(retrying), retrying.map(hoursOf)], [["retried"], [1]])
+    const [counts] = await client.admin().describeJobs("q")
+    assert.deepEqual([counts!.delayed, counts!.retrying], [191, 1])
     assert.deepEqual(await allJobs(c, "ready"), ready)
     const { charts } = await c.call("load.charts", { of: "queue", name: "q", range: "live" })
     assert.deepEqual(
       charts[0]!.lines.map(({ name, values }) => `${name} ${values.at(-1)}`),
-      ["Ready 131", "Delayed 191", "Running 0"],
+      ["Ready 131", "Delayed 190", "Retrying 1", "Running 0"],
     )
   }))
 
@@ -128,3 +133,49 @@ test("the pages of dead letters have each letter once", () =>
     )
     assert.deepEqual(pages.flat().sort(), values.sort())
   }))
+
+test("a job counts as retrying until its next attempt is due", () =>
+  inWorld(async (c, client) => {
+    const counts = async () => (await client.admin().describeJobs("q")).map((each) => [each.retrying, each.ready])[0]
+    await send(client, ["job"])
+    for (let attempt = 1; attempt <= 2; attempt++) {
+      const queue = client.queue(options)
+      await (await queue.receive())[0]!.release({ delay: "10s" })
+      await queue.close()
+      assert.deepEqual(await counts(), [1, 0])
+      await c.g.t.passTime(11_000)
+      assert.deepEqual(await counts(), [0, 1])
+    }
+  }))
+
+for (const kind of ["consumer", "queue"] as const)
+  for (const topic of ["q.dead-letters", "failed"])
+    test(`the overview and group explain warn of the letters of a ${kind} in ${topic} until they are closed`, () =>
+      inWorld(async (c, client) => {
+        const letters = client.deadLetters({ group: "q", deadLetterTopic: topic })
+        const expectOpen = async (count: number) => {
+          const open = count > 0 ? [{ group: "q", topic, count, hasMore: false }] : []
+          assert.deepEqual(await c.call("letters.count", {}), open)
+          for (const { findings } of [
+            await explainGroup(client.admin(), "q"),
+            await c.call("groups.describe", { group: "q" }),
+          ]) {
+            const warned = findings.filter(({ title }) => title.startsWith("Dead letters"))
+            assert.deepEqual(
+              warned.map(({ text }) => Number(/\d+/.exec(text))),
+              count > 0 ? [count] : [],
+            )
+          }
+        }
+        await send(client, names("v", 3))
+        const reader = kind === "queue" ? client.queue(options) : client.consumer(options)
+        const run = reader.run(() => assert.fail("declined"), { retry: { attempts: 1 }, deadLetterTopic: topic })
+        await c.g.t.passTime(15_000)
+        await reader.close()
+        await run
+        await expectOpen(3)
+        await letters.drop({ ids: [(await letters.peek())[1]!.id] })
+        await expectOpen(2)
+        await letters.redrive()
+        await expectOpen(0)
+      }))

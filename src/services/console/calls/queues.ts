@@ -4,9 +4,12 @@ import {
   allows,
   answerMsMax,
   describableTopics,
+  quickAdmin,
   readable,
   withoutResult,
 } from "../../../client/admin/diagnosis/inquirer.js"
+import { openLettersOf } from "../../../client/admin/diagnosis/open-letters.js"
+import type { OpenLetters } from "../../../client/admin/diagnosis/types.js"
 import { sumOfJobs } from "../../../client/admin/jobs.js"
 import { type DeadLetter, deadLetterTopicOf } from "../../../client/queue/dead-letters.js"
 import { findLetters } from "../../../client/queue/find-letters.js"
@@ -27,6 +30,7 @@ import type { WithGaps } from "../shared/topics.js"
 import { listGroups } from "./groups.js"
 import { findGroup } from "./groups/describe.js"
 import { listJobs } from "./jobs.js"
+import { groupListing } from "./listings.js"
 import { askOttla, nameSchema, offsetSchema, partitionSchema } from "./requests.js"
 
 /** Each queue costs requests to all its leaders, and a consumer for its letters. */
@@ -36,9 +40,9 @@ const shownLengthMax = 500
 async function jobsOf({ admin }: UserClients, group: string, deadMax: number): Promise<QueueJobs | null> {
   const topics = await admin.describeJobs(group, { deadMax, timeoutMs: answerMsMax }).catch(withoutResult)
   if (!topics?.every(({ partitions }) => partitions.every(({ isCounted }) => isCounted))) return null
-  const { ready, delayed, running } = sumOfJobs(topics)
+  const { ready, delayed, retrying, running } = sumOfJobs(topics)
   const dead = topics.some((each) => each.dead === null) ? null : topics.reduce((sum, each) => sum + each.dead!, 0)
-  return { ready, delayed, running, dead, hasMoreDead: topics.some(({ hasMoreDead }) => hasMoreDead) }
+  return { ready, delayed, retrying, running, dead, hasMoreDead: topics.some(({ hasMoreDead }) => hasMoreDead) }
 }
 
 async function listQueues(clients: UserClients): Promise<WithGaps<ListedQueue>> {
@@ -62,8 +66,16 @@ async function listQueues(clients: UserClients): Promise<WithGaps<ListedQueue>> 
   return { rows: groups.map((each) => ({ ...each, jobs: jobs.get(each.id) ?? null })), gaps: notes }
 }
 
+async function countLetters(clients: UserClients): Promise<OpenLetters[]> {
+  const { rows } = await groupListing(clients)
+  const ids = rows.map(({ groupId }) => groupId)
+  const described = await quickAdmin(clients).describeGroupDetails(ids, { withOperations: true })
+  const groups = described.flatMap((each) => (each.error === undefined ? each : []))
+  return openLettersOf(clients, groups, shownLettersMax)
+}
+
 const letterOf = (
-  { id, record, origin, deliveryCount, message, isUnreadable }: DeadLetter,
+  { id, record, origin, deliveryCount, message, cause, isUnreadable }: DeadLetter,
   value: Content | null,
 ): Letter => ({
   id,
@@ -72,6 +84,7 @@ const letterOf = (
   timestamp: record.timestamp,
   deliveryCount,
   message: message.slice(0, shownLengthMax),
+  cause: cause?.slice(0, shownLengthMax) ?? null,
   value,
   isUnreadable,
 })
@@ -121,11 +134,12 @@ export const queueHandlers: Handlers<QueueCalls> = {
     kind: "read",
     input: v.strictObject({
       group: name,
-      state: v.picklist(["ready", "delayed"]),
+      state: v.picklist(["ready", "delayed", "retrying"]),
       from: v.optional(v.strictObject({ topic: name, partition: partitionSchema, offset: offsetSchema })),
     }),
     run: listJobs,
   },
+  "letters.count": { kind: "read", input: v.strictObject({}), run: countLetters },
   "letters.list": {
     kind: "read",
     input: v.strictObject({ group: name, topic: v.optional(name), from: v.optional(letterId) }),

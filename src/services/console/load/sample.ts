@@ -47,11 +47,13 @@ export interface LedJobs {
   readonly topic: string
   readonly ready: number
   readonly delayed: number
+  /** A part of `delayed`. */
+  readonly retrying: number
   readonly running: number
 }
 
 /** The names of the columns of `Sample.jobs`. */
-export const jobLines = ["Ready", "Delayed", "Running"] as const
+export const jobLines = ["Ready", "Delayed", "Retrying", "Running"] as const
 
 /** What a source reads from one broker. */
 export interface BrokerReport {

@@ -25,11 +25,11 @@ function jobsOf({ brokers }: SourceReport): Sample["jobs"] {
   const reports = [...brokers.values()]
   const start = reports.includes(undefined) ? Number.NaN : 0
   const sums = new Map<string, number[]>()
-  for (const { topic, groupId, ready, delayed, running } of reports.flatMap((report) => report?.jobs ?? [])) {
+  for (const { topic, groupId, ready, delayed, retrying, running } of reports.flatMap((report) => report?.jobs ?? [])) {
     const key = lagKey(topic, groupId)
     sums.set(
       key,
-      [ready, delayed, running].map((count, column) => count + (sums.get(key)?.[column] ?? start)),
+      [ready, delayed - retrying, retrying, running].map((count, column) => count + (sums.get(key)?.[column] ?? start)),
     )
   }
   return sums

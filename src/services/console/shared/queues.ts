@@ -1,4 +1,5 @@
 /** Defines the calls for queues, and for the dead letters of any group. */
+import type { OpenLetters } from "../../../client/admin/diagnosis/types.js"
 import type { Call, Nothing } from "./calls.js"
 import type { ListedGroup, Place } from "./groups.js"
 import type { Content, ShownRecord } from "./records.js"
@@ -12,6 +13,8 @@ export const redrivenLettersMax = 10_000
 export interface QueueJobs {
   readonly ready: number
   readonly delayed: number
+  /** A part of `delayed`. */
+  readonly retrying: number
   readonly running: number
   readonly dead: number | null
   readonly hasMoreDead: boolean
@@ -22,7 +25,8 @@ export interface ListedQueue extends ListedGroup {
   readonly jobs: QueueJobs | null
 }
 
-export type JobState = "ready" | "delayed"
+/** A `delayed` job waits for its first attempt, and a `retrying` one for a later one. */
+export type JobState = "ready" | "delayed" | "retrying"
 export type JobPlace = Place & { readonly offset: number }
 
 export interface Job {
@@ -50,6 +54,8 @@ export interface Letter {
   readonly deliveryCount: number
   /** Its start. */
   readonly message: string
+  /** The start of the causes of the error, one in each line. */
+  readonly cause: string | null
   /** As in a list of records. */
   readonly value: Content | null
   readonly isUnreadable: boolean
@@ -74,6 +80,8 @@ interface Source {
 export interface QueueCalls {
   "queues.list": Call<Nothing, WithGaps<ListedQueue>>
   "jobs.list": Call<{ readonly group: string; readonly state: JobState; readonly from?: JobPlace | undefined }, Jobs>
+  /** Of all groups and queues. */
+  "letters.count": Call<Nothing, readonly OpenLetters[]>
   /** `from` is the id of a letter. */
   "letters.list": Call<
     { readonly group: string; readonly topic?: string | undefined; readonly from?: string | undefined },

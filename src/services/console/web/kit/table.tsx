@@ -21,6 +21,8 @@ export interface Column<Row> {
   readonly isNumber?: boolean
   /** It is not shown on a narrow screen. */
   readonly isMinor?: boolean
+  /** Its cells can have several lines. All rows are then in the document, so use it only for short tables. */
+  readonly wraps?: boolean
 }
 
 export interface RowsProps<Row> {
@@ -68,8 +70,8 @@ export function Rows<Row>({ label, rows, columns: all, keyOf, order }: RowsProps
   const columns = isNarrow ? all.filter(({ isMinor }) => !isMinor) : all
   const rowPx = useMemo(() => rowRem * Number.parseFloat(getComputedStyle(document.documentElement).fontSize), [])
   const [block, setBlock] = useState(0)
-  const count =
-    rows.length <= plainRowsMax ? rows.length : Math.ceil((innerHeight * heightShare) / rowPx) + 2 * extraRows
+  const isPlain = rows.length <= plainRowsMax || columns.some(({ wraps }) => wraps)
+  const count = isPlain ? rows.length : Math.ceil((innerHeight * heightShare) / rowPx) + 2 * extraRows
   const first = Math.max(0, Math.min((block - 1) * extraRows, rows.length - count))
   const shown = rows.slice(first, first + count)
   const widthRem = columns.reduce(
@@ -130,11 +132,17 @@ function Head<Row>({ column, order }: { readonly column: Column<Row>; readonly o
 /** Longer text is cut: a cell shows only its start, and the browser would lay out all of it. */
 const cellLengthMax = 500
 
-function Data<Row>({ column: { value, show, isNumber }, row }: { readonly column: Column<Row>; readonly row: Row }) {
+function Data<Row>({
+  column: { value, show, isNumber, wraps },
+  row,
+}: {
+  readonly column: Column<Row>
+  readonly row: Row
+}) {
   const cell = value?.(row) ?? null
   const text = cell === null ? "–" : String(cell).slice(0, cellLengthMax)
   return (
-    <td class={isNumber ? "number" : undefined} title={typeof cell === "string" ? text : undefined}>
+    <td class={isNumber ? "number" : wraps ? "wraps" : undefined} title={typeof cell === "string" ? text : undefined}>
       {show ? show(row) : text}
     </td>
   )

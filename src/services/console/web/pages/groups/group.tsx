@@ -1,9 +1,10 @@
 /** The page of one group: why it is behind, and its partitions, members and rebalances. A queue has its own. */
+import { deadLettersTitle } from "../../../../../client/admin/diagnosis/types.js"
 import type { Finding, Group } from "../../../shared/groups.js"
 import { refreshMs, useCall } from "../../kit/api.js"
 import { countText, durationText } from "../../kit/format.js"
 import { Facts, Loaded, Note, Page, Tabs } from "../../kit/layout.js"
-import { href } from "../../kit/router.js"
+import { href, hrefWith } from "../../kit/router.js"
 import { GroupCharts } from "../charts/group-charts.js"
 import { DeadLetters } from "../queues/letters.js"
 import { Queue } from "../queues/queue.js"
@@ -55,6 +56,7 @@ function Reason({ finding: { title, tone, text, records = [], transactionalIds }
         <strong>{title}.</strong> {text}
       </p>
       <div class="row">
+        {title === deadLettersTitle && <a href={hrefWith({ tab: "dead letters" })}>Show the reasons</a>}
         {records.map((record) => (
           <a key={recordHref(record)} href={recordHref(record)}>
             Record {record.offset} of {record.topic}-{record.partition}

@@ -6,6 +6,7 @@ import { Empty, Facts, Loaded, Page } from "../../kit/layout.js"
 import { href } from "../../kit/router.js"
 import { controllerOf, disksRefreshMs, diskUse, percentText } from "../brokers/parts.js"
 import { Charts } from "../charts/charts.js"
+import { LetterWarning } from "../queues/letter-warning.js"
 import { ActivityLists } from "./activity.js"
 import { Health } from "./health.js"
 
@@ -24,6 +25,7 @@ export function OverviewPage() {
           return (
             <>
               {!cluster.error && <Health summary={summary} disks={disks ?? []} />}
+              {!cluster.error && <LetterWarning />}
               <Facts
                 facts={{
                   Brokers: <a href={href(["brokers"])}>{`${running} of ${brokers.length} running`}</a>,

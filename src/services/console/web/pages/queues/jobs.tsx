@@ -1,4 +1,4 @@
-/** Shows the ready or the delayed jobs of a queue. */
+/** Shows the ready, the delayed or the retrying jobs of a queue. */
 import type { Job, JobPlace, JobState } from "../../../shared/queues.js"
 import { refreshMs, useCall } from "../../kit/api.js"
 import { Empty, Loaded, Time } from "../../kit/layout.js"
@@ -51,6 +51,7 @@ const columnsWith = (timeTitle: string): Column<Job>[] => [
 const lists = {
   ready: { label: "Ready jobs", columns: columnsWith("Ready since") },
   delayed: { label: "Delayed jobs", columns: columnsWith("Due") },
+  retrying: { label: "Retrying jobs", columns: columnsWith("Next attempt") },
 } as const
 
 export function JobList({ group, state }: { readonly group: string; readonly state: JobState }) {
@@ -65,6 +66,7 @@ export function JobList({ group, state }: { readonly group: string; readonly sta
           ) : (
             <Empty title={from || next ? `This page has no ${state} jobs` : `There are no ${state} jobs`} />
           )}
+          {state === "retrying" && rows.length > 0 && <p class="muted">The logs of the workers have the errors.</p>}
           <Pager next={next && placeText(next)} />
         </>
       )}

@@ -26,7 +26,17 @@ const columns: readonly Column<Letter>[] = [
     value: (row) => row.timestamp,
     show: (row) => <Time ms={row.timestamp} />,
   },
-  { title: "Reason", value: ({ message }) => message },
+  {
+    title: "Reason",
+    wraps: true,
+    value: ({ message }) => message,
+    show: ({ message, cause }) => (
+      <>
+        {message}
+        {cause !== null && <div class="muted">{cause}</div>}
+      </>
+    ),
+  },
   {
     title: "Value",
     isMinor: true,

@@ -16,7 +16,7 @@ interface Props {
   readonly jobs: readonly TopicJobs[]
 }
 
-const sumOf = (jobs: readonly TopicJobs[], name: "ready" | "delayed" | "running" | "dead"): number =>
+const sumOf = (jobs: readonly TopicJobs[], name: "ready" | "delayed" | "retrying" | "running" | "dead"): number =>
   jobs.reduce((sum, each) => sum + (each[name] ?? 0), 0)
 
 const hasMoreDead = (jobs: readonly TopicJobs[]): boolean => jobs.some((each) => each.hasMoreDead)
@@ -60,7 +60,8 @@ function Counts({ group, jobs }: Props) {
     <Facts
       facts={{
         Ready: countText(sumOf(jobs, "ready")),
-        Delayed: countText(sumOf(jobs, "delayed")),
+        Delayed: countText(sumOf(jobs, "delayed") - sumOf(jobs, "retrying")),
+        Retrying: countText(sumOf(jobs, "retrying")),
         Running: countText(sumOf(jobs, "running")),
         Dead: isDeadKnown ? `${countText(sumOf(jobs, "dead"))}${hasMoreDead(jobs) ? "+" : ""}` : "–",
         "Oldest ready": durationText(ages.length === 0 ? null : Math.max(...ages)),
@@ -87,6 +88,7 @@ export function Queue({ group, jobs }: Props) {
           tabs={{
             Ready: () => <JobList group={group.id} state="ready" />,
             Delayed: () => <JobList group={group.id} state="delayed" />,
+            Retrying: () => <JobList group={group.id} state="retrying" />,
             "Dead letters": () => <DeadLetters group={group} />,
             Workers: () => <Members group={group} />,
           }}

@@ -13,7 +13,8 @@ const columns: readonly Column<ListedQueue>[] = [
   { title: "Queue", value: ({ id }) => id, show: ({ id }) => <a href={href(["queues", id])}>{id}</a> },
   numberColumn("Lag", ({ lag }) => lag),
   numberColumn("Ready", ({ jobs }) => jobs?.ready ?? null),
-  minor(numberColumn("Delayed", ({ jobs }) => jobs?.delayed ?? null)),
+  minor(numberColumn("Delayed", ({ jobs }) => jobs && jobs.delayed - jobs.retrying)),
+  minor(numberColumn("Retrying", ({ jobs }) => jobs?.retrying ?? null)),
   minor(numberColumn("Running", ({ jobs }) => jobs?.running ?? null)),
   {
     title: "Dead",
