@@ -28,7 +28,7 @@ function scene(source: Source) {
   const login = saslLogin(env, source(token))
   return (changes: Partial<typeof state>): Promise<string> => {
     Object.assign(state, changes)
-    return logIn(channel, login).then(
+    return logIn(channel, login, env.clock).then(
       () => "accepted",
       (error: PeerError) => `${error.code}: ${error.message}`,
     )
@@ -45,11 +45,13 @@ const sources: Record<string, Source> = {
 }
 
 for (const [name, source] of Object.entries(sources))
-  test(`the error of a ${name} is final until a login has succeeded, and passing afterwards`, async () => {
+  test(`the error of a ${name} is final until a login has succeeded, and then retried after a pause`, async () => {
     const attempt = scene(source)
     assert.match(await attempt({ isAway: true }), /^denied: .* the provider is away/)
     assert.equal(await attempt({ isAway: false }), "accepted")
     assert.match(await attempt({ isAway: true }), /^unreachable: .* the provider is away/)
+    assert.match(await attempt({ isAway: false, nowMs: 999 }), /^unreachable/)
+    assert.equal(await attempt({ nowMs: 1_000 }), "accepted")
   })
 
 test("a refusal by the broker or the token endpoint is final also after a successful login", async () => {

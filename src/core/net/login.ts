@@ -3,7 +3,7 @@
  *
  * The mechanisms are in `security/sasl/`. `open-connection.ts` decides when to log in, and limits the time.
  */
-import { NetworkError } from "../env/env.js"
+import { type Clock, NetworkError } from "../env/env.js"
 import { Errors, errorName } from "../protocol/errors.js"
 import type { Api, RequestInputOf, ResponseOf } from "../protocol/message.js"
 import { relayClient } from "../protocol/messages/relay-client.js"
@@ -16,8 +16,11 @@ import { type Denial, type PeerAddress, PeerError } from "./peer.js"
 /** Messages of one login. SCRAM has two. */
 const messagesMax = 16
 
-/** Logins that a peer has accepted. All connections of a client use the same object. */
-const provenLogins = new WeakSet<SaslLogin>()
+/** After a failure, the source of the credentials is not asked again for this time. */
+const retryPauseMs = 1_000
+
+/** Logins that a peer has accepted, with their last failure. All connections of a client use the same login. */
+const provenLogins = new WeakMap<SaslLogin, { readonly error: NetworkError; readonly atMs: number } | undefined>()
 
 export interface LoginChannel {
   readonly address: PeerAddress
@@ -33,11 +36,11 @@ const denied = (channel: LoginChannel, what: string, denial: Denial = "SASL_AUTH
   new PeerError("denied", `${nameOf(channel)} ${what.replace(/\p{Cc}+/gu, " ")}`, denial)
 
 /** Resolves with the lifetime of the session in milliseconds, or 0 if it has no limit. Rejects with PeerError. */
-export async function logIn(channel: LoginChannel, login: SaslLogin): Promise<number> {
+export async function logIn(channel: LoginChannel, login: SaslLogin, clock: Clock): Promise<number> {
   await chooseMechanism(channel, login.mechanism)
   try {
-    const lifetimeMs = await exchangeMessages(channel, login)
-    provenLogins.add(login)
+    const lifetimeMs = await exchangeMessages(channel, login, clock)
+    provenLogins.set(login, undefined)
     return lifetimeMs
   } catch (error) {
     if (error instanceof PeerError) throw error
@@ -64,18 +67,22 @@ async function chooseMechanism(channel: LoginChannel, mechanism: string): Promis
  * Gets the first message, for which a mechanism fetches its credentials. If the login has worked before, an error here
  * becomes a NetworkError and is retried: the source of the credentials is probably away for a while.
  */
-async function begin({ address }: LoginChannel, login: SaslLogin) {
+async function begin({ address }: LoginChannel, login: SaslLogin, clock: Clock) {
+  const last = provenLogins.get(login)
+  if (last !== undefined && clock.monotonicMs() < last.atMs + retryPauseMs) throw last.error
   try {
     const exchange = login.begin(address)
     return { exchange, first: await exchange.next(undefined) }
   } catch (error) {
     if (!provenLogins.has(login) || error instanceof SecuritySettingError) throw error
-    throw new NetworkError("EAGAIN", error instanceof Error ? error.message : String(error))
+    const passing = new NetworkError("EAGAIN", error instanceof Error ? error.message : String(error))
+    provenLogins.set(login, { error: passing, atMs: clock.monotonicMs() })
+    throw passing
   }
 }
 
-async function exchangeMessages(channel: LoginChannel, login: SaslLogin): Promise<number> {
-  const { exchange, first } = await begin(channel, login)
+async function exchangeMessages(channel: LoginChannel, login: SaslLogin, clock: Clock): Promise<number> {
+  const { exchange, first } = await begin(channel, login, clock)
   let last: ResponseOf<typeof saslAuthenticate> | undefined
   for (let sent = 0; sent <= messagesMax; sent++) {
     const authBytes = last === undefined ? first : await exchange.next(Buffer.from(last.authBytes))

@@ -191,9 +191,9 @@ export class OpenConnection implements Receiver, FrameConsumer {
     const pauseMs = this.#renewal?.login === login ? renewalPauseMsMin : 0
     this.#renewal = undefined
     if (login === undefined) return
-    const lifetimeMs = await logIn(channel, login)
-    if (lifetimeMs <= 0) return
     const { clock, random } = this.options.env
+    const lifetimeMs = await logIn(channel, login, clock)
+    if (lifetimeMs <= 0) return
     const percent = renewalPercentMin + random.int(renewalPercentMax - renewalPercentMin)
     this.#renewal = { atMs: clock.monotonicMs() + Math.max(pauseMs, (lifetimeMs * percent) / 100), login }
   }

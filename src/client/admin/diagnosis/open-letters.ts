@@ -1,4 +1,4 @@
-/** Finds and counts the open dead letters of groups: in `GROUP.dead-letters`, and in the topic that a group has named. */
+/** Counts the open dead letters of groups: in `GROUP.dead-letters`, and in the topic that a group has named. */
 import { defaultDeadLetterTopic, lettersSetting } from "../../../core/config/letter-topics.js"
 import type { Admin } from "../admin.js"
 import type { DetailedGroup } from "../group-details.js"
