@@ -5,18 +5,45 @@
  * The answer comes from the asynchronous stack trace, which costs nothing until it is read. AsyncLocalStorage would
  * slow down all promises of the process on Node 20 and 22. A call from a timer or an event is not recognised.
  */
-const frameName = "awaited by Ottla"
+import type { Timers } from "../core/env/env.js"
+
+const awaitedName = "awaited by Ottla"
+const runName = "run by Ottla"
 const framesMax = 200
 
-/** The name of a method survives bundlers, which rename functions. */
-export const { [frameName]: callAwaited } = {
+/** For listeners and the handler of `process`. The name of a method survives bundlers, which rename functions. */
+export const { [awaitedName]: callAwaited } = {
   async "awaited by Ottla"(call: () => unknown): Promise<void> {
     await call()
   },
 }
 
-/** Whether the running code was called by `callAwaited`, directly or through functions that await each other. */
-export function isInAwaitedCall(): boolean {
+const { [runName]: awaitResult } = {
+  async "run by Ottla"(result: unknown): Promise<void> {
+    await result
+  },
+}
+
+/** Wraps the handler of a `run`. The result is a promise only if that of the handler is one. */
+export function runHandler<R, C>(
+  timers: Timers,
+  handler: (record: R, context: C) => unknown,
+  timeoutMs: number | undefined,
+): (record: R, context: C) => Promise<void> | undefined {
+  const named = {
+    "run by Ottla"(record: R, context: C): Promise<void> | undefined {
+      const result = handler(record, context)
+      if (typeof (result as Partial<Promise<unknown>> | undefined)?.then !== "function") return undefined
+      const ended = awaitResult(result)
+      timers.expectEnd?.(ended, timeoutMs)
+      return ended
+    },
+  }
+  return named[runName]
+}
+
+/** The names of the functions that have called the running code, directly or by awaiting each other. */
+function callerNames(): string {
   const { prepareStackTrace, stackTraceLimit } = Error
   // `Reflect.set` does not throw if `Error` is frozen.
   Reflect.set(Error, "stackTraceLimit", framesMax)
@@ -26,5 +53,11 @@ export function isInAwaitedCall(): boolean {
   const names = String(new Error().stack)
   Reflect.set(Error, "prepareStackTrace", prepareStackTrace)
   Reflect.set(Error, "stackTraceLimit", stackTraceLimit)
-  return names.includes(frameName)
+  return names
 }
+
+/** Whether the running code was called by `callAwaited`. */
+export const isInAwaitedCall = (): boolean => callerNames().includes(awaitedName)
+
+/** Whether the running code was called by a function of `runHandler`. */
+export const isInRunHandler = (): boolean => callerNames().includes(runName)

@@ -8,7 +8,7 @@ import { inspect } from "node:util"
 import type { Env, Logger } from "../core/env/env.js"
 import type { ConnectionSecurity } from "../core/security/connection-security.js"
 import { Admin } from "./admin/admin.js"
-import { isInAwaitedCall } from "./awaited-calls.js"
+import { isInAwaitedCall, isInRunHandler } from "./awaited-calls.js"
 import { inBackground } from "./background.js"
 import { Cluster, type ClusterOptions } from "./cluster.js"
 import { ClosedError, ConfigError } from "./errors.js"
@@ -290,6 +290,7 @@ export class ClientCore implements AsyncDisposable {
       until,
       tracing: isUntraced in config ? undefined : this.tracing,
       resetTo: typeof from === "object" ? "earliest" : from,
+      skipsOnlyDeleted: config.from === undefined,
       maxWaitMs: limitOption("maxWaitMs", config.maxWaitMs, 500),
       minBytes: bytes("minBytes", config.minBytes, 1),
       maxBytes: bytes("maxBytes", config.maxBytes, 50 << 20),
@@ -347,11 +348,11 @@ export class ClientCore implements AsyncDisposable {
    * Closes the client in three steps. Consumers of groups and queues finish their running handlers, commit and leave.
    * Then producers send their waiting records, and then the connections are closed.
    *
-   * A further call waits for the first one, unless it may come from a handler that the first one waits for.
+   * A further call waits for the first one, unless it comes from a handler that the first one waits for.
    */
   close(): Promise<void> {
     if (this.#closing === undefined) return (this.#closing = this.#close())
-    return this.#members.some(({ isRunning }) => isRunning) || isInAwaitedCall() ? Promise.resolve() : this.#closing
+    return isInRunHandler() || isInAwaitedCall() ? Promise.resolve() : this.#closing
   }
 
   async #close(): Promise<void> {

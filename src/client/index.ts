@@ -160,5 +160,5 @@ export type {
 } from "./schema/registry-client.js"
 export type { SecurityOptions, TlsOptions } from "./security-options.js"
 export type { StandardSchema } from "./standard-schema.js"
-export { readiness, type Status } from "./status.js"
+export { readiness, type Status, type StuckRecord } from "./status.js"
 export { CodecError, Topic, topic, type TopicCodecs, type TypedProducerRecord, type TypedRecord } from "./topic.js"

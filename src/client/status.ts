@@ -1,17 +1,31 @@
 /** Defines how consumers, queues and stream applications say what they are doing, and answers a readiness probe. */
 import { thrownText } from "./thrown-text.js"
 
+/** A record whose handler has been running for 30 s, or has failed and is called again. */
+export interface StuckRecord {
+  readonly topic: string
+  readonly partition: number
+  /** A number, so that the status can be written as JSON. */
+  readonly offset: number
+  /** How long the handler has been running, or failing. */
+  readonly forMs: number
+  /** Why the last attempt has failed. */
+  readonly error?: string
+}
+
 export interface Status {
   /**
    * "starting": it has not worked yet. "working": it gets records as soon as there are any. "waiting": something that
    * it needs is missing, and it keeps trying. "stopped": it is stopping or has stopped without an error.
    */
   readonly state: "starting" | "working" | "waiting" | "stopped" | "failed"
-  /** Why it is not working. */
+  /** Why it is not working, or which record is stuck. */
   readonly reason?: string
+  /** The ten oldest stuck records, if there are any. */
+  readonly stuck?: readonly StuckRecord[]
   /**
-   * It is working, or waits only for partitions that other members of its group have. A deployment must go on then,
-   * because it may be the one that stops these members.
+   * It is working, or waits only for a stuck record or for partitions that other members of its group have. A
+   * deployment must go on then, because it may be the one that stops these members.
    */
   readonly ready: boolean
 }

@@ -55,7 +55,7 @@ export const testTopology = (topology: Topology, options?: TestDriverOptions): T
 
 export { bytes, type Codec, json, string } from "../client/codecs.js"
 export type { Duration } from "../client/duration.js"
-export { readiness, type Status } from "../client/status.js"
+export { readiness, type Status, type StuckRecord } from "../client/status.js"
 export { Topic, topic } from "../client/topic.js"
 export { closeOnSignal } from "../core/env/node/close-on-signal.js"
 export { double, int, long, type Windowed } from "./codecs.js"

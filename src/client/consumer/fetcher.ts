@@ -20,6 +20,8 @@ import { denialOf, denialPauseMs } from "../denial.js"
 import { BrokerError, type ClientError } from "../errors.js"
 import { FetchSession, type Terms } from "./fetch-session.js"
 import { Position, type Reset } from "./position.js"
+import { isParked, ReadAhead } from "./read-ahead.js"
+import { PartitionTurns } from "../progress/partition-turns.js"
 import type { Tracing } from "../tracing/tracing.js"
 
 export interface FetcherOptions {
@@ -38,6 +40,8 @@ export interface FetcherOptions {
   readonly retryBackoffMs: number
   /** Where reading continues if the next record was deleted. Undefined: this is an error. */
   readonly resetTo: "earliest" | "latest" | undefined
+  /** If the position is before the oldest record, reading continues at that record, whatever `resetTo` says. */
+  readonly skipsOnlyDeleted?: boolean
   /** Where reading ends. Undefined: it does not end. */
   readonly until?: Until | undefined
   readonly tracing?: Tracing | undefined
@@ -49,6 +53,8 @@ export type Until = "latest" | { readonly timestamp: number } | { readonly offse
 export interface FetcherEvents {
   /** There may be records for the program, or a position is known. */
   arrived(): void
+  /** Reading starts at the end of these partitions, and their offsets are now known. */
+  foundEnds?(positions: readonly Position[]): void
   failed(error: ClientError): void
 }
 
@@ -90,8 +96,8 @@ const noTopicId = "AAAAAAAAAAAAAAAAAAAAAA"
 export class Fetcher {
   readonly #positions = new Map<string, Position>()
   readonly #brokers = new Map<number, Broker>()
-  /** The partitions in the order in which they return records. */
-  #turns: Position[] = []
+  #turns = new PartitionTurns()
+  readonly #readAhead: ReadAhead
   /** Partitions that were in no request since they were added. */
   readonly #added = new WeakSet<Position>()
   /** Shared by all positions. */
@@ -100,7 +106,7 @@ export class Fetcher {
   #timer: Timer | undefined
   #timerDueMs = Number.POSITIVE_INFINITY
   #isClosed = false
-  readonly #neededTopics = (): string[] => this.#turns.map(({ topic }) => topic)
+  readonly #neededTopics = (): string[] => Array.from(this.positions, ({ topic }) => topic)
 
   constructor(
     private readonly env: Env,
@@ -109,6 +115,7 @@ export class Fetcher {
     private readonly events: FetcherEvents,
   ) {
     this.#rules = { isReadCommitted: options.isReadCommitted, checkCrcs: options.checkCrcs }
+    this.#readAhead = new ReadAhead(options)
     cluster.interest.add(this.#neededTopics)
   }
 
@@ -141,13 +148,13 @@ export class Fetcher {
     if (typeof from === "number") position.seek(from, leaderEpoch)
     else position.resetTo(from)
     this.#added.add(position)
-    if (!this.#turns.includes(position)) this.#turns.push(position)
     this.stir()
     return position
   }
 
   #newPosition(topic: string, partition: number): Position {
     const position = new Position(topic, partition, this.#rules)
+    this.#turns.add(position)
     const { until } = this.options
     if (until === undefined) return position
     // The present end comes first. Otherwise records that arrive between the two requests would be read.
@@ -163,7 +170,7 @@ export class Fetcher {
     const position = this.#positions.get(key)
     if (position === undefined) return
     this.#positions.delete(key)
-    this.#turns = this.#turns.filter((each) => each !== position)
+    this.#turns.remove(position)
     position.generation++
   }
 
@@ -177,14 +184,14 @@ export class Fetcher {
     })
   }
 
-  /** Returns a partition that has records. The same partition is returned until it has none left, then the next one. */
-  ready(): Position | undefined {
-    for (let tried = 0; tried < this.#turns.length; tried++) {
-      const first = this.#turns[0]!
-      if (!first.isPaused && !first.isHeld && first.hasNext) return first
-      this.#turns.push(this.#turns.shift()!)
-    }
-    return undefined
+  /** Returns the partition with records whose turn it is. */
+  ready(nowMs: number = this.env.clock.monotonicMs()): Position | undefined {
+    return this.#turns.next(nowMs)
+  }
+
+  /** The program has got this number of records of the partition that `ready` has returned. */
+  took(records: number): void {
+    this.#turns.took(records)
   }
 
   close(): void {
@@ -192,7 +199,7 @@ export class Fetcher {
     this.#timer?.cancel()
     this.cluster.interest.remove(this.#neededTopics)
     this.#positions.clear()
-    this.#turns = []
+    this.#turns = new PartitionTurns()
     for (const { peer } of this.#brokers.values()) peer?.close()
     this.#brokers.clear()
   }
@@ -211,20 +218,14 @@ export class Fetcher {
   #pump(): void {
     if (this.#isClosed) return
     const nowMs = this.env.clock.monotonicMs()
-    let bufferedBytes = 0
-    for (const position of this.#positions.values()) bufferedBytes += position.bufferedBytes
-    for (const position of this.#positions.values()) {
-      if (bufferedBytes < this.options.bufferBytes) break
-      if (!position.isDelayed || !position.hasBuffered) continue
-      bufferedBytes -= position.bufferedBytes
-      position.rewind(position.offset)
-    }
+    this.#readAhead.measure(this.#positions, nowMs)
+    this.#wakeAt(this.#readAhead.reserveDueMs)
     const wanted = new Map<number, Position[]>()
     const isPartial = new Set<number>()
     const resets = new Map<number, Position[]>()
     for (const position of this.#positions.values()) {
       if (position.isAsked || position.isStuck) continue
-      if (position.isPaused || position.isDelayed) {
+      if (isParked(position)) {
         // It may be resumed soon, so the request for the other partitions waits only briefly at first.
         const nodeId = this.#nodeFor(position, nowMs)
         if (nodeId !== undefined) isPartial.add(nodeId)
@@ -236,10 +237,8 @@ export class Fetcher {
         this.#wakeAt(position.blockedUntilMs)
         continue
       }
-      const isFull =
-        bufferedBytes >= this.options.bufferBytes || position.bufferedBytes >= this.options.partitionMaxBytes
       const nodeId = this.#nodeFor(position, nowMs)
-      if (isFull && isKnown) {
+      if (isKnown && !this.#readAhead.admits(position)) {
         if (nodeId !== undefined) isPartial.add(nodeId)
         continue
       }
@@ -301,6 +300,7 @@ export class Fetcher {
         },
         { timeoutMs: requestTimeoutMs },
       )
+      const atEnd: Position[] = []
       for (const { position, generation, reset } of asked) {
         const answer = response.topics
           .find(({ name }) => name === position.topic)
@@ -314,9 +314,13 @@ export class Fetcher {
         }
         // No record is as new as the timestamp, so reading starts at the end.
         else if (answer.offset < 0 && typeof reset === "object") position.resetTo("latest")
-        else position.seek(Math.max(0, answer.offset))
+        else {
+          this.#found(position, Math.max(0, answer.offset))
+          if (reset === "latest") atEnd.push(position)
+        }
       }
       release()
+      if (atEnd.length > 0 && !this.#isClosed) this.events.foundEnds?.(atEnd)
       this.events.arrived()
     } catch (error) {
       for (const { position } of asked) this.#block(position, denialOf(error) && denialPauseMs)
@@ -326,6 +330,23 @@ export class Fetcher {
       for (const position of positions) position.isAsked = false
       this.stir()
     }
+  }
+
+  /** Ends the reset of a position, and logs it unless the program has asked for it. */
+  #found(position: Position, newOffset: number): void {
+    const { topic, partition, reset, missingOffset: offset = newOffset } = position
+    const { resetTo } = this.options
+    // No deletion is the reason: the position is after the end of the log.
+    if (newOffset < offset && reset !== resetTo) return position.resetTo(resetTo!, offset)
+    position.seek(newOffset)
+    if (newOffset === offset) return
+    const why =
+      newOffset > offset
+        ? "was deleted before it was read"
+        : "is after the end, so the topic was created again or has lost records"
+    const where = reset === "earliest" ? "the oldest record" : "the end, and skips the stored records before it"
+    const line = `offset ${offset} of ${topic}-${partition} ${why}. Reading continues at offset ${newOffset}, ${where}`
+    this.env.log.log("warn", line, { topic, partition, offset, newOffset })
   }
 
   #block(position: Position, delayMs = this.options.retryBackoffMs): void {
@@ -368,8 +389,13 @@ export class Fetcher {
       this.#wakeAt(broker.blockedUntilMs)
       return
     }
-    const { minBytes, maxBytes, partitionMaxBytes, rackId } = this.options
-    const maxWaitMs = isPartial ? Math.min(broker.partialWaitMs, this.options.maxWaitMs) : this.options.maxWaitMs
+    const { minBytes, partitionMaxBytes, rackId } = this.options
+    const { reserveBytes } = this.#readAhead
+    const maxBytes = Math.min(this.options.maxBytes, reserveBytes || Number.POSITIVE_INFINITY)
+    // A fetch for the reserve must not keep the next regular one waiting.
+    if (reserveBytes > 0) broker.partialWaitMs = partialWaitMsMin
+    const maxWaitMs =
+      isPartial || reserveBytes > 0 ? Math.min(broker.partialWaitMs, this.options.maxWaitMs) : this.options.maxWaitMs
     const terms = positions.map(({ topic, partition, fetchOffset, lastEpoch }): Terms => {
       const view = this.cluster.topic(topic)
       return {
@@ -515,7 +541,10 @@ export class Fetcher {
     position.lastStableOffset = lastStableOffset
     position.logStartOffset = logStartOffset
     const { records, abortedTransactions } = answer
-    if (position.add((records as Buffer | null) ?? noRecords, abortedTransactions ?? []) > 0) return true
+    if (position.add((records as Buffer | null) ?? noRecords, abortedTransactions ?? []) > 0) {
+      this.#turns.arrived(position)
+      return true
+    }
     // The log may have lost its end. The leader's response to ListOffsets tells.
     if (this.options.until !== undefined && highWatermark < position.endOffset) position.unknownEnds.push("latest")
     return position.isAtEnd
@@ -527,10 +556,10 @@ export class Fetcher {
       position.preferredReplica = undefined
       return
     }
-    const { resetTo } = this.options
+    const { resetTo, skipsOnlyDeleted } = this.options
     if (resetTo !== undefined) {
       // The records that were read before are returned first.
-      if (!position.hasBuffered) position.resetTo(resetTo)
+      if (!position.hasBuffered) position.resetTo(skipsOnlyDeleted ? "earliest" : resetTo, position.fetchOffset)
       else this.#block(position)
       return
     }

@@ -64,6 +64,8 @@ export class Position {
   decodingFrom: number | undefined
   /** Set until the offset for this start is known. */
   reset: Reset | undefined
+  /** The position before this reset, if the reason is that the partition does not have that offset. */
+  missingOffset: number | undefined
   /** No record at or after this offset is returned. */
   endOffset = Number.POSITIVE_INFINITY
   /** Positions whose offsets are requested before reading continues. Each can reduce `endOffset`. */
@@ -76,7 +78,7 @@ export class Position {
    * records are being processed.
    */
   isHeld = false
-  /** It is held until a record's next attempt, which can take long. Its memory is better used for other partitions. */
+  /** It is held behind a record that fails or hangs, which can take long. Its memory is better used for other partitions. */
   isDelayed = false
   /** A request for this partition is in flight. */
   isAsked = false
@@ -209,8 +211,9 @@ export class Position {
     this.finished = finished
   }
 
-  resetTo(reset: Reset): void {
+  resetTo(reset: Reset, missingOffset?: number): void {
     this.#forget()
+    this.missingOffset = missingOffset
     this.reset = reset
     this.fetchOffset = undefined
   }

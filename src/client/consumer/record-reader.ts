@@ -1,5 +1,6 @@
 /**
- * The part that both consumers share: returns the fetched records to the program, one partition after the other.
+ * The part that both consumers share: returns the fetched records to the program. The partitions take turns, and so
+ * does the event loop.
  *
  * Subclasses decide which partitions are read. Invariant: an iteration takes one record at a time, so `position` is
  * where a restart continues. After `close` no records are returned and no call waits.
@@ -8,6 +9,7 @@ import type { Env, Timer } from "../../core/env/env.js"
 import type { Cluster } from "../cluster.js"
 import { type ClientError, ClosedError, ConfigError } from "../errors.js"
 import type { BatchEvent, Observed } from "../observer.js"
+import { LoopTurn } from "../progress/loop-turn.js"
 import { Fetcher, type FetcherOptions } from "./fetcher.js"
 import type { Position, Reset } from "./position.js"
 import type { ConsumerRecord } from "./record.js"
@@ -32,9 +34,14 @@ export const batchRecordsMax = 500
 
 const anotherPoll = (): ConfigError => new ConfigError("poll: another poll or an iteration is already waiting")
 
-export interface ReaderOptions extends FetcherOptions, Pick<ReadTopics, "typedTopics"> {}
+export interface ReaderOptions extends FetcherOptions, Pick<ReadTopics, "typedTopics"> {
+  /** A batch has fewer records if it would block the event loop for longer. */
+  readonly blockingMsMax?: number
+}
 
 export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposable {
+  /** @internal */
+  readonly turn: LoopTurn
   protected readonly fetcher: Fetcher
   readonly #observed: Observed<BatchEvent>
   #wake: (() => void) | undefined
@@ -52,8 +59,10 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     private readonly fetcherOptions: ReaderOptions,
   ) {
     this.#observed = cluster.observer.batch
+    this.turn = new LoopTurn(env)
     this.fetcher = new Fetcher(env, cluster, fetcherOptions, {
       arrived: () => this.wakeUp(),
+      foundEnds: (positions) => this.startsAtEnd(positions),
       failed: (error) => this.fail(error),
     })
   }
@@ -123,6 +132,8 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   protected abstract handedOut(position: Position, fromOffset: number, records: readonly ConsumerRecord[]): void
   /** Called when the program asks for records and there are none. */
   protected abstract waitsForRecords(): void
+  /** Called when the offsets are known at which reading starts at the end of these partitions. */
+  protected startsAtEnd(_positions: readonly Position[]): void {}
 
   /**
    * Returns up to `max` records of one partition as soon as there are any. Their size is limited by `bufferBytes`, but
@@ -193,7 +204,10 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     signal?.addEventListener("abort", end, { once: true })
     try {
       for (;;) {
-        const records = this.#takeOut(max)
+        const nowMs = this.env.clock.monotonicMs()
+        const pause = this.turn.pause(nowMs)
+        if (pause !== undefined) await pause
+        const records = this.#takeOut(max, nowMs)
         if (records.length > 0) return records
         this.waitsForRecords()
         if (isOver || this.isAtEnd) return records
@@ -208,11 +222,13 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     }
   }
 
-  #takeOut(max: number): ConsumerRecord[] {
+  #takeOut(wanted: number, nowMs: number): ConsumerRecord[] {
+    const { blockingMsMax = Number.POSITIVE_INFINITY } = this.fetcherOptions
+    const max = Math.min(wanted, this.turn.recordsWithin(blockingMsMax))
     const records: ConsumerRecord[] = []
     if (this.#isClosed) throw new ClosedError("the consumer")
     while (records.length === 0) {
-      const position = this.fetcher.ready()
+      const position = this.fetcher.ready(nowMs)
       if (position === undefined) break
       const fromOffset = position.offset
       try {
@@ -229,6 +245,8 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
       }
       if (this.#isTypedPoll && records.length > 0 && this.fetcherOptions.typedTopics.has(position.topic))
         position.decodingFrom = fromOffset
+      this.fetcher.took(records.length)
+      this.turn.handOut(records.length)
       this.handedOut(position, fromOffset, records)
       if (this.#observed.hasSubscribers && records.length > 0) this.#observe(position, records)
       if (!position.hasBuffered || position.bufferedBytes < this.fetcherOptions.partitionMaxBytes / 2)
@@ -312,6 +330,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
 
   pause(topic: string, partition: number): void {
     this.positionOf(topic, partition).isPaused = true
+    this.fetcher.stir()
   }
 
   resume(topic: string, partition: number): void {

@@ -45,6 +45,8 @@ export interface BatchProcessingParts {
 export class BatchProcessing {
   /** Offsets without messages were resolved since the last empty poll. */
   #hasSkipped = false
+  /** For each running batch, its first offset and the time of its last progress. */
+  readonly #running = new Map<AssignedPartition, { readonly first: bigint; sinceMs: number }>()
 
   constructor(private readonly parts: BatchProcessingParts) {}
 
@@ -54,7 +56,11 @@ export class BatchProcessing {
     const concurrency = Math.max(1, config.partitionsConsumedConcurrently ?? 1)
     const inWork = new Set<Promise<void>>()
     let failure: Failure | undefined
-    let previous: AssignedPartition | undefined
+    core.batchesInWork = () =>
+      Array.from(this.#running, ([{ topic, partition, resolved = 0n }, { first, sinceMs }]) => ({
+        ...{ topic, partition, sinceMs },
+        offset: resolved > first ? resolved : first,
+      }))
     core.onSkipped = ({ topic, partition }, start) => this.#skipped(topic, partition, start)
     while (!signal.aborted && failure === undefined) {
       if (inWork.size >= concurrency) {
@@ -63,7 +69,7 @@ export class BatchProcessing {
       }
       let records: ConsumerRecord[]
       try {
-        records = await this.#poll(previous)
+        records = await core.poll({ max: batchMessagesMax, signal, timeoutMs: 500 })
       } catch (error) {
         if (error instanceof ClosedError) break
         failure = clientFailure(error)
@@ -71,7 +77,6 @@ export class BatchProcessing {
       }
       const first = records[0]
       const assigned = first === undefined ? undefined : partitions.get(first.topic, first.partition)
-      previous = assigned
       this.parts.polled(assigned === undefined && partitions.all.every((each) => partitions.isPaused(each)))
       if (assigned === undefined) {
         const isBatchOver = this.#hasSkipped
@@ -106,17 +111,6 @@ export class BatchProcessing {
     return failure
   }
 
-  /** Prefers other partitions than the previous one. The client would stay with a partition while it has records. */
-  #poll(previous: AssignedPartition | undefined): Promise<ConsumerRecord[]> {
-    const { core, signal } = this.parts
-    const isSkipped = previous !== undefined && previous.work === undefined && !this.#isOver(previous)
-    if (isSkipped) core.pause(previous.topic, previous.partition)
-    // The call chooses among the fetched records before it returns.
-    const polling = core.poll({ max: batchMessagesMax, signal, timeoutMs: 500 })
-    if (isSkipped) core.resume(previous.topic, previous.partition)
-    return polling
-  }
-
   /**
    * Resolves markers and aborted records that have arrived without a message, because they would count as lag. All
    * earlier messages are resolved: otherwise `#process` has moved the position back to them.
@@ -148,12 +142,15 @@ export class BatchProcessing {
     const batch = batchOf(assigned, messages, { start: first, end, lag: core.lag(topic, partition) ?? 0 })
     const payload = payloadOf(batch)
     const startMs = clock.monotonicMs()
+    this.#running.set(assigned, { first, sinceMs: startMs })
     try {
       events.emit("consumer.start_batch_process", payload)
       await this.#callProgram(assigned, batch)
       const duration = Math.round(clock.monotonicMs() - startMs)
       events.emit("consumer.end_batch_process", { ...payload, duration })
     } finally {
+      this.#running.delete(assigned)
+      core.keepAlive()
       // Messages that were not resolved are read again: here, or by the next member that has the partition.
       const isCurrent = isKept(core, assigned) && partitions.get(topic, partition) === assigned && !assigned.isStale
       const position = isCurrent ? core.position(topic, partition) : undefined
@@ -182,8 +179,14 @@ export class BatchProcessing {
       assigned.resolved = BigInt(String(offset) === lastMessage ? batch.lastOffset() : offset) + 1n
       assigned.count++
     }
+    const running = this.#running.get(assigned)!
+    const progressed = (): void => {
+      running.sinceMs = this.parts.clock.monotonicMs()
+    }
     const heartbeat = async () => {
-      core.keepAlive()
+      progressed()
+      await core.turn.pause(running.sinceMs)
+      core.turn.handOut(1)
       // Other members wait for this partition. A message that takes too long is given up and read again by the next
       // member.
       if (core.awaitedForMs(topic, partition) > rebalanceTimeoutMs / 2) throw new Rebalancing(topic, partition)
@@ -209,7 +212,7 @@ export class BatchProcessing {
       await call<EachBatchPayload>(eachBatch, batch.firstOffset(), {
         ...{ batch, heartbeat, pause },
         resolveOffset: (offset) => {
-          core.keepAlive()
+          progressed()
           resolvesOffsets = true
           resolve(offset)
         },
@@ -226,9 +229,12 @@ export class BatchProcessing {
       if (eachBatchAutoResolve && !isToldToEnd) resolve(batch.lastOffset())
     } else if (eachMessage !== undefined)
       for (const message of batch.messages) {
+        const turned = core.turn.pause(running.sinceMs)
+        if (turned !== undefined) await turned
         if (this.#isOver(assigned)) break
+        core.turn.handOut(1)
         await call(eachMessage, message.offset, { topic, partition, message, heartbeat, pause })
-        core.keepAlive()
+        progressed()
         resolve(message.offset)
         await offsets.commitIfDue(core, partitions.all)
       }

@@ -312,6 +312,7 @@ export class Consumer {
 
   #process(config: ConsumerRunConfig, signal: AbortSignal): Promise<Failure | undefined> {
     const { env, logger } = this.parts
+    this.#core!.commitsStarts = this.#offsets.isAutomatic
     const idle = new IdleFetches(env.clock, this.#events, this.config.maxWaitTimeInMs ?? idleFetchMs)
     return new BatchProcessing({
       core: this.#core!,

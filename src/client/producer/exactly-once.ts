@@ -56,7 +56,9 @@ export async function processInTransactions<R>(
     const endMs = env.clock.monotonicMs() + intervalMs
     let failure: unknown
     for (let records = first; records.length > 0; ) {
-      await handler(records, transaction)
+      const handled = Promise.resolve(handler(records, transaction))
+      env.timers.expectEnd?.(handled)
+      await handled
       if (signal?.aborted === true || env.clock.monotonicMs() >= endMs) break
       try {
         records = await consumer.poll({ ...polling, timeoutMs: 0 })
@@ -70,12 +72,26 @@ export async function processInTransactions<R>(
     return failure
   }
 
+  /** Returns no records if a start must be committed first. */
+  const firstRecords = async (): Promise<R[]> => {
+    if (transactional.hasUncommittedStart && !transactional.isClosed) return []
+    const interrupted = new AbortController()
+    const interrupt = (): void => interrupted.abort()
+    transactional.onStart = interrupt
+    signal?.addEventListener("abort", interrupt)
+    try {
+      return await consumer.poll({ ...polling, signal: interrupted.signal })
+    } finally {
+      signal?.removeEventListener("abort", interrupt)
+    }
+  }
+
   transactional.begin()
   try {
     for (let aborted = 0; signal?.aborted !== true; ) {
-      const records = await consumer.poll(polling)
+      const records = await firstRecords()
       if (records.length === 0 && consumer.isAtEnd) return
-      if (records.length === 0) continue
+      if (records.length === 0 && !transactional.hasUncommittedStart) continue
       let failure: unknown
       try {
         failure = await producer.transaction((transaction) => processFrom(records, transaction))

@@ -8,6 +8,7 @@
 import type { Env } from "../../core/env/env.js"
 import { deferred, pause, within } from "../../core/env/waiting.js"
 import { unlessAborted } from "../abort.js"
+import { runHandler } from "../awaited-calls.js"
 import { inBackground } from "../background.js"
 import type { Admin } from "../admin/admin.js"
 import { goodbyeMs } from "../consumer/group/commits.js"
@@ -16,6 +17,8 @@ import { ClientError, ConfigError, TimeoutError } from "../errors.js"
 import { checkedOptions } from "../option-names.js"
 import { limitOption, numberOption } from "../options.js"
 import type { Producer } from "../producer/producer.js"
+import { LoopTurn } from "../progress/loop-turn.js"
+import { StuckRecords } from "../progress/stuck-records.js"
 import { isRegistryAway, registryPauseMs } from "../schema/errors.js"
 import { CodecError } from "../topic.js"
 import { deadLetterTopicOf } from "./dead-letters.js"
@@ -60,6 +63,9 @@ export function attemptsUsedUp(deliveryCount: number): ClientError {
 
 export class QueueRun implements Taker {
   readonly untilMs = Number.POSITIVE_INFINITY
+  readonly stuck: StuckRecords
+  readonly #handler: QueueHandler<unknown>
+  readonly #turn: LoopTurn
   readonly #concurrency: number
   readonly #stopTimeoutMs: number
   readonly #deadLetterTopic: NonNullable<QueueRunOptions["deadLetterTopic"]>
@@ -77,7 +83,7 @@ export class QueueRun implements Taker {
   /** Errors: ConfigError. */
   constructor(
     private readonly parts: RunParts,
-    private readonly handler: QueueHandler<unknown>,
+    handler: QueueHandler<unknown>,
     private readonly options: QueueRunOptions,
   ) {
     if (typeof handler !== "function") throw new ConfigError("run: the handler is not a function")
@@ -92,6 +98,11 @@ export class QueueRun implements Taker {
     this.#failures = new FailedRecords({ env, groupId, topics, producer, retryTopicOf }, { retry, deadLetterTopic })
     this.#attempts = new Attempts(env, admin, groupId, given.attempts)
     if (timeoutMs !== Number.POSITIVE_INFINITY) this.#timeoutMs = limitOption("timeoutMs", timeoutMs, 0, 1)
+    this.#handler = runHandler(env.timers, handler, this.#timeoutMs)
+    this.#turn = new LoopTurn(env)
+    this.stuck = new StuckRecords(env, groupId, () =>
+      Array.from(this.#jobs.all, ({ first, startedMs }) => ({ sinceMs: startedMs, ...first.record })),
+    )
     this.#ahead = new FetchAhead(this.#concurrency)
     this.#gate = new StartGate({
       member: parts.member,
@@ -171,6 +182,7 @@ export class QueueRun implements Taker {
     member.takers.delete(this)
     member.attempts = undefined
     this.#ended.abort()
+    this.stuck.end()
     this.#gate.close()
     if (this.#jobs.all.size > 0) {
       const fields = { groupId: member.group, jobs: this.#jobs.all.size, stopTimeoutMs: this.#stopTimeoutMs }
@@ -205,6 +217,7 @@ export class QueueRun implements Taker {
     const { env, config } = this.parts
     const job = new Job(delivery, env.clock.monotonicMs())
     this.#jobs.add(job)
+    this.stuck.watch()
     const { record, deliveryCount, error } = delivery
     const typed = config.typedTopics.get(record.topic)
     if (error !== undefined || deliveryCount > this.#attempts.count)
@@ -232,17 +245,20 @@ export class QueueRun implements Taker {
 
   #call(job: Job, record: unknown): void {
     const { timers } = this.parts.env
+    const turned = this.#turn.pause()
+    if (turned !== undefined) return void turned.then(() => this.#ended.signal.aborted || this.#call(job, record))
+    this.#turn.handOut(1)
     if (this.#timeoutMs !== undefined) job.timer = timers.after(this.#timeoutMs, () => this.#timedOut(job))
     let result: unknown
     try {
       this.#trace(job)
       const context = new JobContext(job)
-      result = job.operation?.call(this.handler, record, context) ?? this.handler(record, context)
+      result = job.operation?.call(this.#handler, record, context) ?? this.#handler(record, context)
     } catch (thrown) {
       this.#failed(job, thrown)
       return
     }
-    if (typeof (result as Partial<Promise<unknown>> | undefined)?.then !== "function") this.#succeeded(job)
+    if (result === undefined) this.#succeeded(job)
     else
       Promise.resolve(result).then(
         () => this.#succeeded(job),

@@ -85,7 +85,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
     if (this.#runEnd !== undefined || this.#run?.run.isStopping) return stopped("the run has ended")
     const problem = this.cluster.problemOf(topics)
     if (problem !== undefined) return waiting(problem)
-    if (member.hasHadPartitions) return working
+    if (member.hasHadPartitions) return this.#run?.run.stuck.addTo(working) ?? working
     return starting(
       this.#preparing === undefined ? "neither run nor receive has been called" : `the queue joins the group ${group}`,
     )
@@ -271,11 +271,6 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
       const line = "the settings of a queue could not be checked after its topic was created again"
       if (!signal.aborted) this.env.log.log("warn", line, { groupId: group, error: thrownText(error) })
     }
-  }
-
-  /** @internal */
-  get isRunning(): boolean {
-    return this.#run !== undefined
   }
 
   /**

@@ -106,6 +106,11 @@ export interface Timers {
    * this method: it stops at that time.
    */
   expectWork?(inMs: number): void
+  /**
+   * Announces that a handler of the user's program runs until `ended` settles, or until its `timeoutMs` is over. Only a
+   * clock that jumps has this method: it waits for the handler, which may do real I/O.
+   */
+  expectEnd?(ended: PromiseLike<unknown>, timeoutMs?: number): void
 }
 
 export interface Random {

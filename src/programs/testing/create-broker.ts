@@ -195,7 +195,7 @@ function liveWorldTime(live: LiveTime, cluster: () => TestCluster): WorldTime {
     passUntil: async (work) => (await live.hurry(work)).result,
     advance: (ms) => live.advance(ms),
     pauses: live.isManual ? live.pauses : undefined,
-    sleep: (ms) => (live.isManual ? live.advance(ms) : pause(live.envOf(cluster().observer).timers, ms)),
+    sleep: (ms) => (live.isManual ? live.advance(ms, false) : pause(live.envOf(cluster().observer).timers, ms)),
   }
 }
 

@@ -16,6 +16,7 @@ import type { SimulatedNode } from "../../core/sim/node.js"
 import type { Owner, Scheduler } from "../../core/sim/scheduler.js"
 import { exactNsAfterStop, LongAdvance } from "./long-advance.js"
 import type { RealWorld } from "./real-world.js"
+import { handlerStepMs, RunningHandlers } from "./running-handlers.js"
 import { ShortPauses } from "./short-pauses.js"
 import { StallWarnings } from "./stall-warnings.js"
 import { TimerQueue } from "./timer-queue.js"
@@ -38,12 +39,17 @@ const soonNs = 2_000
 export const exactMsMax = 600_000
 /** After this number of turns of the event loop without an event, sockets and files are considered idle. */
 const quietTurns = 3
+/** Handlers that follow each other without an end delay a jump by at most this time of the world. */
+const busyNsMax = 30e9
 
 export class LiveTime {
   readonly timers = new TimerQueue()
   readonly pauses = new ShortPauses()
   readonly warnings: StallWarnings
   readonly #longAdvance = new LongAdvance()
+  readonly #handlers = new RunningHandlers()
+  /** The time of the world at which the clock has last waited for a handler. */
+  #awaitedNs = Number.NEGATIVE_INFINITY
   readonly #startedMs: number
   /** Difference between the world's time and real time. */
   #aheadNs = 0
@@ -115,6 +121,7 @@ export class LiveTime {
         return timer
       },
       expectWork: (inMs) => this.#longAdvance.expectWorkAt(this.scheduler.nowNs + inMs * 1e6),
+      expectEnd: (ended, timeoutMs) => this.#handlers.add(owner, ended, timeoutMs),
       soon: (run) => {
         soon.push(run)
         if (soon.length > 1) return
@@ -294,30 +301,77 @@ export class LiveTime {
    * Lets time pass: everything that is due runs in its order, with all its effects. Up to `exactMsMax`, each timer runs
    * exactly when it is due. A longer time passes in jumps (`long-advance.ts`); timers that are due in a jump run late
    * and once, as on a busy machine. Simultaneous calls run one after the other.
+   *
+   * While a handler runs, the time passes no faster than real time. With `awaitsLast`, the call also waits for the
+   * handlers that run at its end.
    */
-  advance(ms: number): Promise<void> {
-    const done = this.#advancing.then(() => this.#holding(() => this.#advance(ms)))
+  advance(ms: number, awaitsLast = true): Promise<void> {
+    const done = this.#advancing.then(() => this.#holding(() => this.#advance(ms, awaitsLast)))
     this.#advancing = done.catch(() => {})
     return done
   }
 
-  async #advance(ms: number): Promise<void> {
+  async #advance(ms: number, awaitsLast: boolean): Promise<void> {
     const { scheduler } = this
     await this.settle()
     const endNs = scheduler.nowNs + Math.round(ms * 1e6)
     if (ms <= exactMsMax) await this.#runExactly(endNs)
-    else
+    else {
+      await this.#finishHandlers(endNs)
       for (const stopNs of this.#longAdvance.stops(() => scheduler.nowNs, endNs)) {
         scheduler.passTo(stopNs)
         await this.#runLate()
         await this.#runExactly(Math.min(endNs, stopNs + exactNsAfterStop))
+        await this.#finishHandlers(endNs)
       }
+    }
     await this.settle()
+    if (awaitsLast) await this.#awaitLastHandlers()
     this.#aheadNs += Math.round(ms * 1e6)
   }
 
+  get #awaitsHandlers(): boolean {
+    return this.#handlers.areAwaited && !this.#isClosed
+  }
+
+  #waitForHandlers(): Promise<void> {
+    this.#handlers.step()
+    this.#awaitedNs = this.scheduler.nowNs
+    return new Promise((resolve) => this.real.after(handlerStepMs, resolve, true))
+  }
+
+  /** Before a jump: lets the running handlers end, and gives their clients time to report the results. */
+  async #finishHandlers(endNs: number): Promise<void> {
+    const { scheduler } = this
+    const limitNs = Math.min(endNs, scheduler.nowNs + busyNsMax)
+    for (;;) {
+      const untilNs = Math.min(limitNs, (this.#awaitsHandlers ? scheduler.nowNs : this.#awaitedNs) + exactNsAfterStop)
+      if (untilNs <= scheduler.nowNs) return
+      await this.#runExactly(untilNs)
+    }
+  }
+
+  /** Waits as after the end of `advance`: a manual clock stands still, and a real one runs. */
+  async #awaitLastHandlers(): Promise<void> {
+    for (let waitedNs = 0; this.#awaitsHandlers && waitedNs < busyNsMax; waitedNs += handlerStepMs * 1e6)
+      if (this.isManual) {
+        await this.#waitForHandlers()
+        while (await this.#turnWith(() => this.#runNextWithoutTime()));
+      } else await this.#runExactly(this.scheduler.nowNs + handlerStepMs * 1e6)
+  }
+
   async #runExactly(endNs: number): Promise<void> {
-    while (await this.#turnWith(() => this.#runNext(endNs)));
+    const { scheduler } = this
+    for (let allowedNs = scheduler.nowNs; ; ) {
+      const limitNs = (): number =>
+        this.#awaitsHandlers ? Math.min(endNs, Math.max(allowedNs, scheduler.nowNs)) : endNs
+      let reachedNs = endNs
+      while (await this.#turnWith(() => this.#runNext((reachedNs = limitNs()))));
+      if (reachedNs >= endNs) break
+      scheduler.passTo(reachedNs)
+      await this.#waitForHandlers()
+      allowedNs = scheduler.nowNs + handlerStepMs * 1e6
+    }
     this.scheduler.passTo(endNs)
     if (this.hasRealWork) await this.#turn()
   }

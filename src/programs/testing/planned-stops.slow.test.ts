@@ -380,17 +380,17 @@ for (const name of ["run", "process", "queue"]) {
       assert.ok((await d.takesMs(() => closed)) < 3_000)
     }))
 
-  test(`${name}: after the handlers, a second close of the client waits for the first`, () =>
+  test(`${name}: a second close of the client waits for the handlers and for the first`, () =>
     deploy(async (d) => {
       await d.produce("a", "b", "c")
       const first = d.process("first")
       const { running } = await readerNamed(name).start(first)
       await d.until(() => d.calls > 2)
       void first.client.close()
+      const openCount = first.client.close().then(() => first.client.openCount)
       d.released.resolve()
       await running
-      await first.client.close()
-      assert.equal(first.client.openCount, 0)
+      assert.equal(await openCount, 0)
     }))
 }
 

@@ -1,5 +1,6 @@
 /** Declares what a task needs from the application or the test driver that runs it. */
 import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { RecordInWork } from "../../client/progress/stuck-records.js"
 import type { ClientError } from "../../client/errors.js"
 import type { Header } from "../../client/producer/producer-batch.js"
 import type { Timer } from "../../core/env/env.js"
@@ -51,6 +52,8 @@ export interface TaskHost {
   wake(): void
   /** As `Timers.expectWork`. */
   readonly expectWork?: ((inMs: number) => void) | undefined
+  /** An asynchronous function has been called. */
+  called?(ended: PromiseLike<unknown>, timeoutMs: number): void
   /** The task needs to know how far other tasks are. */
   awaitsOthers?(): void
   /** Shared by all tasks of a thread. */
@@ -120,6 +123,8 @@ export interface RunningTask {
   readonly streamTime: number
   /** The operator and the record in work, for the message about a function that does not return. */
   readonly activity: { readonly operator: string; readonly record: ConsumerRecord | undefined } | undefined
+  /** For each operator with asynchronous functions, the record whose result it waits for. */
+  readonly inWork: readonly RecordInWork[]
   /** Results of running functions are ignored afterwards. */
   close(): void
 }

@@ -6,6 +6,7 @@
  * operators stay synchronous.
  */
 import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { RecordInWork } from "../../client/progress/stuck-records.js"
 import type { Timer } from "../../core/env/env.js"
 import { backoffMs } from "../../core/env/waiting.js"
 import { failureText, StreamsError } from "../errors.js"
@@ -30,6 +31,7 @@ export interface CallSettings {
 interface Call {
   readonly message: Message
   readonly record: ConsumerRecord | undefined
+  readonly sinceMs: number
   outcome: { readonly result: unknown } | { readonly error: unknown } | undefined
   timer: Timer | undefined
   /** Ends the attempt that runs. */
@@ -63,6 +65,14 @@ export class OrderedCalls {
     return this.#first === undefined
   }
 
+  /** The record whose result all later ones wait for. */
+  get oldest(): RecordInWork | undefined {
+    const call = this.#first
+    return call?.record === undefined || call.outcome !== undefined
+      ? undefined
+      : { sinceMs: call.sinceMs, ...call.record }
+  }
+
   /** Some calls have not started. */
   get hasWaiting(): boolean {
     return this.#waiting !== undefined
@@ -94,6 +104,7 @@ export class OrderedCalls {
     const call: Call = {
       message,
       record: this.step.task.record,
+      sinceMs: this.step.task.host.monotonicMs?.() ?? 0,
       outcome: undefined,
       timer: undefined,
       end: undefined,
@@ -145,10 +156,11 @@ export class OrderedCalls {
     }
     call.end = end
     if (Number.isFinite(this.#timeoutMs)) this.#arming ??= task.host.after(this.#armingMs, () => this.#arm())
-    running.then(
+    const ended = Promise.resolve(running).then(
       (result) => end({ result }),
       (error: unknown) => end({ error }),
     )
+    task.host.called?.(ended, this.#timeoutMs)
   }
 
   get #timeoutMs(): number {

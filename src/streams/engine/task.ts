@@ -101,6 +101,10 @@ export class Task implements RunningTask {
     return step && { operator: step.node.name, record }
   }
 
+  get inWork(): RunningTask["inWork"] {
+    return this.#context.calls.flatMap(({ oldest }) => oldest ?? [])
+  }
+
   /** A schedule of the wall clock is due. */
   get hasDueSchedule(): boolean {
     return this.#context.schedules.wall.some(({ next }) => next.value <= this.host.wallMs())

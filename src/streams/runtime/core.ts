@@ -107,7 +107,8 @@ export class StreamsCore implements AsyncDisposable {
     // Tasks also move to a process that has been serving for long. Its probe must not fail because of that.
     if (this.#state === "restoring")
       return this.#hasWorked ? { ...waiting(restoringText), ready: true } : starting(restoringText)
-    return this.#hasActiveTask ? working : waitingForMembers(`other members of the group ${group} have the tasks`)
+    if (this.#hasActiveTask) return this.#thread.stuck.addTo(working)
+    return waitingForMembers(`other members of the group ${group} have the tasks`)
   }
 
   /** Why the application has stopped. Undefined: it has not failed. */

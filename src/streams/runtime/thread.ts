@@ -7,6 +7,7 @@ import { inputTopicsOf } from "../../core/assignment/streams-topology.js"
 import type { Admin } from "../../client/admin/admin.js"
 import { Fetcher } from "../../client/consumer/fetcher.js"
 import { ClientCore } from "../../client/core.js"
+import { StuckRecords } from "../../client/progress/stuck-records.js"
 import { thrownText } from "../../client/thrown-text.js"
 import type { Env, Timer } from "../../core/env/env.js"
 import type { ConnectionSecurity } from "../../core/security/connection-security.js"
@@ -69,6 +70,7 @@ const startsMs = 2_000
 export class StreamThread {
   readonly counts = new Map<string, OperatorCounts>()
   readonly topics: Topics
+  readonly stuck: StuckRecords
   /** They are set during `start`. */
   features: Features | undefined
   parts: SlotParts | undefined
@@ -107,6 +109,9 @@ export class StreamThread {
     this.#admin = this.#client.admin({ timeoutMs: Math.min(settings.taskTimeoutMs, 60_000) })
     this.#globalRetries = new Retries(this.env, settings.taskTimeoutMs, "a global table could not be updated")
     this.#startRetries = new Retries(this.env, settings.taskTimeoutMs, "the application could not start")
+    this.stuck = new StuckRecords(this.env, settings.applicationId, () =>
+      (this.tasks?.all ?? []).flatMap(({ task }) => task?.inWork ?? []),
+    )
     this.topics = new Topics(this.env, this.#client.cluster, this.#admin, plan, settings)
   }
 
@@ -225,6 +230,10 @@ export class StreamThread {
         after: (delayMs, run) => env.timers.after(delayMs, run),
         pause: (delayMs) => pause(env.timers, delayMs),
         expectWork: env.timers.expectWork?.bind(env.timers),
+        called: (ended, timeoutMs) => {
+          this.stuck.watch()
+          env.timers.expectEnd?.(ended, timeoutMs)
+        },
         awaitsOthers: () => upstream.stir(),
         wake: () => loop.woken(),
         counts: this.#countsOf,
@@ -310,6 +319,7 @@ export class StreamThread {
     }
     this.#isClosed = true
     this.#housekeeping?.cancel()
+    this.stuck.end()
     this.#loop?.end()
     this.#globalRetries.end()
     this.#startRetries.end()

@@ -41,6 +41,8 @@ const idleMs = 50
 const idleCommitGapMs = 500
 
 export class Commits {
+  /** Resolves when the last call of `commitStarts` has ended. */
+  starting: Promise<void> | undefined
   #timer: Timer | undefined
   #idleTimer: Timer | undefined
   /** Undefined: the program has records. */
@@ -95,7 +97,20 @@ export class Commits {
   async byItself(assigned = this.processed.all): Promise<void> {
     const { autoCommitIntervalMs, requestTimeoutMs } = this.options
     if (autoCommitIntervalMs === undefined || this.membership.identity.epoch < 0) return
-    await this.#orLog(this.#commitProcessed(assigned, Math.min(requestTimeoutMs, goodbyeMs)))
+    await this.#orLog(this.#commitProcessed(assigned, Math.min(requestTimeoutMs, goodbyeMs)), "warn")
+  }
+
+  /**
+   * Commits where the group starts at the end of these partitions. Until then, the next member would start at a later
+   * end, and skip the records in between.
+   */
+  commitStarts(assigned: readonly Assigned[]): void {
+    const starts = assigned.map((each) => ({ each, offset: each.position.offset }))
+    const collect = (): OffsetToCommit[] =>
+      starts
+        .filter(({ each }) => each.committed < 0 && this.processed.isStill(each))
+        .map(({ each: { topic, partition }, offset }) => ({ topic, partition, offset, leaderEpoch: -1, metadata: "" }))
+    this.starting = this.#orLog(this.#commit(collect, Math.min(this.options.requestTimeoutMs, goodbyeMs)), "warn")
   }
 
   #commitLater(): void {
@@ -143,12 +158,16 @@ export class Commits {
     })
   }
 
-  async #orLog(commit: Promise<void>): Promise<void> {
+  /** `level`: "warn" if no later commit may follow. */
+  async #orLog(commit: Promise<void>, level: "debug" | "warn" = "debug"): Promise<void> {
     try {
       await commit
     } catch (error) {
       const { groupId } = this.options
-      this.env.log.log("debug", "an automatic commit has failed", { groupId, error: String(error) })
+      this.env.log.log(level, "an automatic commit has failed, so the group keeps its earlier offsets", {
+        groupId,
+        error: String(error),
+      })
     }
   }
 

@@ -8,11 +8,12 @@
 import type { Env, Timer } from "../../../core/env/env.js"
 import { deferred, resultWithin, within } from "../../../core/env/waiting.js"
 import { type Abortable, unlessAborted } from "../../abort.js"
-import { isInAwaitedCall } from "../../awaited-calls.js"
+import { isInAwaitedCall, runHandler } from "../../awaited-calls.js"
 import type { Cluster } from "../../cluster.js"
 import { inBackground } from "../../background.js"
 import { ClientError, ClosedError, ConfigError, UnreadableError } from "../../errors.js"
 import type { Producer } from "../../producer/producer.js"
+import { placeText, type RecordInWork, StuckRecords } from "../../progress/stuck-records.js"
 import { thrownText } from "../../thrown-text.js"
 import { MissingTopics } from "../missing-topics.js"
 import type { Position, Reset } from "../position.js"
@@ -89,6 +90,17 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
    * @internal
    */
   onSkipped: ((partition: TopicPartition, fromOffset: bigint) => void) | undefined
+  /**
+   * Set by a reader that polls again before it has finished the earlier batches. Each has the time of its last progress.
+   * @internal
+   */
+  batchesInWork: (() => RecordInWork[]) | undefined
+  /**
+   * Commits at once where the group starts at the end of a partition.
+   * @internal
+   */
+  commitsStarts: boolean
+  readonly #stuck: StuckRecords
   readonly #coordinator: Coordinator
   readonly #membership: Membership
   readonly #loop: MembershipLoop
@@ -141,6 +153,13 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     const { groupId, topics, rebalanceTimeoutMs } = options
     this.#activeMs = env.clock.monotonicMs()
     this.#processed = new Processed(env)
+    this.commitsStarts = options.autoCommitIntervalMs !== undefined
+    this.#stuck = new StuckRecords(
+      env,
+      groupId,
+      () => this.#inWork(),
+      (records) => this.#freeMemoryOf(records),
+    )
     this.#listeners = new RebalanceListeners(env, groupId, rebalanceTimeoutMs)
     this.#missing = new MissingTopics(env, cluster, options)
     this.#coordinator = new Coordinator(env, cluster, groupId)
@@ -152,8 +171,10 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
       },
     })
     const host = {
-      revoke: (partitions: readonly TopicPartition[], isLost: boolean) =>
-        this.#changing(() => this.#revoke(partitions, isLost)),
+      revoke: (partitions: readonly TopicPartition[], isLost: boolean) => {
+        if (isLost) this.#warnOfRemoval()
+        return this.#changing(() => this.#revoke(partitions, isLost))
+      },
       assign: (partitions: readonly TopicPartition[]) => this.#changing(() => this.#assign(partitions)),
       deadlineMs: () => this.#deadlineMs(),
       pollTimedOut: (deadlineMs: number) => this.#pollTimedOut(deadlineMs),
@@ -257,7 +278,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
 
   protected override get readingStatus(): Status {
     if (this.#refusal !== undefined) return failed(this.#refusal)
-    return this.#hasStopped ? stopped("the run has ended") : this.#wait.status
+    return this.#hasStopped ? stopped("the run has ended") : this.#stuck.addTo(this.#wait.status)
   }
 
   protected override asked(): void {
@@ -271,12 +292,19 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   protected override handedOut(position: Position, fromOffset: number, records: readonly ConsumerRecord[]): void {
     if (this.#run !== undefined) this.options.tracing?.look()
     this.#processed.handedOut(position, fromOffset, records)
+    this.#stuck.watch()
     if (records.length > 0) this.#commits.busy()
     else if (position.offset > fromOffset) this.onSkipped?.(position, BigInt(fromOffset))
   }
 
   protected override waitsForRecords(): void {
-    if (this.#processed.work?.oldestStartMs === undefined) this.#commits.idle()
+    if (this.#processed.work?.hasRunning !== true) this.#commits.idle()
+  }
+
+  protected override startsAtEnd(positions: readonly Position[]): void {
+    const assigned = positions.flatMap(({ topic, partition }) => this.#processed.of(topic, partition) ?? [])
+    if (this.commitsStarts) this.#commits.commitStarts(assigned)
+    else this.transactional.startsAtEnd(assigned)
   }
 
   protected override async take(options: PollOptions): Promise<ConsumerRecord[]> {
@@ -308,22 +336,63 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
 
   #active(): void {
     this.#activeMs = this.env.clock.monotonicMs()
+    // The progress of other handlers must not bring back a member that has left because of one that still hangs.
+    if (this.#missedDeadlineMs !== undefined && this.#activeMs >= this.#deadlineMs()) return
+    this.#missedDeadlineMs = undefined
     if (this.#membership.polled()) this.#loop.stir()
   }
 
-  #deadlineMs(): number {
-    const { maxPollIntervalMs } = this.options
+  /** The HTTP API has its own membership. It keeps records for callers that come and go, and tells them what is wrong. */
+  get #servesCallers(): boolean {
+    return this.options.membership !== undefined
+  }
+
+  #inWork(): RecordInWork[] {
+    const { work, pending } = this.#processed
+    if (work !== undefined) return work.inWork
+    if (this.batchesInWork !== undefined) return this.batchesInWork()
+    if (pending === undefined || this.#servesCallers) return []
+    const { topic, partition } = pending.position
+    return [{ topic, partition, offset: BigInt(pending.offset), sinceMs: this.#activeMs }]
+  }
+
+  #oldestInWork(): RecordInWork | undefined {
     const { work } = this.#processed
-    if (work !== undefined) return (work.oldestStartMs ?? Number.POSITIVE_INFINITY) + maxPollIntervalMs
-    return this.isWaiting ? Number.POSITIVE_INFINITY : this.#activeMs + maxPollIntervalMs
+    return work === undefined ? this.#inWork().sort((a, b) => a.sinceMs - b.sinceMs)[0] : work.oldest
+  }
+
+  #freeMemoryOf(stuck: readonly RecordInWork[]): void {
+    for (const { topic, partition, offset } of stuck) {
+      const position = this.fetcher.position(topic, partition)
+      if (position !== undefined) this.#processed.work?.hangs(position, Number(offset))
+    }
+    this.wakeUp()
+  }
+
+  #deadlineMs(): number {
+    const isAsking = this.#processed.work !== undefined || this.isWaiting
+    const sinceMs = this.#oldestInWork()?.sinceMs ?? (isAsking ? Number.POSITIVE_INFINITY : this.#activeMs)
+    return sinceMs + this.options.maxPollIntervalMs
+  }
+
+  #warnOfRemoval(): void {
+    // A missed poll and a refusal have their own messages.
+    if (this.#missedDeadlineMs !== undefined || this.#membership.failure !== undefined || this.#servesCallers) return
+    const what = "the group has removed this consumer, so the records since its last commit are read again"
+    const why = "Its heartbeats did not arrive in time, as happens if the network fails or the event loop is blocked"
+    this.env.log.log("warn", `${what}. ${why}`, { groupId: this.options.groupId })
   }
 
   #pollTimedOut(deadlineMs: number): void {
     const { groupId, maxPollIntervalMs } = this.options
-    const isRunning = this.#processed.work !== undefined
-    const why = isRunning ? "a handler has been processing one record" : "the program has not polled"
-    const message = `${why} for longer than maxPollInterval. The consumer leaves its group, and joins it again afterwards`
-    if (deadlineMs !== this.#missedDeadlineMs) this.env.log.log("warn", message, { groupId, maxPollIntervalMs })
+    const hasHandlers = this.#processed.work !== undefined || this.batchesInWork !== undefined
+    const why = hasHandlers ? "a handler has been processing one record" : "the program has not polled"
+    const oldest = this.#oldestInWork()
+    const where = oldest === undefined ? "" : `, at ${placeText(oldest)}`
+    const place = oldest && { topic: oldest.topic, partition: oldest.partition, offset: Number(oldest.offset) }
+    const message = `${why} for longer than maxPollInterval${where}. The consumer leaves its group, and joins it again afterwards`
+    if (deadlineMs !== this.#missedDeadlineMs)
+      this.env.log.log("warn", message, { groupId, maxPollIntervalMs, ...place })
     this.#missedDeadlineMs = deadlineMs
     // The records are not processed, but the rebalance must not wait for them any longer.
     this.#processed.endWaits()
@@ -503,15 +572,20 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
       stop.abort()
     }
     const ended = deferred()
-    const settled = () => {
+    const settled = (wantsRecords: boolean): void => {
       if (work.failure !== undefined) end()
-      this.#active()
-      this.wakeUp()
+      this.#stuck.watch()
+      if (this.#missedDeadlineMs !== undefined) this.#active()
+      if (wantsRecords) this.wakeUp()
     }
     const { timers } = this.env
-    const typed = decoding(timers, typedTopics, failures, limited(timers, timeoutMs, handler as RecordHandler<unknown>))
+    const { turn } = this
+    const own = limited(timers, timeoutMs, runHandler(timers, handler as RecordHandler<unknown>, timeoutMs))
+    const typed = decoding(timers, turn, typedTopics, failures, own)
     const traced = tracing?.around(typed, groupId) ?? typed
-    const work = new RecordWork(this.env, traced, { concurrency, order, failures }, settled, () => this.fetcher.stir())
+    const work = new RecordWork(this.env, traced, { concurrency, order, failures, turn }, settled, () =>
+      this.fetcher.stir(),
+    )
     if (signal?.aborted === true) end()
     signal?.addEventListener("abort", end, { once: true })
     this.#processed.work = work
@@ -527,7 +601,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
       if (stopMs !== undefined) await work.stopGently(stopMs)
       else await work.stop(this.#closing === undefined ? maxPollIntervalMs : lastHandlersMs)
       const limitMs = stopMs ?? (this.#closing === undefined ? undefined : lastHandlersMs)
-      if (limitMs !== undefined && work.oldestStartMs !== undefined) this.#warnOfRunningHandlers(limitMs)
+      if (limitMs !== undefined && work.hasRunning) this.#warnOfRunningHandlers(limitMs)
       await this.#commits.byItself()
       await failures.close()
       this.#takeBack(work)
@@ -543,7 +617,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
       await work.room()
       if (signal.aborted) return
       try {
-        await this.take({ signal })
+        await this.take({ max: work.wanted, signal })
         if (!this.isAtEnd) continue
         await work.finished()
         // A rebalance in the meantime may have brought unfinished records back.
@@ -574,11 +648,6 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
 
   // Closing
 
-  /** @internal */
-  get isRunning(): boolean {
-    return this.#run !== undefined
-  }
-
   /**
    * Waits for the running handlers of `run` or `process`, commits the processed records unless `autoCommit` is off,
    * calls the listeners with "revoked", and leaves the group. All steps have time limits. A static member does not
@@ -598,6 +667,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     this.#topicTimer?.cancel()
     this.#wait.end()
     this.#skipWarning?.end()
+    this.#stuck.end()
     this.endReading()
     const { ended } = this.transactional
     if (ended !== undefined) await this.#awaitHandlers(this.#unlessCaller(ended))
@@ -608,6 +678,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
       await (this.#run.stopMs === undefined ? this.#awaitHandlers(this.#run.ended) : this.#run.ended)
     }
     this.#loop.end()
+    await this.#commits.starting
     await this.#commits.byItself()
     this.#isGivingUpAll = true
     const going = this.#processed.all.filter((each) => !this.#reportedRevoked.has(each))

@@ -2,6 +2,7 @@
 import type { Timers } from "../../../core/env/env.js"
 import { pause } from "../../../core/env/waiting.js"
 import { TimeoutError } from "../../errors.js"
+import type { LoopTurn } from "../../progress/loop-turn.js"
 import type { ReadTopics } from "../../read-topics.js"
 import { isRegistryAway, registryPauseMs } from "../../schema/errors.js"
 import type { FailedRecords } from "./failed-records.js"
@@ -10,6 +11,7 @@ import type { RecordHandler } from "./record-work.js"
 /** A record waits while the schema registry is away. Otherwise all records would become dead letters. */
 export function decoding(
   timers: Timers,
+  turn: LoopTurn,
   typedTopics: ReadTopics["typedTopics"],
   failures: FailedRecords,
   handler: RecordHandler<unknown>,
@@ -27,6 +29,12 @@ export function decoding(
         context.signal.throwIfAborted()
         continue
       }
+      // All handlers that have started together continue here in the same turn of the event loop.
+      while (turn.pause() !== undefined) {
+        await turn.pause()
+        context.signal.throwIfAborted()
+      }
+      turn.handOut(1)
       return handler(decoded, context)
     }
   }

@@ -43,6 +43,11 @@ export class Processed {
     return [...this.#assigned.values()].map(({ topic, partition }) => ({ topic, partition }))
   }
 
+  /** Where the records of the last poll start, unless they are processed. */
+  get pending(): { readonly position: Position; readonly offset: number } | undefined {
+    return this.#pending
+  }
+
   get all(): Assigned[] {
     return [...this.#assigned.values()]
   }

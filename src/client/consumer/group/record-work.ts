@@ -7,6 +7,9 @@
  */
 import type { Clock, Env, Timer } from "../../../core/env/env.js"
 import { type Deferred, deferred, within } from "../../../core/env/waiting.js"
+import type { LoopTurn } from "../../progress/loop-turn.js"
+import type { RecordInWork } from "../../progress/stuck-records.js"
+import { thrownText } from "../../thrown-text.js"
 import type { Position } from "../position.js"
 import type { ConsumerRecord } from "../record.js"
 import type { FailedRecords } from "./failed-records.js"
@@ -27,25 +30,34 @@ export interface RecordWorkOptions {
   readonly concurrency: number
   readonly order: "partition" | "key"
   readonly failures: FailedRecords
+  readonly turn: LoopTurn
 }
 
-/** Largest number of unfinished records, per partition and in total. */
-export const partitionRecordsMax = 1_000
-const recordsMax = 4_000
-/** Limit for the size of their values. One more poll may be added to it. */
+/** A partition is held at this number of unfinished records, until half of them are finished. */
+const partitionRecordsMax = 1_000
+/**
+ * Above one of these totals, each partition takes only a few records at a time. If none took any, the first partitions
+ * would keep all others waiting.
+ */
+const crowdedRecords = 4_000
+const crowdedBytes = 32 << 20
+const fewRecords = 32
+/** Limits for all unfinished records and the size of their values. One more poll may be added to them. */
+const recordsMax = 100_000
 const valueBytesMax = 64 << 20
-/** A partition with a failed record takes no more records above this size, so that the others have memory too. */
-const failingPartitionBytesMax = 4 << 20
-/** Partitions with a failed record do not count for the limits of the total, but for this one. */
-const failingBytesMax = 256 << 20
-/** A partition gets more records when it has fewer than this number. */
-const partitionRecordsLow = partitionRecordsMax / 2
+/** A partition with a stuck record takes no more records above this size, so that the others have memory too. */
+const stuckPartitionBytesMax = 4 << 20
+/** Partitions with a stuck record do not count for the limits of the total, but for this one. */
+const stuckBytesMax = 256 << 20
+const errorLengthMax = 200
 
 interface Entry {
   record: ConsumerRecord
   readonly offset: number
   readonly bytes: number
   attempts: number
+  /** The time of its first failure, and the reason of its last. */
+  failure: { readonly sinceMs: number; readonly error: string } | undefined
 }
 
 interface Lane {
@@ -66,8 +78,10 @@ interface PartitionWork {
   readonly entries: Set<Entry>
   /** One timer for each record that waits for its next attempt. */
   readonly delays: Set<Timer>
-  /** The unfinished records that have failed. */
-  readonly failed: Set<Entry>
+  /** The unfinished records that have failed or hang. */
+  readonly stuck: Set<Entry>
+  /** The lanes whose next record can start. */
+  readonly ready: Lane[]
   /** Size of the values of `entries`. */
   bytes: number
   readonly lanes: Map<string, Lane>
@@ -80,12 +94,14 @@ interface PartitionWork {
 
 export class RecordWork {
   readonly #partitions = new Map<Position, PartitionWork>()
-  readonly #ready: Lane[] = []
+  /** The partitions that have ready lanes, in the order of their turns. */
+  readonly #ready: PartitionWork[] = []
   /** Start time of each running handler. The first one is the oldest. */
   readonly #running = new Map<Entry, number>()
   #count = 0
   #bytes = 0
   #isStopped = false
+  #isPausing = false
   #onRoom: (() => void) | undefined
   failure: { readonly error: unknown } | undefined
 
@@ -93,8 +109,11 @@ export class RecordWork {
     private readonly env: Env,
     private readonly handler: RecordHandler,
     private readonly options: RecordWorkOptions,
-    /** Called when a handler has ended, with or without an error. */
-    private readonly onSettled: () => void,
+    /**
+     * Called when a handler has ended, with or without an error. `wantsRecords`: its partition is no longer held, or
+     * there is nothing else to do.
+     */
+    private readonly onSettled: (wantsRecords: boolean) => void,
     /** Called when `isDelayed` of a position has changed. */
     private readonly onDelayed: () => void,
   ) {}
@@ -103,22 +122,55 @@ export class RecordWork {
     return this.env.clock
   }
 
-  /** Start of the oldest running handler in monotonic time. */
-  get oldestStartMs(): number | undefined {
-    for (const startMs of this.#running.values()) return startMs
+  get hasRunning(): boolean {
+    return this.#running.size > 0
+  }
+
+  /** The record whose handler has been running longest. */
+  get oldest(): RecordInWork | undefined {
+    for (const [{ record }, sinceMs] of this.#running) return { sinceMs, ...record }
     return undefined
+  }
+
+  /** The records whose handlers run or have failed. */
+  get inWork(): RecordInWork[] {
+    const all: RecordInWork[] = []
+    for (const [{ record, failure }, sinceMs] of this.#running) if (!failure) all.push({ ...record, sinceMs })
+    for (const { stuck } of this.#partitions.values())
+      for (const { record, failure } of stuck) if (failure) all.push({ ...record, ...failure })
+    return all
+  }
+
+  /** The handler of this record hangs, so its partition must leave the memory to the others. */
+  hangs(position: Position, offset: number): void {
+    const partition = this.#partitions.get(position)
+    for (const entry of partition?.entries ?? []) if (entry.offset === offset) return this.#stuck(partition!, entry)
+  }
+
+  #stuck(partition: PartitionWork, entry: Entry): void {
+    partition.stuck.add(entry)
+    this.#holdIfFull(partition)
+    this.#notifyRoom()
+  }
+
+  get #isCrowded(): boolean {
+    return this.#count >= crowdedRecords || this.#bytes >= crowdedBytes
+  }
+
+  /** The largest number of records to add at a time. */
+  get wanted(): number {
+    return this.#isCrowded ? fewRecords : partitionRecordsMax / 2
   }
 
   get isFull(): boolean {
     let [count, bytes] = [this.#count, this.#bytes]
     if (count < recordsMax && bytes < valueBytesMax) return false
-    // Partitions that wait for their next attempts must not stop the others.
     for (const partition of this.#partitions.values())
-      if (partition.failed.size > 0 && !partition.isDropped) {
+      if (partition.stuck.size > 0 && !partition.isDropped) {
         count -= partition.entries.size
         bytes -= partition.bytes
       }
-    return count >= recordsMax || bytes >= valueBytesMax || this.#bytes - bytes >= failingBytesMax
+    return count >= recordsMax || bytes >= valueBytesMax || this.#bytes - bytes >= stuckBytesMax
   }
 
   get isByKey(): boolean {
@@ -144,7 +196,8 @@ export class RecordWork {
         signals: new Set(),
         entries: new Set(),
         delays: new Set(),
-        failed: new Set(),
+        stuck: new Set(),
+        ready: [],
         bytes: 0,
         lanes: new Map(),
         active: 0,
@@ -156,7 +209,7 @@ export class RecordWork {
     }
     for (const record of records) {
       const bytes = record.value?.length ?? 0
-      const entry: Entry = { record, offset: Number(record.offset), bytes, attempts: 0 }
+      const entry: Entry = { record, offset: Number(record.offset), bytes, attempts: 0, failure: undefined }
       if (!partition.isDropped) this.#bytes += bytes
       partition.bytes += bytes
       partition.entries.add(entry)
@@ -167,12 +220,16 @@ export class RecordWork {
     this.#pump()
   }
 
-  #holdIfFull({ position, entries, failed, bytes, isDropped }: PartitionWork): void {
+  #holdIfFull({ position, entries, stuck, bytes, isDropped }: PartitionWork): void {
     if (isDropped) return
-    const isFailing = failed.size > 0
-    const countMax = position.isHeld ? partitionRecordsLow : partitionRecordsMax
-    position.isHeld = entries.size >= countMax || (isFailing && bytes >= failingPartitionBytesMax)
-    this.#setDelayed(position, position.isHeld && isFailing)
+    const isStuck = stuck.size > 0
+    const few = this.isByKey ? Math.max(fewRecords, 2 * this.options.concurrency) : fewRecords
+    // With an order by key, the records that wait behind a stuck one must not take the place of the other keys.
+    const isLimited = this.#isCrowded && !(isStuck && this.isByKey)
+    const countMax = isLimited ? Math.min(few, partitionRecordsMax) : partitionRecordsMax
+    position.isHeld =
+      entries.size >= (position.isHeld ? countMax / 2 : countMax) || (isStuck && bytes >= stuckPartitionBytesMax)
+    this.#setDelayed(position, position.isHeld && isStuck)
   }
 
   #setDelayed(position: Position, isDelayed: boolean): void {
@@ -192,7 +249,11 @@ export class RecordWork {
     }
     const fresh: Lane = { key, partition, waiting: [entry], offset: entry.offset, isBehind: false }
     partition.lanes.set(key, fresh)
-    this.#ready.push(fresh)
+    this.#makeReady(fresh)
+  }
+
+  #makeReady(lane: Lane): void {
+    if (lane.partition.ready.push(lane) === 1) this.#ready.push(lane.partition)
   }
 
   #laneOf({ record: { key }, offset }: Entry): string {
@@ -202,16 +263,30 @@ export class RecordWork {
   }
 
   #pump(): void {
-    while (!this.#isStopped && this.#running.size < this.options.concurrency) {
-      const lane = this.#ready.shift()
-      if (lane === undefined) return
-      if (!lane.partition.isDropped) this.#start(lane, lane.waiting.shift()!)
+    const { concurrency, turn } = this.options
+    while (!this.#isStopped && !this.#isPausing && this.#running.size < concurrency && this.#ready.length > 0) {
+      const nowMs = this.clock.monotonicMs()
+      const pause = turn.pause(nowMs)
+      if (pause !== undefined) return void this.#pumpAfter(pause)
+      const partition = this.#ready.shift()!
+      if (partition.isDropped) continue
+      const lane = partition.ready.shift()!
+      if (partition.ready.length > 0) this.#ready.push(partition)
+      turn.handOut(1)
+      this.#start(lane, lane.waiting.shift()!, nowMs)
     }
   }
 
-  #start(lane: Lane, entry: Entry): void {
+  async #pumpAfter(pause: Promise<void>): Promise<void> {
+    this.#isPausing = true
+    await pause
+    this.#isPausing = false
+    this.#pump()
+  }
+
+  #start(lane: Lane, entry: Entry, nowMs: number): void {
     const { partition } = lane
-    this.#running.set(entry, this.clock.monotonicMs())
+    this.#running.set(entry, nowMs)
     partition.active++
     lane.offset = entry.offset
     let own: AbortController | undefined
@@ -227,15 +302,16 @@ export class RecordWork {
       },
     }
     const ended = (isDone: boolean, delayMs?: number) => {
+      const wasHeld = partition.position.isHeld
       this.#running.delete(entry)
       if (own !== undefined) partition.signals.delete(own)
       partition.active--
       if (isDone) this.#finished(partition, entry)
       if (partition.active === 0) partition.idle?.resolve()
       if (delayMs !== undefined) this.#startAgain(lane, entry, delayMs)
-      else if (lane.waiting.length > 0) this.#ready.push(lane)
+      else if (lane.waiting.length > 0) this.#makeReady(lane)
       else if (partition.lanes.get(lane.key) === lane) partition.lanes.delete(lane.key)
-      this.onSettled()
+      this.onSettled((wasHeld && !partition.position.isHeld) || this.#running.size + this.#ready.length === 0)
       this.#pump()
     }
     const failed = (error: unknown) => {
@@ -252,6 +328,8 @@ export class RecordWork {
       () => ended(true),
       (error) => {
         if (partition.isAborted || !failures.handlesErrors) return failed(error)
+        const sinceMs = entry.failure?.sinceMs ?? this.clock.monotonicMs()
+        entry.failure = { sinceMs, error: thrownText(error).slice(0, errorLengthMax) }
         return failures
           .failed(entry.record, error, entry.attempts, context)
           .then((delayMs) => ended(delayMs === undefined, delayMs), failed)
@@ -270,18 +348,16 @@ export class RecordWork {
     this.env.timers.expectWork?.(delayMs)
     const timer = this.env.timers.after(delayMs, () => {
       partition.delays.delete(timer)
-      this.#ready.push(lane)
+      this.#makeReady(lane)
       this.#pump()
     })
     partition.delays.add(timer)
-    partition.failed.add(entry)
-    this.#holdIfFull(partition)
-    this.#notifyRoom()
+    this.#stuck(partition, entry)
   }
 
   #finished(partition: PartitionWork, entry: Entry): void {
     partition.entries.delete(entry)
-    partition.failed.delete(entry)
+    partition.stuck.delete(entry)
     partition.bytes -= entry.bytes
     if (partition.isDropped) return
     this.#released([entry])

@@ -9,7 +9,7 @@ import { Errors } from "../../../core/protocol/errors.js"
 import { ConfigError, GroupError } from "../../errors.js"
 import type { Identity, Membership } from "./membership.js"
 import type { OffsetToCommit } from "./offsets.js"
-import type { Processed } from "./processed.js"
+import type { Assigned, Processed } from "./processed.js"
 
 export interface TransactionalReadingOptions {
   readonly groupId: string
@@ -42,6 +42,12 @@ export interface OffsetsOfGroup {
 }
 
 export class TransactionalReading {
+  /**
+   * Called when `hasUncommittedStart` has become true.
+   * @internal
+   */
+  onStart: (() => void) | undefined
+  #starts: readonly Assigned[] = []
   #ended: Deferred | undefined
 
   constructor(
@@ -72,6 +78,24 @@ export class TransactionalReading {
    */
   get ended(): Promise<void> | undefined {
     return this.#ended?.promise
+  }
+
+  /**
+   * The group starts at the end of these partitions.
+   * @internal
+   */
+  startsAtEnd(assigned: readonly Assigned[]): void {
+    this.#starts = this.hasUncommittedStart ? [...this.#starts, ...assigned] : assigned
+    this.onStart?.()
+  }
+
+  /**
+   * The next member would start at a later end of a partition, and skip the records in between.
+   * @internal
+   */
+  get hasUncommittedStart(): boolean {
+    this.#starts = this.#starts.filter((each) => each.committed < 0 && this.processed.isStill(each))
+    return this.#starts.length > 0
   }
 
   get isClosed(): boolean {

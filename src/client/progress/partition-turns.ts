@@ -1,0 +1,78 @@
+/**
+ * Chooses the partition whose records the program gets next, so that no backlog keeps the others waiting.
+ *
+ * The partitions take turns. Those without a backlog that have got new records come between two such turns. Otherwise
+ * a single record would wait for a turn of each partition with a backlog.
+ */
+import type { Position } from "../consumer/position.js"
+
+/** A turn ends after this number of records or this time. */
+const turnRecordsMax = 500
+const turnMsMax = 100
+
+/** One turn is enough for the records that the partition is known to have. */
+export const hasNoBacklog = ({ lag = 0 }: Position): boolean => lag < turnRecordsMax
+
+const isReady = (position: Position): boolean => !position.isPaused && !position.isHeld && position.hasNext
+
+export class PartitionTurns {
+  #all: Position[] = []
+  #nextIndex = 0
+  readonly #arrived = new Set<Position>()
+  /** Those that come before the next regular turn, in reverse order. Undefined: a regular turn was the last. */
+  #between: Position[] | undefined
+  #current: Position | undefined
+  #recordsLeft = 0
+  #endMs = 0
+
+  add(position: Position): void {
+    this.#all.push(position)
+  }
+
+  remove(position: Position): void {
+    this.#all = this.#all.filter((each) => each !== position)
+    this.#between = this.#between?.filter((each) => each !== position)
+    this.#arrived.delete(position)
+    if (this.#current === position) this.#current = undefined
+  }
+
+  /** A fetch has brought records of this partition. */
+  arrived(position: Position): void {
+    if (hasNoBacklog(position)) this.#arrived.add(position)
+  }
+
+  /** Returns a partition that has records. Call `took` after reading from it. */
+  next(nowMs: number): Position | undefined {
+    const current = this.#current
+    if (current !== undefined && nowMs < this.#endMs && isReady(current)) return current
+    this.#recordsLeft = turnRecordsMax
+    this.#endMs = nowMs + turnMsMax
+    this.#current = this.#nextWithoutBacklog() ?? this.#nextRegular()
+    return this.#current
+  }
+
+  took(records: number): void {
+    this.#recordsLeft -= records
+    if (this.#recordsLeft <= 0 || this.#current?.hasNext !== true) this.#current = undefined
+  }
+
+  #nextWithoutBacklog(): Position | undefined {
+    if (this.#between === undefined && this.#arrived.size > 0) {
+      this.#between = [...this.#arrived].reverse()
+      this.#arrived.clear()
+    }
+    for (let next = this.#between?.pop(); next !== undefined; next = this.#between?.pop())
+      if (isReady(next)) return next
+    this.#between = undefined
+    return undefined
+  }
+
+  #nextRegular(): Position | undefined {
+    for (let left = this.#all.length; left > 0; left--) {
+      if (this.#nextIndex >= this.#all.length) this.#nextIndex = 0
+      const next = this.#all[this.#nextIndex++]!
+      if (isReady(next)) return next
+    }
+    return undefined
+  }
+}

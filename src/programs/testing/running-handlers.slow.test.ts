@@ -1,0 +1,47 @@
+import assert from "node:assert/strict"
+import { pbkdf2 } from "node:crypto"
+import { test } from "node:test"
+import { promisify } from "node:util"
+import { createBroker } from "./index.js"
+
+/** Ends outside the broker's world, after tens of milliseconds. */
+const realWork = () => promisify(pbkdf2)("", "", 100_000, 8, "sha256")
+const mails = { group: "g", topics: ["mails"], from: "earliest" } as const
+
+for (const clock of ["manual", "real"] as const) {
+  test(`a ${clock} clock waits for jobs that do real work and then send`, async () => {
+    await using broker = await createBroker({ clock, topics: { mails: 1, sent: 1 } })
+    const client = broker.client()
+    const producer = client.producer()
+    let calls = 0
+    const handler = async () => {
+      calls++
+      await realWork()
+      await producer.send({ topic: "sent", value: "x" })
+    }
+    void client.queue(mails).run(handler, { timeout: "10s" })
+    for (const delay of ["1d", "2d", "3d"]) await producer.send({ topic: "mails", value: "x", delay })
+    await broker.clock.advance("4d")
+    assert.deepEqual([calls, (await broker.records("sent")).length], [3, 3])
+  })
+
+  test(`a ${clock} clock waits for the handlers of a consumer in a short advance`, async () => {
+    await using broker = await createBroker({ clock, topics: { mails: 1 } })
+    let finished = 0
+    const consumer = broker.client().consumer(mails)
+    void consumer.run(() => realWork().then(() => finished++), { timeout: "5s" })
+    await broker.produce("mails", "a", "b")
+    await broker.clock.advance("10s")
+    assert.equal(finished, 2)
+  })
+}
+
+test("a handler that hangs reaches its time-out in each attempt", async () => {
+  await using broker = await createBroker({ clock: "manual", topics: { mails: 1 } })
+  const client = broker.client({ logger: {} })
+  let calls = 0
+  void client.queue(mails).run(() => new Promise(() => calls++), { timeout: "10s", retry: { attempts: 3 } })
+  await broker.produce("mails", "a")
+  await broker.clock.advance("1m")
+  assert.deepEqual([calls, await client.deadLetters({ group: "g" }).count()], [3, 1])
+})
