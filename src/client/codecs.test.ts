@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { runInNewContext } from "node:vm"
 import * as v from "valibot"
 import { json } from "./codecs.js"
 import type { StandardSchema } from "./standard-schema.js"
@@ -72,6 +73,7 @@ const codecs = [json(), json(v.unknown()), json(undefined, { logicalTypes: true 
 
 test("a value whose content JSON would lose is refused with its path", async () => {
   const lost: unknown[] = [new Map([[1, 2]]), new Set([1]), Number.NaN, -1 / 0, new Date(Number.NaN)]
+  lost.push(/a/, new Error("a"), Promise.resolve(1), new ArrayBuffer(1), runInNewContext("new Set([1])"))
   for (const codec of codecs)
     for (const each of lost) await assert.rejects(async () => codec.encode({ a: [0, each] }), /at \/a\/1: JSON has no/)
 })

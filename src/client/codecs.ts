@@ -3,7 +3,6 @@
  *
  * A codec is never called with null: missing keys and tombstones stay null.
  */
-import { isPlain } from "../core/schema/json/exact-json.js"
 import { checkNoLoss } from "../core/schema/json/losses.js"
 import { parseJson, printJson } from "../core/schema/typed/json.js"
 import { jsonCodecs } from "./codec-origins.js"
@@ -81,7 +80,7 @@ function jsonCodec<Output>(
   const text = (value: unknown): string => {
     const written: string | undefined = format.stringify(value)
     if (written === undefined) throw new Error(`a value of type ${typeof value} cannot be written as JSON`)
-    if (!isPlain(value)) checkNoLoss(value, false)
+    checkNoLoss(value, false)
     return written
   }
   const parse = (value: Buffer): unknown => format.parse(value.toString("utf8"))

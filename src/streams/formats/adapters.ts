@@ -8,7 +8,7 @@ import { jsonCodecs, type LoadedCodec } from "../../client/codec-origins.js"
 import { covers } from "../../client/schema/covers.js"
 import { SchemaMismatchError } from "../../client/schema/errors.js"
 import { prefixBytes } from "../../client/schema/wire-format.js"
-import { outputOf } from "../../client/standard-schema.js"
+import { validateStored } from "../../client/stored-dates.js"
 import { type Binary, binaryOf, binaryOfBytes, bytesOf, textOf } from "../binary.js"
 import { directCodec } from "../codecs.js"
 import { defaultCodec, isJson, isMarked, marked } from "../default-codec.js"
@@ -24,8 +24,8 @@ export function inJson(given: AnyCodec): AnyCodec {
   let isAsynchronous = false
   const parse = (text: string): unknown => {
     if (schema === undefined) return JSON.parse(text)
-    const result = schema["~standard"].validate(JSON.parse(text))
-    if (!isThenable(result)) return outputOf(result)
+    const result = validateStored(schema, () => JSON.parse(text))
+    if (!isThenable(result)) return result
     isAsynchronous = true
     result.then(undefined, () => {})
     throw new Error("stored JSON cannot be read with a schema that validates asynchronously")
