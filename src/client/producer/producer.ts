@@ -5,6 +5,7 @@
  * sends the batches. Invariant with `idempotent`, the default: records with the same key are stored in the order in
  * which they are sent, also after retries.
  */
+import { boundedStop } from "../../core/env/bounded-stops.js"
 import type { Env, Timer } from "../../core/env/env.js"
 import { resultWithin } from "../../core/env/waiting.js"
 import { Errors, errorByCode } from "../../core/protocol/errors.js"
@@ -539,7 +540,7 @@ export class Producer implements AsyncDisposable {
    */
   close(options: { readonly timeout?: Duration } & ReleasedTimeout = {}): Promise<void> {
     const { timeoutMs = this.options.deliveryTimeoutMs } = withReleasedNames("call", options)
-    this.#closing ??= this.#close(timeoutMs).finally(this.closed)
+    this.#closing ??= boundedStop(this.#close(timeoutMs)).finally(this.closed)
     return this.#closing
   }
 

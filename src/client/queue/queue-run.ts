@@ -5,6 +5,7 @@
  * Invariants: a record is accepted only after its handler has resolved, and rejected only after its dead letter is
  * stored. The run wants as many records as it has free handlers, and those of `fetch-ahead.ts`.
  */
+import { boundedStop } from "../../core/env/bounded-stops.js"
 import type { Env } from "../../core/env/env.js"
 import { deferred, pause, within } from "../../core/env/waiting.js"
 import { unlessAborted } from "../abort.js"
@@ -178,7 +179,7 @@ export class QueueRun implements Taker {
       if (this.#jobs.all.size > 0 || !this.#gate.isEmpty) return false
       return member.isQuiet || member.takers.size > (member.takers.has(this) ? 1 : 0)
     })
-    await within(env.timers, this.#stopTimeoutMs, finished)
+    await boundedStop(within(env.timers, this.#stopTimeoutMs, finished))
     member.takers.delete(this)
     member.attempts = undefined
     this.#ended.abort()

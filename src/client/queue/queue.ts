@@ -5,6 +5,7 @@
  * The queue joins its group at the first of these calls, because the group assigns partitions to each member, also to
  * one that does not read.
  */
+import { boundedStop } from "../../core/env/bounded-stops.js"
 import type { Env } from "../../core/env/env.js"
 import { pause } from "../../core/env/waiting.js"
 import { type Abortable, unlessAborted } from "../abort.js"
@@ -278,7 +279,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
    * leaves the group. All steps have time limits.
    */
   close(): Promise<void> {
-    this.#closing ??= this.#close().finally(this.owner.closed)
+    this.#closing ??= boundedStop(this.#close()).finally(this.owner.closed)
     return this.#closing
   }
 

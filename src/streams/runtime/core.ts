@@ -1,4 +1,5 @@
 /** A stream application: runs a topology with the brokers until it is closed. All I/O goes through `env`. */
+import { boundedStop } from "../../core/env/bounded-stops.js"
 import type { Abortable } from "../../client/abort.js"
 import { ClosedError, ConfigError } from "../../client/errors.js"
 import { thrownText } from "../../client/thrown-text.js"
@@ -230,7 +231,7 @@ export class StreamsCore implements AsyncDisposable {
         .then(() => this.#served?.close())
         .then(() => this.#end())
     }
-    return this.#ended.promise
+    return boundedStop(this.#ended.promise)
   }
 
   [Symbol.asyncDispose](): Promise<void> {

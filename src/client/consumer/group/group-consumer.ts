@@ -5,6 +5,7 @@
  * predecessors are all processed. Records of `poll` or an iteration count as processed when the program asks for more
  * or calls `commit`. Records of `run` are processed when their handler has resolved.
  */
+import { boundedStop } from "../../../core/env/bounded-stops.js"
 import type { Env, Timer } from "../../../core/env/env.js"
 import { deferred, resultWithin, within } from "../../../core/env/waiting.js"
 import { type Abortable, unlessAborted } from "../../abort.js"
@@ -598,8 +599,8 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     } finally {
       this.#hasStopped = true
       signal?.removeEventListener("abort", end)
-      if (stopMs !== undefined) await work.stopGently(stopMs)
-      else await work.stop(this.#closing === undefined ? maxPollIntervalMs : lastHandlersMs)
+      if (stopMs !== undefined) await boundedStop(work.stopGently(stopMs))
+      else await boundedStop(work.stop(this.#closing === undefined ? maxPollIntervalMs : lastHandlersMs))
       const limitMs = stopMs ?? (this.#closing === undefined ? undefined : lastHandlersMs)
       if (limitMs !== undefined && work.hasRunning) this.#warnOfRunningHandlers(limitMs)
       await this.#commits.byItself()
@@ -657,7 +658,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
    */
   close(): Promise<void> {
     if (isInAwaitedCall()) this.#closedFromInside.resolve()
-    this.#closing ??= this.#close().finally(this.closed)
+    this.#closing ??= boundedStop(this.#close()).finally(this.closed)
     return this.#closing
   }
 

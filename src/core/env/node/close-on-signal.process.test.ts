@@ -48,7 +48,7 @@ async function serving(module: string, parts: string, limits: object): Promise<[
       console.log("got", request.url)
     })
     server.on("upgrade", () => console.log("got /socket")).on("close", () => console.log("server"))
-    const limits = { streamsMs: 0, requestsMs: 1e6, ...${JSON.stringify(limits)} }
+    const limits = { streamsMs: 0, requestsMs: 1e6, partMs: 1e6, exitMs: 0, ...${JSON.stringify(limits)} }
     closeOnSignalWithin(limits, [${parts}, () => console.log("last")])
     server.listen(0, "127.0.0.1", () => console.log("port", server.address().port))`
   const tool = new RunningTool("the program", start(process.execPath, ["--input-type=module", "-e", program]))
@@ -91,4 +91,31 @@ for (const module of ["http", "net"])
     assert.equal(await tool.end("SIGTERM"), 0)
     assert.match(tool.stderr, /still has connections after 100 ms/)
     assert.match(tool.stdout, /last/)
+  })
+
+test("a part that hangs is named, the next ones are closed, and the process ends", async () => {
+  const [tool] = await serving("http", "function endPool() { return new Promise(() => {}) }", { partMs: 100 })
+  assert.equal(await tool.end("SIGTERM"), 1)
+  assert.match(tool.stderr, /part 1 \(endPool\) is not closed.*Open: .*TCPServerWrap/s)
+  assert.match(tool.stdout, /last/)
+})
+
+for (const reader of ["consumer", "queue"])
+  test(`the limit of a part leaves the handlers of a ${reader} their stopTimeout`, async () => {
+    const program = `
+      import { closeOnSignalWithin } from ${JSON.stringify(new URL("./close-on-signal.js", import.meta.url))}
+      import { createBroker } from ${JSON.stringify(new URL("../../../programs/testing/index.js", import.meta.url))}
+      const broker = await createBroker({ topics: { jobs: 1 } })
+      await broker.produce("jobs", "tea")
+      const client = broker.client()
+      closeOnSignalWithin({ partMs: 100 }, [() => client.close(), () => process.exit()])
+      const handler = async () => {
+        process.kill(process.pid, "SIGTERM")
+        await new Promise((resolve) => setTimeout(resolve, 500))
+        console.log("finished")
+      }
+      await client.${reader}({ group: "g", topics: ["jobs"], from: "earliest" }).run(handler, { stopTimeout: "1m" })`
+    const tool = new RunningTool("the program", start(process.execPath, ["--input-type=module", "-e", program]))
+    assert.equal(await tool.ended(), 0, tool.output)
+    assert.match(tool.stdout, /finished/)
   })

@@ -2,6 +2,7 @@
 import { constants } from "node:os"
 import { Server } from "node:net"
 import { setTimeout as sleep } from "node:timers/promises"
+import { isInBoundedStop } from "../bounded-stops.js"
 import { type ConnectionLimits, ServerConnections } from "./server-connections.js"
 
 const signals = ["SIGINT", "SIGTERM"] as const
@@ -9,13 +10,24 @@ const signals = ["SIGINT", "SIGTERM"] as const
 const repeatedSignalMs = 500
 const checkEveryMs = 50
 
+const sourceCharactersMax = 60
+
+interface Limits extends ConnectionLimits {
+  /** For each part, and for the end of the process. The time of Ottla's own stops does not count. */
+  readonly partMs: number
+  /** For the end of the process after a part has hung, which probably keeps it alive. */
+  readonly exitMs: number
+}
+
 /** Docker kills a process after 10 s, and the parts after a server need some of that time. */
-const limitsDefault: ConnectionLimits = { streamsMs: 1_000, requestsMs: 8_000 }
+const limitsDefault: Limits = { streamsMs: 1_000, requestsMs: 8_000, partMs: 10_000, exitMs: 1_000 }
 
 export type Closable = { close(): unknown } | (() => unknown)
 
 const givenParts = new WeakSet<Closable>()
 let connections: ServerConnections | undefined
+/** The calls of `closeOnSignal` that have not closed their parts. The last one ends the process. */
+let openCalls = 0
 
 /** Such a part must not react to the signals itself, or it would close before its turn. */
 export const isClosedOnSignal = (part: Closable): boolean => givenParts.has(part)
@@ -25,19 +37,22 @@ export const isClosedOnSignal = (part: Closable): boolean => givenParts.has(part
  * then ends when it has nothing left to do. A second signal ends it at once. If a part fails, its error is printed, the
  * others are closed nevertheless, and the exit code is 1.
  *
- * The running requests of a server get 8 s to finish. Its event streams and WebSockets are closed.
+ * The running requests of a server get 8 s to finish. Its event streams and WebSockets are closed. A part fails if it
+ * needs more than 10 s, not counting the time in which Ottla waits for handlers or sends its last records. The same
+ * limit ends a process that stays alive after its last part.
  */
 export function closeOnSignal(...parts: readonly Closable[]): void {
   closeOnSignalWithin(limitsDefault, parts)
 }
 
 /** `closeOnSignal` with other limits, for tests. */
-export function closeOnSignalWithin(limits: ConnectionLimits, parts: readonly Closable[]): void {
+export function closeOnSignalWithin(limits: Limits, parts: readonly Closable[]): void {
   const servers = (connections ??= new ServerConnections(limits))
   for (const part of parts) {
     givenParts.add(part)
     if (part instanceof Server) servers.watch(part.once("listening", () => servers.watch(part)))
   }
+  openCalls++
   let sinceMs: number | undefined
   const listener = async (signal: (typeof signals)[number]): Promise<void> => {
     if (sinceMs !== undefined) {
@@ -45,20 +60,59 @@ export function closeOnSignalWithin(limits: ConnectionLimits, parts: readonly Cl
       return
     }
     sinceMs = performance.now()
-    for (const part of parts) await closeWithServers(part, servers)
+    let endMs = limits.partMs
+    for (const [index, part] of parts.entries()) {
+      if (await closeWithin(limits.partMs, part, servers)) continue
+      fail(
+        `closeOnSignal: part ${index + 1} (${nameOf(part)}) is not closed after ${limits.partMs} ms. The stop goes on`,
+      )
+      endMs = limits.exitMs
+    }
+    if (--openCalls === 0) await exitWithin(endMs)
   }
   for (const signal of signals) process.on(signal, listener)
 }
 
-/** Closes a part, and waits for the servers that it has stopped: their `close` often returns no promise. */
-async function closeWithServers(part: Closable, servers: ServerConnections): Promise<void> {
+/**
+ * Closes a part, and waits for the servers that it has stopped: their `close` often returns no promise. False: the part
+ * hangs.
+ */
+async function closeWithin(limitMs: number, part: Closable, servers: ServerConnections): Promise<boolean> {
+  const isOver = countdown(limitMs)
   let isClosed = false
   const closed = close(part)
     .catch(fail)
     .then(() => {
       isClosed = true
     })
-  while (servers.endOverdue() || !isClosed) await Promise.race([sleep(checkEveryMs), ...(isClosed ? [] : [closed])])
+  while (servers.endOverdue() || !isClosed) {
+    if (isOver()) return false
+    await Promise.race([sleep(checkEveryMs), ...(isClosed ? [] : [closed])])
+  }
+  return true
+}
+
+/** Ends the process unless it ends by itself in time. */
+async function exitWithin(limitMs: number): Promise<void> {
+  const isOver = countdown(limitMs)
+  while (!isOver()) await sleep(checkEveryMs, undefined, { ref: false })
+  const open = [...new Set(process.getActiveResourcesInfo?.())].join(", ")
+  console.error(`closeOnSignal: the process is ended, because it still runs after its last part. Open: ${open}`)
+  process.exit(1)
+}
+
+/** Returns a function that says whether the time is over. The time starts again after each bounded stop. */
+function countdown(limitMs: number): () => boolean {
+  let sinceMs: number | undefined
+  return () => {
+    sinceMs = isInBoundedStop() ? undefined : (sinceMs ?? performance.now())
+    return sinceMs !== undefined && performance.now() - sinceMs >= limitMs
+  }
+}
+
+function nameOf(part: Closable): string {
+  if (typeof part !== "function") return part.constructor?.name ?? "Object"
+  return part.name || String(part).replace(/\s+/g, " ").slice(0, sourceCharactersMax)
 }
 
 /** `close` of Node's servers returns no promise, but their disposal does. */
