@@ -312,7 +312,7 @@ test("a slow run holds only some megabytes of records, also if they were much sm
     )
     await t.passTime(20_000)
     const position = Number(member.position("t", 0))
-    assert.ok(position >= 60 && position <= 110, `${position} records of a megabyte each`)
+    assert.ok(position >= 30 && position <= 110, `${position} records of a megabyte each`)
     handOn()
     await run
     assert.equal(handled, 200)

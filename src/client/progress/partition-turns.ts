@@ -47,7 +47,7 @@ export class PartitionTurns {
     if (current !== undefined && nowMs < this.#endMs && isReady(current)) return current
     this.#recordsLeft = turnRecordsMax
     this.#endMs = nowMs + turnMsMax
-    this.#current = this.#nextWithoutBacklog() ?? this.#nextRegular()
+    this.#current = this.#nextWithoutBacklog() ?? this.#nextRegular() ?? this.#nextWithoutBacklog()
     return this.#current
   }
 
@@ -71,7 +71,7 @@ export class PartitionTurns {
     for (let left = this.#all.length; left > 0; left--) {
       if (this.#nextIndex >= this.#all.length) this.#nextIndex = 0
       const next = this.#all[this.#nextIndex++]!
-      if (isReady(next)) return next
+      if (isReady(next) && !this.#arrived.has(next)) return next
     }
     return undefined
   }

@@ -13,6 +13,7 @@ class Scene {
   readonly client
   readonly producer
   sent = 0
+  bufferBytes = 32 << 20
 
   constructor(
     readonly t: BrokerWorld,
@@ -43,10 +44,11 @@ class Scene {
       return work(key)?.then(finish) ?? finish()
     }
     const warn = (line: string) => void this.warnings.push(line)
+    const { bootstrap, bufferBytes } = this
     const from = startsAtEnd ? undefined : "earliest"
     return {
       node,
-      ...(await this.reader.start({ name, env: node.env, bootstrap: this.bootstrap, from, handle, warn })),
+      ...(await this.reader.start({ name, env: node.env, bootstrap, bufferBytes, from, handle, warn })),
     }
   }
 
@@ -87,7 +89,7 @@ const never = new Promise<void>(() => {})
 
 const conditions: Record<string, (s: Scene) => Promise<void>> = {
   async "a quiet topic gets its turn beside a backlog"(s) {
-    await s.create(4, 2_500)
+    await s.create(3, 2_100)
     await s.start("a", () => s.wait(10))
     await s.until("it has begun", () => s.finished.length >= 50)
     const key = await s.send("quiet")
@@ -98,7 +100,7 @@ const conditions: Record<string, (s: Scene) => Promise<void>> = {
   },
 
   async "synchronous work leaves time for heartbeats and timers"(s) {
-    await s.create(1, 2_500)
+    await s.create(1, 2_000)
     const ticks: number[] = []
     const tick = (): unknown => s.wait(100).then(() => ticks.push(s.finished.length) && tick())
     tick()
@@ -112,11 +114,12 @@ const conditions: Record<string, (s: Scene) => Promise<void>> = {
   },
 
   async "a paused backlog leaves memory for the other topics"(s) {
-    await s.create(18, 20, 100_000)
+    s.bufferBytes = 10_000
+    await (s.reader.hasFixedBuffer ? s.create(21, 20, 100_000) : s.create(2, 1_500))
     let workMs = 1_000
     const { pause } = await s.start("a", () => s.wait(workMs))
     await s.until("it has begun", () => s.finished.length > 0)
-    for (let partition = 0; partition < 18; partition++) pause!("bulk", partition)
+    for (let partition = 0; partition < (s.reader.hasFixedBuffer ? 21 : 2); partition++) pause!("bulk", partition)
     workMs = 1
     for (let round = 0; round < 3; round++) {
       const key = await s.send("quiet")
@@ -163,9 +166,10 @@ for (const [name, reader] of Object.entries(readers))
 
 test("a quiet topic is fetched while a backlog fills the memory", () =>
   inScene(readers["for await"]!, async (s) => {
-    await s.create(36, 10, 100_000)
+    s.bufferBytes = 10_000
+    await s.create(2, 1_500)
     await s.start("a", () => s.wait(200))
-    await s.wait(9_000)
+    await s.wait(2_000)
     const key = await s.send("quiet")
     await s.until("the quiet topic is read", () => s.has(key), 1_500)
   }))
