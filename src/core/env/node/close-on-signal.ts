@@ -28,6 +28,7 @@ const givenParts = new WeakSet<Closable>()
 let connections: ServerConnections | undefined
 /** The calls of `closeOnSignal` that have not closed their parts. The last one ends the process. */
 let openCalls = 0
+let hasHung = false
 
 /** Such a part must not react to the signals itself, or it would close before its turn. */
 export const isClosedOnSignal = (part: Closable): boolean => givenParts.has(part)
@@ -38,8 +39,8 @@ export const isClosedOnSignal = (part: Closable): boolean => givenParts.has(part
  * others are closed nevertheless, and the exit code is 1.
  *
  * The running requests of a server get 8 s to finish. Its event streams and WebSockets are closed. A part fails if it
- * needs more than 10 s, not counting the time in which Ottla waits for handlers or sends its last records. The same
- * limit ends a process that stays alive after its last part.
+ * needs more than 10 s, not counting the time in which Ottla waits for handlers or sends its last records. Then the
+ * process is ended after its last part.
  */
 export function closeOnSignal(...parts: readonly Closable[]): void {
   closeOnSignalWithin(limitsDefault, parts)
@@ -60,15 +61,14 @@ export function closeOnSignalWithin(limits: Limits, parts: readonly Closable[]):
       return
     }
     sinceMs = performance.now()
-    let endMs = limits.partMs
     for (const [index, part] of parts.entries()) {
       if (await closeWithin(limits.partMs, part, servers)) continue
       fail(
         `closeOnSignal: part ${index + 1} (${nameOf(part)}) is not closed after ${limits.partMs} ms. The stop goes on`,
       )
-      endMs = limits.exitMs
+      hasHung = true
     }
-    if (--openCalls === 0) await exitWithin(endMs)
+    if (--openCalls === 0) await watchEnd(hasHung ? limits.exitMs : limits.partMs)
   }
   for (const signal of signals) process.on(signal, listener)
 }
@@ -92,13 +92,13 @@ async function closeWithin(limitMs: number, part: Closable, servers: ServerConne
   return true
 }
 
-/** Ends the process unless it ends by itself in time. */
-async function exitWithin(limitMs: number): Promise<void> {
+/** Names what keeps the process alive. Ends it only after a part has hung, because the program may still have work. */
+async function watchEnd(limitMs: number): Promise<void> {
   const isOver = countdown(limitMs)
   while (!isOver()) await sleep(checkEveryMs, undefined, { ref: false })
   const open = [...new Set(process.getActiveResourcesInfo?.())].join(", ")
-  console.error(`closeOnSignal: the process is ended, because it still runs after its last part. Open: ${open}`)
-  process.exit(1)
+  console.error(`closeOnSignal: the process still runs after its last part. Open: ${open}`)
+  if (hasHung) process.exit(1)
 }
 
 /** Returns a function that says whether the time is over. The time starts again after each bounded stop. */
