@@ -124,20 +124,20 @@ export const groupMutants: readonly Mutant[] = [
   one(
     "forgets deletions of offsets when it loads",
     "shard.js",
-    "else this.state.replay(record);",
-    'else if (record.type !== "OffsetCommit" || record.value !== null) this.state.replay(record);',
+    "else this.state.replay(record, writtenMs);",
+    'else if (record.type !== "OffsetCommit" || record.value !== null) this.state.replay(record, writtenMs);',
   ),
   one(
     "does not load classic groups",
     "shard.js",
-    "else this.state.replay(record);",
-    'else if (record.type !== "GroupMetadata") this.state.replay(record);',
+    "else this.state.replay(record, writtenMs);",
+    'else if (record.type !== "GroupMetadata") this.state.replay(record, writtenMs);',
   ),
   one(
     "does not load what members have",
     "shard.js",
-    "else this.state.replay(record);",
-    'else if (record.type !== "ConsumerGroupCurrentMemberAssignment") this.state.replay(record);',
+    "else this.state.replay(record, writtenMs);",
+    'else if (record.type !== "ConsumerGroupCurrentMemberAssignment") this.state.replay(record, writtenMs);',
   ),
   one(
     "keeps its state when records were lost",
@@ -148,8 +148,8 @@ export const groupMutants: readonly Mutant[] = [
   one(
     "lets offsets of a group expire that reads them",
     "group/offset-requests.js",
-    "const isInUse = expiration === void 0 || expiration.isSubscribedTo(topic);",
-    "const isInUse = expiration === void 0;",
+    "const emptySinceMs = rules.emptySinceMs(group);",
+    "const emptySinceMs = rules.emptySinceMs(group) ?? 0;",
   ),
   several(
     "keeps offsets of a deleted topic for its successor",

@@ -17,6 +17,7 @@ import { RareWarning } from "../../core/observe/rare-warning.js"
 import { BatchBuilder, recordBytesMax } from "../../core/protocol/batch-builder.js"
 import {
   batchHeaderBytes,
+  batchMaxTimestamp,
   batchProducerId,
   isControlBatch,
   isTransactionalBatch,
@@ -72,8 +73,8 @@ export interface ShardTimers<R> {
 }
 
 export interface ShardState<R> {
-  /** Applies a record. Nothing else changes the state in the log. */
-  replay(record: R): void
+  /** Applies a record that was written at the wall time `writtenMs`. Nothing else changes the state in the log. */
+  replay(record: R, writtenMs: number): void
   /** Applies a record of an open transaction. */
   replayPending?(record: R, producerId: number): void
   /** A transaction has ended: its pending records count, or are dropped. */
@@ -177,7 +178,8 @@ export class Shard<S extends ShardState<R>, R extends ShardRecord> implements Sh
       {
         initial: this.state,
         replay: (state, records) => {
-          for (const record of records) replay(state, record)
+          const writtenMs = env.clock.wallMs()
+          for (const record of records) replay(state, record, writtenMs)
           return state
         },
         onCommitted() {},
@@ -378,13 +380,14 @@ export class Shard<S extends ShardState<R>, R extends ShardRecord> implements Sh
               if (marker !== undefined && producerId >= 0) this.state.replayEnd?.(producerId, marker.isCommit)
               continue
             }
+            const writtenMs = batchMaxTimestamp(bytes, start)
             const cursor = new RecordCursor(bytes, start, newReader)
             while (cursor.next()) {
               if (cursor.offset < next || (cursor.keyBytes < 0 && codec.isKeyless !== true)) continue
               const record = codec.decode(cursor)
               if (record === undefined) unknown++
               else if (producerId >= 0) this.state.replayPending?.(record, producerId)
-              else this.state.replay(record)
+              else this.state.replay(record, writtenMs)
               count++
             }
           }
@@ -529,9 +532,9 @@ export class Shard<S extends ShardState<R>, R extends ShardRecord> implements Sh
   }
 }
 
-function replay<R extends ShardRecord>(state: ShardState<R>, entry: Entry<R>): void {
+function replay<R extends ShardRecord>(state: ShardState<R>, entry: Entry<R>, writtenMs: number): void {
   if (entry instanceof PendingRecords)
     for (const record of entry.records) state.replayPending!(record, entry.producer.producerId)
   else if (entry instanceof TransactionEnd) state.replayEnd!(entry.marker.producerId, entry.marker.isCommit)
-  else state.replay(entry)
+  else state.replay(entry, writtenMs)
 }

@@ -152,13 +152,6 @@ export interface CommitIdentity {
   readonly isTransactional?: boolean
 }
 
-/** Decides when offsets of a group expire: `offsetsRetentionMs` after `baseTimestampMs`. */
-export interface OffsetExpiration {
-  baseTimestampMs(commitTimestampMs: number): number
-  /** Offsets of topics that members subscribe to do not expire. */
-  isSubscribedTo(topic: string): boolean
-}
-
 export interface ExplainedMember {
   readonly memberId: string
   readonly instanceId: string | undefined
@@ -209,8 +202,11 @@ export interface GroupProtocol<G extends GroupBase> {
   /** The records that remove the group, without those that remove its offsets. */
   tombstones(group: G): readonly GroupRecord[]
   isSubscribedTo(group: G, topic: string): boolean
-  /** Undefined: the group's offsets cannot expire at present. */
-  offsetExpiration(group: G): OffsetExpiration | undefined
+  /**
+   * The wall time at which the group lost its last member, or 0 if none is known. The retention of its offsets does not
+   * begin earlier. Undefined: nothing of the group expires at present.
+   */
+  emptySinceMs(group: G): number | undefined
   /** Whether the group can be removed together with its last expired offset. */
   isRemovable(group: G): boolean
   explain(group: G, now: Now): ExplainedGroup

@@ -76,7 +76,7 @@ export interface ConsumerRules {
   readonly heartbeat: Decide<RequestOf<typeof consumerGroupHeartbeat>, ResponseInputOf<typeof consumerGroupHeartbeat>>
   /** The description for ConsumerGroupDescribe. Undefined: the group is not a consumer group. */
   describeConsumer(group: GroupBase): DescribedConsumerGroup | undefined
-  replay(record: ConsumerRecord): void
+  replay(record: ConsumerRecord, writtenMs: number): void
   /** Called when topics were created or deleted, or have more partitions. */
   onTopicsChanged(names: ReadonlySet<string>, now: Now): void
 }
@@ -86,7 +86,7 @@ export interface StreamsRules {
   readonly heartbeat: Decide<StreamsHeartbeat, HeartbeatResult>
   /** The description for StreamsGroupDescribe. Undefined: the group is not a streams group. */
   describeStreams(group: GroupBase): DescribedStreamsGroup | undefined
-  replay(record: StreamsRecord): void
+  replay(record: StreamsRecord, writtenMs: number): void
 }
 
 export type GroupRules = (
@@ -172,14 +172,14 @@ export class GroupShard implements ShardState<GroupRecord> {
     if (!this.#groups.has(groupId)) this.#timelines.removed(groupId)
   }
 
-  replay(record: GroupRecord): void {
+  replay(record: GroupRecord, writtenMs: number): void {
     if (record.type === "OffsetCommit") {
       this.#offsets.replay(record)
       this.#pendingOffsets.replay(record)
     } else if (record.type === "GroupMetadata") this.#classic.replay(record)
-    else if (isStreamsRecord(record)) this.#streams.replay(record)
+    else if (isStreamsRecord(record)) this.#streams.replay(record, writtenMs)
     else if (isShareRecord(record)) this.share.replay(record)
-    else this.#consumer.replay(record)
+    else this.#consumer.replay(record, writtenMs)
   }
 
   replayPending(record: GroupRecord, producerId: number): void {

@@ -253,15 +253,14 @@ export class OffsetRequests {
     const found = this.find(groupId)
     if (found === undefined) return []
     const { group, rules } = found
-    const expiration = rules.offsetExpiration(group)
+    const emptySinceMs = rules.emptySinceMs(group)
+    if (emptySinceMs === undefined) return []
     const wallMs = this.context.trustedWallMs()
     const records: GroupRecord[] = []
     let kept = 0
     for (const [topic, partitions] of this.offsets.of(groupId)) {
-      const isInUse = expiration === undefined || expiration.isSubscribedTo(topic)
       for (const [partition, offset] of partitions) {
-        if (isInUse || this.pending.has(groupId, topic, partition)) kept++
-        else if (!this.#hasExpired(offset, expiration.baseTimestampMs(offset.commitTimestamp), wallMs)) kept++
+        if (this.pending.has(groupId, topic, partition) || !this.#hasExpired(offset, emptySinceMs, wallMs)) kept++
         else records.push(offsetTombstone(groupId, topic, partition))
       }
     }
@@ -271,7 +270,7 @@ export class OffsetRequests {
         {
           type: "offsets-expired",
           partitions: records.length,
-          reason: "no offset was committed within offsets.retention.minutes",
+          reason: "the group had no members, and these partitions no commit, for offsets.retention.minutes",
         },
         now,
       )
@@ -280,11 +279,11 @@ export class OffsetRequests {
     return records
   }
 
-  #hasExpired({ expireTimestamp }: CommittedOffset, baseTimestampMs: number, wallMs: number): boolean {
+  #hasExpired({ commitTimestamp, expireTimestamp }: CommittedOffset, emptySinceMs: number, wallMs: number): boolean {
     // A commit of an old client can contain its own expiry time.
     return expireTimestamp >= 0
       ? wallMs >= expireTimestamp
-      : wallMs - baseTimestampMs >= this.context.settings.offsetsRetentionMs
+      : wallMs - Math.max(emptySinceMs, commitTimestamp) >= this.context.settings.offsetsRetentionMs
   }
 }
 

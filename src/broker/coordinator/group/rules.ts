@@ -47,14 +47,14 @@ export const groupRules: GroupRules = (context, groups) => {
       },
       heartbeat: (request, client, respond, now) => consumer.heartbeat(request, client, respond, now),
       describeConsumer: (group) => (group instanceof ConsumerGroup ? consumer.describeConsumer(group) : undefined),
-      replay: (record) => consumer.replay(record),
+      replay: (record, writtenMs) => consumer.replay(record, writtenMs),
       onTopicsChanged: (names, now) => consumer.onTopicsChanged(names, now),
     },
     streams: {
       ofGroup: streams,
       heartbeat: (request, client, respond, now) => streams.heartbeat(request, client, respond, now),
       describeStreams: (group) => (group instanceof StreamsGroup ? streams.describeStreams(group) : undefined),
-      replay: (record) => streams.replay(record),
+      replay: (record, writtenMs) => streams.replay(record, writtenMs),
     },
   }
 }

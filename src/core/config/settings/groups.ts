@@ -158,7 +158,7 @@ export const groupSettings = [
     valid: "[1,...]",
   }),
   restart("offsets.retention.minutes", "int", "10080", {
-    text: "How long committed offsets are kept after a group has become empty.",
+    text: "How long committed offsets are kept after a group has become empty, or after their commit if that is later.",
     valid: "[1,...]",
   }),
   none("offsets.topic.compression.codec", "int", "0", {

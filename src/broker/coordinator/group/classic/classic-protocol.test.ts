@@ -264,20 +264,18 @@ test("a group that is converted from the consumer protocol keeps all protocols t
   assert.equal(group.state, "Stable")
 })
 
-test("offsets expire: of an empty group from the time it became empty, of consumers by subscribed topic, of other protocol types never while there are members", () => {
+test("a group knows the topics of its consumers, and since when it is empty", () => {
   const topics = { protocols: { range: subscription(["orders"]) } }
   const group = GroupTest.stable(["a"], {}, () => topics)
   const { protocol } = group.harness
-  const expiration = () => protocol.offsetExpiration(group.group)
-  assert.equal(expiration()?.isSubscribedTo("orders"), true)
-  assert.equal(expiration()?.isSubscribedTo("returns"), false)
-  assert.equal(expiration()?.baseTimestampMs(5), 5)
+  const emptySinceMs = () => protocol.emptySinceMs(group.group)
+  assert.equal(emptySinceMs(), undefined)
   assert.deepEqual(
     [protocol.isSubscribedTo(group.group, "orders"), protocol.isSubscribedTo(group.group, "returns")],
     [true, false],
   )
   group.enter("b", { protocols: { range: subscription(["returns"], 0) } })
-  assert.equal(expiration(), undefined, "offsets do not expire during a rebalance")
+  assert.equal(emptySinceMs(), undefined, "offsets do not expire during a rebalance")
   group.join("a")
   group.syncAll(["a", "b"])
   assert.equal(protocol.isSubscribedTo(group.group, "returns"), true)
@@ -285,11 +283,10 @@ test("offsets expire: of an empty group from the time it became empty, of consum
   const emptiedMs = group.harness.now().wallMs
   group.leave(["a", "b"])
   group.advance(1000)
-  assert.equal(expiration()?.baseTimestampMs(5), emptiedMs)
-  assert.equal(expiration()?.isSubscribedTo("orders"), false)
+  assert.equal(emptySinceMs(), emptiedMs)
   assert.equal(protocol.isRemovable(group.group), true)
   const connect = GroupTest.stable(["a"], {}, () => ({ protocolType: "connect" }))
-  assert.equal(connect.harness.protocol.offsetExpiration(connect.group), undefined)
+  assert.equal(connect.harness.protocol.emptySinceMs(connect.group), undefined)
   assert.equal(connect.harness.protocol.isSubscribedTo(connect.group, "orders"), false)
 })
 
@@ -302,7 +299,7 @@ test("a member whose subscription cannot be read may join, and counts as subscri
   ]) {
     const group = GroupTest.stable(["a"], {}, () => ({ protocols: { range: metadata } }))
     assert.equal(group.harness.protocol.isSubscribedTo(group.group, "anything"), true)
-    assert.equal(group.harness.protocol.offsetExpiration(group.group), undefined)
+    assert.equal(group.harness.protocol.emptySinceMs(group.group), undefined)
   }
 })
 

@@ -16,7 +16,6 @@ import {
   type Groups,
   nothingToWrite,
   type Now,
-  type OffsetExpiration,
   type GroupOutcome,
   type Respond,
   type ShardContext,
@@ -36,9 +35,6 @@ import { Sync, type SyncRequest } from "./sync.js"
 
 export type HeartbeatRequest = RequestOf<typeof heartbeat>
 export type HeartbeatResponse = ResponseInputOf<typeof heartbeat>
-
-/** The retention time of an offset starts at its commit. */
-const byCommit = (commitTimestampMs: number): number => commitTimestampMs
 
 export class ClassicProtocol implements GroupProtocol<ClassicGroup> {
   readonly #membership: Membership
@@ -262,16 +258,8 @@ export class ClassicProtocol implements GroupProtocol<ClassicGroup> {
     return group.subscribedTopics?.has(topic) ?? group.isConsumerProtocolType
   }
 
-  offsetExpiration(group: ClassicGroup): OffsetExpiration | undefined {
-    // No member has ever joined: the offsets are of consumers that assign partitions to themselves.
-    if (group.protocolType === undefined) return { baseTimestampMs: byCommit, isSubscribedTo: () => false }
-    if (group.state === "Empty") {
-      const { stateTimestampMs } = group
-      return { baseTimestampMs: (commitMs) => stateTimestampMs ?? commitMs, isSubscribedTo: () => false }
-    }
-    const topics = group.subscribedTopics
-    if (group.state !== "Stable" || topics === undefined) return undefined
-    return { baseTimestampMs: byCommit, isSubscribedTo: (topic) => topics.has(topic) }
+  emptySinceMs(group: ClassicGroup): number | undefined {
+    return group.state === "Empty" ? (group.stateTimestampMs ?? 0) : undefined
   }
 
   isRemovable(group: ClassicGroup): boolean {

@@ -24,6 +24,8 @@ export type ConsumerGroupState = "Empty" | "Assigning" | "Reconciling" | "Stable
 
 export class ConsumerGroup implements GroupBase {
   readonly kind = "consumer"
+  /** Wall time of the record with the group epoch. Each removal of a member writes one, and compaction keeps the last. */
+  epochWrittenMs = 0
   /** The first epoch in Kafka: a group without an epoch record has this epoch. */
   #groupEpoch = 1
   #metadataHash = 0

@@ -132,15 +132,13 @@ test("only an empty group can be deleted, and nothing of it remains", () => {
   assert.deepEqual([...kept], [])
 })
 
-test("offsets of topics that members subscribe to do not expire", () => {
+test("a group subscribes to the topics that its members name or match", () => {
   const group = new ConsumerTest({ t: 1, u: 1, v: 1 }, atOnce)
   group.join("a", { topics: ["t"], regex: "u.*" })
-  const expiration = group.harness.protocol.consumer.offsetExpiration(group.group)
   assert.deepEqual(
-    ["t", "u", "v"].map((topic) => expiration.isSubscribedTo(topic)),
+    ["t", "u", "v"].map((topic) => group.harness.protocol.consumer.isSubscribedTo(group.group, topic)),
     [true, true, false],
   )
-  assert.equal(expiration.baseTimestampMs(5), 5)
 })
 
 test("a log of Kafka can be read: without epochs of partitions, with topic metadata, with a state of a later version", () => {

@@ -23,7 +23,6 @@ import type {
   GroupRecord,
   Groups,
   Now,
-  OffsetExpiration,
   GroupOutcome,
   Respond,
   ShardContext,
@@ -93,7 +92,7 @@ export class ConsumerProtocol implements GroupProtocol<ConsumerGroup> {
     return describeConsumerGroup(group, this.context.image(), this.context.settings)
   }
 
-  replay(record: GroupRecord): void {
+  replay(record: GroupRecord, writtenMs: number): void {
     switch (record.type) {
       case "ConsumerGroupMetadata":
       case "ConsumerGroupPartitionMetadata":
@@ -122,6 +121,7 @@ export class ConsumerProtocol implements GroupProtocol<ConsumerGroup> {
       this.#known.set(groupId, group)
     }
     group.replay(record)
+    if (record.type === "ConsumerGroupMetadata") group.epochWrittenMs = writtenMs
   }
 
   onTopicsChanged(names: ReadonlySet<string>, now: Now): void {
@@ -174,11 +174,8 @@ export class ConsumerProtocol implements GroupProtocol<ConsumerGroup> {
     return group.isSubscribedTo(topic)
   }
 
-  offsetExpiration(group: ConsumerGroup): OffsetExpiration {
-    return {
-      baseTimestampMs: (commitTimestampMs) => commitTimestampMs,
-      isSubscribedTo: (topic) => group.isSubscribedTo(topic),
-    }
+  emptySinceMs(group: ConsumerGroup): number | undefined {
+    return group.isEmpty ? group.epochWrittenMs : undefined
   }
 
   isRemovable(group: ConsumerGroup): boolean {

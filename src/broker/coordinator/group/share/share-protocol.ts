@@ -130,7 +130,7 @@ export class ShareProtocol implements GroupProtocol<ShareGroup> {
     return false
   }
 
-  offsetExpiration(): undefined {
+  emptySinceMs(): undefined {
     return undefined
   }
 

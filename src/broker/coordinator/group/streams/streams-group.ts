@@ -45,6 +45,8 @@ const firstEpoch = 1
 
 export class StreamsGroup implements GroupBase {
   readonly kind = "streams"
+  /** Wall time of the record with the group epoch. Each removal of a member writes one, and compaction keeps the last. */
+  epochWrittenMs = 0
   #metadata: GroupMetadata = {
     epoch: firstEpoch,
     metadataHash: 0,

@@ -16,7 +16,6 @@ import {
   type Groups,
   type Now,
   nothingToWrite,
-  type OffsetExpiration,
   type Respond,
   type ShardContext,
 } from "../contract.js"
@@ -48,7 +47,7 @@ export class StreamsProtocol implements GroupProtocol<StreamsGroup> {
     return this.#heartbeats.decide(request, client, respond, now)
   }
 
-  replay(record: StreamsRecord): void {
+  replay(record: StreamsRecord, writtenMs: number): void {
     const { groupId } = record.key
     let group = this.#membership.find(groupId)
     if (group === undefined) {
@@ -59,6 +58,7 @@ export class StreamsProtocol implements GroupProtocol<StreamsGroup> {
     }
     if (record.type === "StreamsGroupMetadata" && record.value === null) this.groups.remove(groupId)
     else group.replay(record)
+    if (record.type === "StreamsGroupMetadata") group.epochWrittenMs = writtenMs
   }
 
   loaded({ groupId, members, metadata }: StreamsGroup, now: Now): GroupOutcome {
@@ -109,11 +109,8 @@ export class StreamsProtocol implements GroupProtocol<StreamsGroup> {
     return !group.isEmpty && group.topology?.readers.has(topic) === true
   }
 
-  offsetExpiration(group: StreamsGroup): OffsetExpiration {
-    return {
-      baseTimestampMs: (commitTimestampMs) => commitTimestampMs,
-      isSubscribedTo: (topic) => this.isSubscribedTo(group, topic),
-    }
+  emptySinceMs(group: StreamsGroup): number | undefined {
+    return group.isEmpty ? group.epochWrittenMs : undefined
   }
 
   isRemovable(group: StreamsGroup): boolean {
