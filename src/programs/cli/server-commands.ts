@@ -88,7 +88,8 @@ const serverContainer = defineCommand<StartFlags>({
 const devCommand = defineCommand({
   docs: {
     brief: "Run a broker for development",
-    fullDescription: "Like `server start`, and creates topics.\nExample: ottla dev --topic orders:6 --topic payments",
+    fullDescription:
+      "Like `server start`, and creates topics. A reloaded consumer does not wait for its old session.\nExample: ottla dev --topic orders:6 --topic payments",
   },
   parameters: {
     flags: {

@@ -77,6 +77,7 @@ import type { Condition } from "../../core/observe/conditions.js"
 
 export interface BrokerRoleOptions extends NodeFacts {
   readonly config: ServerConfig
+  readonly isForDevelopment: boolean
   readonly node: NodeServices
   readonly logs: LogManager
   readonly producerEntries: Services["producerEntries"]
@@ -240,7 +241,7 @@ export class BrokerRole {
       options.brokerSecurity,
     )
     const keys = keysPart(context)
-    const groups = groupsPart(context)
+    const groups = groupsPart(context, options.isForDevelopment)
     const transactions = transactionsPart(context)
     const shares = sharesPart(context)
     const queues = queuesPart(context)

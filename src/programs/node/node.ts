@@ -67,6 +67,8 @@ export { StartError } from "./start-checks.js"
 export interface NodeOptions {
   /** Allow listeners without authentication that other machines can reach. */
   readonly insecure?: boolean
+  /** Groups do not wait for the session of a member whose process was reloaded. */
+  readonly isForDevelopment?: boolean
   /** Advertised for a listener without a host. */
   readonly hostname?: string
   /** Budgets of the process that this node reports with its own. */
@@ -238,6 +240,7 @@ export class Node {
       ? undefined
       : new BrokerRole({
           config,
+          isForDevelopment: options.isForDevelopment === true,
           node,
           incarnationId,
           logs,

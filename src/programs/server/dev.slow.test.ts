@@ -3,6 +3,10 @@ import { test } from "node:test"
 import { startOttla } from "../../../verify/harness/broker-process.js"
 import { freePort } from "../../../verify/harness/free-port.js"
 import { temporaryDirectory } from "../../../verify/harness/processes.js"
+import { createNodeEnv } from "../../core/env/node/index.js"
+import { WireClient } from "../../core/net/wire-client.js"
+import { findGroup } from "../node/fixtures/any-member.js"
+import { GroupMember } from "../node/fixtures/group-member.js"
 
 test("ottla dev creates the requested topics and prints only how to use the broker", async (t) => {
   const [port, data] = [await freePort(), temporaryDirectory("dev")]
@@ -26,4 +30,21 @@ test("ottla dev refuses log.dir, because its own directory would have priority",
   t.after(() => broker.kill())
   await broker.until("it ends or is ready", () => !broker.isAlive || /Ctrl-C/.test(broker.stderr))
   assert.match(broker.stderr, /write --data \S+own/)
+})
+
+test("ottla dev does not wait for a reloaded member, and its group settings give way to a limit of the user", async (t) => {
+  const [port, data] = [await freePort(), temporaryDirectory("dev")]
+  const settings = ["--set", "ottla.http.listeners=", "--set", "group.consumer.min.heartbeat.interval.ms=1000"]
+  const broker = startOttla(["dev", "--port", `${port}`, "--data", data, ...settings])
+  t.after(() => broker.kill())
+  await broker.printed(/Ctrl-C/)
+  const { network } = createNodeEnv()
+  for (let start = 0; start < 2; start++) {
+    const client = await WireClient.connect(network, { host: "127.0.0.1", port })
+    await findGroup(client)
+    // Both limits are longer than that of the test.
+    const member = new GroupMember(client, "g", { sessionTimeoutMs: 1_800_000, rebalanceTimeoutMs: 1_800_000 })
+    assert.equal((await member.join()).members.length, 1)
+    client.close()
+  }
 })

@@ -29,6 +29,24 @@ export function parseSeededTopic(text: string): SeededTopic {
   return { name: match[1]!, partitions: Number(match[2] ?? 1) }
 }
 
+/** With these settings, a consumer that starts gets its partitions without a noticeable wait. */
+const quickGroups: Readonly<Record<string, number>> = {
+  "group.initial.rebalance.delay.ms": 0,
+  "group.streams.initial.rebalance.delay.ms": 0,
+  "group.streams.assignment.interval.ms": 0,
+  "group.consumer.assignment.interval.ms": 0,
+  "group.consumer.heartbeat.interval.ms": 500,
+  "group.consumer.min.heartbeat.interval.ms": 500,
+}
+
+/** Leaves out each setting for which the user gives a value or a limit, because the two could contradict each other. */
+function groupDefaults(givenNames: readonly string[]): string[] {
+  const limited = (name: string): string => name.replace(/\.(min|max)\./, ".")
+  return Object.entries(quickGroups)
+    .filter(([name]) => !givenNames.some((given) => limited(given) === limited(name)))
+    .map(([name, value]) => `${name}=${value}`)
+}
+
 /** Errors: UsageError. */
 export async function dev({ port, data, topic = [], set = [] }: DevFlags): Promise<number> {
   const given = parseOverrides(set)
@@ -40,7 +58,8 @@ export async function dev({ port, data, topic = [], set = [] }: DevFlags): Promi
     insecure: false,
     log: "text",
     logLevel: "warn",
-    set: [`listeners=PLAINTEXT://127.0.0.1:${port}`, `log.dirs=${data}`, ...set],
+    isForDevelopment: true,
+    set: [`listeners=PLAINTEXT://127.0.0.1:${port}`, `log.dirs=${data}`, ...groupDefaults([...given.keys()]), ...set],
   } as const
   const exitCode = await startServer(options, (url) => say(process, `the console is at ${url}`))
   // `server start` has printed the reason.

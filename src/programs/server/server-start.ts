@@ -39,6 +39,8 @@ export interface StartOptions extends SettingsSource {
   readonly log: "text" | "json"
   /** Default: info. */
   readonly logLevel?: LogLevel
+  /** The option of `Node`, for a single broker. */
+  readonly isForDevelopment?: boolean
 }
 
 /** One node, or the brokers of a machine. */
@@ -121,7 +123,7 @@ function reasonText({ message }: Error): string {
 async function startNode(
   env: Env,
   config: ServerConfig,
-  { insecure }: StartOptions,
+  { insecure, isForDevelopment = false }: StartOptions,
   threads: number,
   http: HttpGateway,
   state: ServerState,
@@ -133,6 +135,7 @@ async function startNode(
     budgets: [http.budget],
     httpCertificate: http.certificate,
     insecure,
+    isForDevelopment,
     onProgress: (readiness) => (state.readiness = readiness),
     onFatal: (reason) => {
       env.log.log("error", "the node stops at once", { reason })

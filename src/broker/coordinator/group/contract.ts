@@ -184,6 +184,8 @@ export interface GroupProtocol<G extends GroupBase> {
    * the timers.
    */
   unloaded(group: G, error: ErrorCode): void
+  /** Removes a member before its session ends. An unknown member changes nothing. Share groups do not need this. */
+  removeMember?(group: G, memberId: string, reason: string, now: Now): GroupOutcome
   /** NONE: the commit is valid. In a classic group it also extends the member's session. */
   checkCommit(group: G, commit: CommitIdentity, now: Now): ErrorCode
   /** If `memberId` is null or the epoch is negative, the client did not send them. This is allowed. */

@@ -35,6 +35,7 @@ import type {
   FetchGroupRequest,
   FetchGroupResponse,
 } from "./offset-requests.js"
+import { ReloadedMembers } from "./reloaded-members.js"
 import { ShareGroupRequests } from "./share/requests.js"
 import type { DescribedStreamsGroup } from "./streams/describe.js"
 import {
@@ -50,6 +51,7 @@ export interface GroupCoordinatorOptions {
   readonly replicas: ReplicaManager
   readonly settings: GroupSettings
   readonly rules: GroupRules
+  readonly removesReloadedMembers: boolean
   readonly shareStates: () => ShardContext["shareStates"]
   /** `offsets.retention.check.interval.ms` */
   readonly expiryCheckIntervalMs: number
@@ -70,6 +72,8 @@ type DescribedClassicGroup = NonNullable<ReturnType<GroupShard["describe"]>>
 
 export class GroupCoordinator {
   readonly share: ShareGroupRequests
+  /** Only a broker for development has it. Request handlers tell it the connections of members. */
+  readonly reloads: ReloadedMembers | undefined
   readonly #shards: Shards<GroupShard, GroupRecord>
   #image: MetadataImage | undefined
 
@@ -87,6 +91,21 @@ export class GroupCoordinator {
       onBroken,
     })
     this.share = new ShareGroupRequests(this.#shards, settings)
+    this.reloads = options.removesReloadedMembers
+      ? new ReloadedMembers(env.timers, (groupId, memberId) => this.#removeReloaded(groupId, memberId))
+      : undefined
+  }
+
+  /** Ignores errors, because the member's session also removes it. */
+  #removeReloaded(groupId: string, memberId: string): void {
+    void this.#shards.ask<void>(
+      groupId,
+      () => {},
+      (state, respond, now) => {
+        respond()
+        return state.removeReloaded(groupId, memberId, now)
+      },
+    )
   }
 
   #newState(shard: Shard<GroupShard, GroupRecord>): GroupShard {
@@ -293,6 +312,7 @@ export class GroupCoordinator {
   }
 
   stop(): void {
+    this.reloads?.stop()
     this.#shards.stop()
   }
 }

@@ -239,6 +239,16 @@ export class GroupShard implements ShardState<GroupRecord> {
   readonly streamsHeartbeat: StreamsRules["heartbeat"] = (request, client, respond, now) =>
     this.#streams.heartbeat(request, client, respond, now)
 
+  /** Removes a member whose process was reloaded. It may be static: its next process can have another instance id. */
+  removeReloaded(groupId: string, memberId: string, now: Now): GroupOutcome {
+    const found = this.find(groupId)
+    if (found?.rules.removeMember === undefined) return { records: [] }
+    const isMember = found.rules.explain(found.group, now).members.some((each) => each.memberId === memberId)
+    const reason = "its connection was closed and another member joined, which ottla dev takes as a reload"
+    if (isMember) this.#note(groupId, { type: "member-left", memberId, reason }, now)
+    return found.rules.removeMember(found.group, memberId, `member ${memberId} was reloaded`, now)
+  }
+
   /** For a group of another protocol, the description says so. Undefined: the group does not exist. */
   describe(groupId: string): DescribedClassicGroup | undefined {
     const found = this.find(groupId)

@@ -7,6 +7,7 @@
  */
 import { consumerGroupHeartbeat } from "../../../core/protocol/messages/consumer-group-heartbeat.js"
 import { accessOf } from "../access/access.js"
+import { joiningEpoch } from "../../coordinator/group/consumer/consumer-member.js"
 import { groupClient } from "../group-client.js"
 import { handler } from "../services.js"
 
@@ -15,5 +16,11 @@ export const consumerGroupHeartbeatHandler = handler(consumerGroupHeartbeat, (se
   const { identity, api, clientId } = context
   const access = accessOf(services, { identity, api, clientId })
   const seesTopic = (name: string) => access.allows("describe", "topic", name)
+  services.groups.reloads?.seen(
+    request.groupId,
+    request.memberId,
+    context.connection,
+    request.memberEpoch === joiningEpoch,
+  )
   return services.groups.consumerGroupHeartbeat(request, { seesTopic, ...groupClient(context) })
 })

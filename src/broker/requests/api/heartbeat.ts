@@ -10,6 +10,7 @@ import { groupClient } from "../group-client.js"
 import { handler } from "../services.js"
 
 export const heartbeatHandler = handler(heartbeat, async (services, request, context) => {
+  services.groups.reloads?.seen(request.groupId, request.memberId, context.connection)
   const response = await services.groups.heartbeat(request, groupClient(context))
   return response.errorCode === Errors.COORDINATOR_LOAD_IN_PROGRESS ? { errorCode: Errors.NONE } : response
 })

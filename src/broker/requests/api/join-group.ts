@@ -14,7 +14,9 @@ export const joinGroupHandler = handler(joinGroup, async (services, request, con
   const protocols = request.protocols.map(({ name, metadata }) => ({ name, metadata: Buffer.from(metadata) }))
   context.keepFrame()
   context.frame.release()
+  services.groups.reloads?.seen(request.groupId, request.memberId, context.connection, request.memberId === "")
   const response = await services.groups.joinGroup({ ...request, protocols }, groupClient(context))
+  if (request.memberId === "") services.groups.reloads?.seen(request.groupId, response.memberId, context.connection)
   const protocolName = response.protocolName ?? ""
   return { ...response, protocolName: protocolName === "" && context.version >= 7 ? null : protocolName }
 })

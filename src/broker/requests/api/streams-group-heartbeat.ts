@@ -12,6 +12,7 @@ import { topicsOfTopology } from "../../coordinator/group/streams/topology.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { StreamsStatus, streamsGroupHeartbeat } from "../../../core/protocol/messages/streams-group-heartbeat.js"
 import { type Access, accessOf } from "../access/access.js"
+import { joiningEpoch } from "../../coordinator/group/consumer/consumer-member.js"
 import { groupClient } from "../group-client.js"
 import { clusterMetadataTopic, isInternalTopic } from "../internal-topics.js"
 import { handler, type RequestContext, type Services } from "../services.js"
@@ -24,6 +25,12 @@ export const streamsGroupHeartbeatHandler = handler(streamsGroupHeartbeat, async
   const access = accessOf(services, context)
   const refusal = request.topology && refusedTopics(topicsOfTopology(request.topology.subtopologies), access)
   if (refusal) return refusal
+  services.groups.reloads?.seen(
+    request.groupId,
+    request.memberId,
+    context.connection,
+    request.memberEpoch === joiningEpoch,
+  )
   const { response, missing } = await services.groups.streamsGroupHeartbeat(request, groupClient(context))
   if (missing === undefined) return response
   const problems = create(services, missing, access, context)

@@ -89,7 +89,7 @@ export const replicationSettings = [
     text: "A follower leaves the in-sync replicas if it has not caught up within this time.",
   }),
   restart("replica.selector.class", "string", null, {
-    text: "How consumers find a replica: `org.apache.kafka.common.replica.RackAwareReplicaSelector` sends them to their rack.",
+    text: "How consumers find a replica: `org.apache.kafka.common.replica.RackAwareReplicaSelector` sends them to their rack. `replica.fetch.wait.max.ms` limits the delay with which sparse records reach consumers of a follower.",
   }),
   none("replica.socket.receive.buffer.bytes", "int", "65536", {
     text: "Receive buffer of connections for replication.",

@@ -10,7 +10,7 @@ import type { InternalTopicSettings } from "../../../broker/requests/internal-to
 import { BrokerPeers } from "../../../core/net/broker-peers.js"
 import type { BrokerPart, PartContext } from "./part.js"
 
-export function groupsPart(context: PartContext): BrokerPart<"groups" | "leaders"> {
+export function groupsPart(context: PartContext, removesReloadedMembers: boolean): BrokerPart<"groups" | "leaders"> {
   const { config, node, logs, replicas, image, services, onBroken } = context
   const { env, configs } = node
   const groups = new GroupCoordinator({
@@ -18,6 +18,7 @@ export function groupsPart(context: PartContext): BrokerPart<"groups" | "leaders
     replicas,
     settings: groupSettings(config, configs, image),
     rules: groupRules,
+    removesReloadedMembers,
     shareStates: () => services().shareState,
     expiryCheckIntervalMs: config.long("offsets.retention.check.interval.ms"),
     image,

@@ -209,6 +209,14 @@ export class ClassicProtocol implements GroupProtocol<ClassicGroup> {
     return this.#rebalance.prepareOrComplete(group, reason, now)
   }
 
+  removeMember(group: ClassicGroup, memberId: string, reason: string, now: Now): GroupOutcome {
+    if (this.#membership.forgetPending(group, memberId)) return this.#rebalance.maybeCompleteJoin(group, now)
+    const member = group.members.get(memberId)
+    if (member === undefined) return nothingToWrite
+    this.#membership.drop(group, member)
+    return this.#rebalance.prepareOrComplete(group, reason, now)
+  }
+
   checkCommit(group: ClassicGroup, commit: CommitIdentity, now: Now): ErrorCode {
     const { memberId, groupInstanceId, generationIdOrMemberEpoch: generationId, isTransactional = false } = commit
     if (group.state === "Dead") return Errors.COORDINATOR_NOT_AVAILABLE

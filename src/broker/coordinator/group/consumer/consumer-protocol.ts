@@ -138,6 +138,10 @@ export class ConsumerProtocol implements GroupProtocol<ConsumerGroup> {
   /** No requests wait here: a heartbeat is answered at once, or when its records are written. */
   unloaded(_group: ConsumerGroup, _error: ErrorCode): void {}
 
+  removeMember(group: ConsumerGroup, memberId: string, reason: string, now: Now): GroupOutcome {
+    return group.members.has(memberId) ? this.#changes.remove(group, [memberId], reason, now) : { records: [] }
+  }
+
   checkCommit(group: ConsumerGroup, commit: MemberCommit): ErrorCode {
     return checkMemberCommit(
       group.members,

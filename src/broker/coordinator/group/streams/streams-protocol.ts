@@ -70,6 +70,10 @@ export class StreamsProtocol implements GroupProtocol<StreamsGroup> {
   /** No requests wait here: a heartbeat is answered at once, or when its records are written. */
   unloaded(): void {}
 
+  removeMember(group: StreamsGroup, memberId: string, reason: string, now: Now): GroupOutcome {
+    return group.members.has(memberId) ? this.#membership.remove(group, memberId, reason, now) : nothingToWrite
+  }
+
   checkCommit({ members, topology }: StreamsGroup, commit: MemberCommit): ErrorCode {
     return checkMemberCommit(members, commit, (topic) => {
       const subtopologyId = topology?.readers.get(topic)
