@@ -71,9 +71,12 @@ export const metadataHandler = handler(metadata, (services, request, context) =>
         if (topic.name !== null && topic.errorCode !== Errors.TOPIC_AUTHORIZATION_FAILED)
           topic.topicAuthorizedOperations = access.authorizedOperations("topic", topic.name)
     }
+    const brokers = [...image.brokers.values()]
+    const areAllFenced = brokers.every(({ fenced }) => fenced)
     return {
-      brokers: [...image.brokers.values()]
-        .filter(({ fenced }) => !fenced)
+      // The last broker names itself while it stops. After an empty list, librdkafka may never connect again.
+      brokers: brokers
+        .filter(({ fenced, brokerId }) => !fenced || (areAllFenced && brokerId === services.nodeId))
         .flatMap((broker) => {
           const endpoint = endpointFor(image, broker.brokerId, listenerName)
           return endpoint === undefined
