@@ -1,5 +1,5 @@
 /**
- * Finds the group members whose process was reloaded, so that a broker for development does not wait for their sessions.
+ * Finds the members whose process was reloaded, so that a broker for development does not wait for their sessions.
  *
  * A member counts as reloaded if its connection has been closed for `reconnectMsMax`, and another member has joined
  * since its last request. A closed connection alone is not enough, because many clients reconnect only for their next

@@ -24,7 +24,7 @@ export type ConsumerGroupState = "Empty" | "Assigning" | "Reconciling" | "Stable
 
 export class ConsumerGroup implements GroupBase {
   readonly kind = "consumer"
-  /** Wall time of the record with the group epoch. Each removal of a member writes one, and compaction keeps the last. */
+  /** Wall time of the last record with the group epoch. Each removal of a member writes one. */
   epochWrittenMs = 0
   /** The first epoch in Kafka: a group without an epoch record has this epoch. */
   #groupEpoch = 1

@@ -45,7 +45,7 @@ const firstEpoch = 1
 
 export class StreamsGroup implements GroupBase {
   readonly kind = "streams"
-  /** Wall time of the record with the group epoch. Each removal of a member writes one, and compaction keeps the last. */
+  /** Wall time of the last record with the group epoch. Each removal of a member writes one. */
   epochWrittenMs = 0
   #metadata: GroupMetadata = {
     epoch: firstEpoch,
