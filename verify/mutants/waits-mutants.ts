@@ -35,7 +35,7 @@ export const waitsMutants: readonly Mutant[] = [
   one(
     "a reader with a backlog waits for more bytes than fit",
     "requests/fetch/reading",
-    "if (hasMore && (this.replicaId < 0 || bytes > 0)) this.isFinal = true;",
+    "if (hasMore && (this.replicaId < 0 || this.availableBytes > 0)) this.isFinal = true;",
     "",
   ),
 ]

@@ -98,3 +98,21 @@ test("a leader that returns tells its followers of a write that ends where its l
     await t.pass(3000)
     assert.equal((await within(100, t, t.produce("first")))?.errorCode, Errors.NONE)
   }))
+
+test("a follower does not wait if a large batch does not fit behind the records of another partition", () =>
+  inReplicationWorld(
+    async (t) => {
+      await t.createTopic("t", { partitions: 2 })
+      t.cut(0, 1)
+      // The first write ends the open fetch. The next fetch finds both later ones.
+      for (const [partition, value] of [
+        [0, large],
+        [0, "small"],
+        [1, large],
+      ] as const)
+        await t.produce(value, { partition, acks: 1 })
+      t.heal()
+      await t.until("the batch is copied", () => t.log(1, "t", 1).logEndOffset === 1, 2000)
+    },
+    { cluster: { minBytes: 400, fetchMaxBytes: 300, waitMaxMs: 5000 } },
+  ))

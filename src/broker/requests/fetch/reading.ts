@@ -165,8 +165,8 @@ export class Reading implements Locator {
     const bytes = check.recordBytes
     const hasMore = (read.records?.nextOffset ?? fetchOffset) < read.readableOffset
     this.availableBytes += bytes
-    // A reader with a backlog does not wait. A follower that got nothing does, because a quota may hold its records back.
-    if (hasMore && (this.replicaId < 0 || bytes > 0)) this.isFinal = true
+    // A reader with a backlog does not wait. A follower with an empty response does: a quota holds its records back.
+    if (hasMore && (this.replicaId < 0 || this.availableBytes > 0)) this.isFinal = true
     if (this.replicaId >= 0) {
       const hadOnlyRest = this.#bytes > 0 && this.maxBytes - this.#bytes < partitionMaxBytes
       if (hadOnlyRest && read.records !== undefined) {
