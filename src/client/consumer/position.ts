@@ -78,7 +78,7 @@ export class Position {
    * records are being processed.
    */
   isHeld = false
-  /** It is held behind a record that fails or hangs, which can take long. Its memory is better used for other partitions. */
+  /** It is held behind a record that fails or hangs. Its memory is better used for other partitions. */
   isDelayed = false
   /** A request for this partition is in flight. */
   isAsked = false

@@ -268,8 +268,9 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
 
   /** Returns the records in batches of one partition, in order. Ends like `records`. */
   async *batches({ max, signal }: { readonly max?: number; readonly signal?: AbortSignal } = {}): AsyncGenerator<R[]> {
+    const options = { ...(max !== undefined && { max }), ...(signal !== undefined && { signal }) }
     for (;;) {
-      const records = await this.#next(max, signal)
+      const records = await this.#next(options)
       if (records === undefined) return
       yield records
     }
@@ -277,20 +278,20 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
 
   /** Returns the records one by one. Ends at `until`, when `signal` aborts, or when the consumer is closed. */
   async *records({ signal }: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<R> {
+    const options = { max: 1, ...(signal !== undefined && { signal }) }
     for (;;) {
-      const record = (await this.#next(1, signal))?.[0]
+      const record = (await this.#next(options))?.[0]
       if (record === undefined) return
       yield record
     }
   }
 
   /** Returns undefined if the iteration has ended. */
-  async #next(max: number | undefined, signal: AbortSignal | undefined): Promise<R[] | undefined> {
-    const options = { ...(max !== undefined && { max }), ...(signal !== undefined && { signal }) }
+  async #next(options: PollOptions): Promise<R[] | undefined> {
     try {
       while (!this.#isClosed) {
         // Asking for the next record means that the previous one is processed, also if the iteration ends here.
-        if (signal?.aborted === true) return void this.asked()
+        if (options.signal?.aborted === true) return void this.asked()
         const records = await this.poll(options)
         if (records.length > 0) return records
         if (this.isAtEnd) break

@@ -92,7 +92,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
    */
   onSkipped: ((partition: TopicPartition, fromOffset: bigint) => void) | undefined
   /**
-   * Set by a reader that polls again before it has finished the earlier batches. Each has the time of its last progress.
+   * Set by a reader that polls again before its earlier batches are finished. Each has the time of its last progress.
    * @internal
    */
   batchesInWork: (() => RecordInWork[]) | undefined
@@ -343,7 +343,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     if (this.#membership.polled()) this.#loop.stir()
   }
 
-  /** The HTTP API has its own membership. It keeps records for callers that come and go, and tells them what is wrong. */
+  /** The HTTP API has its own membership. Its callers come and go, and get their problems in responses. */
   get #servesCallers(): boolean {
     return this.options.membership !== undefined
   }

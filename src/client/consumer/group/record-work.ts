@@ -324,7 +324,13 @@ export class RecordWork {
       ended(false)
     }
     const { failures } = this.options
-    new Promise((resolve) => resolve(this.handler(entry.record, context))).then(
+    let result: unknown
+    try {
+      result = this.handler(entry.record, context)
+    } catch (error) {
+      result = Promise.reject(error)
+    }
+    Promise.resolve(result).then(
       () => ended(true),
       (error) => {
         if (partition.isAborted || !failures.handlesErrors) return failed(error)
