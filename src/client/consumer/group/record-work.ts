@@ -92,6 +92,30 @@ interface PartitionWork {
   isAborted: boolean
 }
 
+/**
+ * Creates the signal only for handlers that use it. It is an own property, so that a copy of the context has it too.
+ * All contexts share its getter, because V8 is slow with a new getter for each object.
+ */
+class LazyContext implements HandlerContext {
+  static readonly #property: PropertyDescriptor = {
+    enumerable: true,
+    configurable: true,
+    get(this: LazyContext): AbortSignal {
+      return this.#signal()
+    },
+  }
+  declare readonly signal: AbortSignal
+  readonly #signal: () => AbortSignal
+
+  constructor(
+    readonly attempt: number,
+    signal: () => AbortSignal,
+  ) {
+    this.#signal = signal
+    Object.defineProperty(this, "signal", LazyContext.#property)
+  }
+}
+
 export class RecordWork {
   readonly #partitions = new Map<Position, PartitionWork>()
   /** The partitions that have ready lanes, in the order of their turns. */
@@ -290,17 +314,14 @@ export class RecordWork {
     partition.active++
     lane.offset = entry.offset
     let own: AbortController | undefined
-    const context: HandlerContext = {
-      attempt: ++entry.attempts,
-      get signal() {
-        if (own === undefined) {
-          own = new AbortController()
-          if (partition.isAborted) own.abort()
-          else partition.signals.add(own)
-        }
-        return own.signal
-      },
-    }
+    const context = new LazyContext(++entry.attempts, () => {
+      if (own === undefined) {
+        own = new AbortController()
+        if (partition.isAborted) own.abort()
+        else partition.signals.add(own)
+      }
+      return own.signal
+    })
     const ended = (isDone: boolean, delayMs?: number) => {
       const wasHeld = partition.position.isHeld
       this.#running.delete(entry)
