@@ -25,7 +25,7 @@ const { [runName]: awaitResult } = {
 }
 
 /** Wraps the handler of a `run`. The result is a promise only if that of the handler is one. */
-export function runHandler<R, C>(
+export function runHandler<R, C extends { readonly attempt: number }>(
   timers: Timers,
   handler: (record: R, context: C) => unknown,
   timeoutMs: number | undefined,
@@ -35,7 +35,7 @@ export function runHandler<R, C>(
       const result = handler(record, context)
       if (typeof (result as Partial<Promise<unknown>> | undefined)?.then !== "function") return undefined
       const ended = awaitResult(result)
-      timers.expectEnd?.(ended, timeoutMs)
+      timers.expectEnd?.(ended, timeoutMs, context.attempt)
       return ended
     },
   }

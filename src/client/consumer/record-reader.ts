@@ -34,10 +34,7 @@ export const batchRecordsMax = 500
 
 const anotherPoll = (): ConfigError => new ConfigError("poll: another poll or an iteration is already waiting")
 
-export interface ReaderOptions extends FetcherOptions, Pick<ReadTopics, "typedTopics"> {
-  /** A batch has fewer records if it would block the event loop for longer. */
-  readonly blockingMsMax?: number
-}
+export interface ReaderOptions extends FetcherOptions, Pick<ReadTopics, "typedTopics"> {}
 
 export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposable {
   /** @internal */
@@ -135,6 +132,11 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   /** Called when the offsets are known at which reading starts at the end of these partitions. */
   protected startsAtEnd(_positions: readonly Position[]): void {}
 
+  /** A further limit for the records that are returned at a time. */
+  protected recordsMax(_nowMs: number): number {
+    return Number.POSITIVE_INFINITY
+  }
+
   /**
    * Returns up to `max` records of one partition as soon as there are any. Their size is limited by `bufferBytes`, but
    * at least one record is returned. The result is empty if `timeout` is over, `signal` aborts or `isAtEnd`.
@@ -207,7 +209,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
         const nowMs = this.env.clock.monotonicMs()
         const pause = this.turn.pause(nowMs)
         if (pause !== undefined) await pause
-        const records = this.#takeOut(max, nowMs)
+        const records = this.#takeOut(Math.min(max, this.recordsMax(nowMs)), nowMs)
         if (records.length > 0) return records
         this.waitsForRecords()
         if (isOver || this.isAtEnd) return records
@@ -222,9 +224,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     }
   }
 
-  #takeOut(wanted: number, nowMs: number): ConsumerRecord[] {
-    const { blockingMsMax = Number.POSITIVE_INFINITY } = this.fetcherOptions
-    const max = Math.min(wanted, this.turn.recordsWithin(blockingMsMax))
+  #takeOut(max: number, nowMs: number): ConsumerRecord[] {
     const records: ConsumerRecord[] = []
     if (this.#isClosed) throw new ClosedError("the consumer")
     while (records.length === 0) {
@@ -246,7 +246,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
       if (this.#isTypedPoll && records.length > 0 && this.fetcherOptions.typedTopics.has(position.topic))
         position.decodingFrom = fromOffset
       this.fetcher.took(records.length)
-      this.turn.handOut(records.length)
+      this.turn.handOut()
       this.handedOut(position, fromOffset, records)
       if (this.#observed.hasSubscribers && records.length > 0) this.#observe(position, records)
       if (!position.hasBuffered || position.bufferedBytes < this.fetcherOptions.partitionMaxBytes / 2)
@@ -329,6 +329,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     this.fetcher.stir()
   }
 
+  /** The program gets no records of the partition until `resume`, or until a rebalance assigns it again. */
   pause(topic: string, partition: number): void {
     this.positionOf(topic, partition).isPaused = true
     this.fetcher.stir()

@@ -186,7 +186,7 @@ export class BatchProcessing {
     const heartbeat = async () => {
       progressed()
       await core.turn.pause(running.sinceMs)
-      core.turn.handOut(1)
+      core.turn.handOut()
       // Other members wait for this partition. A message that takes too long is given up and read again by the next
       // member.
       if (core.awaitedForMs(topic, partition) > rebalanceTimeoutMs / 2) throw new Rebalancing(topic, partition)
@@ -232,7 +232,7 @@ export class BatchProcessing {
         const turned = core.turn.pause(running.sinceMs)
         if (turned !== undefined) await turned
         if (this.#isOver(assigned)) break
-        core.turn.handOut(1)
+        core.turn.handOut()
         await call(eachMessage, message.offset, { topic, partition, message, heartbeat, pause })
         progressed()
         resolve(message.offset)

@@ -260,7 +260,8 @@ export class TransactionRequests {
         const errorCode = await coordinator.ask("offsets", api, request, timeoutMs, (answer) =>
           mostSevere(answer.topics.flatMap(({ partitions }) => partitions.map((each) => each.errorCode))),
         )
-        if (aboutMember.has(errorCode)) source.refused(errorCode, epoch)
+        // A group that was deleted meanwhile can give a new member the same generation.
+        if (aboutMember.has(errorCode) && source.identity.memberId === memberId) source.refused(errorCode, epoch)
         return errorCode
       },
       "abort",

@@ -19,25 +19,19 @@ const restMsMax = 200
 export class LoopTurn {
   /** When the program got its first records in this turn. Undefined: it has got none. */
   #startMs: number | undefined
-  #records = 0
-  #msPerRecord = 0
   #pause: Promise<void> | undefined
 
   constructor(private readonly env: Pick<Env, "clock" | "timers">) {}
 
-  /** The program gets this number of records now. */
-  handOut(records: number): void {
-    this.#records += records
+  /** The program gets records now. */
+  handOut(): void {
     if (this.#startMs !== undefined) return
     this.#startMs = this.env.clock.monotonicMs()
     this.env.timers.soon(this.#ended)
   }
 
   readonly #ended = (): void => {
-    const tookMs = this.env.clock.monotonicMs() - this.#startMs!
-    this.#msPerRecord = tookMs < longTurnMs ? 0 : tookMs / Math.max(1, this.#records)
     this.#startMs = undefined
-    this.#records = 0
   }
 
   /** Call it before the program gets records, and wait for the result. Undefined: continue at once. */
@@ -54,10 +48,5 @@ export class LoopTurn {
       else timers.after(Math.min(restMsMax, tookMs * restShare), resolve)
     })
     this.#pause = undefined
-  }
-
-  /** How many records would block the event loop for this time, judged by the last turn. Infinite if that was short. */
-  recordsWithin(ms: number): number {
-    return Math.max(1, Math.floor(ms / this.#msPerRecord))
   }
 }

@@ -248,7 +248,7 @@ export class QueueRun implements Taker {
     const { timers } = this.parts.env
     const turned = this.#turn.pause()
     if (turned !== undefined) return void turned.then(() => this.#ended.signal.aborted || this.#call(job, record))
-    this.#turn.handOut(1)
+    this.#turn.handOut()
     if (this.#timeoutMs !== undefined) job.timer = timers.after(this.#timeoutMs, () => this.#timedOut(job))
     let result: unknown
     try {

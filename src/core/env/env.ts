@@ -110,7 +110,7 @@ export interface Timers {
    * Announces that a handler of the user's program runs until `ended` settles, or until its `timeoutMs` is over. Only a
    * clock that jumps has this method: it waits for the handler, which may do real I/O.
    */
-  expectEnd?(ended: PromiseLike<unknown>, timeoutMs?: number): void
+  expectEnd?(ended: PromiseLike<unknown>, timeoutMs?: number, attempt?: number): void
 }
 
 export interface Random {

@@ -39,8 +39,8 @@ const soonNs = 2_000
 export const exactMsMax = 600_000
 /** After this number of turns of the event loop without an event, sockets and files are considered idle. */
 const quietTurns = 3
-/** Handlers that follow each other without an end delay a jump by at most this time of the world. */
-const busyNsMax = 30e9
+/** Handlers that follow each other without an end delay a jump by at most 30 s of real time. */
+const busyStepsMax = 30_000 / handlerStepMs
 
 export class LiveTime {
   readonly timers = new TimerQueue()
@@ -50,6 +50,8 @@ export class LiveTime {
   readonly #handlers = new RunningHandlers()
   /** The time of the world at which the clock has last waited for a handler. */
   #awaitedNs = Number.NEGATIVE_INFINITY
+  /** How often it has waited. */
+  #steps = 0
   readonly #startedMs: number
   /** Difference between the world's time and real time. */
   #aheadNs = 0
@@ -121,7 +123,7 @@ export class LiveTime {
         return timer
       },
       expectWork: (inMs) => this.#longAdvance.expectWorkAt(this.scheduler.nowNs + inMs * 1e6),
-      expectEnd: (ended, timeoutMs) => this.#handlers.add(owner, ended, timeoutMs),
+      expectEnd: (...handler) => this.#handlers.add(owner, ...handler),
       soon: (run) => {
         soon.push(run)
         if (soon.length > 1) return
@@ -335,17 +337,20 @@ export class LiveTime {
   }
 
   #waitForHandlers(): Promise<void> {
-    this.#handlers.step()
+    this.#handlers.step(this.scheduler.nowNs)
+    this.#steps++
     this.#awaitedNs = this.scheduler.nowNs
     return new Promise((resolve) => this.real.after(handlerStepMs, resolve, true))
   }
 
-  /** Before a jump: lets the running handlers end, and gives their clients time to report the results. */
+  /** Before a jump: lets the running handlers end or time out, and gives their clients time to report that. */
   async #finishHandlers(endNs: number): Promise<void> {
     const { scheduler } = this
-    const limitNs = Math.min(endNs, scheduler.nowNs + busyNsMax)
-    for (;;) {
-      const untilNs = Math.min(limitNs, (this.#awaitsHandlers ? scheduler.nowNs : this.#awaitedNs) + exactNsAfterStop)
+    const startNs = scheduler.nowNs
+    const startSteps = this.#steps
+    while (this.#steps - startSteps < busyStepsMax) {
+      const busyNs = this.#awaitsHandlers ? scheduler.nowNs : Math.max(this.#awaitedNs, this.#handlers.timeoutNs)
+      const untilNs = Math.min(endNs, startNs + exactMsMax * 1e6, busyNs + exactNsAfterStop)
       if (untilNs <= scheduler.nowNs) return
       await this.#runExactly(untilNs)
     }
@@ -353,7 +358,7 @@ export class LiveTime {
 
   /** Waits as after the end of `advance`: a manual clock stands still, and a real one runs. */
   async #awaitLastHandlers(): Promise<void> {
-    for (let waitedNs = 0; this.#awaitsHandlers && waitedNs < busyNsMax; waitedNs += handlerStepMs * 1e6)
+    for (let steps = 0; this.#awaitsHandlers && steps < busyStepsMax; steps++)
       if (this.isManual) {
         await this.#waitForHandlers()
         while (await this.#turnWith(() => this.#runNextWithoutTime()));

@@ -59,10 +59,18 @@ const latest = -1
 /** Maximum wait for a leader while a replica runs. Brokers that have just started or lost a leader elect one soon. */
 const leaderMsMax = 5_000
 const leaderIntervalMs = 20
+/** An older idle connection is replaced. After `advance("10m")`, the broker could close it under a request. */
+const idleMsMax = 300_000
+
+interface Connected {
+  readonly incarnation: unknown
+  readonly connection: WireClient
+  usedMs: number
+}
 
 export class Observer {
   /** Connections to the current process of each broker. */
-  readonly #connections = new Map<number, { readonly incarnation: unknown; readonly connection: WireClient }>()
+  readonly #connections = new Map<number, Connected>()
 
   constructor(
     private readonly cluster: TestCluster,
@@ -100,10 +108,15 @@ export class Observer {
     address: { readonly host: string; readonly port: number },
   ): Promise<WireClient> {
     const known = this.#connections.get(brokerId)
-    if (known !== undefined && known.incarnation === incarnation && !known.connection.isClosed) return known.connection
+    const usedMs = this.cluster.time.envOf(this.cluster.observer).clock.monotonicMs()
+    const isOpen = known !== undefined && known.incarnation === incarnation && !known.connection.isClosed
+    if (isOpen && usedMs - known.usedMs < idleMsMax) {
+      known.usedMs = usedMs
+      return known.connection
+    }
     known?.connection.close()
     const connection = await WireClient.connect(this.network(), address)
-    this.#connections.set(brokerId, { incarnation, connection })
+    this.#connections.set(brokerId, { incarnation, connection, usedMs })
     return connection
   }
 

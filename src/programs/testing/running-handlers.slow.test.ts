@@ -5,7 +5,7 @@ import { promisify } from "node:util"
 import { createBroker } from "./index.js"
 
 /** Ends outside the broker's world, after tens of milliseconds. */
-const realWork = () => promisify(pbkdf2)("", "", 100_000, 8, "sha256")
+const realWork = () => promisify(pbkdf2)("", "", 50_000, 8, "sha256")
 const mails = { group: "g", topics: ["mails"], from: "earliest" } as const
 
 for (const clock of ["manual", "real"] as const) {
@@ -36,12 +36,18 @@ for (const clock of ["manual", "real"] as const) {
   })
 }
 
-test("a handler that hangs reaches its time-out in each attempt", async () => {
+test("in a long advance, a handler that hangs times out in each attempt, and the next record is awaited", async () => {
   await using broker = await createBroker({ clock: "manual", topics: { mails: 1 } })
   const client = broker.client({ logger: {} })
-  let calls = 0
-  void client.queue(mails).run(() => new Promise(() => calls++), { timeout: "10s", retry: { attempts: 3 } })
-  await broker.produce("mails", "a")
-  await broker.clock.advance("1m")
-  assert.deepEqual([calls, await client.deadLetters({ group: "g" }).count()], [3, 1])
+  let calls = ""
+  void client.consumer(mails).run(
+    ({ value }) => {
+      calls += value
+      return String(value) === "a" ? new Promise(() => {}) : realWork()
+    },
+    { timeout: "30s", retry: { attempts: 4 }, deadLetterTopic: "dead" },
+  )
+  await broker.produce("mails", "a", "b")
+  await broker.clock.advance("1d")
+  assert.deepEqual([calls, (await broker.records("dead")).length], ["aaaab", 1])
 })

@@ -10,21 +10,26 @@ import type { Owner } from "../../core/sim/scheduler.js"
 export const handlerStepMs = 5
 /** All waits for hanging handlers together must fit into the 5 s that vitest and jest give a test. */
 const waitMsMax = 2_000
+/** A first attempt gets more, because its record may be healthy although others hang. */
+const firstWaitMsMin = 400
 const waitMsMin = 20
 const shrinkFactor = 4
 
 interface Handler {
   readonly owner: Owner
   readonly timeoutMs: number
+  readonly waitMsMin: number
   waitedMs: number
 }
 
 export class RunningHandlers {
   readonly #awaited = new Set<Handler>()
   #limitMs = waitMsMax
+  /** The latest time of the world at which a handler that was given up reaches its time-out. */
+  timeoutNs: number = Number.NEGATIVE_INFINITY
 
-  add(owner: Owner, ended: PromiseLike<unknown>, timeoutMs: number = Number.POSITIVE_INFINITY): void {
-    const handler: Handler = { owner, timeoutMs, waitedMs: 0 }
+  add(owner: Owner, ended: PromiseLike<unknown>, timeoutMs: number = Number.POSITIVE_INFINITY, attempt = 1): void {
+    const handler: Handler = { owner, timeoutMs, waitMsMin: attempt === 1 ? firstWaitMsMin : waitMsMin, waitedMs: 0 }
     const remove = (): void => {
       if (this.#awaited.delete(handler) && handler.waitedMs > 0) this.#limitMs = waitMsMax
     }
@@ -37,12 +42,15 @@ export class RunningHandlers {
   }
 
   /** The clock waits for another step. Gives up the handlers for which it is the last. */
-  step(): void {
+  step(nowNs: number): void {
     const limitMs = this.#limitMs
     for (const handler of this.#awaited) {
       handler.waitedMs += handlerStepMs
-      const isOver = handler.waitedMs >= Math.min(limitMs, handler.timeoutMs - handlerStepMs)
-      if (isOver) this.#limitMs = Math.max(waitMsMin, limitMs / shrinkFactor)
+      const isOver =
+        handler.waitedMs >= Math.min(Math.max(limitMs, handler.waitMsMin), handler.timeoutMs - handlerStepMs)
+      if (isOver) this.#limitMs = limitMs / shrinkFactor
+      if (isOver && Number.isFinite(handler.timeoutMs))
+        this.timeoutNs = Math.max(this.timeoutNs, nowNs + handler.timeoutMs * 1e6)
       if (isOver || !handler.owner.alive) this.#awaited.delete(handler)
     }
   }

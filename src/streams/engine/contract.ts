@@ -53,7 +53,7 @@ export interface TaskHost {
   /** As `Timers.expectWork`. */
   readonly expectWork?: ((inMs: number) => void) | undefined
   /** An asynchronous function has been called. */
-  called?(ended: PromiseLike<unknown>, timeoutMs: number): void
+  called?(ended: PromiseLike<unknown>, timeoutMs: number, attempt: number): void
   /** The task needs to know how far other tasks are. */
   awaitsOthers?(): void
   /** Shared by all tasks of a thread. */

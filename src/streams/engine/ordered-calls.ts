@@ -160,7 +160,7 @@ export class OrderedCalls {
       (result) => end({ result }),
       (error: unknown) => end({ error }),
     )
-    task.host.called?.(ended, this.#timeoutMs)
+    task.host.called?.(ended, this.#timeoutMs, attempt)
   }
 
   get #timeoutMs(): number {

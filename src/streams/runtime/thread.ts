@@ -230,9 +230,9 @@ export class StreamThread {
         after: (delayMs, run) => env.timers.after(delayMs, run),
         pause: (delayMs) => pause(env.timers, delayMs),
         expectWork: env.timers.expectWork?.bind(env.timers),
-        called: (ended, timeoutMs) => {
+        called: (ended, timeoutMs, attempt) => {
           this.stuck.watch()
-          env.timers.expectEnd?.(ended, timeoutMs)
+          env.timers.expectEnd?.(ended, timeoutMs, attempt)
         },
         awaitsOthers: () => upstream.stir(),
         wake: () => loop.woken(),

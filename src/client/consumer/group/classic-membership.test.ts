@@ -242,3 +242,14 @@ test("a member joins again if its coordinator has lost the group", () => {
   assert.equal(t.does(), "lose 0")
   t.sends("JoinGroup")
 })
+
+test("a member that is refused while it waits for its assignment joins again", () => {
+  const t = new MemberTest("range")
+  t.sends("JoinGroup")
+  t.answer("NONE", { memberId: "m", generationId: 1, leader: "other", protocolName: "range", members: [] })
+  t.sends("SyncGroup")
+  t.membership.refused(Errors.UNKNOWN_MEMBER_ID, 1)
+  t.answer("NONE", { assignment: writeAssignments(new Map([["m", new Map([["t", [0]]])]]))[0]!.assignment })
+  assert.equal(t.does(), undefined)
+  t.sends("JoinGroup")
+})

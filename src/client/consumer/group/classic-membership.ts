@@ -279,6 +279,8 @@ export class ClassicMembership implements Membership {
 
   #onSynced({ errorCode, assignment }: ResponseOf<typeof syncGroup>, nowMs: number): number {
     this.#heardMs = nowMs
+    // The refusal of a commit has ended this generation meanwhile, and the member joins again.
+    if (this.#generationId === noGeneration) return errorCode
     switch (errorCode) {
       case Errors.NONE: {
         const given = (this.options.otherProtocol?.readAssignment ?? readAssignment)(assignment)

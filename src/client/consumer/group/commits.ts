@@ -12,7 +12,7 @@ import { BrokerError, ConfigError, GroupError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"
 import type { Membership } from "./membership.js"
 import type { GroupOffsets, OffsetToCommit } from "./offsets.js"
-import type { Assigned, Processed } from "./processed.js"
+import type { Assigned, Processed, Start } from "./processed.js"
 
 export interface OffsetAndMetadata extends TopicPartition {
   /** Offset of the next record to read. */
@@ -100,16 +100,18 @@ export class Commits {
     await this.#orLog(this.#commitProcessed(assigned, Math.min(requestTimeoutMs, goodbyeMs)), "warn")
   }
 
-  /**
-   * Commits where the group starts at the end of these partitions. Until then, the next member would start at a later
-   * end, and skip the records in between.
-   */
-  commitStarts(assigned: readonly Assigned[]): void {
-    const starts = assigned.map((each) => ({ each, offset: each.position.offset }))
+  /** Errors are logged. */
+  commitStarts(starts: readonly Start[]): void {
     const collect = (): OffsetToCommit[] =>
       starts
-        .filter(({ each }) => each.committed < 0 && this.processed.isStill(each))
-        .map(({ each: { topic, partition }, offset }) => ({ topic, partition, offset, leaderEpoch: -1, metadata: "" }))
+        .filter((start) => start.isUncommitted())
+        .map(({ assigned: { topic, partition }, offset }) => ({
+          topic,
+          partition,
+          offset,
+          leaderEpoch: -1,
+          metadata: "",
+        }))
     this.starting = this.#orLog(this.#commit(collect, Math.min(this.options.requestTimeoutMs, goodbyeMs)), "warn")
   }
 

@@ -14,6 +14,7 @@ import type { Cluster } from "../../cluster.js"
 import { inBackground } from "../../background.js"
 import { ClientError, ClosedError, ConfigError, UnreadableError } from "../../errors.js"
 import type { Producer } from "../../producer/producer.js"
+import { BatchLimit } from "../../progress/batch-limit.js"
 import { placeText, type RecordInWork, StuckRecords } from "../../progress/stuck-records.js"
 import { thrownText } from "../../thrown-text.js"
 import { MissingTopics } from "../missing-topics.js"
@@ -102,6 +103,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
    */
   commitsStarts: boolean
   readonly #stuck: StuckRecords
+  readonly #batchLimit: BatchLimit
   readonly #coordinator: Coordinator
   readonly #membership: Membership
   readonly #loop: MembershipLoop
@@ -161,6 +163,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
       () => this.#inWork(),
       (records) => this.#freeMemoryOf(records),
     )
+    this.#batchLimit = new BatchLimit(env, options.sessionTimeoutMs, () => this.#inWork().length > 0)
     this.#listeners = new RebalanceListeners(env, groupId, rebalanceTimeoutMs)
     this.#missing = new MissingTopics(env, cluster, options)
     this.#coordinator = new Coordinator(env, cluster, groupId)
@@ -292,6 +295,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
 
   protected override handedOut(position: Position, fromOffset: number, records: readonly ConsumerRecord[]): void {
     if (this.#run !== undefined) this.options.tracing?.look()
+    else this.#batchLimit.handedOut(records.length)
     this.#processed.handedOut(position, fromOffset, records)
     this.#stuck.watch()
     if (records.length > 0) this.#commits.busy()
@@ -303,9 +307,13 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   }
 
   protected override startsAtEnd(positions: readonly Position[]): void {
-    const assigned = positions.flatMap(({ topic, partition }) => this.#processed.of(topic, partition) ?? [])
-    if (this.commitsStarts) this.#commits.commitStarts(assigned)
-    else this.transactional.startsAtEnd(assigned)
+    const starts = positions.flatMap((position) => this.#processed.startOf(position) ?? [])
+    if (this.commitsStarts) this.#commits.commitStarts(starts)
+    else this.transactional.startsAtEnd(starts)
+  }
+
+  protected override recordsMax(nowMs: number): number {
+    return this.#processed.work?.wanted ?? this.#batchLimit.recordsMax(nowMs)
   }
 
   protected override async take(options: PollOptions): Promise<ConsumerRecord[]> {
@@ -315,6 +323,16 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     } finally {
       this.#activeMs = this.env.clock.monotonicMs()
     }
+  }
+
+  override pause(topic: string, partition: number): void {
+    super.pause(topic, partition)
+    this.#processed.work?.pauseChanged(this.positionOf(topic, partition))
+  }
+
+  override resume(topic: string, partition: number): void {
+    super.resume(topic, partition)
+    this.#processed.work?.pauseChanged(this.positionOf(topic, partition))
   }
 
   override seek(topic: string, partition: number, to: bigint | Reset): void {
@@ -618,7 +636,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
       await work.room()
       if (signal.aborted) return
       try {
-        await this.take({ max: work.wanted, signal })
+        await this.take({ signal })
         if (!this.isAtEnd) continue
         await work.finished()
         // A rebalance in the meantime may have brought unfinished records back.
@@ -669,6 +687,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     this.#wait.end()
     this.#skipWarning?.end()
     this.#stuck.end()
+    this.#batchLimit.end()
     this.endReading()
     const { ended } = this.transactional
     if (ended !== undefined) await this.#awaitHandlers(this.#unlessCaller(ended))

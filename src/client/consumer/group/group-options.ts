@@ -52,7 +52,6 @@ export function groupConsumerOptions(
     topics: [...new Set(topics)],
     instanceId: groupInstanceId ?? null,
     sessionTimeoutMs,
-    blockingMsMax: sessionTimeoutMs / 3,
     heartbeatIntervalMs,
     maxPollIntervalMs,
     rebalanceTimeoutMs: limitOption("rebalanceTimeoutMs", config.rebalanceTimeoutMs, maxPollIntervalMs, 1),

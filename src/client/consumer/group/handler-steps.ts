@@ -34,7 +34,7 @@ export function decoding(
         await turn.pause()
         context.signal.throwIfAborted()
       }
-      turn.handOut(1)
+      turn.handOut()
       return handler(decoded, context)
     }
   }

@@ -23,6 +23,13 @@ export interface Assigned extends TopicPartition {
   uncommittedFrom?: number | undefined
 }
 
+/** A reset to the end of a partition. Until it is committed, the next member would start at a later end. */
+export interface Start {
+  readonly assigned: Assigned
+  readonly offset: number
+  isUncommitted(): boolean
+}
+
 export class Processed {
   readonly #assigned = new Map<string, Assigned>()
   /** Records of the last poll that the program may still be processing. */
@@ -86,6 +93,16 @@ export class Processed {
     if (assigned !== undefined) assigned.uncommittedFrom ??= Math.max(0, fromOffset)
     if (this.work !== undefined) this.work.add(position, records)
     else this.#pending = { position, offset: Math.max(0, fromOffset) }
+  }
+
+  /** The position has been reset to the end. Undefined: the next member can continue at the committed offset. */
+  startOf(position: Position): Start | undefined {
+    const assigned = this.of(position.topic, position.partition)
+    if (assigned === undefined || (assigned.committed >= 0 && position.missingOffset === undefined)) return undefined
+    const { committed } = assigned
+    const isUncommitted = (): boolean =>
+      this.isStill(assigned) && assigned.committed === committed && position.offset !== committed
+    return { assigned, offset: this.processedOffset(position), isUncommitted }
   }
 
   /** The program has processed the records of the last poll. */

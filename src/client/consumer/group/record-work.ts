@@ -47,7 +47,7 @@ const recordsMax = 100_000
 const valueBytesMax = 64 << 20
 /** A partition with a stuck record takes no more records above this size, so that the others have memory too. */
 const stuckPartitionBytesMax = 4 << 20
-/** Partitions with a stuck record do not count for the limits of the total, but for this one. */
+/** Paused partitions and those with a stuck record do not count for the limits of the total, but for this one. */
 const stuckBytesMax = 256 << 20
 const errorLengthMax = 200
 
@@ -82,6 +82,8 @@ interface PartitionWork {
   readonly stuck: Set<Entry>
   /** The lanes whose next record can start. */
   readonly ready: Lane[]
+  /** The lanes that wait for `resume`. */
+  readonly paused: Lane[]
   /** Size of the values of `entries`. */
   bytes: number
   readonly lanes: Map<string, Lane>
@@ -171,6 +173,14 @@ export class RecordWork {
     for (const entry of partition?.entries ?? []) if (entry.offset === offset) return this.#stuck(partition!, entry)
   }
 
+  /** The program has paused or resumed the partition. */
+  pauseChanged(position: Position): void {
+    if (position.isPaused) return this.#notifyRoom()
+    for (const lane of this.#partitions.get(position)?.paused.splice(0) ?? []) this.#makeReady(lane)
+    // No handler may start inside the program's call.
+    if (!this.#isPausing) void this.#pumpAfter(Promise.resolve())
+  }
+
   #stuck(partition: PartitionWork, entry: Entry): void {
     partition.stuck.add(entry)
     this.#holdIfFull(partition)
@@ -190,7 +200,7 @@ export class RecordWork {
     let [count, bytes] = [this.#count, this.#bytes]
     if (count < recordsMax && bytes < valueBytesMax) return false
     for (const partition of this.#partitions.values())
-      if (partition.stuck.size > 0 && !partition.isDropped) {
+      if ((partition.stuck.size > 0 || partition.position.isPaused) && !partition.isDropped) {
         count -= partition.entries.size
         bytes -= partition.bytes
       }
@@ -222,6 +232,7 @@ export class RecordWork {
         delays: new Set(),
         stuck: new Set(),
         ready: [],
+        paused: [],
         bytes: 0,
         lanes: new Map(),
         active: 0,
@@ -296,8 +307,10 @@ export class RecordWork {
       if (partition.isDropped) continue
       const lane = partition.ready.shift()!
       if (partition.ready.length > 0) this.#ready.push(partition)
-      turn.handOut(1)
-      this.#start(lane, lane.waiting.shift()!, nowMs)
+      turn.handOut()
+      // Further attempts go on, because the program may resume when one succeeds.
+      if (partition.position.isPaused && lane.waiting[0]!.attempts === 0) partition.paused.push(lane)
+      else this.#start(lane, lane.waiting.shift()!, nowMs)
     }
   }
 

@@ -9,7 +9,7 @@ import { Errors } from "../../../core/protocol/errors.js"
 import { ConfigError, GroupError } from "../../errors.js"
 import type { Identity, Membership } from "./membership.js"
 import type { OffsetToCommit } from "./offsets.js"
-import type { Assigned, Processed } from "./processed.js"
+import type { Processed, Start } from "./processed.js"
 
 export interface TransactionalReadingOptions {
   readonly groupId: string
@@ -47,7 +47,7 @@ export class TransactionalReading {
    * @internal
    */
   onStart: (() => void) | undefined
-  #starts: readonly Assigned[] = []
+  #starts: readonly Start[] = []
   #ended: Deferred | undefined
 
   constructor(
@@ -84,8 +84,8 @@ export class TransactionalReading {
    * The group starts at the end of these partitions.
    * @internal
    */
-  startsAtEnd(assigned: readonly Assigned[]): void {
-    this.#starts = this.hasUncommittedStart ? [...this.#starts, ...assigned] : assigned
+  startsAtEnd(starts: readonly Start[]): void {
+    this.#starts = this.hasUncommittedStart ? [...this.#starts, ...starts] : starts
     this.onStart?.()
   }
 
@@ -94,7 +94,7 @@ export class TransactionalReading {
    * @internal
    */
   get hasUncommittedStart(): boolean {
-    this.#starts = this.#starts.filter((each) => each.committed < 0 && this.processed.isStill(each))
+    this.#starts = this.#starts.filter((start) => start.isUncommitted())
     return this.#starts.length > 0
   }
 

@@ -62,10 +62,12 @@ export function closeOnSignalWithin(limits: Limits, parts: readonly Closable[]):
     }
     sinceMs = performance.now()
     for (const [index, part] of parts.entries()) {
-      if (await closeWithin(limits.partMs, part, servers)) continue
-      fail(
-        `closeOnSignal: part ${index + 1} (${nameOf(part)}) is not closed after ${limits.partMs} ms. The stop goes on`,
-      )
+      const name = `closeOnSignal: part ${index + 1} (${nameOf(part)})`
+      const notice = setTimeout(() => {
+        if (isInBoundedStop()) console.error(`${name} waits for running handlers, or for brokers to store its records`)
+      }, limits.partMs)
+      if (await closeWithin(limits.partMs, part, servers).finally(() => clearTimeout(notice))) continue
+      fail(`${name} is not closed after ${limits.partMs} ms. The stop goes on`)
       hasHung = true
     }
     if (--openCalls === 0) await watchEnd(hasHung ? limits.exitMs : limits.partMs)
