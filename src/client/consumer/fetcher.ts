@@ -337,7 +337,7 @@ export class Fetcher {
     const { topic, partition, reset, missingOffset: offset = newOffset } = position
     const { resetTo } = this.options
     // No deletion is the reason: the position is after the end of the log.
-    if (newOffset < offset && reset !== resetTo) return position.resetTo(resetTo!, offset)
+    if (newOffset < offset && reset !== resetTo) return void position.resetTo(resetTo!, offset)
     position.seek(newOffset)
     if (newOffset === offset) return
     const why =

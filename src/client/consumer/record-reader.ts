@@ -267,39 +267,28 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   }
 
   /** Returns the records in batches of one partition, in order. Ends like `records`. */
-  async *batches({ max, signal }: { readonly max?: number; readonly signal?: AbortSignal } = {}): AsyncGenerator<R[]> {
+  batches({ max, signal }: { readonly max?: number; readonly signal?: AbortSignal } = {}): AsyncGenerator<R[]> {
     const options = { ...(max !== undefined && { max }), ...(signal !== undefined && { signal }) }
-    for (;;) {
-      const records = await this.#next(options)
-      if (records === undefined) return
-      yield records
-    }
+    return this.#iterate(options, (records) => records)
   }
 
   /** Returns the records one by one. Ends at `until`, when `signal` aborts, or when the consumer is closed. */
-  async *records({ signal }: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<R> {
-    const options = { max: 1, ...(signal !== undefined && { signal }) }
-    for (;;) {
-      const record = (await this.#next(options))?.[0]
-      if (record === undefined) return
-      yield record
-    }
+  records({ signal }: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<R> {
+    return this.#iterate({ max: 1, ...(signal !== undefined && { signal }) }, (records) => records[0]!)
   }
 
-  /** Returns undefined if the iteration has ended. */
-  async #next(options: PollOptions): Promise<R[] | undefined> {
+  async *#iterate<T>(options: PollOptions, itemOf: (records: R[]) => T): AsyncGenerator<T> {
     try {
       while (!this.#isClosed) {
         // Asking for the next record means that the previous one is processed, also if the iteration ends here.
         if (options.signal?.aborted === true) return void this.asked()
         const records = await this.poll(options)
-        if (records.length > 0) return records
-        if (this.isAtEnd) break
+        if (records.length > 0) yield itemOf(records)
+        else if (this.isAtEnd) return
       }
     } catch (error) {
       if (!(error instanceof ClosedError)) throw error
     }
-    return undefined
   }
 
   [Symbol.asyncIterator](): AsyncGenerator<R> {

@@ -170,12 +170,12 @@ export class RecordWork {
   /** The handler of this record hangs, so its partition must leave the memory to the others. */
   hangs(position: Position, offset: number): void {
     const partition = this.#partitions.get(position)
-    for (const entry of partition?.entries ?? []) if (entry.offset === offset) return this.#stuck(partition!, entry)
+    for (const entry of partition?.entries ?? []) if (entry.offset === offset) this.#stuck(partition!, entry)
   }
 
   /** The program has paused or resumed the partition. */
   pauseChanged(position: Position): void {
-    if (position.isPaused) return this.#notifyRoom()
+    if (position.isPaused) return void this.#notifyRoom()
     for (const lane of this.#partitions.get(position)?.paused.splice(0) ?? []) this.#makeReady(lane)
     // No handler may start inside the program's call.
     if (!this.#isPausing) void this.#pumpAfter(Promise.resolve())
