@@ -123,6 +123,8 @@ test("/metrics has every declared metric, with a label for each broker of a mach
   const url = urlIn(await ready(server))
   await post(`${url}/topics`, { topic: "t" })
   await post(`${url}/topics/t/messages`, { valueText: "a" })
+  await post(`${url}/topics`, { topic: "g.dead-letters" })
+  await post(`${url}/topics/g.dead-letters/messages`, { valueText: "a" })
   const text = await (await fetch(`${url}/metrics`)).text()
   const types = [...text.matchAll(/^# TYPE (\w+) (\w+)$/gm)].map(([, name, kind]) => [name, kind])
   const always = Object.entries(metrics).filter(

@@ -9,6 +9,7 @@ import type { Admission, Gate, Sender } from "../../../core/http/gate.js"
 import { isNameOfThisMachine } from "../../../core/http/origin.js"
 import { challenges, Problem, stopping, tooMany } from "../../../core/http/problem.js"
 import type { SaslLogin } from "../../../core/security/connection-security.js"
+import { SecuritySettingError } from "../../../core/security/settings.js"
 import type { GatewayAccess } from "./access.js"
 import type { Caller, CallerOptions } from "./caller.js"
 import { type Login, Logins } from "./logins.js"
@@ -91,8 +92,8 @@ export class Callers implements Gate {
       mechanism: login.sasl.mechanism,
       begin: (broker) => {
         const { credentials, sasl } = entry.login!
-        // Brokers accept an expired token for some more seconds, but end its session at once.
-        if (credentials.expiresMs <= this.env.clock.wallMs()) throw new Error("the token has expired")
+        // Brokers accept an expired token for some more seconds, but end its session at once. This error is final.
+        if (credentials.expiresMs <= this.env.clock.wallMs()) throw new SecuritySettingError("the token has expired")
         return sasl.begin(broker)
       },
     }
