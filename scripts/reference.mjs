@@ -187,6 +187,7 @@ The kinds of conditions are ${conditionKinds.map(code).join(", ")}. These warn e
 | \`quorum\` | The cluster has three or more machines, but fewer than three voters. |
 | \`leaderships\` | A broker [has had to give up its leaderships](messages.md#in-the-log-of-a-node), and has not got them back. |
 | \`balancer\` | The [balancer](../operate/balancer.md) cannot go on without a person. |
+| \`compaction\` | Compaction has [kept tombstones or transaction markers](storage.md#tombstones-and-transaction-markers) for a replica that is not in sync. |
 
 Each problem and each condition that \`health\` prints has an alert, with the same limits. Only \`health\` warns of settings without effect and of topics with too few replicas. It also warns of translated mirrors that copy nothing. Only the alerts report unclean elections and refused producers.
 

@@ -111,7 +111,6 @@ class TransactionsRun {
     const { partitions, version } = this.options
     const configs = {
       ...{ "cleanup.policy": "compact", "segment.ms": "500", "min.cleanable.dirty.ratio": "0.01" },
-      // A follower that is behind for longer misses deletions, as in Apache Kafka.
       "delete.retention.ms": this.options.brokers === 1 ? "1000" : "20000",
     }
     const results = await admin.createTopics([

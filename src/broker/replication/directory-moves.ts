@@ -136,6 +136,7 @@ export class DirectoryMoves {
     // others take their offsets.
     const endOffset = partition.log.logEndOffset
     let future: Log | undefined
+    partition.isMoving = true
     try {
       future = await made
       await future.truncateTo(endOffset, reasons.otherCopy(partition.log))
@@ -159,6 +160,7 @@ export class DirectoryMoves {
       env.log.log("error", "a replica could not be moved", { partition: partition.name, error: error.message })
       if (future !== undefined && !this.#stopped) await this.#dropFuture(partition, future)
     } finally {
+      partition.isMoving = false
       this.#held.delete(partition)
       partition.resumeAppends()
     }

@@ -93,6 +93,7 @@ export class FetchAnswers {
     if (log.takesAppends) state.backoffMs = 0
     state.leaderHighWatermark = data.highWatermark
     state.leaderLogStartOffset = data.logStartOffset
+    state.partition.leaderReplicatedOffset = Math.max(0, data.replicatedOffset)
     // The leader reports these offsets only once, so they count even if the records are not used.
     this.#followOffsets(state)
     const records = data.records ?? noRecords

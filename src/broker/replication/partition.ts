@@ -32,6 +32,7 @@ import {
 import { PartitionOffsets } from "./partition-offsets.js"
 import { PartitionTransactions } from "./partition-transactions.js"
 import { laterEpochRemedy } from "./refused-leaderships.js"
+import { replicatedOffsetOf } from "./replicated-offset.js"
 
 /** What the partitions of a broker share. */
 export interface PartitionHome extends ReplicaBrokers {
@@ -73,6 +74,10 @@ const newLeaderMs = 30_000
 export class Partition implements LogListener {
   readonly offsets: PartitionOffsets
   readonly transactions = new PartitionTransactions(this)
+  /** The `replicatedOffset` in the last response of the current leader. */
+  leaderReplicatedOffset: Offset = 0
+  /** The log is being copied to another directory. */
+  isMoving = false
   #log: Log
   #state: PartitionImage
   /** Defined while this replica leads. */
@@ -205,6 +210,10 @@ export class Partition implements LogListener {
     return this.offsets.locallySafeOffset
   }
 
+  get replicatedOffset(): Offset {
+    return replicatedOffsetOf(this)
+  }
+
   get logStartOffset(): Offset {
     return this.#log.logStartOffset
   }
@@ -218,6 +227,7 @@ export class Partition implements LogListener {
       const wasLeader = this.#leader !== undefined
       this.#leader = undefined
       this.#wasRead = false
+      this.leaderReplicatedOffset = 0
       this.#maybeBecomeLeader()
       if (wasLeader && !this.isLeader) this.offsets.fail(Errors.NOT_LEADER_OR_FOLLOWER)
       this.offsets.readers.changed()
@@ -461,6 +471,7 @@ export class Partition implements LogListener {
     if (asLeader ? !this.#leadsUndisturbed(currentLeaderEpoch) : this.#checkFollowing(currentLeaderEpoch) !== undefined)
       return false
     this.#truncating++
+    this.leaderReplicatedOffset = 0
     try {
       await truncate(this.#log)
     } finally {

@@ -40,6 +40,11 @@ export interface LogHome {
 }
 
 export interface LogListener {
+  /**
+   * Every assigned replica has the records below it, so compaction may remove tombstones and markers there. It can
+   * decrease. Absent, as before a log has its partition: compaction keeps all of them.
+   */
+  readonly replicatedOffset?: number
   /** `writtenOffset` or `flushedOffset` has increased, or retention has increased `logStartOffset`. */
   onAdvance(): void
   /**

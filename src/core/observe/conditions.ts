@@ -22,6 +22,7 @@ export const conditionKinds = [
   "balancer",
   "backup",
   "queue-retention",
+  "compaction",
 ] as const
 
 export type ConditionKind = (typeof conditionKinds)[number]

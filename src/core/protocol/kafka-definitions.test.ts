@@ -101,6 +101,7 @@ const ownFields = [
   "FetchRequest.processId",
   "FetchRequest.topics.partitions.flushedOffset",
   "FetchResponse.readsAhead",
+  "FetchResponse.responses.partitions.replicatedOffset",
   "ReadShareGroupStateRequest.topics.partitions.pageFrom",
   "ReadShareGroupStateResponse.results.partitions.hasMore",
   "ReadShareGroupStateResponse.results.partitions.stateBatches.notBeforeMs",

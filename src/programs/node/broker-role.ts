@@ -33,6 +33,7 @@ import { assignReplicasToDirs } from "../../core/protocol/messages/assign-replic
 import type { MetadataLog } from "../../broker/raft/metadata-log.js"
 import { topicsToSync } from "../../broker/replication/flush-promises.js"
 import { ReplicaManager } from "../../broker/replication/replica-manager.js"
+import { compactionConditions } from "./compaction-conditions.js"
 import type { LogManager } from "../../broker/storage/log-manager.js"
 import { brokerHandlers } from "../../broker/requests/api/index.js"
 import { BrokerFaults } from "./broker-faults.js"
@@ -327,7 +328,11 @@ export class BrokerRole {
   }
 
   conditions(): Condition[] {
-    return [...this.faults.conditions(), ...this.#parts.flatMap((part) => part.conditions?.() ?? [])]
+    return [
+      ...this.faults.conditions(),
+      ...compactionConditions(this.replicas),
+      ...this.#parts.flatMap((part) => part.conditions?.() ?? []),
+    ]
   }
 
   #ask<A extends Api>(api: A, request: RequestInputOf<A>): Promise<ResponseOf<A>> {

@@ -44,11 +44,16 @@ export function responseOf(
       abortedTransactions: isolation === "read_committed" || read.errorCode !== Errors.NONE ? abortedIn(read) : null,
       preferredReadReplica: read.preferredReadReplica,
       records: read.records?.payloads ?? none,
+      replicatedOffset: replicaId >= 0 ? replicatedOffsetIn(check) : -1,
     } as PartitionAnswer)
   }
   const nodeEndpoints = leaderIds === undefined ? none : leaderEndpoints(services.image(), leaderIds, listenerName)
   return { errorCode: Errors.NONE, sessionId, responses, nodeEndpoints, readsAhead: replicaId >= 0 }
 }
+
+/** -1: the follower does not need it, and the field is not sent. */
+const replicatedOffsetIn = ({ partition }: Check): number =>
+  typeof partition !== "number" && partition.log.config.cleanupPolicy.compact ? partition.replicatedOffset : -1
 
 function newLeaderOf({ read: { errorCode }, partition }: Check): { leaderId: number; leaderEpoch: number } | undefined {
   const hasMoved = errorCode === Errors.NOT_LEADER_OR_FOLLOWER || errorCode === Errors.FENCED_LEADER_EPOCH

@@ -47,6 +47,7 @@ function rules(last: Record<string, number>, more: Partial<CleaningRules> = {}):
     lastBatches: new Map(),
     nowMs,
     deleteRetentionMs: day,
+    replicatedOffset: 1000,
     epochAt: () => 3,
     ...more,
   }

@@ -5,6 +5,9 @@
  * and producers cannot tell a compacted batch from the original, except by its gaps. A record is kept if it is the last
  * one of its key. A tombstone, which has no value, is kept until its delete horizon: the first run that finds it writes
  * this time into the batch, and a later run removes it. Source: Kafka's Cleaner and MemoryRecords.filterTo; KIP-534.
+ *
+ * Unlike in Kafka, both steps wait until every replica has the batch. A replica that missed a tombstone would keep the
+ * deleted key, and one that missed a marker would end the transaction with the next marker of its producer.
  */
 import {
   attributeBits,
@@ -50,6 +53,8 @@ export interface CleaningRules {
   readonly nowMs: number
   /** `delete.retention.ms` */
   readonly deleteRetentionMs: number
+  /** Tombstones and markers from here on get no delete horizon, and do not expire. */
+  readonly replicatedOffset: number
   /** The leader epoch of an offset, for batches in formats that do not have it. -1: unknown. */
   readonly epochAt: (offset: number) => number
 }
@@ -72,6 +77,10 @@ export class BatchCleaner {
   readonly #group = new RecordGroup()
   readonly #records = new PayloadRecords()
   keptRecords = 0
+  /** The end of the last batch whose delete horizon was applied. 0: there was none. */
+  expiredEnd = 0
+  /** A tombstone or a marker waits for a replica. */
+  isHeldBack = false
 
   constructor(readonly rules: CleaningRules) {}
 
@@ -90,18 +99,30 @@ export class BatchCleaner {
     if (isMarker && producerId < 0) return batch
     const lastOffset = batchLastOffset(batch)
     const horizonMs = deleteHorizonOf(batch)
-    const { transactions, nowMs } = this.rules
+    const { transactions } = this.rules
     const isUnneeded = isMarker
       ? transactions.passMarker(producerId, markerType(batch), lastOffset)
       : transactions.passRecords(producerId, isTransactionalBatch(batch), lastOffset)
-    const hasExpired = horizonMs !== noHorizon && horizonMs <= nowMs
-    if (isUnneeded && (!isMarker || hasExpired || batchRecordCount(batch) === 0))
+    if (isUnneeded && (!isMarker || this.#expires(batch) || batchRecordCount(batch) === 0))
       return this.#withoutRecords(batch, mustStay)
     if (isMarker) {
       this.keptRecords++
+      if (isUnneeded && !this.#isReplicated(batch)) this.isHeldBack = true
       return isUnneeded && horizonMs === noHorizon ? this.#cleanRecords(batch, mustStay, true) : batch
     }
     return this.#cleanRecords(batch, mustStay, false)
+  }
+
+  #isReplicated(batch: Buffer): boolean {
+    return batchLastOffset(batch) < this.rules.replicatedOffset
+  }
+
+  /** Whether the tombstones or the marker of the batch are removed. Notes this in `expiredEnd`. */
+  #expires(batch: Buffer): boolean {
+    const horizonMs = deleteHorizonOf(batch)
+    if (horizonMs === noHorizon || this.rules.nowMs < horizonMs || !this.#isReplicated(batch)) return false
+    this.expiredEnd = batchLastOffset(batch) + 1
+    return true
   }
 
   #withoutRecords(batch: Buffer, mustStay: boolean): Buffer | undefined {
@@ -128,7 +149,7 @@ export class BatchCleaner {
     const { keys, mappedEnd, nowMs, deleteRetentionMs } = this.rules
     const baseOffset = batchBaseOffset(batch)
     const horizonMs = deleteHorizonOf(batch)
-    const keepsTombstones = horizonMs === noHorizon || nowMs < horizonMs
+    const keepsTombstones = !this.#expires(batch)
     const records = this.#records
     records.open(payload)
     /** Start and end of each run of kept records in the payload. */
@@ -167,8 +188,11 @@ export class BatchCleaner {
     records.close()
     if (kept === 0) return this.#withoutRecords(batch, mustStay)
     if (!isMarker) this.keptRecords += kept
+    const isReplicated = this.#isReplicated(batch)
+    if (keepsTombstone && !isReplicated) this.isHeldBack = true
     // Older records of keys above `mappedEnd` are still there, so the time of their tombstones has not begun.
-    const startsHorizon = keepsTombstone && horizonMs === noHorizon && batchLastOffset(batch) < mappedEnd
+    const startsHorizon =
+      keepsTombstone && isReplicated && horizonMs === noHorizon && batchLastOffset(batch) < mappedEnd
     if (kept === count && !startsHorizon) return batch
     const newBase = startsHorizon ? nowMs + deleteRetentionMs : batchBaseTimestamp(batch)
     const maxTimestamp = hasAppendTime(batch) ? batchMaxTimestamp(batch) : batchBaseTimestamp(batch) + largestDelta

@@ -54,6 +54,8 @@ export interface CleaningResult {
   readonly bytesBefore: number
   readonly bytesAfter: number
   readonly keys: number
+  /** Tombstones or markers were kept because a replica may lack them. */
+  readonly isHeldBack: boolean
   readonly tookMs: number
 }
 
@@ -75,6 +77,8 @@ type Aborted = readonly AbortedTransaction[]
 export class LogCompaction {
   /** No plan goes beyond it, because a backup reads the log. */
   endOffsetMax = Number.POSITIVE_INFINITY
+  /** The last run kept tombstones or markers because a replica may lack them. */
+  isHeldBack = false
   #areGapsStored = false
   #isStopped = false
   /** Number of truncations before the last plan. After another one, the plan is useless. */
@@ -138,12 +142,14 @@ export class LogCompaction {
   /**
    * Carries out the last plan, as far as the keys fit into memory.
    *
-   * Errors: `CleaningStopped` if the log was closed or truncated; `UnreadableBatch` and `MalformedError` if records are
-   * damaged; `OversizedBatch`; `DiskError`.
+   * Errors: `CleaningStopped` if the log was closed or truncated, or a replica needs what the run would remove;
+   * `UnreadableBatch` and `MalformedError` if records are damaged; `OversizedBatch`; `DiskError`.
    */
-  run(plan: CleaningPlan, settings: CleaningSettings): Promise<CleaningResult> {
+  async run(plan: CleaningPlan, settings: CleaningSettings): Promise<CleaningResult> {
     const check = () => this.#check()
-    return this.#tracked(new CleaningRun(this.parts, plan, settings, check).run())
+    const result = await this.#tracked(new CleaningRun(this.parts, plan, settings, check).run())
+    this.isHeldBack = result.isHeldBack
+    return result
   }
 
   /** Errors: CleaningStopped if the run must not continue. */
@@ -169,6 +175,7 @@ class CleaningRun {
   readonly #env: Env
   readonly #pace: CleaningPace
   #bytesRead = 0
+  #isHeldBack = false
 
   constructor(
     readonly parts: CompactedParts,
@@ -211,6 +218,7 @@ class CleaningRun {
       bytesBefore,
       bytesAfter,
       keys: keys.size,
+      isHeldBack: this.#isHeldBack,
       tookMs: this.#env.clock.monotonicMs() - beganMs,
     }
   }
@@ -291,6 +299,7 @@ class CleaningRun {
         lastBatches: this.#lastBatches(),
         nowMs: this.#env.clock.wallMs(),
         deleteRetentionMs: config.deleteRetentionMs,
+        replicatedOffset: this.#replicatedOffset,
         epochAt: (offset) => common.epochs.epochAt(offset),
       })
       const cleaned = await CleanedSegment.create(common, sources[next]!)
@@ -308,6 +317,8 @@ class CleaningRun {
           this.check()
           if (!group.every((segment) => common.segments.includes(segment)))
             throw new CleaningStopped("retention deleted a segment")
+          if (batches.expiredEnd > this.#replicatedOffset)
+            throw new CleaningStopped("a replica may need a removed tombstone or marker")
           await replaceSegments(this.parts, group, cleaned)
           isReplaced = true
         })
@@ -316,8 +327,13 @@ class CleaningRun {
         else if (!isReplaced) cleaned.close()
       }
       bytesAfter += cleaned.segment.size
+      this.#isHeldBack ||= batches.isHeldBack
     }
     return bytesAfter
+  }
+
+  get #replicatedOffset(): number {
+    return this.parts.common.listener.replicatedOffset ?? 0
   }
 
   /** Returns whether the next segment is written to the same file. */

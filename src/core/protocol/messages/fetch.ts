@@ -117,6 +117,8 @@ export const fetch = api({
         ),
         preferredReadReplica: int32({ versions: "11+", default: -1 }),
         records: records({ nullableVersions: "4+" }),
+        // Ottla's own, for followers of compacted topics: every assigned replica has the records below this offset
+        replicatedOffset: int64({ taggedVersions: "17+", tag: 10_000, default: -1, ignorable: true }),
       }),
     }),
     // of the leaders named in currentLeader, KIP-951

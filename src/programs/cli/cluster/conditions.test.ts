@@ -58,3 +58,40 @@ test("health does not believe a broker with old metadata", () =>
     for (let call = 0; call < 8; call++)
       assert.match(await printed(t, admin), /1 broker fenced.*3 partitions with replicas that are not in sync/)
   }))
+
+test("health warns while compaction keeps a deleted group for an absent broker", () =>
+  inClusterWorld([1, 2], async (t) => {
+    const start = (id: number) =>
+      t.start(id, {
+        "controller.quorum.voters": t.voters([1]),
+        "process.roles": id === 1 ? "broker,controller" : "broker",
+        "offsets.topic.num.partitions": "1",
+        "offsets.topic.replication.factor": "2",
+        "log.roll.ms": "500",
+        "log.cleaner.backoff.ms": "500",
+        "log.cleaner.min.cleanable.ratio": "0.01",
+      })
+    await Promise.all([1, 2].map(start))
+    const client = new ClientCore(t.clients.env, { bootstrap: `${t.addressOf(1)}:9092` })
+    const admin = client.admin()
+    await admin.createTopics([{ name: "t", partitions: 1, replicationFactor: 2 }])
+    const commit = async (group: string) => {
+      await t.passTime(1000)
+      await admin.alterGroupOffsets(group, [{ topic: "t", partition: 0, offset: 0n }])
+      await t.passTime(1000)
+    }
+    await commit("gone")
+    await t.stop(2)
+    await commit("other")
+    assert.doesNotMatch(await printed(t, admin), /compaction/)
+    await admin.deleteGroups(["gone"])
+    await commit("other")
+    assert.match(
+      await printed(t, admin),
+      /warning: node 1: compaction keeps .* \(__consumer_offsets-0\) .* on broker 2 /,
+    )
+    await start(2)
+    await t.passTime(3000)
+    assert.doesNotMatch(await printed(t, admin), /compaction/)
+    await client.close()
+  }))

@@ -1,0 +1,170 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { isControlBatch } from "../../core/protocol/batch-header.js"
+import {
+  type BatchInput,
+  batchesIn,
+  buildBatch,
+  controlRecordKey,
+  controlRecordTypes,
+  endTransactionMarkerValue,
+  recordsOf,
+} from "../../core/protocol/record-batch.js"
+import { defaultCleanerSettings } from "../storage/compaction/log-cleaner.js"
+import { CleaningStopped } from "../storage/compaction/segment-replacement.js"
+import { inReplicationWorld, type ReplicationTest } from "./fixtures/replication-test.js"
+
+const deleteRetentionMs = 100
+const all = [0, 1, 2]
+
+/** Broker 0 leads, and all three replicas have the key "user". */
+const inCompactedTopic = (story: (t: ReplicationTest) => Promise<void>): Promise<void> =>
+  inReplicationWorld(
+    async (t) => {
+      await t.createTopic()
+      await write(t, "user", "data")
+      await story(t)
+    },
+    {
+      directories: ["/a", "/b"],
+      config: { cleanupPolicy: { compact: true, delete: false }, deleteRetentionMs, minCleanableDirtyRatio: 0 },
+    },
+  )
+
+const wallMs = (t: ReplicationTest): number => t.clients.env.clock.wallMs()
+
+type Bytes = string | Buffer
+async function write(t: ReplicationTest, key: Bytes, value: Bytes | null, more?: Partial<BatchInput>): Promise<void> {
+  const nowMs = wallMs(t)
+  const records = [{ key: Buffer.from(key), value: value === null ? null : Buffer.from(value), timestamp: nowMs }]
+  const leader = t.replica(t.controller.partition("t").leader)
+  assert.ok(
+    leader.appendAsLeader(buildBatch({ records, ...more }), { origin: "coordinator", nowMs, requiredAcks: 1 }).ok,
+  )
+  await t.pass(50)
+}
+
+/** Ends the active segment, and waits until the followers know the high watermark. */
+async function roll(t: ReplicationTest): Promise<void> {
+  for (let count = 0; count < 2; count++) await write(t, "other", "x".repeat(600))
+  await t.pass(600)
+}
+
+/** Three runs remove the records of a transaction, start the time of its marker, and remove that. */
+async function compact(t: ReplicationTest, ids: readonly number[], runs = 3): Promise<void> {
+  for (let run = 0; run < runs; run++) {
+    await roll(t)
+    for (const id of ids) await t.lives[id]!.logs.cleaner.run()
+  }
+}
+
+/** The records of a replica, without those that only fill segments. */
+async function content(t: ReplicationTest, id: number): Promise<string> {
+  const bytes = await t.bytes(id)
+  const records = [...batchesIn(bytes)].flatMap(({ start }) =>
+    [...recordsOf(bytes, start)].map(({ key, value }) => (isControlBatch(bytes, start) ? "marker" : `${key}=${value}`)),
+  )
+  return records.filter((text) => !text.startsWith("other")).join(" ")
+}
+
+async function bringBack(t: ReplicationTest, id: number): Promise<void> {
+  await t.start(id)
+  await t.pass(2000)
+  assert.ok(t.controller.partition("t").isr.includes(id))
+}
+
+for (const leader of [0, 1])
+  test(`a late replica gets a deletion from ${leader === 0 ? "the leader" : "a former follower"}, and then all remove the tombstone`, () =>
+    inCompactedTopic(async (t) => {
+      t.crash(2)
+      await write(t, "user", null)
+      await compact(t, [0, 1])
+      t.controller.elect("t", 0, leader)
+      await bringBack(t, 2)
+      // The time of the tombstone begins only here, so readers of the late replica see it too.
+      await compact(t, all, 1)
+      for (const id of [2, 1, 0]) assert.equal(await content(t, id), "user=null")
+      await compact(t, all, 1)
+      for (const id of all) assert.equal(await content(t, id), "")
+    }))
+
+for (const [missed, next, left] of [
+  ["abort", "commit", "user=data a=newer b=second marker"],
+  ["commit", "abort", "user=data a=newer marker"],
+] as const)
+  test(`a late replica gets the ${missed} of a transaction whose records are gone, and then all remove the marker`, () =>
+    inCompactedTopic(async (t) => {
+      const producer = { isTransactional: true, producerId: 7, producerEpoch: 0 }
+      const end = (how: "abort" | "commit") =>
+        write(t, controlRecordKey(controlRecordTypes[how]), endTransactionMarkerValue(0), {
+          ...producer,
+          isControl: true,
+        })
+      await write(t, "a", "first", { ...producer, baseSequence: 0 })
+      t.crash(2)
+      await end(missed)
+      await write(t, "a", "newer")
+      await write(t, "b", "second", { ...producer, baseSequence: 1 })
+      await end(next)
+      await compact(t, [0, 1])
+      await bringBack(t, 2)
+      const aborted = await t.log(2).abortedTransactions(0, t.log(2).logEndOffset)
+      assert.deepEqual(
+        aborted.map(({ firstOffset }) => firstOffset),
+        [missed === "abort" ? 1 : 4],
+      )
+      await compact(t, all)
+      for (const id of all) assert.equal(await content(t, id), left)
+    }))
+
+test("a follower keeps a tombstone although its old metadata says that all replicas are in sync", () =>
+  inCompactedTopic(async (t) => {
+    t.controller.subscribers.delete(1)
+    t.crash(2)
+    await write(t, "user", null)
+    await compact(t, [1])
+    assert.deepEqual(t.replica(1).state.isr, all)
+    assert.equal(await content(t, 1), "user=null")
+  }))
+
+test("a broker that has just started keeps an expired tombstone until its leader has responded", () =>
+  inCompactedTopic(async (t) => {
+    await write(t, "user", null)
+    await compact(t, [1], 1)
+    await roll(t)
+    await t.pass(1000)
+    t.cut(0, 1)
+    t.crash(1, "kill", false)
+    await t.start(1)
+    const { cleaner } = t.lives[1]!.logs
+    await cleaner.run()
+    assert.ok(cleaner.counts.readBytes > 0)
+    assert.deepEqual(t.replica(1).state.isr, all)
+    assert.equal(await content(t, 1), "user=null")
+  }))
+
+test("a replica that is added during a run stops the removal, until it is no longer assigned", () =>
+  inCompactedTopic(async (t) => {
+    await write(t, "user", null)
+    await compact(t, [0], 1)
+    await roll(t)
+    const { compaction } = t.log(0)
+    const run = compaction.run(await compaction.plan(wallMs(t)), { ...defaultCleanerSettings, bytesPerSecond: 500 })
+    const isWriting = () => t.nodes[0]!.disk.paths().some((path) => path.endsWith(".cleaned"))
+    while (!isWriting()) await t.pass(5)
+    t.controller.change("t", 0, { replicas: [...all, 3], addingReplicas: [3] })
+    await assert.rejects(run, CleaningStopped)
+    await compact(t, [0], 1)
+    assert.equal(await content(t, 0), "user=null")
+    t.controller.change("t", 0, { replicas: all, addingReplicas: [] })
+    await compact(t, [0], 1)
+    assert.equal(await content(t, 0), "")
+  }))
+
+test("no offset counts as replicated while the log is copied to another directory", () =>
+  inCompactedTopic(async (t) => {
+    await t.lives[0]!.replicas.moveToDirectory("t", 0, t.log(0).path.startsWith("/a") ? "/b" : "/a")
+    assert.equal(t.replica(0).replicatedOffset, 0)
+    await t.pass(500)
+    assert.equal(t.log(0).listener.replicatedOffset, 1)
+  }))
