@@ -1,6 +1,7 @@
 /** Installs and upgrades the Helm chart on a real API server, and runs the pods that it has stored. */
 import assert from "node:assert/strict"
 import type { ApiServer } from "./api-server.js"
+import { checkAllowedHosts, checkSubchart, checkUnknownValues } from "./chart-values.js"
 import { withHosts } from "./hosts.js"
 import { namespace, objects, preparePod, secretOf } from "./pods.js"
 import { chart, install, settingsOf, withNamespace } from "./release.js"
@@ -13,7 +14,10 @@ export const installChart = (): Promise<string> =>
     const { template } = await install(server, {})
     const first = await secrets()
     assert.deepEqual((await install(server, { replicas: 5 })).template, template, "more brokers restart no pod")
-    const changed = await install(server, { settings: { "log.retention.ms": 604_800_000, "config.providers": "env" } })
+    const changed = await install(server, {
+      replicas: 5,
+      settings: { "log.retention.ms": 604_800_000, "config.providers": "env" },
+    })
     assert.notDeepEqual(changed.template, template, "a changed setting restarts the pods")
     const files = JSON.stringify(await server.call("GET", `${objects}/configmaps/ottla`))
     assert.match(files, /retention.ms=604800000\\n/)
@@ -38,7 +42,10 @@ export const installChart = (): Promise<string> =>
       assert.match(await settingsOf(server), copies, "the number of replicas follows the brokers")
     }
     await checkBalancer(server)
-    return "accepted with restricted pod security; 3 secrets equal after 2 upgrades and a reinstall; the balancer is on only for a new release"
+    await checkUnknownValues(server)
+    await checkSubchart(server)
+    await checkAllowedHosts(server)
+    return "accepted with restricted pod security; 3 secrets equal after 2 upgrades and a reinstall; the balancer is on only for a new release; unknown values are named, also in a subchart; allowed hosts are added"
   })
 
 /** Expects a release with three brokers and one controller. */
@@ -72,7 +79,13 @@ const outside = {
 /** The defaults with a listener for outside clients, or every other option that changes how the nodes start. */
 export const runChart = (isDefault: boolean): Promise<string> =>
   withNamespace(async (server) => {
-    const options = { replicas: 4, security: { enabled: false }, http: { enabled: true }, racks: { nodeLabel: "" } }
+    const options = {
+      replicas: 4,
+      security: { enabled: false },
+      http: { enabled: true },
+      racks: { nodeLabel: "" },
+      settings: { "ottla.http.allowed.hosts": "*.kafka.example.com" },
+    }
     const { replicas, serviceName, template } = await install(server, isDefault ? outside : options)
     const [domain, service] = [`${serviceName}.${namespace}.svc.cluster.local`, `ottla.${namespace}`]
     const names = Array.from({ length: replicas }, (_, at) => [
@@ -104,7 +117,10 @@ export const runChart = (isDefault: boolean): Promise<string> =>
           brokers.map(({ rack }) => rack),
           hosts.map((_, at) => (isDefault ? `zone-${at}` : null)),
         )
-        if (!isDefault) return assert.match(await get("8082/topics"), /load/)
+        if (!isDefault) {
+          assert.match(await client!.run(["wget", "-O-", "http://ottla-0.kafka.example.com:8082/topics"]), /load/)
+          return assert.match(await get("8082/topics"), /load/)
+        }
         await assert.rejects(get("8082/topics"), /Connection refused/)
         const fromOutside = { ...access, bootstrap: "ottla-0.kafka.example.com:9095" }
         const addresses = await client!.run(toolCommand(fromOutside, "broker-api-versions"))

@@ -38,7 +38,7 @@ export const deployChecks: readonly Check[] = [
   check("compose-single", "as a plain process", () => runComposeFile("single.yaml")),
   check("compose-cluster", "as plain processes", () => runComposeFile("cluster.yaml")),
   check("chart-install", "Helm and kube-apiserver", installChart),
-  check("chart-refusals", "fixed values, larger volumes, a pod down", refuseUpgrades),
+  check("chart-refusals", "fixed values, larger volumes, a pod down, fewer brokers, retention", refuseUpgrades),
   check("chart-growth", "from one broker to three", growChart),
   check("chart-secured", "the default pods and an outside listener, as plain processes", () => runChart(true)),
   check("chart-open", "four pods without security, with the HTTP API", () => runChart(false)),

@@ -1,6 +1,7 @@
 /** Installs and upgrades the Helm chart on an API server, and stores the pods that Kubernetes would create. */
 import { join } from "node:path"
-import { repository } from "../work.js"
+import { findCommit } from "../../bench/regression/release.js"
+import { repository, runOk, temporaryDirectory } from "../work.js"
 import { type ApiServer, withApiServer } from "./api-server.js"
 import { namespace, objects, type PodSpec } from "./pods.js"
 
@@ -26,9 +27,18 @@ export async function setReady(server: ApiServer, pod: string, isReady: boolean)
 }
 
 /** Installs or upgrades the release, and returns its StatefulSet. Its missing pods are created, and are ready. */
-export async function install(server: ApiServer, values: object, ...flags: string[]): Promise<Nodes> {
+export const install = (server: ApiServer, values: object, ...flags: string[]): Promise<Nodes> =>
+  installFrom(chart, server, values, ...flags)
+
+/** Like `install`, with the chart in `folder`. */
+export async function installFrom(
+  folder: string,
+  server: ApiServer,
+  values: object,
+  ...flags: string[]
+): Promise<Nodes> {
   const json = JSON.stringify({ image: "ottla", ...values })
-  await server.helm("upgrade", "--install", "ottla", chart, "-n", namespace, "--set-json", json, ...flags)
+  await server.helm("upgrade", "--install", "ottla", folder, "-n", namespace, "--set-json", json, ...flags)
   const nodes = (await server.call<{ spec: Nodes }>("GET", statefulSet)).spec
   const { items } = await server.call<{ items: { metadata: { name: string } }[] }>("GET", `${objects}/pods`)
   const { spec } = nodes.template
@@ -44,3 +54,17 @@ export async function install(server: ApiServer, values: object, ...flags: strin
 
 export const settingsOf = async (server: ApiServer): Promise<string> =>
   (await server.call<{ data: Record<string, string> }>("GET", `${objects}/configmaps/ottla`)).data["server.properties"]!
+
+/** Unpacks the chart of a released commit, and returns its folder. */
+export async function releasedChart(release: string): Promise<string> {
+  const commit = await findCommit(
+    { run: (command, args) => runOk(command, args, { cwd: repository }) },
+    repository,
+    release,
+  )
+  const folder = temporaryDirectory("chart")
+  const archive = join(folder, "chart.tar")
+  await runOk("git", ["archive", "-o", archive, `${commit}:deploy/helm`], { cwd: repository })
+  await runOk("tar", ["-xf", archive, "-C", folder])
+  return join(folder, "ottla")
+}

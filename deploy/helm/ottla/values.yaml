@@ -3,13 +3,13 @@ image: ""
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Each pod is a broker, and its number is its node id. Drain brokers before you lower this number.
+# Each pod is a broker, and its number is its node id. To lower it, drain brokers and set forceRevision.
 replicas: 3
 # The first pods are also controllers. Their number cannot change later.
 controllers: 3
 # Settings with Kafka's names, such as log.retention.hours: 72.
-# The chart decides ids and roles. These add to its own: super.users, config.providers, listeners,
-# listener.security.protocol.map and advertised.listeners, in which $(POD_NAME) is the name of the pod.
+# The chart decides ids and roles. These add to its own: super.users, config.providers, ottla.http.allowed.hosts,
+# listeners, listener.security.protocol.map and advertised.listeners, in which $(POD_NAME) is the name of the pod.
 # ottla.balancer.enable is true, unless the release was installed with a chart before 0.3.0.
 settings: {}
 
@@ -45,7 +45,8 @@ metrics:
   podMonitor: false
   podMonitorLabels: {}
 
-# An upgrade is refused while a pod is not ready, unless this is the number of the new revision. The refusal names it.
+# An upgrade is refused if it removes brokers or a retention setting, or while a pod is not ready, unless this is the
+# number of the new revision. The refusal names it.
 forceRevision: 0
 # Before a pod stops, it waits at most this long until all replicas are in sync.
 inSyncWaitSeconds: 300

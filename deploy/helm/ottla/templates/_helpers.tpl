@@ -28,6 +28,25 @@
 {{ mulf (toString . | trimSuffix $unit) (get $units $unit | default 1) }}
 {{- end }}
 
+{{/*
+The settings that decide when data is deleted, from the .files of the ConfigMap and the .env of a pod.
+The result is JSON, with a text for messages under each name. In the pattern, a dot also matches the _ of a variable.
+*/}}
+{{- define "ottla.retention" -}}
+{{- $pattern := "(?i)(retention.(ms|minutes|hours|bytes|extra.ms)|log.cleanup.policy|log.cleaner.(enable|min.compaction.lag.ms)|ottla.remote.delete.enable)$" }}
+{{- $found := dict }}
+{{- range get .files "server.properties" | splitList "\n" }}
+  {{- $name := splitList "=" . | first }}
+  {{- if and (regexMatch $pattern $name) (not (regexMatch "= *(null)?$" .)) }}{{ $_ := set $found $name . }}{{ end }}
+{{- end }}
+{{- range .env }}
+  {{- if and (hasPrefix "KAFKA_" .name) (regexMatch $pattern .name) (or .value .valueFrom) }}
+    {{- $_ := set $found .name (print .name " in env") }}
+  {{- end }}
+{{- end }}
+{{- toJson $found }}
+{{- end }}
+
 {{- define "ottla.adminSecret" -}}
 {{ .Values.security.adminSecret | default (printf "%s-admin" (include "ottla.name" .)) }}
 {{- end }}

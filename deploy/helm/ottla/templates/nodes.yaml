@@ -4,6 +4,10 @@ kind: StatefulSet
 metadata:
   name: {{ $name }}
   labels: {{ include "ottla.labels" . }}
+  {{- /* Repeats the warning of the notes, which Helm does not print for a subchart or with `helm template`. */}}
+  {{- with include "ottla.unknownValues" . }}
+  annotations: { ottla/unknown-values: {{ quote . }} }
+  {{- end }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-nodes

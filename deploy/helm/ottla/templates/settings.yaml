@@ -48,6 +48,11 @@ data:
     {{- if .Values.http.enabled }}
     ottla.http.listeners={{ ternary "https" "http" .Values.security.enabled }}://0.0.0.0:8082
     ottla.http.allowed.hosts={{ include "ottla.serviceHosts" . }},*.{{ $domain }}
+    {{- $hosts := get $settings "ottla.http.allowed.hosts" }}
+    {{- /* Adds the user's names. An empty text allows every name, so it replaces the list, like other settings. */}}
+    {{- if and (kindIs "string" $hosts) (nospace $hosts) }},{{ nospace $hosts }}
+    {{- $settings = omit $settings "ottla.http.allowed.hosts" }}
+    {{- end }}
     {{- end }}
     {{- if .Values.security.enabled }}
     ottla.insecure.listeners.enable=false
