@@ -138,7 +138,8 @@ const isNewer = (node: Introduction, own: OwnMetadata): boolean =>
   node.highWatermark > own.logEndOffset ||
   (node.voters.length > 1 && node.votersOffset > own.votersOffset && node.votersOffset < node.highWatermark)
 
-async function askOnce(options: MeetingOptions, address: PeerAddress): Promise<Introduction | undefined> {
+/** Asks the node at the address who it is, on a new connection. */
+export async function askOnce(options: MeetingOptions, address: PeerAddress): Promise<Introduction | undefined> {
   const peer = options.connect(address)
   try {
     return await ask(options, peer)

@@ -27,6 +27,7 @@ import {
 } from "./metadata-log-options.js"
 import { ownVoters } from "./own-voters.js"
 import { QuorumClient } from "./quorum-client.js"
+import { AddressSearch } from "./address-search.js"
 import { QuorumPeers } from "./quorum-peers.js"
 import { QuorumServer } from "./quorum-server.js"
 import { parseQuorumState, quorumStateFile } from "./quorum-state.js"
@@ -127,6 +128,7 @@ export class MetadataLog {
       options.listenerName,
       options.bootstrapServers,
       () => log.history.latest.voters,
+      new AddressSearch({ ...options, env, processId: this.processId }),
       options.hasSeveralListeners,
     )
     this.#client = new QuorumClient({
@@ -470,6 +472,8 @@ export class MetadataLog {
     this.#isPerforming = true
     try {
       for (let effects = this.#core.take(); effects !== undefined; effects = this.#core.take()) this.#do(effects)
+      // The address of the leader can change within its epoch.
+      if (!this.#isStopped && this.#reportedLeader !== "" && this.#core.leaderId !== -1) this.#reportLeader()
     } finally {
       this.#isPerforming = false
     }

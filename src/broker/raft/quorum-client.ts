@@ -24,7 +24,7 @@ import {
   type Sender,
   voteRequest,
 } from "./wire.js"
-import { errorName } from "../../core/protocol/errors.js"
+import { errorName, Errors } from "../../core/protocol/errors.js"
 
 /** The longest wait of a fetch at the leader, as a part of the fetch timeout. */
 const fetchWaitPart = 4
@@ -90,6 +90,7 @@ export class QuorumClient {
       if (answer !== undefined) this.parts.learnLeader(answer, endpoint && { ...endpoint })
       const { errorCode } = response
       release()
+      if (answer?.errorCode !== Errors.NONE) peers.onFailed(peer.address)
       if (answer === undefined) {
         env.log.log("warn", "a voter refuses requests of this node", { voter: to, error: errorName(errorCode) })
         core.onRequestFailed(request, "refused by the node", this.#nowMs)
@@ -97,6 +98,7 @@ export class QuorumClient {
       else if (request.kind === "beginQuorumEpoch") core.onBeginAnswer(request, answer, this.#nowMs)
       else core.onEndAnswer(request, answer, this.#nowMs)
     } catch (error) {
+      peers.onFailed(peer.address)
       core.onRequestFailed(request, failureOf(error), this.#nowMs)
     }
     perform()
@@ -116,15 +118,19 @@ export class QuorumClient {
   }
 
   async #sendFetch(request: OutgoingFetch): Promise<void> {
-    const { env, core, timing, patienceMs, sender, perform } = this.parts
+    const { env, core, peers, timing, patienceMs, sender, perform } = this.parts
     const maxWaitMs = Math.floor(Math.min(fetchMaxWaitMs, timing.fetchTimeoutMs / fetchWaitPart))
     const limits = { maxWaitMs: request.mayWait ? maxWaitMs : 0, maxBytes: fetchBytesMax }
     const timeoutMs = Math.max(this.fetchTimeoutMs, 2 * limits.maxWaitMs) + patienceMs()
+    let asked: PeerAddress | undefined
+    let hasSucceeded = false
     try {
-      const { response, release } = await this.withFetchPeer(request.to, (peer) =>
-        peer.request(fetch, fetchRequest(request, limits, sender()), { timeoutMs }),
-      )
+      const { response, release } = await this.withFetchPeer(request.to, (peer) => {
+        asked = peer.address
+        return peer.request(fetch, fetchRequest(request, limits, sender()), { timeoutMs })
+      })
       const read = readFetchResponse(response)
+      hasSucceeded = read?.answer.errorCode === Errors.NONE
       const leader = response.nodeEndpoints.find(({ nodeId }) => nodeId === read?.answer.leaderId)
       // The log keeps these bytes, and `release` gives the response's memory back: so they are copied.
       const records = Buffer.from(read?.records ?? [])
@@ -143,6 +149,7 @@ export class QuorumClient {
     } catch (error) {
       core.onFetchFailed(request, failureOf(error), this.#nowMs)
     }
+    if (!hasSucceeded && asked !== undefined) peers.onFailed(asked)
     perform()
   }
 }

@@ -6,9 +6,8 @@
  */
 import type { BrokerId } from "../../core/base/ids.js"
 import type { ConnectPeer, Peer, PeerAddress } from "../../core/net/peer.js"
+import { type AddressSearch, sameAddress } from "./address-search.js"
 import type { VoterSet } from "./voter-set.js"
-
-const sameAddress = (a: PeerAddress | undefined, b: PeerAddress): boolean => a?.host === b.host && a.port === b.port
 
 export class QuorumPeers {
   readonly #voters = new Map<BrokerId, Peer>()
@@ -24,6 +23,7 @@ export class QuorumPeers {
     private readonly listenerName: string,
     private readonly bootstrapServers: readonly PeerAddress[],
     private readonly voters: () => VoterSet,
+    private readonly addresses: AddressSearch,
     private readonly hasSeveralListeners = false,
   ) {}
 
@@ -34,6 +34,22 @@ export class QuorumPeers {
   }
 
   addressOf(id: BrokerId): PeerAddress | undefined {
+    const announced = this.#announcedBy(id)
+    return announced && this.addresses.addressOf(id, announced)
+  }
+
+  /**
+   * Searches for the nodes that should be at an address where a request has failed. An error in a response counts too,
+   * because the address may lead to another node.
+   */
+  onFailed(address: PeerAddress): void {
+    if (this.#closed) return
+    for (const id of new Set([...this.voters().ids, this.#leader?.id ?? this.self]))
+      if (id !== this.self && sameAddress(this.addressOf(id), address))
+        void this.addresses.search(id, this.#announcedBy(id)!)
+  }
+
+  #announcedBy(id: BrokerId): PeerAddress | undefined {
     const recorded = this.voters().addressOf(id, this.listenerName)
     const reported = this.#leader?.id === id ? this.#leader.address : undefined
     // The address that the leader reports is newer than those in the settings and the log. But it may belong to another

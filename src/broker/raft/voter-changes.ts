@@ -6,6 +6,7 @@
  * previous change is committed. So two voter sets in use differ by one voter, and any two majorities share a node.
  */
 import { type BrokerId, type Offset, type Uuid, zeroUuid } from "../../core/base/ids.js"
+import { isWildcardHost } from "../../core/config/listeners.js"
 import type { Env, Timer } from "../../core/env/env.js"
 import { type ConnectPeer, type PeerAddress, PeerError } from "../../core/net/peer.js"
 import { Errors } from "../../core/protocol/errors.js"
@@ -70,6 +71,8 @@ export class VoterChanges {
         Errors.INVALID_REQUEST,
         `A new voter has an id, a directory id, and an endpoint for ${options.listenerName}.`,
       )
+    if (endpoints.some(({ host }) => isWildcardHost(host)))
+      return refused(Errors.INVALID_REQUEST, "A voter needs a host that other nodes can connect to, not a wildcard.")
     if (core.voters.get(key.id) !== undefined)
       return refused(Errors.DUPLICATE_VOTER, `Node ${key.id} is already a voter. The voters are ${core.voters}.`)
     return this.#run(
@@ -167,6 +170,7 @@ export class VoterChanges {
     const { kraftVersion } = this.parts.history.latest
     if (request.voterDirectoryId === zeroUuid || this.#endpointIn(endpoints) === undefined || min < 0 || max < min)
       return answer(Errors.INVALID_REQUEST)
+    if (endpoints.some(({ host }) => isWildcardHost(host))) return answer(Errors.INVALID_REQUEST)
     if (min > kraftVersion || max < kraftVersion) return answer(Errors.INVALID_REQUEST)
     const voter = core.voters.get(request.voterId)
     if (voter === undefined || voter.directoryId !== request.voterDirectoryId) return answer(Errors.VOTER_NOT_FOUND)

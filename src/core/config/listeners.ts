@@ -46,7 +46,12 @@ export interface ListenerSettings {
 const protocols: readonly SecurityProtocol[] = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"]
 const endpointPattern = /^([A-Za-z0-9_.-]+):\/\/(?:\[([0-9a-fA-F:.%]+)\]|([^:[\]/\s]*)):(\d{1,5})$/
 const ipv4Pattern = /^\d{1,3}(?:\.\d{1,3}){3}$/
-const anyInterface = new Set(["0.0.0.0", "::", "0:0:0:0:0:0:0:0"])
+
+/** Whether the host stands for all interfaces: it is empty, or an IP address of zeros. */
+export const isWildcardHost = (host: string): boolean => /^[0.:]*$/.test(host)
+
+/** 0: the host is not an IP address. */
+export const ipVersionOf = (host: string): 0 | 4 | 6 => (host.includes(":") ? 6 : ipv4Pattern.test(host) ? 4 : 0)
 
 /** Adds a sentence to `errors` for each problem. The result is valid only if there are none. */
 export function resolveListeners(settings: ListenerSettings, errors: string[]): Listeners {
@@ -65,7 +70,8 @@ export function resolveListeners(settings: ListenerSettings, errors: string[]): 
     for (const { name, host } of configured) {
       if (!names.has(name))
         errors.push(`advertised.listeners: ${name} is not one of listeners (${[...names].join(", ")})`)
-      if (anyInterface.has(host) || host === "") {
+      // As in Kafka, an empty host stands for the name of the machine.
+      if (host !== "" && isWildcardHost(host)) {
         errors.push(
           `advertised.listeners: ${name} has no host that a client can connect to; write a host name or an address`,
         )
@@ -178,7 +184,7 @@ function checkPorts(listeners: readonly ListenerEndpoint[], errors: string[]): v
   const byPort = new Map<number, ListenerEndpoint[]>()
   for (const each of listeners) if (each.port !== 0) byPort.set(each.port, [...(byPort.get(each.port) ?? []), each])
   for (const [port, same] of byPort) {
-    const families = same.map(({ host }) => (host.includes(":") ? 6 : ipv4Pattern.test(host) ? 4 : 0)).sort()
+    const families = same.map(({ host }) => ipVersionOf(host)).sort()
     if (same.length === 1 || families.join() === "4,6") continue
     const names = same.map(({ name }) => name).join(" and ")
     errors.push(

@@ -98,6 +98,11 @@ export class SimulatedNetwork {
     this.#listeners.set(machine, new Map())
   }
 
+  /** Makes a further host name lead to the machine with this address. A later call moves the name. */
+  addName(name: string, address: string): void {
+    this.#machines.set(name, this.#machines.get(address)!)
+  }
+
   /** The network as one process of a node uses it. */
   of(machine: Machine, incarnation: Incarnation): Network {
     return {

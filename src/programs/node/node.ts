@@ -39,6 +39,7 @@ import { closingIdleFiles } from "../../broker/storage/closing-idle-files.js"
 import { FilePool } from "../../broker/storage/file-pool.js"
 import type { LogManager } from "../../broker/storage/log-manager.js"
 import { isShortage } from "../../broker/storage/resource-errors.js"
+import { announcedAddress } from "./announced-address.js"
 import { slowDiskConditions } from "./broker-faults.js"
 import { type BrokerRoleOptions, BrokerRole } from "./broker-role.js"
 import { ConfigView } from "../../broker/requests/config-view.js"
@@ -69,7 +70,7 @@ export interface NodeOptions {
   readonly insecure?: boolean
   /** Groups do not wait for the session of a member whose process was reloaded. */
   readonly isForDevelopment?: boolean
-  /** Advertised for a listener without a host. */
+  /** Advertised for a listener on all interfaces. */
   readonly hostname?: string
   /** Budgets of the process that this node reports with its own. */
   readonly budgets?: readonly Budget[]
@@ -615,20 +616,14 @@ export class Node {
   }
 
   async #listen(isWanted: (listener: ListenerEndpoint) => boolean): Promise<Endpoint[]> {
-    const { listeners, advertised, advertisedControllers, controllerListenerNames } = this.config.listeners
+    const { listeners, controllerListenerNames } = this.config.listeners
     const endPoints: Endpoint[] = []
     for (const listener of listeners) {
       if (!isWanted(listener)) continue
-      const { name, host, port, protocol } = listener
+      const { name, protocol } = listener
       const bound = await this.#sockets.listen(listener)
-      const endpoint = [...advertised, ...advertisedControllers].find((each) => each.name === name)
-      const endpointHost = endpoint?.host ?? host
-      endPoints.push({
-        name,
-        host: endpointHost === "" ? (this.options.hostname ?? "localhost") : endpointHost,
-        port: endpoint === undefined || endpoint.port === 0 || endpoint.port === port ? bound.port : endpoint.port,
-        securityProtocol: securityProtocolCodes[protocol],
-      })
+      const { host, port } = announcedAddress(this.config, listener, this.options.hostname ?? "localhost")
+      endPoints.push({ name, host, port: port || bound.port, securityProtocol: securityProtocolCodes[protocol] })
     }
     // Other nodes use the first of `controller.listener.names`.
     return endPoints.sort((a, b) => controllerListenerNames.indexOf(a.name) - controllerListenerNames.indexOf(b.name))

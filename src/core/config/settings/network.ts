@@ -3,7 +3,7 @@ import { live, none, required, restart } from "../config-entry.js"
 
 export const networkSettings = [
   restart("advertised.listeners", "list", null, {
-    text: "Addresses that clients use to connect, if they differ from `listeners`.",
+    text: "Addresses that clients and other nodes use to connect, if they differ from `listeners`. By default, a listener on all interfaces announces the name of the machine, and a controller its entry in `controller.quorum.voters`.",
     emptyAllowed: false,
     nullAllowed: true,
   }),

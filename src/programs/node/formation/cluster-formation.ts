@@ -7,6 +7,7 @@
  * `controller.quorum.voters`, so an empty disk in the place of a voter has no vote (KIP-853; R6).
  */
 import type { Uuid } from "../../../core/base/ids.js"
+import { isWildcardHost } from "../../../core/config/listeners.js"
 import type { ServerConfig } from "../../../core/config/server-config.js"
 import type { Env } from "../../../core/env/env.js"
 import { pause } from "../../../core/env/waiting.js"
@@ -161,7 +162,9 @@ class Formation {
     const name = config.listeners.controllerListenerNames[0] ?? "CONTROLLER"
     const voters = members.map(({ server, node }) => {
       const { host, port } = this.#quorum.addresses.get(server)!
-      return { id: node.nodeId, directoryId: node.directoryId, endpoints: [{ name, host, port }] }
+      // A node that has responded at a wildcard address runs on this machine.
+      const endpoint = { name, host: isWildcardHost(host) ? this.options.hostname : host, port }
+      return { id: node.nodeId, directoryId: node.directoryId, endpoints: [endpoint] }
     })
     await writeFirstVoters(env, home, voters)
     env.log.log("info", "this node creates a cluster", { clusterId, voters: voters.map(({ id }) => id).join(",") })

@@ -5,6 +5,7 @@
  * finds this node's own addresses among them.
  */
 import { type BrokerId, zeroUuid } from "../../../core/base/ids.js"
+import { isWildcardHost } from "../../../core/config/listeners.js"
 import type { ServerConfig } from "../../../core/config/server-config.js"
 import { type Peer, type PeerAddress, PeerError } from "../../../core/net/peer.js"
 import { describeCluster } from "../../../core/protocol/messages/describe-cluster.js"
@@ -76,19 +77,20 @@ const serverText = (host: string, port: number): string => `${host.toLowerCase()
 
 /**
  * The bootstrap servers that are this node: the advertised or configured addresses of its controller listeners, and for
- * a listener on all interfaces the host name with or without a domain. A loopback address can be any node's.
+ * a listener on all interfaces the host name with or without a domain. A loopback or wildcard address can be any
+ * node's.
  */
 function ownServers(config: ServerConfig, hostname: string): ReadonlySet<string> {
   const { listeners, advertisedControllers, controllerListenerNames } = config.listeners
   const own = listeners.flatMap((listener) => {
     if (!controllerListenerNames.includes(listener.name)) return []
     const endpoint = advertisedControllers.find(({ name }) => name === listener.name) ?? listener
-    return [
-      { host: endpoint.host === "" ? hostname : endpoint.host, port: endpoint.port, isHostname: endpoint.host === "" },
-    ]
+    const isHostname = isWildcardHost(endpoint.host)
+    return [{ host: isHostname ? hostname : endpoint.host, port: endpoint.port, isHostname }]
   })
   const isOwn = (host: string, port: number) =>
     isLoopback(host) ||
+    isWildcardHost(host) ||
     own.some(
       (each) =>
         each.port === port &&
