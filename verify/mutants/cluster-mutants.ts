@@ -118,7 +118,7 @@ const controllerMutants: readonly Mutant[] = [
   one(
     "controller: remembers eligible leaders while enough replicas are in sync",
     "broker/controller/rules/partition-change.js",
-    "if (!rules.elrEnabled || isr.length >= minimum(replicas, rules)) return noBrokers;",
+    "if (!rules.elrEnabled || isr.length >= minimum(members, rules)) return noBrokers;",
     "if (!rules.elrEnabled) return noBrokers;",
   ),
   one(

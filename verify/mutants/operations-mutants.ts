@@ -272,8 +272,8 @@ const storyMutants: readonly Mutant[] = [
     one(
       "story: a topic needs more in-sync replicas than it has",
       "broker/replication/leader-state.js",
-      "return this.#state.isr.length < Math.min(minInsyncReplicas, this.#state.replicas.length);",
-      "return this.#state.isr.length < minInsyncReplicas;",
+      "return isr.length < effectiveMinIsr(minInsyncReplicas, replicas, addingReplicas);",
+      "return isr.length < minInsyncReplicas;",
     ),
   ),
   ...ofStory(

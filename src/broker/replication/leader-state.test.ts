@@ -231,6 +231,11 @@ test("a topic cannot need more in-sync replicas than it has", () => {
   assert.equal(new LeaderTest({ isr: [0], replicas: [0] }).leader.isUnderMinIsr(2), false)
 })
 
+test("replicas that are being added do not raise the minimum of in-sync replicas", () => {
+  assert.equal(new LeaderTest({ isr: [0], addingReplicas: [1, 2] }).leader.isUnderMinIsr(2), false)
+  assert.equal(new LeaderTest({ isr: [0], addingReplicas: [2] }).leader.isUnderMinIsr(2), true)
+})
+
 // KIP-107.
 test("the low watermark is the smallest log start offset of the live replicas, and unknown until each has reported it", () => {
   const t = new LeaderTest()

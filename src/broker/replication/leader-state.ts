@@ -16,6 +16,7 @@ import {
 } from "../../core/base/ids.js"
 import { backoffMs } from "../../core/env/waiting.js"
 import type { PartitionImage } from "../metadata/image.js"
+import { effectiveMinIsr } from "../../core/base/min-isr.js"
 
 /** The time, and the state of the brokers with replicas. */
 export interface ReplicaBrokers {
@@ -177,9 +178,9 @@ export class LeaderState {
     return this.#state.isr.includes(brokerId) || this.#proposed?.includes(brokerId) === true
   }
 
-  /** KIP-966: a topic cannot need more in-sync replicas than it has. */
   isUnderMinIsr(minInsyncReplicas: number): boolean {
-    return this.#state.isr.length < Math.min(minInsyncReplicas, this.#state.replicas.length)
+    const { isr, replicas, addingReplicas } = this.#state
+    return isr.length < effectiveMinIsr(minInsyncReplicas, replicas, addingReplicas)
   }
 
   /**

@@ -10,6 +10,7 @@ import type { TransactionCoordinator } from "../../broker/coordinator/transactio
 import { endReasons } from "../../broker/coordinator/transaction/transaction-shard.js"
 import type { LogCleaner } from "../../broker/storage/compaction/log-cleaner.js"
 import type { LogManager } from "../../broker/storage/log-manager.js"
+import { effectiveMinIsr } from "../../core/base/min-isr.js"
 
 export async function collectPartitions(
   samples: Samples,
@@ -38,7 +39,7 @@ export async function collectPartitions(
     const { isr, replicas: assigned, addingReplicas } = partition.state
     // Replicas that a reassignment adds are not in sync yet.
     if (assigned.some((id) => !isr.includes(id) && !addingReplicas.includes(id))) underReplicated++
-    const minIsr = Math.min(log.config.minInsyncReplicas, assigned.length)
+    const minIsr = effectiveMinIsr(log.config.minInsyncReplicas, assigned, addingReplicas)
     if (isr.length < minIsr) underMinIsr++
     if (isr.length === minIsr) atMinIsr++
   }

@@ -9,6 +9,7 @@ import type { MetadataRecord } from "../../../src/broker/metadata/records.js"
 
 interface State {
   replicas: readonly number[]
+  addingReplicas: readonly number[]
   isr: readonly number[]
   elr: readonly number[]
   leader: number
@@ -143,6 +144,7 @@ export class PartitionStates {
     }
     const state: State = {
       replicas: change.replicas ?? before.replicas,
+      addingReplicas: change.addingReplicas ?? before.addingReplicas,
       isr: change.isr ?? before.isr,
       elr: change.eligibleLeaderReplicas ?? before.elr,
       leader: change.leader === -2 ? before.leader : change.leader,
@@ -174,7 +176,7 @@ export class PartitionStates {
     if (change.leader !== -2) this.onLeader(change.topicId, change.partitionId, state.leaderEpoch, state.leader)
   }
 
-  #check(key: string, { replicas, isr, elr, leader }: State): void {
+  #check(key: string, { replicas, addingReplicas, isr, elr, leader }: State): void {
     const name = this.#show(key)
     if (new Set(replicas).size !== replicas.length)
       this.report(`L6: ${name}: a broker occurs twice in the replicas ${replicas.join()}`)
@@ -186,7 +188,7 @@ export class PartitionStates {
       this.report(
         `L6: ${name}: eligible leaders ${elr.join()} must be replicas that are not in sync; in sync ${isr.join()}, replicas ${replicas.join()}`,
       )
-    const enough = Math.min(replicas.length, this.rules.minInsyncReplicas(topicOf(key)))
+    const enough = Math.min(replicas.length - addingReplicas.length, this.rules.minInsyncReplicas(topicOf(key)))
     if (elr.length > 0 && isr.length >= enough)
       this.report(
         `L6: ${name}: eligible leaders ${elr.join()} must be removed when enough replicas are in sync: ${isr.join()}`,

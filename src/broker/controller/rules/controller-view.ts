@@ -24,6 +24,7 @@ import {
   replicaDirectory,
 } from "./partition-change.js"
 import type { PartitionIndex, Place } from "./partition-index.js"
+import { effectiveMinIsr } from "../../../core/base/min-isr.js"
 
 export const elrFeature = "eligible.leader.replicas.version"
 
@@ -144,8 +145,8 @@ export class ControllerView {
     if (copies(brokerId)) return false
     const appends = (id: BrokerId): boolean => copies(id) && this.takesRecords(id, replicaDirectory(partition, id))
     if (!this.stuck.has(brokerId) && rankOfTopic(place.topic) === ranks.producer && isr.some(appends)) return true
-    const enough = Math.min(this.settings(place.topic).minInsyncReplicas, partition.replicas.length)
-    return isr.filter(copies).length >= Math.max(1, enough)
+    const { minInsyncReplicas } = this.settings(place.topic)
+    return isr.filter(copies).length >= effectiveMinIsr(minInsyncReplicas, partition.replicas, partition.addingReplicas)
   }
 
   /** Cache: decisions visit the partitions of a topic one after the other. */

@@ -10,6 +10,7 @@ import { invariant } from "../../../core/base/assert.js"
 import type { BrokerId, Uuid } from "../../../core/base/ids.js"
 import type { PartitionImage } from "../../metadata/image.js"
 import type { ValueOf } from "../../metadata/records.js"
+import { effectiveMinIsr } from "../../../core/base/min-isr.js"
 
 /**
  * `online`: the leader stays if it can lead, otherwise the first replica with every committed record leads.
@@ -30,7 +31,7 @@ export interface PartitionRules {
   isDemoted(brokerId: BrokerId): boolean
   /** False: the replica is full or still stuck, so even a demoted one is a better leader. */
   takesRecords(brokerId: BrokerId, directoryId: Uuid | undefined): boolean
-  /** `min.insync.replicas`, or the number of replicas if that is smaller. */
+  /** `min.insync.replicas`, also if there are fewer replicas. */
   readonly minInsyncReplicas: number
   readonly elrEnabled: boolean
   /** The directory of a replica that no other source names. */
@@ -92,7 +93,7 @@ export function changePartition(
     // KIP-966: a member of the ELR has every committed record, so the election is clean.
     isr = [leader]
     // The minimum may have been lowered since: then the leader commits alone, and the others fall behind.
-    elr = isr.length >= minimum(members.replicas, rules) ? noBrokers : elr.filter((id) => id !== leader)
+    elr = isr.length >= minimum(members, rules) ? noBrokers : elr.filter((id) => id !== leader)
   }
   // Without eligible leaders, the last member stays in the ISR, because only the ISR says which brokers may lead.
   if (isr.length === 0 && !rules.elrEnabled) isr = lastMembers(before, members.replicas, target)
@@ -171,8 +172,8 @@ function lastMembers(
 const noBrokers: readonly BrokerId[] = []
 
 /** The number of in-sync replicas that a commit needs. */
-const minimum = (replicas: readonly BrokerId[], { minInsyncReplicas }: PartitionRules): number =>
-  Math.min(minInsyncReplicas, replicas.length)
+const minimum = ({ replicas, addingReplicas }: Membership, { minInsyncReplicas }: PartitionRules): number =>
+  effectiveMinIsr(minInsyncReplicas, replicas, addingReplicas)
 
 /**
  * KIP-966: while the ISR is below the minimum, the high watermark does not move, so a member that leaves then has every
@@ -180,11 +181,12 @@ const minimum = (replicas: readonly BrokerId[], { minInsyncReplicas }: Partition
  */
 function eligibleLeaders(
   before: PartitionImage,
-  { replicas, isr }: Membership,
+  members: Membership,
   { uncleanReplica, emptyReplica }: PartitionTarget,
   rules: PartitionRules,
 ): readonly BrokerId[] {
-  if (!rules.elrEnabled || isr.length >= minimum(replicas, rules)) return noBrokers
+  const { replicas, isr } = members
+  if (!rules.elrEnabled || isr.length >= minimum(members, rules)) return noBrokers
   const stays = (id: BrokerId): boolean =>
     !isr.includes(id) && id !== uncleanReplica && id !== emptyReplica && replicas.includes(id)
   const elr = before.elr.filter(stays)

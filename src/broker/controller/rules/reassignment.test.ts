@@ -114,6 +114,16 @@ test("a cancellation finds an eligible leader among the old replicas, if there i
   assert.equal(t.state("a"), "1@2 isr 1")
 })
 
+test("a new replica that falls behind is no eligible leader if the leader commits without it", () => {
+  const t = cluster([1], { minInsyncReplicas: 2 })
+  t.reassign("a", [1, 2, 3])
+  t.alterIsr("a", [1, 2])
+  t.alterIsr("a", [1])
+  assert.deepEqual(t.partition("a").elr, [])
+  t.fence(1)
+  assert.deepEqual([t.partition("a").leader, t.partition("a").elr], [-1, [1]])
+})
+
 const refused: readonly [what: string, replicas: number[], text: string][] = [
   ["to nobody", [], "The manual partition assignment includes an empty replica list."],
   ["to one broker twice", [1, 1], "The manual partition assignment includes the broker 1 more than once."],

@@ -16,6 +16,7 @@ import { ClientError } from "../../errors.js"
 import type { Admin } from "../admin.js"
 import type { QuorumDescription } from "../cluster.js"
 import { expectNoHiddenTopic, expectPermitted } from "./permissions.js"
+import { effectiveMinIsr } from "../../../core/base/min-isr.js"
 
 const machineSetting = "ottla.machine.id"
 /** Topics whose settings are requested at the same time. */
@@ -66,8 +67,7 @@ export async function readState(admin: Admin, { acceptHidden = false } = {}): Pr
             replicas,
             isr,
             complete: [...isr, ...eligibleLeaders],
-            // The number of in-sync replicas cannot exceed the number of replicas.
-            minIsr: Math.min(Number(minIsrs.get(topic.name) ?? 1), Math.max(1, replicas.length)),
+            minIsr: effectiveMinIsr(Number(minIsrs.get(topic.name) ?? 1), replicas, reassignment?.adding ?? []),
             wantedMinIsr: Number(minIsrs.get(topic.name) ?? 1),
             adding: reassignment?.adding ?? [],
             removing: reassignment?.removing ?? [],

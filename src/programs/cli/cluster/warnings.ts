@@ -70,9 +70,10 @@ export function tooFewReplicas({ partitions, brokers }: ClusterState): string[] 
   const isAtItsBest = (topic: string, replicas: number) =>
     [remoteMetadataTopic, shareStateTopic, transactionStateTopic].includes(topic) && replicas >= brokers.length
   const topics = new Map<string, string>()
-  for (const { topic, replicas, wantedMinIsr } of partitions)
-    if (replicas.length < wantedMinIsr && !isAtItsBest(topic, replicas.length))
-      topics.set(topic, `${topic} (${replicas.length} of ${wantedMinIsr})`)
+  for (const { topic, replicas, adding, wantedMinIsr } of partitions) {
+    const count = replicas.length - adding.length
+    if (count < wantedMinIsr && !isAtItsBest(topic, count)) topics.set(topic, `${topic} (${count} of ${wantedMinIsr})`)
+  }
   if (topics.size === 0) return []
   const names = topicList([...topics.values()])
   return [
@@ -82,7 +83,9 @@ export function tooFewReplicas({ partitions, brokers }: ClusterState): string[] 
 
 /** Producers stop whenever one of the brokers stops. */
 export function noneToSpare({ partitions }: ClusterState): string[] {
-  const hit = partitions.filter(({ replicas, wantedMinIsr }) => wantedMinIsr > 1 && replicas.length === wantedMinIsr)
+  const hit = partitions.filter(
+    ({ replicas, adding, wantedMinIsr }) => wantedMinIsr > 1 && replicas.length - adding.length === wantedMinIsr,
+  )
   if (hit.length === 0) return []
   const names = topicList([...new Set(hit.map(({ topic }) => topic))])
   return [

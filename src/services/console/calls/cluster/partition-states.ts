@@ -3,6 +3,7 @@ import type { PartitionState } from "../../../../client/admin/cluster-state.js"
 import { allows, answerMsMax, type TopicMetadata, withoutResult } from "../../../../client/admin/diagnosis/inquirer.js"
 import { nameOf } from "../../../../client/admin/routing.js"
 import type { UserClients } from "../../handler.js"
+import { effectiveMinIsr } from "../../../../core/base/min-isr.js"
 
 const setting = "min.insync.replicas"
 const options = { timeoutMs: answerMsMax }
@@ -39,7 +40,7 @@ export async function partitionStates(
         isr,
         // If the eligible leaders are unknown, the page must not propose a recovery that can lose records.
         complete: leader >= 0 ? isr : [...isr, ...(eligible.get(nameOf({ topic, partition })) ?? replicas)],
-        minIsr: Math.min(wantedMinIsr, Math.max(1, replicas.length)),
+        minIsr: effectiveMinIsr(wantedMinIsr, replicas, move?.adding ?? none),
         wantedMinIsr,
         adding: move?.adding ?? none,
         removing: move?.removing ?? none,

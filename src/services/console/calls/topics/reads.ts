@@ -5,6 +5,7 @@ import {
   allows,
   askAny,
   metadataOf,
+  quickAdmin,
   type TopicMetadata,
   withoutResult,
 } from "../../../../client/admin/diagnosis/inquirer.js"
@@ -16,6 +17,7 @@ import type { ListedTopic, TopicCalls } from "../../shared/topics.js"
 import { clusterAllows, isInternal } from "../brokers.js"
 import { logsOf } from "./logs.js"
 import { protocolText } from "./settings.js"
+import { effectiveMinIsr } from "../../../../core/base/min-isr.js"
 
 type Partition = TopicMetadata["partitions"][number]
 
@@ -68,11 +70,28 @@ const numberOf = (text: string | null): number | null => (text === null ? null :
 export const sumOf = (values: readonly (number | null)[]): number | null =>
   values.reduce((sum, each) => (sum === null || each === null ? null : sum + each), 0)
 
+/** Returns the minimum of each partition. It asks for reassignments only if a partition seems to be below it. */
+async function minIsrsOf(
+  clients: UserClients,
+  topic: string,
+  partitions: readonly Partition[],
+  wanted: number,
+): Promise<(partition: Partition) => number> {
+  const adding = new Map<number, readonly number[]>()
+  const minIsrOf = ({ replicaNodes, partitionIndex }: Partition): number =>
+    effectiveMinIsr(wanted, replicaNodes, adding.get(partitionIndex) ?? [])
+  const seemsBelow = partitions.some((each) => each.leaderId >= 0 && each.isrNodes.length < minIsrOf(each))
+  if (seemsBelow && (await clusterAllows(clients, "describe")))
+    for (const move of (await quickAdmin(clients).listPartitionReassignments().catch(withoutResult)) ?? [])
+      if (move.topic === topic) adding.set(move.partition, move.adding)
+  return minIsrOf
+}
+
 function problemsOf({ leaderId, replicaNodes, isrNodes, offlineReplicas }: Partition, inSyncMin: number): string[] {
   if (leaderId < 0) return ["no leader"]
   const late = replicaNodes.filter((id) => !isrNodes.includes(id) && !offlineReplicas.includes(id))
   return [
-    isrNodes.length < Math.min(inSyncMin, replicaNodes.length) && "below min.insync.replicas",
+    isrNodes.length < inSyncMin && "below min.insync.replicas",
     offlineReplicas.length > 0 && `offline: ${offlineReplicas.join(", ")}`,
     late.length > 0 && `not in sync: ${late.join(", ")}`,
     leaderId !== replicaNodes[0] && "not the preferred leader",
@@ -138,14 +157,15 @@ export const readHandlers: Handlers<Pick<TopicCalls, `topics.${"list" | "usage" 
         logsOf(clients, topics),
         settingsOf(clients, topics, ["min.insync.replicas"]),
       ])
-      const inSyncMin = Number(setting(name, "min.insync.replicas"))
-      const rows = (topics[0]?.partitions ?? []).map((each) => ({
+      const partitions = topics[0]?.partitions ?? []
+      const minIsrOf = await minIsrsOf(clients, name, partitions, Number(setting(name, "min.insync.replicas")))
+      const rows = partitions.map((each) => ({
         partition: each.partitionIndex,
         leader: each.leaderId < 0 ? null : each.leaderId,
         replicas: each.replicaNodes,
         isr: each.isrNodes,
         ...logOf(name, each),
-        problems: problemsOf(each, inSyncMin),
+        problems: problemsOf(each, minIsrOf(each)),
       }))
       return { rows: rows.sort((a, b) => a.partition - b.partition), gaps }
     },
