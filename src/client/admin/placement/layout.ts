@@ -1,6 +1,6 @@
 /** Holds the placement of replicas while a plan changes it, with the counts and rules that all its steps use. */
 import type { BrokerId } from "../../../core/base/ids.js"
-import type { ClusterState, PartitionState } from "../cluster-state.js"
+import type { BrokerState, ClusterState, PartitionState } from "../cluster-state.js"
 import { nameOf } from "./read-state.js"
 import { partitionBytes, type Usage } from "./usage.js"
 
@@ -9,8 +9,9 @@ export const replicaOverheadBytes = 16 * 2 ** 20
 /**
  * Free parts of a disk. A replica that must move may fill a disk up to `needed`, and one that could stay up to `spare`.
  * Below `nearlyFull`, replicas leave until `spare` is free. The gap between these two keeps them from moving back.
+ * A move in progress is cancelled if it would leave less than `least`.
  */
-export const freeShares = { needed: 0.1, nearlyFull: 0.15, spare: 0.2 } as const
+export const freeShares = { least: 0.05, needed: 0.1, nearlyFull: 0.15, spare: 0.2 } as const
 /** A replica is small if it is below `replicaOverheadBytes` and below this part of the disk. */
 const smallShare = 0.001
 /** The conflict of two replicas on one machine. It is larger than any number of conflicts in a rack. */
@@ -52,20 +53,32 @@ export interface Partition {
 export const target = ({ replicas, removing }: PartitionState): readonly BrokerId[] =>
   replicas.filter((id) => !removing.includes(id))
 
+/** Returns the disk of each broker. Brokers of one machine that report the same size share one. */
+export function disksOf(brokers: readonly BrokerState[], usage: Usage): Map<BrokerId, Disk> {
+  const shared = new Map<string, Disk>()
+  return new Map(
+    brokers.map(({ id, machine }) => {
+      const { totalBytes = Infinity, usableBytes = Infinity } = usage.get(id) ?? {}
+      const key = `${machine}/${totalBytes}`
+      const disk = shared.get(key) ?? { totalBytes, usableBytes }
+      disk.usableBytes = Math.min(disk.usableBytes, usableBytes)
+      shared.set(key, disk)
+      return [id, disk]
+    }),
+  )
+}
+
 export class Layout {
   /** Those that are registered. */
   readonly brokers: readonly Broker[]
   readonly topics = new Map<string, Topic>()
 
   constructor(state: ClusterState, usage: Usage, mayHold: (id: BrokerId) => boolean) {
-    const disks = new Map<string, Disk>()
+    const disks = disksOf(state.brokers, usage)
     this.brokers = state.brokers
       .map(({ id, rack, machine, fenced }): Broker => {
-        const { totalBytes = Infinity, usableBytes = Infinity, isCordoned = false } = usage.get(id) ?? {}
-        const key = `${machine}/${totalBytes}`
-        if (!disks.has(key)) disks.set(key, { totalBytes, usableBytes })
-        const isOpen = !fenced && !isCordoned && mayHold(id)
-        return { ...absent(id), rack, machine, isRunning: !fenced, isOpen, disk: disks.get(key)! }
+        const isOpen = !fenced && !usage.get(id)?.isCordoned && mayHold(id)
+        return { ...absent(id), rack, machine, isRunning: !fenced, isOpen, disk: disks.get(id)! }
       })
       .sort((a, b) => a.id - b.id)
     const byId = new Map(this.brokers.map((broker) => [broker.id, broker]))
@@ -79,6 +92,12 @@ export class Layout {
       const partition: Partition = { state: each, topic, bytes, weight, before, replicas: [...before] }
       topic.push(partition)
       for (const broker of before) enter(broker, partition)
+      // The free space is that after the move in progress.
+      for (const id of each.replicas) {
+        const isLeaving = each.removing.includes(id)
+        if (isLeaving || each.adding.includes(id))
+          byId.get(id)!.disk.usableBytes += partitionBytes(usage, nameOf(each), [id]) - (isLeaving ? 0 : bytes)
+      }
     }
   }
 }
@@ -131,12 +150,14 @@ export function conflicts(partition: Partition, broker: Broker, except: Broker |
 export const keepsFree = ({ totalBytes, usableBytes }: Disk, share: number, bytes = 0): boolean =>
   totalBytes === Infinity || usableBytes - bytes >= totalBytes * share
 
-export const isSmall = ({ bytes }: Partition, { totalBytes }: Disk): boolean =>
+export const isSmall = ({ bytes }: Pick<Partition, "bytes">, { totalBytes }: Disk): boolean =>
   bytes < Math.min(replicaOverheadBytes, totalBytes * smallShare)
 
-/** For a replica that must move. */
-export const hasRoom = ({ disk }: Broker, partition: Partition): boolean =>
-  isSmall(partition, disk) || keepsFree(disk, freeShares.needed, partition.bytes)
+/** For a replica that must move. The layout has already removed the replicas `leaving`, but their disks have not. */
+export function hasRoom({ disk }: Broker, partition: Partition, leaving: readonly Broker[] = []): boolean {
+  const copies = 1 + leaving.filter((each) => each.disk === disk).length
+  return keepsFree(disk, freeShares.needed, copies * partition.bytes)
+}
 
 /** Small replicas also move between two disks without spare room, as in a cluster on one laptop. */
 const hasSpareRoom = (partition: Partition, from: Disk, to: Disk): boolean =>

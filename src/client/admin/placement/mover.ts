@@ -2,6 +2,7 @@
  * Carries out moves of replicas: passes them to the controller a few at a time, throttles them, and reports progress.
  *
  * It keeps no state of its own. The cluster completes the moves that have begun, and a later call waits for these too.
+ * A move starts only if the disks have room for it and for all moves in progress. It is cancelled if that room is lost.
  */
 import { bytesText, durationText } from "../../../core/base/format.js"
 import type { BrokerId } from "../../../core/base/ids.js"
@@ -10,12 +11,13 @@ import { pause } from "../../../core/env/waiting.js"
 import type { Admin } from "../admin.js"
 import type { ClusterState } from "../cluster-state.js"
 import { some } from "../diagnosis/health.js"
-import { target } from "./layout.js"
+import { freeShares, target } from "./layout.js"
 import type { Move } from "./plan.js"
 import { nameOf } from "./read-state.js"
 import { reassignAll } from "./reassign.js"
 import { clearThrottles, setThrottles, throttledTopics } from "./throttles.js"
 import { partitionBytes, readUsage, type Usage } from "./usage.js"
+import { Room, transferOf } from "./room.js"
 
 /** Time between two requests for the moves in progress. */
 const lookIntervalMs = 500
@@ -33,6 +35,8 @@ export interface MoveProgress {
   readonly stalledMs: number
   /** Names of the partitions whose move has begun. */
   readonly moving: readonly string[]
+  /** Why no move can start. It is given only while none is in progress. */
+  readonly obstacle: string | undefined
 }
 
 export interface MoveOptions {
@@ -40,14 +44,18 @@ export interface MoveOptions {
   readonly concurrency: number
   /** The call ends when `stalledMs` exceeds this. */
   readonly stuckMs: number
+  /** The call ends when no move has found room for this time. The files of old replicas are deleted with a delay. */
+  readonly roomWaitMs: number
   /** Bytes per second into and out of each broker. Undefined: the settings for throttles are left as they are. */
   readonly throttle: number | undefined
   readonly signal: AbortSignal | undefined
   report(progress: MoveProgress): void
+  /** Called before moves are cancelled. The text names them and the reason. */
+  onCancel(text: string): void
 }
 
 export interface MoveResult {
-  readonly end: "done" | "stuck" | "stopped"
+  readonly end: "done" | "stuck" | "stopped" | "cancelled"
   readonly progress: MoveProgress
 }
 
@@ -67,7 +75,7 @@ export function copiesOf(state: ClusterState, moves: readonly Move[], isWanted: 
     const isMoving = each.adding.length + each.removing.length > 0
     if (move === undefined && !isMoving) continue
     const { topic, partition } = each
-    const from = each.replicas.filter((id) => !each.adding.includes(id))
+    const { from } = transferOf(each)
     const copy = { topic, partition, replicas: target(each), before: from, from, hasBegun: true }
     if (move !== undefined) fresh.push({ ...move, from, hasBegun: false })
     else if (isWanted(copy)) begun.push(copy)
@@ -79,11 +87,12 @@ export function copiesOf(state: ClusterState, moves: readonly Move[], isWanted: 
 export async function moveReplicas(
   admin: Admin,
   env: Pick<Env, "clock" | "timers">,
+  state: ClusterState,
   copies: readonly Copy[],
   options: MoveOptions,
 ): Promise<MoveResult> {
   try {
-    return await moveAll(admin, env, copies, options)
+    return await moveAll(admin, env, state, copies, options)
   } finally {
     // The topics are looked up, so that the throttle of a call that was killed is removed too.
     if (options.throttle !== undefined) await clearThrottles(admin, await throttledTopics(admin))
@@ -93,14 +102,18 @@ export async function moveReplicas(
 async function moveAll(
   admin: Admin,
   { clock, timers }: Pick<Env, "clock" | "timers">,
+  { brokers, partitions }: ClusterState,
   copies: readonly Copy[],
-  { concurrency, stuckMs, throttle, signal, report }: MoveOptions,
+  { concurrency, stuckMs, roomWaitMs, throttle, signal, report, onCancel }: MoveOptions,
 ): Promise<MoveResult> {
-  const waiting = copies.filter(({ hasBegun }) => !hasBegun)
+  const waiting = new Set(copies.filter(({ hasBegun }) => !hasBegun))
   let moving = copies.filter(({ hasBegun }) => hasBegun)
   const moved = new Set<Copy>()
   const beganMs = clock.monotonicMs()
-  const first = bytesOf(copies, moved, await readUsage(admin))
+  let usage = await readUsage(admin)
+  let room = new Room(brokers, usage, partitions)
+  let obstacle: string | undefined
+  const first = bytesOf(copies, moved, usage)
   let bytes = first
   let leastMissingBytes = Number.POSITIVE_INFINITY
   let measuredMs = beganMs
@@ -112,35 +125,78 @@ async function moveAll(
     bytesPerSecond: (Math.max(0, bytes.copiedBytes - first.copiedBytes) * 1000) / Math.max(1, measuredMs - beganMs),
     stalledMs: Math.max(0, measuredMs - progressMs),
     moving: moving.map(nameOf),
+    obstacle,
   })
-  for (let isFirst = true; waiting.length + moving.length > 0; isFirst = false) {
+  for (let isFirst = true; waiting.size + moving.length > 0; isFirst = false) {
     if (signal?.aborted) return { end: "stopped", progress: progress() }
-    const next = waiting.splice(0, Math.max(0, concurrency - moving.length))
+    const next = takeFitting(waiting, room, concurrency - moving.length)
     moving.push(...next)
-    if (throttle !== undefined && (isFirst || next.length > 0)) await setThrottles(admin, moving, throttle)
+    obstacle = moving.length === 0 ? obstacleOf([...waiting][0]!, room) : undefined
+    if (obstacle !== undefined && measuredMs - progressMs > roomWaitMs) return { end: "stuck", progress: progress() }
+    if (throttle !== undefined && moving.length > 0 && (isFirst || next.length > 0))
+      await setThrottles(admin, moving, throttle)
     if (next.length > 0) await reassignAll(admin, next)
     await pause(timers, lookIntervalMs, signal)
 
-    const underWay = new Set((await admin.listPartitionReassignments()).map(nameOf))
+    const running = await admin.listPartitionReassignments()
+    const underWay = new Set(running.map(nameOf))
     const nowMs = clock.monotonicMs()
     const ended = moving.filter((each) => !underWay.has(nameOf(each)))
     for (const each of ended) moved.add(each)
     moving = moving.filter((each) => !moved.has(each))
     if (ended.length + next.length > 0) leastMissingBytes = Number.POSITIVE_INFINITY
     if (ended.length > 0) progressMs = nowMs
-    if (moving.length === 0 || nowMs - measuredMs < Math.min(measureIntervalMs, stuckMs)) continue
+    if (waiting.size + moving.length === 0 || nowMs - measuredMs < Math.min(measureIntervalMs, stuckMs)) continue
 
-    const usage = await readUsage(admin)
+    usage = await readUsage(admin)
+    room = new Room(brokers, usage, running)
     bytes = bytesOf(copies, moved, usage)
     measuredMs = nowMs
+    const cancelled = await cancelOverflow(admin, new Room(brokers, usage, []), moving, onCancel)
+    moving = moving.filter((each) => !cancelled.includes(each))
+    if (cancelled.length > 0) return { end: "cancelled", progress: progress() }
     // Copied bytes alone are no progress, because a partition can grow faster than it is copied.
     const arriving = bytesOf(moving, moved, usage)
     const missingBytes = arriving.totalBytes - arriving.copiedBytes
     if (missingBytes < leastMissingBytes) [leastMissingBytes, progressMs] = [missingBytes, nowMs]
     if (nowMs - progressMs > stuckMs) return { end: "stuck", progress: progress() }
-    report(progress())
+    if (moving.length > 0 || obstacle !== undefined) report(progress())
   }
   return { end: "done", progress: progress() }
+}
+
+/** Removes up to `count` moves that have room from `waiting`, and reserves that room. */
+function takeFitting(waiting: Set<Copy>, room: Room, count: number): Copy[] {
+  const taken: Copy[] = []
+  for (const copy of waiting) {
+    if (taken.length >= count) break
+    if (room.silentBrokers(copy).length > 0 || !room.tryReserve(copy)) continue
+    waiting.delete(copy)
+    taken.push(copy)
+  }
+  return taken
+}
+
+function obstacleOf(copy: Copy, room: Room): string {
+  const reason = room.shortage([copy]) ?? `the disks of broker ${room.silentBrokers(copy).join(", ")} cannot be read`
+  return `${nameOf(copy)} cannot start, because ${reason}`
+}
+
+/** Cancels the moves that would fill a disk, and returns them. Earlier moves get the room first. */
+async function cancelOverflow(
+  admin: Admin,
+  room: Room,
+  moving: readonly Copy[],
+  onCancel: MoveOptions["onCancel"],
+): Promise<Copy[]> {
+  const overflow = moving.filter((copy) => !room.tryReserve(copy, freeShares.least))
+  if (overflow.length === 0) return overflow
+  onCancel(`${some(overflow.length, "move")} (${firstOf(overflow.map(nameOf))}), because ${room.shortage(overflow)}`)
+  await reassignAll(
+    admin,
+    overflow.map(({ topic, partition }) => ({ topic, partition, replicas: null })),
+  )
+  return overflow
 }
 
 /** Sums the sizes of all new replicas, as they will be and as they are. */
@@ -165,11 +221,11 @@ function bytesOf(
 
 /** 45 %, 1.2 GB of 2.7 GB, 50 MB/s, 30 s left; 3 of 12 partitions; in progress: orders-3, orders-4 */
 export function progressText(progress: MoveProgress): string {
-  const { copiedBytes, totalBytes, bytesPerSecond, movedPartitions, totalPartitions, moving } = progress
+  const { copiedBytes, totalBytes, bytesPerSecond, movedPartitions, totalPartitions, moving, obstacle } = progress
   const percent = totalBytes === 0 ? 100 : Math.floor((copiedBytes * 100) / totalBytes)
   const left = bytesPerSecond < 1 ? "" : `, ${durationText(((totalBytes - copiedBytes) * 1000) / bytesPerSecond)} left`
   const bytes = `${bytesText(copiedBytes)} of ${bytesText(totalBytes)}, ${bytesText(bytesPerSecond)}/s`
-  return `${percent} %, ${bytes}${left}; ${movedPartitions} of ${some(totalPartitions, "partition")}; in progress: ${firstOf(moving)}`
+  return `${percent} %, ${bytes}${left}; ${movedPartitions} of ${some(totalPartitions, "partition")}; ${obstacle ?? `in progress: ${firstOf(moving)}`}`
 }
 
 export const firstOf = (names: readonly string[]): string =>

@@ -239,6 +239,43 @@ test("an impossible goal is refused with the reason", () => {
   )
 })
 
+/** Disks of 100 GiB. A replica that is being added has no bytes yet. */
+const smallDisks = (state: ClusterState, bytes: number, freeGiB: readonly number[]): Usage =>
+  new Map(
+    state.brokers.map(({ id }, index) => {
+      const held = state.partitions.filter((each) => each.replicas.includes(id) && !each.adding.includes(id))
+      const replicas = new Map(held.map((each) => [nameOf(each), bytes]))
+      return [id, { replicas, totalBytes: 100 * GiB, usableBytes: freeGiB[index]! * GiB, isCordoned: false }]
+    }),
+  )
+const drainFirst: Goal = { kind: "drain", broker: 1 }
+
+test("a plan that does not fit is refused with the missing bytes, also if each replica is small", () => {
+  for (const count of [4, 400]) {
+    const state = cluster({ brokers: brokersOf(1, 2), partitions: topicOn("t", count, [1], 1) })
+    const usage = (freeGiB: number) => smallDisks(state, (4 * GiB) / count, [50, freeGiB])
+    for (const goal of [drainFirst, { kind: "topic", topic: "t", factor: 2 } as const]) {
+      assert.match(refusal(state, goal, usage(12)), /does not fit.*missing: 2.1\d? GB on broker 2 /)
+      assert.equal(refusal(state, goal, usage(15)), "possible")
+    }
+  }
+})
+
+test("a plan leaves the room that moves in progress need", () => {
+  const state = cluster({ partitions: [partition(0, [1]), partition(1, [3, 2], { isr: [3], adding: [2] })] })
+  const usage = (freeGiB: number) => smallDisks(state, 10 * GiB, [50, 25, freeGiB])
+  assert.match(refusal(state, drainFirst, usage(15)), /does not fit/)
+  assert.deepEqual(planned(state, drainFirst, usage(25)).moves[0]!.replicas, [3])
+})
+
+test("a move within one disk needs room for a second copy, and the next move uses that room again", () => {
+  const brokers = [1, 2].map((id) => broker(id, { machine: "m" }))
+  const state = cluster({ brokers, partitions: topicOn("t", 6, [1], 1) })
+  const usage = (freeGiB: number) => smallDisks(state, 10 * GiB, [freeGiB, freeGiB])
+  assert.match(refusal(state, drainFirst, usage(18)), /missing: 2.1\d? GB on broker 1\/2 /)
+  assert.equal(planned(state, drainFirst, usage(20)).copies, 6)
+})
+
 function randomCluster(random: SeededRandom, isPlain: boolean): ClusterState {
   const [machines, racks] = [4 + random.int(4), isPlain ? 1 : 1 + random.int(3)]
   const brokers = range(machines + (isPlain ? 0 : random.int(machines))).map((id) =>

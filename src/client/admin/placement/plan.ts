@@ -16,6 +16,7 @@ import {
   conflicts,
   countOn,
   hasRoom,
+  isSmall,
   Layout,
   type Partition,
   replace,
@@ -24,6 +25,7 @@ import {
 import { nameOf } from "./read-state.js"
 import { relieveDisks } from "./relieve-disks.js"
 import type { Usage } from "./usage.js"
+import { fitMoves } from "./room.js"
 
 export type Goal =
   /** Bytes are evened only if the load of a broker differs from the mean by more than the part `tolerance`. */
@@ -80,7 +82,10 @@ export function planMoves(state: ClusterState, usage: Usage, goal: Goal): Plan {
   }
   const replaced = new Set(partitions.filter(isChanged))
   evenLeaders(brokers, topics, (partition) => movesOthers || replaced.has(partition))
-  return { moves: partitions.filter(isChanged).map(moveOf) }
+  const { fitting, refusal: noRoom } = fitMoves(state, usage, partitions.filter(isChanged).map(moveOf))
+  // A part of a balance or of a repair is useful too.
+  const needsAll = goal.kind === "drain" || goal.kind === "topic"
+  return needsAll && noRoom !== undefined ? { impossible: noRoom } : { moves: fitting }
 }
 
 function refusalOf({ brokers, topics }: Layout, goal: Goal): string | undefined {
@@ -119,8 +124,10 @@ function fit(
   while (replicas.length < count) {
     const possible = brokers.filter((each) => each.isOpen && conflicts(partition, each, undefined) < sameMachine)
     const to = best(possible, (each) => [
-      Number(!hasRoom(each, partition)),
+      // For a small replica, another rack matters more than room.
+      Number(!hasRoom(each, partition, leaving) && !isSmall(partition, each.disk)),
       conflicts(partition, each, undefined),
+      Number(!hasRoom(each, partition, leaving)),
       countOn(each, topic),
       each.load,
     ])
@@ -137,12 +144,16 @@ function replaceLost(partition: Partition, brokers: readonly Broker[], mayHold: 
   if (state.leader < 0) return
   for (const lost of replicas.filter(({ id }) => !mayHold(id))) {
     const possible = brokers.filter(
-      (each) => each.isOpen && conflicts(partition, each, lost) < sameMachine && hasRoom(each, partition),
+      (each) =>
+        each.isOpen &&
+        conflicts(partition, each, lost) < sameMachine &&
+        (state.isr.includes(each.id) || hasRoom(each, partition) || isSmall(partition, each.disk)),
     )
     const to = best(possible, (each) => [
       conflicts(partition, each, lost),
       // It was to be replaced by the lost one, and still has the records.
       Number(!state.isr.includes(each.id)),
+      Number(!hasRoom(each, partition)),
       countOn(each, topic),
       each.load,
     ])

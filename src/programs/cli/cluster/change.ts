@@ -17,6 +17,7 @@ import { freeShares, keepsFree, target } from "../../../client/admin/placement/l
 import { type Goal, type Move, planMoves } from "../../../client/admin/placement/plan.js"
 import { readUsage } from "../../../client/admin/placement/usage.js"
 import type { Session, CommandResult } from "./session.js"
+import { fitMoves } from "../../../client/admin/placement/room.js"
 
 export async function balance(
   session: Session,
@@ -88,6 +89,8 @@ export async function reassign(session: Session, flags: ReassignFlags): Promise<
     const names = new Set(wanted.map(nameOf))
     isNamed = (partition) => names.has(nameOf(partition))
     moves = movesOfFile(state, flags.plan, wanted)
+    const { refusal } = fitMoves(state, await readUsage(session.admin), moves)
+    if (refusal !== undefined) throw new CommandError(refusal)
   } else {
     if (flags.topic === undefined) throw new UsageError("--to needs --topic")
     if (!state.partitions.some(({ topic }) => topic === flags.topic))

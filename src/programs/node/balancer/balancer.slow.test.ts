@@ -3,7 +3,7 @@ import { test } from "node:test"
 import type { Admin } from "../../../client/admin/admin.js"
 import { readState } from "../../../client/admin/placement/read-state.js"
 import { ClientCore } from "../../../client/core.js"
-import { drain } from "../../cli/cluster/change.js"
+import { drain, reassign } from "../../cli/cluster/change.js"
 import { health } from "../../cli/cluster/queries.js"
 import { type ClusterWorld, inClusterWorld } from "../fixtures/cluster-world.js"
 import { loadBalancer } from "../parts/balancer.js"
@@ -173,6 +173,33 @@ test("replicas leave a nearly full disk even if it is cordoned, and the next pla
     await site.says(/the balancer moves 3 partitions, because the disk of broker 2 is nearly full/)
     await site.says(/the balancer waits until the files of moved replicas are deleted/)
     assert.deepEqual(await site.counts(), [4, 0, 4, 4])
+  })
+})
+
+test("the balancer cancels a move whose target has lost its room, and does not start it again", async () => {
+  await inSite(async (site, t) => {
+    await site.fill()
+    await site.start(4)
+    await site.says(/the balancer moves/)
+    const { disk } = t.of(4).machine
+    disk.options.capacityBytes = disk.usedBytes + partitionBytes / 2
+    await site.says(/the balancer has nothing to move/)
+    assert.ok(t.hasLogged(/warn the balancer cancels \d moves? .*disk space is missing: .* on broker 4/))
+    assert.deepEqual(await site.counts(), [4, 4, 4, 0])
+  })
+})
+
+test("a command does not report a move as done that someone else has cancelled", async () => {
+  await inSite(async (site, t) => {
+    await site.fill()
+    await site.start(4)
+    const session = { admin: site.admin, env: t.clients.env, say() {} }
+    const flags = { dryRun: false, concurrency: 4, timeout: 60, cancel: false, list: false }
+    const moving = reassign(session, { ...flags, topic: "t", replicationFactor: 4 })
+    const refused = assert.rejects(moving, /has undone the move of t-/)
+    await t.passTime(8000)
+    await reassign(session, { ...flags, cancel: true })
+    await refused
   })
 })
 

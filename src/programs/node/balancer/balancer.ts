@@ -64,6 +64,8 @@ export class Balancer {
   #plannedMs = Number.NEGATIVE_INFINITY
   /** Until then, a disk still has the files of the replicas that have left it. */
   #freedMs = Number.NEGATIVE_INFINITY
+  /** The last plan was for a nearly full disk, so the next one waits for `#freedMs`. */
+  #awaitsSpace = false
   #round: AbortController | undefined
   #own: OwnMoves = new Map()
   #failures = 0
@@ -122,7 +124,8 @@ export class Balancer {
     if (obstacle?.awaited !== undefined) return this.#withAdmin((admin, signal) => this.#await(admin, obstacle, signal))
     if (obstacle?.isActivity) this.#disturb("replicas were catching up")
     if (obstacle !== undefined) return this.#report(obstacle)
-    if (nowMs < this.#freedMs) return this.#report({ text: "waits until the files of moved replicas are deleted" })
+    if (this.#awaitsSpace && nowMs < this.#freedMs)
+      return this.#report({ text: "waits until the files of moved replicas are deleted" })
     const leftMs = this.#disturbance.atMs + delayMs - nowMs
     if (leftMs <= 0) return this.#withAdmin((admin, signal) => this.#plan(admin, signal))
     // The warning stays while the attempts fail.
@@ -160,7 +163,7 @@ export class Balancer {
 
   /** Makes one plan and carries it out. */
   async #plan(admin: Admin, signal: AbortSignal): Promise<void> {
-    const { env, settings } = this.options
+    const { env } = this.options
     const usage = await readUsage(admin)
     if (signal.aborted) return
     const state = this.#state()
@@ -169,19 +172,17 @@ export class Balancer {
       this.#plannedMs = env.clock.monotonicMs()
       return this.#report(work)
     }
-    const { moves, reason, freesSpace } = work
+    const { moves, reason, freesSpace = false } = work
+    this.#awaitsSpace = freesSpace
+    if (freesSpace && env.clock.monotonicMs() < this.#freedMs) return
     this.#own = new Map(moves.map((move) => [nameOf(move), move.replicas]))
     const text = `moves ${some(moves.length, "partition")}, because ${reason}`
-    try {
-      await this.#move(
-        admin,
-        copiesOf(state, moves, () => false),
-        text,
-        signal,
-      )
-    } finally {
-      if (freesSpace) this.#freedMs = env.clock.monotonicMs() + (settings()?.removalMs ?? 0) + measuredWithinMs
-    }
+    await this.#move(
+      admin,
+      copiesOf(state, moves, () => false),
+      text,
+      signal,
+    )
     if (signal.aborted) return
     await admin.electLeaders(moves)
     this.#report({ text: `has moved ${some(moves.length, "partition")}` })
@@ -199,16 +200,22 @@ export class Balancer {
   }
 
   async #move(admin: Admin, copies: readonly Copy[], text: string, signal: AbortSignal): Promise<void> {
-    const { env, image } = this.options
+    const { env, image, settings } = this.options
+    const freedWithinMs = (settings()?.removalMs ?? 0) + measuredWithinMs
     this.#report({ text })
-    await moveReplicas(admin, env, copies, {
+    const { end, progress } = await moveReplicas(admin, env, this.#state(), copies, {
       concurrency: movesPerBroker * image().brokers.size,
       stuckMs: Number.POSITIVE_INFINITY,
+      roomWaitMs: freedWithinMs,
       // The brokers apply the balancer's rate to each new replica.
       throttle: undefined,
       signal,
       report: (now) => this.#report({ ...(now.stalledMs > stuckMs ? stuck : { text }), figures: progressText(now) }),
+      onCancel: (moves) => env.log.log("warn", `the balancer cancels ${moves}`),
+    }).finally(() => {
+      this.#freedMs = env.clock.monotonicMs() + freedWithinMs
     })
+    if (end === "stuck" || end === "cancelled") this.#disturb(progress.obstacle ?? "a disk has run out of room")
   }
 
   /** Not even a defect stops the broker, because the next broker would take over and stop too. */
