@@ -67,7 +67,7 @@ export function evenTopic(brokers: readonly Broker[], topic: Topic): boolean {
 }
 
 /** Evens the loads of the brokers, and keeps the numbers of each topic even. */
-export function evenLoads(brokers: readonly Broker[], tolerance = loadToleranceStart): boolean {
+export function evenLoads(brokers: readonly Broker[], tolerance = loadToleranceStart, noiseBytes = 0): boolean {
   const open = brokers.filter(({ isOpen }) => isOpen)
   const mean = open.reduce((sum, { load }) => sum + load, 0) / open.length
   const isOutside = ({ load }: Broker, part: number) => Math.abs(load - mean) > mean * part
@@ -75,12 +75,18 @@ export function evenLoads(brokers: readonly Broker[], tolerance = loadToleranceS
   const differs = (from: Broker, to: Broker) =>
     from.load - to.load > mean * loadToleranceEnd &&
     (isOutside(from, loadToleranceEnd) || isOutside(to, loadToleranceEnd))
-  return repeatForPairs(open, (a, b) => a.load - b.load, differs, shiftLoad)
+  return repeatForPairs(
+    open,
+    (a, b) => a.load - b.load,
+    differs,
+    (from, to) => shiftLoad(from, to, noiseBytes),
+  )
 }
 
 /** Moves one replica, or exchanges two of one topic, so that the loads come closest to each other. */
-function shiftLoad(from: Broker, to: Broker): boolean {
+function shiftLoad(from: Broker, to: Broker, noiseBytes: number): boolean {
   const gap = from.load - to.load
+  const evensCounts = replicaCount(from) - replicaCount(to) >= 2
   let found: { going: Partition; coming: Partition | undefined } | undefined
   let foundGain = 0
   for (const topic of from.replicas.keys()) {
@@ -91,6 +97,8 @@ function shiftLoad(from: Broker, to: Broker): boolean {
       const shifted = going.weight - (coming?.weight ?? 0)
       // An exchange of nearly equal replicas copies much and changes little.
       if (shifted < going.weight / 2) continue
+      // The numbers of replicas do not change with the traffic, so a new broker also gets small topics.
+      if (Math.min(shifted, gap - shifted) < noiseBytes && (isExchange || !evensCounts)) continue
       const gain = (gap - Math.abs(gap - 2 * shifted)) / (isExchange ? 2 : 1)
       if (gain <= foundGain) continue
       found = { going, coming }
@@ -101,6 +109,12 @@ function shiftLoad(from: Broker, to: Broker): boolean {
   replace(found.going, from, to)
   if (found.coming !== undefined) replace(found.coming, to, from)
   return true
+}
+
+function replicaCount({ replicas }: Broker): number {
+  let count = 0
+  for (const { size } of replicas.values()) count += size
+  return count
 }
 
 const movable = (topic: Topic, from: Broker, to: Broker): Partition[] =>

@@ -28,8 +28,11 @@ import type { Usage } from "./usage.js"
 import { fitMoves } from "./room.js"
 
 export type Goal =
-  /** Bytes are evened only if the load of a broker differs from the mean by more than the part `tolerance`. */
-  | { readonly kind: "balance"; readonly tolerance?: number }
+  /**
+   * Bytes are evened only if the load of a broker differs from the mean by more than the part `tolerance`. A step that
+   * gains less than `noiseBytes` is made only if it evens the numbers of replicas too.
+   */
+  | { readonly kind: "balance"; readonly tolerance?: number; readonly noiseBytes?: number }
   /** Moves the replicas of this broker, and no others. */
   | { readonly kind: "drain"; readonly broker: BrokerId }
   /** Replaces the replicas of these brokers wherever that is possible, and moves no others. */
@@ -78,7 +81,7 @@ export function planMoves(state: ClusterState, usage: Usage, goal: Goal): Plan {
       hasChanged = evenTopicWithoutCopies(brokers, topic) || hasChanged
       if (movesOthers) hasChanged = evenTopic(brokers, topic) || hasChanged
     }
-    if (goal.kind === "balance" && !hasChanged) hasChanged = evenLoads(brokers, goal.tolerance)
+    if (goal.kind === "balance" && !hasChanged) hasChanged = evenLoads(brokers, goal.tolerance, goal.noiseBytes)
   }
   const replaced = new Set(partitions.filter(isChanged))
   evenLeaders(brokers, topics, (partition) => movesOthers || replaced.has(partition))

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import type { ClusterState } from "../../../client/admin/cluster-state.js"
+import type { ClusterState, PartitionState } from "../../../client/admin/cluster-state.js"
 import { broker, cluster, partition } from "../../cli/cluster/fixtures/states.js"
 import { obstacleOf, workOf } from "./rules.js"
 
@@ -62,4 +62,27 @@ test("what cannot be repaired is reported with its cause", () => {
   assert.match(work(full, { 4: 15 }), /^cannot replace broker 3 in 1 partition, because no other broker can take/)
   const alone = cluster({ brokers, partitions: [partition(0, [3, 1], { isr: [], complete: [3], leader: -1 })] })
   assert.match(work(alone), /^cannot replace broker 3 in 1 partition, because no other replica has all records/)
+})
+
+/** Counts the replicas that the balancer would copy between the brokers 1 and 2. */
+function copies(partitions: PartitionState[], bytesOf: (each: PartitionState) => number): number {
+  const replicas = new Map(partitions.map((each) => [`${each.topic}-${each.partition}`, bytesOf(each)]))
+  const disk = { replicas, totalBytes: Infinity, usableBytes: Infinity, isCordoned: false }
+  const state = cluster({ brokers: [broker(1), broker(2)], partitions })
+  const result = workOf(state, new Map([1, 2].map((id) => [id, disk])))
+  return "moves" in result ? result.moves.length : 0
+}
+
+test("segments that come and go cause no moves, but larger differences do", () => {
+  const partitions = [1, 1, 2, 2].map((id, index) => partition(index, [id]))
+  const withFirst = (bytes: number) => copies(partitions, ({ leader }) => (leader === 1 ? bytes : 0))
+  assert.deepEqual([withFirst(GiB), withFirst(5 * GiB)], [0, 2])
+})
+
+test("a new broker gets its share of small topics with one partition", () => {
+  const partitions = ["a", "b", "c", "d"].map((topic) => partition(0, [1], { topic }))
+  assert.equal(
+    copies(partitions, () => 1000),
+    2,
+  )
 })

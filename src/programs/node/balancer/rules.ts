@@ -10,6 +10,8 @@ import type { BrokerId } from "../../../core/base/ids.js"
 
 /** Wider than that of `ottla cluster balance`, so that segments that come and go cause no moves. */
 const loadTolerance = 0.25
+/** Two segments of the default size. Retention deletes whole segments, so smaller differences do not last. */
+const noiseBytes = 2 * 2 ** 30
 
 /** What the balancer does. The texts continue the words "the balancer". */
 export interface Status {
@@ -87,7 +89,7 @@ export function workOf(state: ClusterState, usage: Usage): Work | Status {
   const lost = absentBrokers(state)
   const repairs = lost.length === 0 ? [] : movesFor(state, usage, { kind: "repair", lost })
   if (repairs.length > 0) return { moves: repairs, reason: `${isAre(lost)} absent` }
-  const moves = movesFor(state, usage, { kind: "balance", tolerance: loadTolerance })
+  const moves = movesFor(state, usage, { kind: "balance", tolerance: loadTolerance, noiseBytes })
   const full = sorted(usage.keys()).filter((id) => !keepsFree(usage.get(id)!, freeShares.nearlyFull))
   if (moves.length > 0) return { moves, ...reasonOf(moves, usage) }
   if (lost.length > 0) return unrepaired(state, lost)
