@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { inThreeNodes } from "../../../client/admin/fixtures/admin-world.js"
+import { ClientCore } from "../../../client/core.js"
 import { consoleOn, inConsoleWorld, loadAllCode } from "../fixtures/console-world.js"
 
 await loadAllCode()
@@ -14,6 +15,19 @@ test("a plan is refused if the replicas have changed since it was shown", () =>
     await t.passTime(5000)
     assert.equal((await c.send("moves.start", { moves })).status, 409)
     await c.call("moves.start", { moves: moves.slice(1) })
+  }))
+
+test("moves do not start if their target has no room", () =>
+  inThreeNodes(async (t, admin) => {
+    const c = consoleOn(t.clients.env, t.addressOf(1))
+    await admin.createTopics([{ name: "t", assignments: [[1]] }])
+    const client = new ClientCore(t.clients.env, { bootstrap: `${t.addressOf(1)}:9092` })
+    await client.producer().send({ topic: "t", value: Buffer.alloc(500_000) })
+    await client.close()
+    const moves = await c.call("moves.plan", { kind: "topic", topic: "t", to: [2] })
+    const { disk } = t.of(2).machine
+    disk.options.capacityBytes = disk.usedBytes + 400_000
+    assert.equal((await c.send("moves.start", { moves })).status, 409)
   }))
 
 test("a drain cordons its broker, so that it gets no new replicas", () =>

@@ -13,6 +13,8 @@ import type { Handlers, UserClients } from "../handler.js"
 import { type MoveCalls, type RunningMove, startedMovesMax } from "../shared/moves.js"
 import { clusterAllows } from "./brokers.js"
 import { nameSchema, partitionSchema, refused } from "./requests.js"
+import { copiesOf } from "../../../client/admin/placement/mover.js"
+import { Room } from "../../../client/admin/placement/room.js"
 
 const brokersMax = 1000
 
@@ -67,10 +69,20 @@ export const moveHandlers: Handlers<MoveCalls> = {
     kind: "change",
     input: v.strictObject({ moves: v.pipe(v.array(move), v.maxLength(startedMovesMax)), drained: v.optional(broker) }),
     async run(clients, { moves, drained }) {
-      const present = new Map((await stateOf(clients)).partitions.map((each) => [nameOf(each), target(each).join()]))
+      const state = await stateOf(clients)
+      const present = new Map(state.partitions.map((each) => [nameOf(each), target(each).join()]))
       const changed = moves.find((each) => present.get(nameOf(each)) !== each.before.join())
       if (changed !== undefined)
         throw refused(409, `the replicas of ${nameOf(changed)} have changed`, "show the plan again")
+      // The console starts all moves at once, so none can use the room that another one frees.
+      const room = new Room(state.brokers, await readUsage(clients.admin), state.partitions)
+      const shortage = room.shortage(copiesOf(state, moves, () => false))
+      if (shortage !== undefined)
+        throw refused(
+          409,
+          `the moves cannot all run at once, because ${shortage}`,
+          "use `ottla cluster balance`, `drain` or `reassign`, which start each move when it has room",
+        )
       const note = drained === undefined ? null : await cordon(clients.admin, drained)
       await reassignAll(clients.admin, moves)
       return note
