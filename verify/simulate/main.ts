@@ -36,6 +36,7 @@ const shares: Readonly<Record<string, number>> = {
   tiered: 1,
   share: 1,
   operations: 3,
+  moves: 1,
   waits: 1,
 }
 const failuresMaxDefault = 5

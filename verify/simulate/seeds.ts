@@ -12,6 +12,8 @@ import { journalWorkload } from "../workloads/journal-workload.js"
 import { logWorkload } from "../workloads/log-workload.js"
 import { operationsWorkload } from "../workloads/operations-workload.js"
 import { mirrorWorkload } from "../workloads/mirror-workload.js"
+import { movesWorkload } from "../workloads/moves-workload.js"
+import type { Tools } from "../workloads/operations/stories.js"
 import { queueWorkload } from "../workloads/queue-workload.js"
 import { readingWorkload } from "../workloads/reading-workload.js"
 import { shareWorkload } from "../workloads/share-workload.js"
@@ -24,9 +26,20 @@ import { failBackWorkload } from "../workloads/fail-back-workload.js"
 import { waitsWorkload } from "../workloads/waits-workload.js"
 import { runSeed, type SeedResult, type Workload } from "../workloads/workload.js"
 import { readState } from "../../src/client/admin/placement/read-state.js"
+import { drain } from "../../src/programs/cli/cluster/change.js"
 import { recover } from "../../src/programs/cli/cluster/recover.js"
 import { warningsOf } from "../../src/programs/cli/cluster/warnings.js"
 import { brokersOfMachine, brokersToRun } from "../../src/programs/server/machine-config.js"
+
+const tools: Tools = {
+  recover: async (admin, env) =>
+    (await recover({ admin, env, say() {} }, { dryRun: false, acceptMissing: false })).exitCode === 0,
+  warnings: async (admin) => warningsOf(admin, await readState(admin)),
+  brokersOfMachine: async (env, config, asked, cores) => {
+    const count = await brokersToRun(env, config, asked, cores)
+    return count === 1 ? [{}] : brokersOfMachine(env, config, count)
+  },
+}
 
 export const workloads: readonly Workload[] = [
   logWorkload,
@@ -46,15 +59,10 @@ export const workloads: readonly Workload[] = [
   tieredWorkload,
   restoreWorkload,
   shareWorkload,
-  operationsWorkload({
-    recover: async (admin, env) =>
-      (await recover({ admin, env, say() {} }, { dryRun: false, acceptMissing: false })).exitCode === 0,
-    warnings: async (admin) => warningsOf(admin, await readState(admin)),
-    brokersOfMachine: async (env, config, asked, cores) => {
-      const count = await brokersToRun(env, config, asked, cores)
-      return count === 1 ? [{}] : brokersOfMachine(env, config, count)
-    },
-  }),
+  operationsWorkload(tools),
+  movesWorkload(tools, (admin, env, id) =>
+    drain({ admin, env, say() {} }, { dryRun: false, concurrency: 8, timeout: 120 }, id),
+  ),
   waitsWorkload,
 ]
 

@@ -39,6 +39,8 @@ export class Records {
     throw new ViolationError(what)
   })
   #lastError = ""
+  /** The error codes with which brokers have answered a write. */
+  readonly errorCodes = new Set<number>()
 
   constructor(
     readonly world: World,
@@ -126,6 +128,7 @@ export class Records {
     const answer = await this.wires.ask(leader.host, leader.port, produce, request, 12)
     const { errorCode, baseOffset } = answer?.responses[0]?.partitionResponses[0] ?? { errorCode: -1, baseOffset: -1 }
     this.#lastError = `broker ${leader.nodeId}: error ${errorCode}`
+    if (errorCode > 0) this.errorCodes.add(errorCode)
     return errorCode === Errors.NONE ? Number(baseOffset) : undefined
   }
 
