@@ -87,6 +87,7 @@ export function evenLoads(brokers: readonly Broker[], tolerance = loadToleranceS
 function shiftLoad(from: Broker, to: Broker, noiseBytes: number): boolean {
   const gap = from.load - to.load
   const evensCounts = replicaCount(from) - replicaCount(to) >= 2
+  const gapNoiseBytes = noiseBytes === 0 ? 0 : Math.max(noiseBytes, combinedNoise([from, to], noiseBytes / 2))
   let found: { going: Partition; coming: Partition | undefined } | undefined
   let foundGain = 0
   for (const topic of from.replicas.keys()) {
@@ -98,7 +99,7 @@ function shiftLoad(from: Broker, to: Broker, noiseBytes: number): boolean {
       // An exchange of nearly equal replicas copies much and changes little.
       if (shifted < going.weight / 2) continue
       // The numbers of replicas do not change with the traffic, so a new broker also gets small topics.
-      if (Math.min(shifted, gap - shifted) < noiseBytes && (isExchange || !evensCounts)) continue
+      if ((shifted < noiseBytes || gap - shifted < gapNoiseBytes) && (isExchange || !evensCounts)) continue
       const gain = (gap - Math.abs(gap - 2 * shifted)) / (isExchange ? 2 : 1)
       if (gain <= foundGain) continue
       found = { going, coming }
@@ -109,6 +110,15 @@ function shiftLoad(from: Broker, to: Broker, noiseBytes: number): boolean {
   replace(found.going, from, to)
   if (found.coming !== undefined) replace(found.coming, to, from)
   return true
+}
+
+/** Estimates how far the loads of these brokers vary, if each replica varies independently by up to `eachBytes`. */
+function combinedNoise(brokers: readonly Broker[], eachBytes: number): number {
+  let squares = 0
+  for (const { replicas } of brokers)
+    for (const partitions of replicas.values())
+      for (const { bytes } of partitions) squares += Math.min(bytes, eachBytes) ** 2
+  return Math.sqrt(squares)
 }
 
 function replicaCount({ replicas }: Broker): number {
