@@ -4,7 +4,8 @@
  * An advertised address is for clients. Behind a mapped port or a Service of Kubernetes, the process cannot reach it.
  */
 import { lookup } from "node:dns/promises"
-import { networkInterfaces } from "node:os"
+import { hostname, networkInterfaces } from "node:os"
+import { isWildcardHost } from "../../core/config/listeners.js"
 import type { ServerConfig } from "../../core/config/server-config.js"
 import type { Env } from "../../core/env/env.js"
 
@@ -27,7 +28,8 @@ const loopbackOfWildcard: ReadonlyMap<string, string> = new Map([
 const isSame = (a: Address, b: Address): boolean => a.host === b.host && a.port === b.port
 
 export const ownAddressesOf = ({ listeners, quorum }: ServerConfig): OwnAddress[] =>
-  listeners.advertised.flatMap((advertised) => {
+  listeners.advertised.flatMap((given) => {
+    const advertised = isWildcardHost(given.host) ? { ...given, host: hostname() } : given
     // localhost:9093 can be a mapped port outside a container, and the controller inside it.
     const isController = [...quorum.voters, ...quorum.bootstrapServers].some((each) => isSame(each, advertised))
     if (isController && advertised.name !== listeners.interBrokerListenerName) return []

@@ -6,6 +6,7 @@
  * `metadata/restored.ts` changes the content of the copy. Errors: RestoreRefused with a remedy, CopyError, DiskError.
  */
 import type { BrokerId, Uuid } from "../../../core/base/ids.js"
+import { isWildcardHost } from "../../../core/config/listeners.js"
 import type { ServerConfig } from "../../../core/config/server-config.js"
 import { remoteLogMetadataTopic } from "../../../broker/coordinator/tiered/segment-records.js"
 import type { Env } from "../../../core/env/env.js"
@@ -251,10 +252,10 @@ async function ownIdentity({ env, config, home }: RestoreOptions, clusterId: Uui
 function ownAddress({ config, hostname }: RestoreOptions): { readonly host: string; readonly port: number } {
   const { controllerListenerNames, listeners, advertisedControllers } = config.listeners
   const voter = config.quorum.voters.find(({ id }) => id === config.nodeId)
-  if (voter !== undefined) return { host: voter.host, port: voter.port }
+  if (voter !== undefined && !isWildcardHost(voter.host)) return { host: voter.host, port: voter.port }
   const own = [...advertisedControllers, ...listeners].find(({ name }) => controllerListenerNames.includes(name))
   // A single node has no such listener, and reports its address when it has one.
-  return { host: own === undefined || own.host === "" ? hostname : own.host, port: own?.port ?? 0 }
+  return { host: own === undefined || isWildcardHost(own.host) ? hostname : own.host, port: own?.port ?? 0 }
 }
 
 /** Their content describes the former metadata log. */
