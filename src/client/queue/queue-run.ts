@@ -247,7 +247,11 @@ export class QueueRun implements Taker {
   #call(job: Job, record: unknown): void {
     const { timers } = this.parts.env
     const turned = this.#turn.pause()
-    if (turned !== undefined) return void turned.then(() => this.#ended.signal.aborted || this.#call(job, record))
+    if (turned !== undefined) {
+      const called = turned.then(() => (this.#ended.signal.aborted ? undefined : this.#call(job, record)))
+      inBackground(this.parts.env, "starting a handler", called)
+      return
+    }
     this.#turn.handOut()
     if (this.#timeoutMs !== undefined) job.timer = timers.after(this.#timeoutMs, () => this.#timedOut(job))
     let result: unknown

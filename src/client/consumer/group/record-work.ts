@@ -7,6 +7,7 @@
  */
 import type { Clock, Env, Timer } from "../../../core/env/env.js"
 import { type Deferred, deferred, within } from "../../../core/env/waiting.js"
+import { inBackground } from "../../background.js"
 import type { LoopTurn } from "../../progress/loop-turn.js"
 import type { RecordInWork } from "../../progress/stuck-records.js"
 import { thrownText } from "../../thrown-text.js"
@@ -178,7 +179,7 @@ export class RecordWork {
     if (position.isPaused) return void this.#notifyRoom()
     for (const lane of this.#partitions.get(position)?.paused.splice(0) ?? []) this.#makeReady(lane)
     // No handler may start inside the program's call.
-    if (!this.#isPausing) void this.#pumpAfter(Promise.resolve())
+    if (!this.#isPausing) this.#pumpAfter(Promise.resolve())
   }
 
   #stuck(partition: PartitionWork, entry: Entry): void {
@@ -314,11 +315,13 @@ export class RecordWork {
     }
   }
 
-  async #pumpAfter(pause: Promise<void>): Promise<void> {
+  #pumpAfter(pause: Promise<void>): void {
     this.#isPausing = true
-    await pause
-    this.#isPausing = false
-    this.#pump()
+    const pumped = pause.then(() => {
+      this.#isPausing = false
+      this.#pump()
+    })
+    inBackground(this.env, "starting handlers", pumped)
   }
 
   #start(lane: Lane, entry: Entry, nowMs: number): void {
