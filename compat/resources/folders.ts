@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process"
 import { mkdirSync, readdirSync, renameSync } from "node:fs"
 import { join } from "node:path"
-import { brokerPortStride } from "../../src/programs/server/machine-config.js"
+import { brokerPortStride } from "../../src/core/config/node-brokers.js"
 import { BrokerProcess, ownProgram } from "../../verify/harness/broker-process.js"
 import { freePortRange } from "../../verify/harness/free-port.js"
 import { type Voter, voterSettings } from "../../verify/harness/kafka-process.js"

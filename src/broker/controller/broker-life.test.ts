@@ -224,7 +224,10 @@ test("a node that is not the active controller returns an error, and changes and
       (await t.controller.alterPartition(alterPartition.request.create({}))).errorCode,
       Errors.NOT_CONTROLLER,
     )
-    assert.equal((await t.controller.unregisterBroker({ brokerId: 1 })).errorCode, Errors.NOT_CONTROLLER)
+    assert.equal(
+      (await t.controller.unregisterBroker({ brokerId: 1, retires: false })).errorCode,
+      Errors.NOT_CONTROLLER,
+    )
     assert.equal(
       (await t.controller.listPartitionReassignments({ timeoutMs: 1, topics: null })).errorCode,
       Errors.NOT_CONTROLLER,

@@ -8,7 +8,7 @@
  */
 import type { BrokerEpoch, BrokerId, Uuid } from "../../core/base/ids.js"
 import { pause } from "../../core/env/waiting.js"
-import { changesPerHeartbeat, fenceBroker, stepAside, unregisterBroker } from "./rules/broker-changes.js"
+import { changesPerHeartbeat, fenceBroker, retireBroker, stepAside, unregisterBroker } from "./rules/broker-changes.js"
 import { BrokerClocks } from "./rules/broker-clocks.js"
 import { BrokerSessions } from "./rules/broker-sessions.js"
 import type { ControllerView } from "./rules/controller-view.js"
@@ -381,16 +381,20 @@ export class BrokerLife {
     else this.#logStep(view, brokerId, records)
   }
 
-  async unregister({
-    brokerId,
-  }: RequestOf<typeof unregisterBrokerApi>): Promise<ResponseInputOf<typeof unregisterBrokerApi>> {
+  async unregister(
+    { brokerId, retires }: RequestOf<typeof unregisterBrokerApi>,
+    voterDirectory?: Uuid,
+  ): Promise<ResponseInputOf<typeof unregisterBrokerApi>> {
     const done = await this.#decisions.submitParts((view) => {
-      const { records, result } = unregisterBroker(view, brokerId)
+      const { records, result } = retires
+        ? retireBroker(view, brokerId, voterDirectory)
+        : unregisterBroker(view, brokerId)
       logMoves(this.#env.log, view.image, records, { brokerId, reason: "a broker is removed" })
       return { records, response: result }
     })
     if (isRefused(done)) return { throttleTimeMs: 0, ...done.refused }
-    return { throttleTimeMs: 0, errorCode: Errors.NONE, errorMessage: null, ...("failure" in done && done.failure) }
+    if ("failure" in done) return { throttleTimeMs: 0, ...done.failure }
+    return { throttleTimeMs: 0, errorCode: Errors.NONE, errorMessage: null, isRetired: retires }
   }
 
   /**

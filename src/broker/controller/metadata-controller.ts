@@ -324,8 +324,12 @@ export class MetadataController {
     return this.#brokers.heartbeat(request)
   }
 
-  unregisterBroker(request: RequestOf<typeof unregisterBroker>): Answer<typeof unregisterBroker> {
-    return this.#brokers.unregister(request)
+  /** `voterDirectory`: that of the voter with the same id. */
+  unregisterBroker(
+    request: RequestOf<typeof unregisterBroker>,
+    voterDirectory?: Uuid,
+  ): Answer<typeof unregisterBroker> {
+    return this.#brokers.unregister(request, voterDirectory)
   }
 
   /** The heartbeat connection of this broker has broken. */

@@ -199,6 +199,8 @@ export class Admin {
   readonly updateFeatures = this.#method(clusters.updateFeatures)
   /** Removes a broker from the cluster's metadata. A running broker registers again. */
   readonly unregisterBroker = this.#method(clusters.unregisterBroker)
+  /** Removes a stopped broker, and makes the cluster refuse its disks. False: the controller cannot refuse them. */
+  readonly retireBroker = this.#method(clusters.retireBroker)
 
   // Replicas
 

@@ -192,6 +192,19 @@ export async function unregisterBroker(routing: Routing, brokerId: number, optio
   })
 }
 
+/**
+ * Removes a stopped broker for good: the cluster refuses its directories, and that of the voter with this id. Resolves
+ * with false if the controller can only unregister it, like those of Apache Kafka and of Ottla before 0.4.
+ */
+export async function retireBroker(routing: Routing, brokerId: number, options: CallOptions = {}): Promise<boolean> {
+  const { isRetired } = await routing.one(routing.begin(options), async (call) => {
+    const answer = await routing.any(unregisterBrokerApi, { brokerId, retires: true }, call)
+    const errorCode = answer.errorCode === Errors.BROKER_ID_NOT_REGISTERED ? Errors.NONE : answer.errorCode
+    return outcome(errorCode, `the removal of broker ${brokerId}`, answer, answer.errorMessage)
+  })
+  return isRetired
+}
+
 export interface VoterName {
   readonly id: number
   /** Id of the metadata log directory on the voter's disk. */

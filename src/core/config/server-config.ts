@@ -20,6 +20,7 @@ import { type QuorumConfig, resolveQuorum } from "./quorum.js"
 import { resolveTieredStorage } from "./tiered-storage.js"
 import { timingErrors, unreachableTimeout } from "./timing-checks.js"
 import { resolveSecurity, type SecurityConfig } from "./security.js"
+import { brokerCountAdvice, brokersSetting, parseBrokerCount } from "./node-brokers.js"
 
 export interface ServerConfig {
   readonly nodeId: number
@@ -127,6 +128,8 @@ export function loadServerConfig(input: {
   errors.push(...timingErrors(config))
   if (errors.length === 0) resolveTieredStorage(config, errors, warnings)
   const nodeId = resolveNodeId(values, config, errors)
+  const brokers = config.string(brokersSetting) ?? ""
+  if (parseBrokerCount(brokers) === undefined) errors.push(`${brokersSetting}=${brokers}: ${brokerCountAdvice}`)
   const roles = config.list("process.roles")
   checkIgnoredSettings({ given, values, roles, errors, warnings })
   const listeners = resolveListeners(

@@ -119,6 +119,8 @@ const ownFields = [
   "ShareUpdateValue.isLastPart",
   "ShareUpdateValue.stateBatches.notBeforeMs",
   "ShareUpdateValue.stateBatches.uncounted",
+  "UnregisterBrokerRequest.retires",
+  "UnregisterBrokerResponse.isRetired",
   "WriteShareGroupStateRequest.topics.partitions.stateBatches.notBeforeMs",
   "WriteShareGroupStateRequest.topics.partitions.stateBatches.uncounted",
 ]

@@ -10,9 +10,34 @@ const threadsPerBroker = 4
 const threadsMin = 16
 const threadsMax = 128
 
+/** The values of a flag, written as `--name value` or `--name=value`. */
+const valuesOf = (flag: string): string[] =>
+  process.argv.flatMap((word, at) =>
+    process.argv[at - 1] === flag ? [word] : word.startsWith(`${flag}=`) ? [word.slice(flag.length + 1)] : [],
+  )
+
+/** Skips a pipe, which can be read only once. The command itself reports a file that cannot be read. */
+function textOf(path: string): string {
+  const { readFileSync, statSync } = require("node:fs") as typeof import("node:fs")
+  try {
+    return statSync(path).isFile() ? readFileSync(path, "latin1") : ""
+  } catch {
+    return ""
+  }
+}
+
+const countIn = (settings: string): string | undefined =>
+  [...settings.matchAll(/^[ \t]*ottla\.node\.brokers[ \t=:]+(\w+)/gm)].at(-1)?.[1]
+
+/** Looks for `ottla.node.brokers` without the modules that load the settings. A miss only leaves the pool smaller. */
 function brokersOnThisMachine(): number {
-  const at = process.argv.indexOf("--brokers")
-  const count = at < 0 ? "1" : process.argv[at + 1]
+  if (process.argv[2] !== "server") return 1
+  const isContainer = process.argv[3] === "container"
+  const count =
+    valuesOf("--brokers")[0] ??
+    countIn(valuesOf("--set").join("\n")) ??
+    (isContainer ? process.env.KAFKA_OTTLA_NODE_BROKERS : undefined) ??
+    countIn(textOf(valuesOf("--config")[0] ?? (isContainer ? "/mnt/shared/config/server.properties" : "")))
   return count === "auto" ? (require("node:os") as typeof import("node:os")).availableParallelism() : Number(count) || 1
 }
 

@@ -6,10 +6,11 @@ import type { DevFlags } from "../server/dev.js"
 import { UsageError } from "./errors.js"
 import type { Io } from "./io.js"
 import { wholeNumber } from "./units.js"
+import { brokerCountAdvice, parseBrokerCount } from "../../core/config/node-brokers.js"
 
 interface StartFlags {
   readonly config?: string
-  readonly brokers: number | "auto"
+  readonly brokers?: number | "auto"
   readonly set?: readonly string[]
   readonly insecure: boolean
   readonly log: "text" | "json"
@@ -17,9 +18,9 @@ interface StartFlags {
 }
 
 function brokerCount(text: string): number | "auto" {
-  if (text === "auto") return "auto"
-  if (!/^[1-9]\d?$/.test(text)) throw new UsageError(`--brokers ${text}: give a number from 1 to 64, or auto`)
-  return Number(text)
+  const count = parseBrokerCount(text)
+  if (count === undefined) throw new UsageError(`--brokers ${text}: ${brokerCountAdvice}`)
+  return count
 }
 
 const startFlags: FlagParametersForType<StartFlags, Context> = {
@@ -33,8 +34,8 @@ const startFlags: FlagParametersForType<StartFlags, Context> = {
   brokers: {
     kind: "parsed",
     parse: brokerCount,
-    brief: "Number of brokers on this machine, each in its own thread; auto: one per core",
-    default: "1",
+    brief: "Number of brokers of this node, or auto for one per core; sets ottla.node.brokers, whose default is 1",
+    optional: true,
     placeholder: "count",
   },
   set: {

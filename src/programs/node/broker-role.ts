@@ -75,6 +75,7 @@ import { balancerSettings } from "./balancer/settings.js"
 import { balancerPart } from "./parts/balancer.js"
 import { backupPart } from "./parts/backup.js"
 import type { Condition } from "../../core/observe/conditions.js"
+import { ThrottleShare } from "./balancer/throttle-share.js"
 
 export interface BrokerRoleOptions extends NodeFacts {
   readonly config: ServerConfig
@@ -149,6 +150,7 @@ export class BrokerRole {
       onClockAhead: (ms) => logs.trustedClock.isAheadBy(ms),
       onDisowned: onFatal,
     })
+    const throttleShare = new ThrottleShare(nodeId, () => options.node.image())
     this.replicas = new ReplicaManager({
       env,
       nodeId,
@@ -176,7 +178,7 @@ export class BrokerRole {
           followerRate: () => configs.brokerNumber("follower.replication.throttled.rate"),
           leaderReplicas: (topic) => configs.topicValue(topic, "leader.replication.throttled.replicas"),
           followerReplicas: (topic) => configs.topicValue(topic, "follower.replication.throttled.replicas"),
-          newReplicaRate: () => balancerSettings(configs)?.bytesPerSecond,
+          newReplicaRate: () => throttleShare.of(balancerSettings(configs)?.bytesPerSecond),
         },
         settings: {
           lagTimeMaxMs: config.long("replica.lag.time.max.ms"),

@@ -22,6 +22,7 @@ import {
   type LocalController,
 } from "../../broker/requests/controller-channel.js"
 import { supportedFeatures } from "../../broker/requests/features.js"
+import { removalProblem } from "../../broker/metadata/removed-nodes.js"
 
 /** Time between two checks of the metadata. */
 export const membershipCheckMs = 1000
@@ -42,6 +43,7 @@ export interface ControllerMembershipOptions {
   readonly env: Env
   readonly nodeId: BrokerId
   readonly directoryId: Uuid
+  readonly logDirectoryIds: readonly Uuid[]
   readonly incarnationId: Uuid
   readonly clusterId: string
   readonly connect: ConnectPeer
@@ -53,6 +55,8 @@ export interface ControllerMembershipOptions {
   readonly configuredVoters: readonly BrokerId[]
   /** `controller.quorum.auto.join.enable` */
   readonly autoJoin: boolean
+  /** An operator has removed this node from the cluster, so it must stop. */
+  readonly onRemoved: (reason: string) => void
 }
 
 export class ControllerMembership {
@@ -100,7 +104,10 @@ export class ControllerMembership {
   }
 
   async #check(): Promise<void> {
-    const { env } = this.options
+    const { env, nodeId, directoryId, logDirectoryIds, quorum, image, onRemoved } = this.options
+    const removal = removalProblem(image(), [directoryId, ...logDirectoryIds])
+    // After an interrupted removal, the quorum may still need its vote.
+    if (removal !== undefined && quorum.voters.get(nodeId)?.directoryId !== directoryId) return onRemoved(removal)
     if (this.#busy || !this.#isLeaderKnown || env.clock.monotonicMs() < this.#notBeforeMs) return
     this.#busy = true
     try {

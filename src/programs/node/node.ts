@@ -226,6 +226,7 @@ export class Node {
         env,
         nodeId: config.nodeId,
         directoryId: logs.metadataDirectory.directoryId,
+        logDirectoryIds: logs.directories.map(({ directoryId }) => directoryId),
         incarnationId,
         clusterId: logs.clusterId,
         connect: peers.connectController,
@@ -236,6 +237,7 @@ export class Node {
         configuredVoters: config.quorum.voters.map(({ id }) => id),
         // A listed voter should vote, also with a new disk instead of a lost one.
         autoJoin: config.bool("controller.quorum.auto.join.enable") || config.quorum.voters.length > 0,
+        onRemoved: onFatal,
       })
     this.#broker = !config.isBroker
       ? undefined

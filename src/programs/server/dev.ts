@@ -54,7 +54,6 @@ export async function dev({ port, data, topic = [], set = [] }: DevFlags): Promi
   if (ignored !== undefined && resolve(ignored) !== resolve(data))
     throw new UsageError(`--set log.dir has no effect, because the data is in ${data}: write --data ${ignored}`)
   const options = {
-    brokers: 1,
     insecure: false,
     log: "text",
     logLevel: "warn",

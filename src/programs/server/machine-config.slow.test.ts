@@ -117,5 +117,5 @@ test("settings that suit one node but not the brokers of a machine are refused w
   const server = startOttla(["server", "start", "--brokers", "2", ...flags])
   t.after(() => server.kill())
   assert.equal(await server.ended(), 1)
-  assert.match(server.stderr, /ottla: --brokers: security\.inter\.broker\.protocol is SSL/)
+  assert.match(server.stderr, /ottla: ottla\.node\.brokers \(--brokers\): security\.inter\.broker\.protocol is SSL/)
 })

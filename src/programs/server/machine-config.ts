@@ -15,11 +15,8 @@ import { StartError } from "../node/start-checks.js"
 import { DiskError, type Env } from "../../core/env/env.js"
 import { lockDirectory } from "../../broker/storage/directory-identity.js"
 import { belongsTo, directoriesOf, warnOfOutside } from "./machine-directories.js"
+import { brokerIdStride, brokerPortStride, brokersSetting, defaultMachineId } from "../../core/config/node-brokers.js"
 
-/** Difference between the ids of two brokers of a machine, so that machines can have the ids 1, 2, 3. */
-export const brokerIdStride = 1000
-/** Difference between the ports of two brokers of a machine. */
-export const brokerPortStride = 10
 /** More threads do not increase the throughput. */
 export const brokersPerMachineMax = 64
 /** Port of the controller if the settings do not name one. */
@@ -47,7 +44,7 @@ export async function brokersToRun(
   if (asked === "auto") return needed
   const [paths, ids] = [left.map(({ path }) => path), [...new Set(left.map(({ id }) => id))]]
   throw new StartError(
-    `${paths.join(", ")} ${paths.length === 1 ? "has" : "have"} partitions of broker ${ids.join(", ")}, which would not run: start with --brokers ${needed}; to run fewer brokers, first move the partitions away: ottla cluster drain ${ids.join(",")}`,
+    `${paths.join(", ")} ${paths.length === 1 ? "has" : "have"} partitions of broker ${ids.join(", ")}, which would not run: start with --brokers ${needed}; in a file, that is ${brokersSetting}=${needed}. To run fewer brokers, first move the partitions away: ${ids.map((id) => `ottla cluster drain ${id}`).join(" && ")}`,
   )
 }
 
@@ -95,12 +92,12 @@ export async function brokersOfMachine(env: Env, config: ServerConfig, count: nu
   const controller = listeners.listeners.find(({ name }) => name === controllerName)
   if (isAlone && config.security.isSecured)
     throw new StartError(
-      "--brokers: the brokers of a secured machine must authenticate with its controller; set controller.quorum.voters and a controller listener, as `ottla security init` does",
+      "ottla.node.brokers (--brokers): the brokers of a secured machine must authenticate with its controller; set controller.quorum.voters and a controller listener, as `ottla security init` does",
     )
   const voters = isAlone
     ? { "controller.quorum.voters": `${nodeId}@${addressOf(controller)}` }
     : ({} as Record<string, string>)
-  const machine = { ...voters, "ottla.machine.id": config.string("ottla.machine.id") ?? `machine-${nodeId}` }
+  const machine = { ...voters, "ottla.machine.id": config.string("ottla.machine.id") ?? defaultMachineId(nodeId) }
   const own = listeners.listeners
   const first: Overrides = {
     ...machine,

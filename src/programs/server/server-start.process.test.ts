@@ -7,7 +7,7 @@ import { readyLine, startOttla } from "../../../verify/harness/broker-process.js
 import { freePort, freePortRange } from "../../../verify/harness/free-port.js"
 import { endEverything, temporaryDirectory } from "../../../verify/harness/processes.js"
 import type { RunningTool } from "../../../verify/harness/running-tool.js"
-import { brokerPortStride } from "./machine-config.js"
+import { brokerPortStride } from "../../core/config/node-brokers.js"
 
 /** The built command as a process of its own: signals, exit codes and what is printed are its behaviour. */
 const directory = temporaryDirectory("start")
@@ -115,7 +115,7 @@ test("a broker thread that ends is started again while the others continue", asy
   const [port, controllerPort] = [await freePortRange(brokerPortStride + 1), await freePort()]
   const data = join(directory, "threads")
   const machine = start(
-    ...["--brokers", "2", "--set", "node.id=1", "--set", `log.dirs=${data}`],
+    ...["--set", "ottla.node.brokers=2", "--set", "node.id=1", "--set", `log.dirs=${data}`],
     ...["--set", `listeners=PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controllerPort}`],
     ...["--set", `controller.quorum.voters=1@127.0.0.1:${controllerPort}`],
     ...["--set", "log.flush.offset.checkpoint.interval.ms=50"],

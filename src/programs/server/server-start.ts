@@ -32,9 +32,11 @@ import { type OwnAddress, ownAddressesOf, reachingOwn } from "./own-addresses.js
 import { openServerSockets } from "./server-sockets.js"
 import { ServerState } from "./server-state.js"
 import { serviceLines } from "./service-lines.js"
+import { brokersSetting, parseBrokerCount } from "../../core/config/node-brokers.js"
 
 export interface StartOptions extends SettingsSource {
-  readonly brokers: number | "auto"
+  /** Sets `ottla.node.brokers`, with priority over all other sources. */
+  readonly brokers?: number | "auto"
   readonly insecure: boolean
   readonly log: "text" | "json"
   /** Default: info. */
@@ -58,7 +60,8 @@ export async function startServer(options: StartOptions, onConsole?: (url: strin
   const { ready, failed } = serviceLines(options.log)
   let input: SettingsInput
   try {
-    input = readSettings(process, options)
+    const brokers = options.brokers === undefined ? [] : [`${brokersSetting}=${options.brokers}`]
+    input = readSettings(process, { ...options, set: [...(options.set ?? []), ...brokers] })
   } catch (error) {
     if (!(error instanceof UsageError)) throw error
     failed(error.message)
@@ -82,7 +85,7 @@ export async function startServer(options: StartOptions, onConsole?: (url: strin
   try {
     const limits = processLimits()
     const threads = brokersThatFit(limits.cores, limits.memoryBytes)
-    count = await brokersToRun(base, config, options.brokers, threads)
+    count = await brokersToRun(base, config, parseBrokerCount(config.string(brokersSetting)!)!, threads)
     const env: Env = { ...base, resources: new NodeResources(count, limits) }
     const { httpConnections: connectionsMax, httpBodyBytes: bodyBytesInAllMax } = budgetSizes(env.resources, config)
     const state = new ServerState()
@@ -164,7 +167,7 @@ async function startMachine(
   const all = (await brokersOfMachine(env, config, shared.nodes)).map((own) => ({ ...input.overrides, ...own }))
   const ownAddresses = all.flatMap((overrides) => {
     const loaded = loadServerConfig({ ...input, overrides })
-    if (loaded.config === undefined) throw new StartError(`--brokers: ${loaded.errors.join("\n")}`)
+    if (loaded.config === undefined) throw new StartError(`${brokersSetting} (--brokers): ${loaded.errors.join("\n")}`)
     return ownAddressesOf(loaded.config)
   })
   const { Machine } = await import("./server-machine.js")

@@ -11,11 +11,12 @@ import { storedCordon } from "../../metadata/cordons.js"
 import { resourceTypes } from "../../metadata/image.js"
 import type { MetadataRecord } from "../../metadata/records.js"
 import { Errors } from "../../../core/protocol/errors.js"
-import type { ControllerView } from "./controller-view.js"
+import { type ControllerView, isReservedDirectory } from "./controller-view.js"
 import { replicaDirectory } from "./partition-change.js"
 import { leaveIsrs } from "./registration.js"
 import { failure, type Outcome } from "./outcome.js"
 import type { Standing } from "./returning-replicas.js"
+import { removalRecords } from "../../metadata/removed-nodes.js"
 
 type RegistrationChange = Partial<Extract<MetadataRecord, { type: "BrokerRegistrationChangeRecord" }>["value"]>
 
@@ -173,5 +174,24 @@ export function unregisterBroker(
     ...(storedCordon(view.image, brokerId) === undefined ? [] : [{ type: "ConfigRecord", value: uncordon } as const]),
     { type: "UnregisterBrokerRecord", value: { brokerId, brokerEpoch: broker.brokerEpoch } } as const,
   ]
+  return { records, result: { ok: undefined } }
+}
+
+/**
+ * Like `unregisterBroker`, and remembers the directories of the broker, and that of the voter with this id, as removed.
+ * The broker need not be registered, because the node may be only a controller.
+ */
+export function retireBroker(
+  view: ControllerView,
+  brokerId: BrokerId,
+  voterDirectory: Uuid | undefined,
+): { records: MetadataRecord[]; result: Outcome<void> } {
+  const broker = view.image.brokers.get(brokerId)
+  if (broker?.fenced === false)
+    return { records: [], result: failure(Errors.INVALID_REQUEST, `Broker ${brokerId} is running`) }
+  // `recordedIn` also has the directories that have failed since the broker's start.
+  const directories = [...(broker?.logDirs ?? []), ...(broker?.recordedIn ?? [])]
+  if (voterDirectory !== undefined && !isReservedDirectory(voterDirectory)) directories.push(voterDirectory)
+  const records = [...removalRecords(view.image, brokerId, directories), ...unregisterBroker(view, brokerId).records]
   return { records, result: { ok: undefined } }
 }

@@ -21,6 +21,7 @@ import { noLeader } from "./partition-change.js"
 import type { Place } from "./partition-index.js"
 import { type Failure, failure, type Outcome } from "./outcome.js"
 import { ReturningReplicas, type Standing } from "./returning-replicas.js"
+import { removalProblem } from "../../metadata/removed-nodes.js"
 
 export type RegistrationRequest = RequestOf<typeof brokerRegistration>
 
@@ -104,6 +105,9 @@ function refusal(
       Errors.INCONSISTENT_CLUSTER_ID,
       `Expected cluster ID ${clusterId}, but got cluster ID ${request.clusterId}`,
     )
+  const removal = removalProblem(view.image, request.logDirs)
+  // With this code, the broker gets the text too.
+  if (removal !== undefined) return failure(Errors.INVALID_CONFIG, removal)
   // A process that is stopping was told to stop, so its successor need not wait for the end of its session.
   if (
     existing !== undefined &&

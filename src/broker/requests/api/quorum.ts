@@ -3,7 +3,8 @@
  * DescribeQuorum, and changes of the voters.
  *
  * `raft/` defines their behaviour and errors. This file only adds the differences between the clocks of brokers to
- * DescribeQuorum, because only the active controller knows them. Source: KIP-595, KIP-630, KIP-853, KIP-996.
+ * DescribeQuorum, because only the active controller knows them, and refuses a removed node as a voter.
+ * Source: KIP-595, KIP-630, KIP-853, KIP-996.
  */
 import type { Api } from "../../../core/protocol/message.js"
 import { addRaftVoter } from "../../../core/protocol/messages/add-raft-voter.js"
@@ -16,6 +17,8 @@ import { removeRaftVoter } from "../../../core/protocol/messages/remove-raft-vot
 import { updateRaftVoter } from "../../../core/protocol/messages/update-raft-voter.js"
 import { vote } from "../../../core/protocol/messages/vote.js"
 import { type ApiHandler, controllerHandler, type ControllerServices } from "../services.js"
+import { Errors } from "../../../core/protocol/errors.js"
+import { removalProblem } from "../../metadata/removed-nodes.js"
 
 const quorumApis: readonly Api[] = [
   fetch,
@@ -23,7 +26,6 @@ const quorumApis: readonly Api[] = [
   beginQuorumEpoch,
   endQuorumEpoch,
   fetchSnapshot,
-  addRaftVoter,
   removeRaftVoter,
   updateRaftVoter,
 ]
@@ -37,6 +39,11 @@ export const quorumHandlers: readonly ApiHandler<Api, ControllerServices>[] = [
       reply: services.quorum.handle(api, request, version),
     })),
   ),
+  controllerHandler(addRaftVoter, (services, request, { version }) => {
+    const errorMessage = removalProblem(services.image(), [request.voterDirectoryId])
+    if (errorMessage !== undefined) return { throttleTimeMs: 0, errorCode: Errors.INVALID_REQUEST, errorMessage }
+    return { accepted: true, reply: services.quorum.handle(addRaftVoter, request, version) }
+  }),
   controllerHandler(describeQuorum, ({ quorum, controller }, request, { version }) => {
     const clocks = controller.isActive ? controller.brokerClocks() : null
     return {

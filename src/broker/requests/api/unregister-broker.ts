@@ -8,5 +8,5 @@ import { unregisterBroker } from "../../../core/protocol/messages/unregister-bro
 import { controllerHandler } from "../services.js"
 
 export const unregisterBrokerHandler = controllerHandler(unregisterBroker, (services, request) =>
-  services.controller.unregisterBroker(request),
+  services.controller.unregisterBroker(request, services.quorum.voters.get(request.brokerId)?.directoryId),
 )

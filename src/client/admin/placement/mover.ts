@@ -46,7 +46,7 @@ export interface MoveOptions {
   readonly stuckMs: number
   /** The call ends when no move has found room for this time. The files of old replicas are deleted with a delay. */
   readonly roomWaitMs: number
-  /** Bytes per second into and out of each broker. Undefined: the settings for throttles are left as they are. */
+  /** Bytes per second into and out of each node. Undefined: the settings for throttles are left as they are. */
   readonly throttle: number | undefined
   readonly signal: AbortSignal | undefined
   report(progress: MoveProgress): void
@@ -134,7 +134,7 @@ async function moveAll(
     obstacle = moving.length === 0 ? obstacleOf([...waiting][0]!, room) : undefined
     if (obstacle !== undefined && measuredMs - progressMs > roomWaitMs) return { end: "stuck", progress: progress() }
     if (throttle !== undefined && moving.length > 0 && (isFirst || next.length > 0))
-      await setThrottles(admin, moving, throttle)
+      await setThrottles(admin, moving, throttle, brokers)
     if (next.length > 0) await reassignAll(admin, next)
     await pause(timers, lookIntervalMs, signal)
 

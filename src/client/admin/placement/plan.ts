@@ -33,8 +33,8 @@ export type Goal =
    * gains less than `noiseBytes` is made only if it evens the numbers of replicas too.
    */
   | { readonly kind: "balance"; readonly tolerance?: number; readonly noiseBytes?: number }
-  /** Moves the replicas of this broker, and no others. */
-  | { readonly kind: "drain"; readonly broker: BrokerId }
+  /** Moves the replicas of this broker and of the `further` ones, and no others. */
+  | { readonly kind: "drain"; readonly broker: BrokerId; readonly further?: readonly BrokerId[] }
   /** Replaces the replicas of these brokers wherever that is possible, and moves no others. */
   | { readonly kind: "repair"; readonly lost: readonly BrokerId[] }
   /** Without `to`, the topic can use all brokers. Without `factor`, each partition keeps its number of replicas. */
@@ -57,7 +57,8 @@ const roundsMax = 100
 
 /** Moves in progress count as done, and are not part of the plan. */
 export function planMoves(state: ClusterState, usage: Usage, goal: Goal): Plan {
-  const leaving = goal.kind === "drain" ? [goal.broker] : goal.kind === "repair" ? goal.lost : []
+  const leaving =
+    goal.kind === "drain" ? [goal.broker, ...(goal.further ?? [])] : goal.kind === "repair" ? goal.lost : []
   const mayHold = (id: BrokerId) => (goal.kind === "topic" ? (goal.to?.includes(id) ?? true) : !leaving.includes(id))
   const movesOthers = goal.kind === "balance" || goal.kind === "topic"
   const layout = new Layout(state, usage, mayHold)

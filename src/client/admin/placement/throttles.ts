@@ -4,9 +4,11 @@
  * The limit is stored in settings of brokers and topics. Source: KIP-73.
  */
 import type { Admin } from "../admin.js"
+import type { BrokerState } from "../cluster-state.js"
 import type { ConfigChange } from "../configs.js"
 import type { TopicPartition } from "../routing.js"
 import { topicSettings } from "./read-state.js"
+import { brokersOfNode } from "./nodes.js"
 
 const rates = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"] as const
 const lists = {
@@ -20,19 +22,24 @@ export interface ThrottledMove extends TopicPartition {
 }
 
 /**
- * Limits the data that these moves copy into each broker, and the data that they copy out of each broker, to
- * `bytesPerSecond`. Errors: the error that a broker returned.
+ * Limits the data that these moves copy into each node, and the data that they copy out of each node, to
+ * `bytesPerSecond`. The brokers of a node that take part get equal shares. A broker that is not among `known` counts as
+ * a node, as in Kafka's tool. Errors: the error that a broker returned.
  */
 export async function setThrottles(
   admin: Admin,
   moves: readonly ThrottledMove[],
   bytesPerSecond: number,
+  known: readonly BrokerState[] = [],
 ): Promise<void> {
   const involved = new Set(moves.flatMap(({ from, replicas }) => [...from, ...replicas]))
   // A stopped broker cannot be asked to change its settings.
   const brokers = (await admin.describeCluster()).brokers.map(({ id }) => id).filter((id) => involved.has(id))
-  const changes: ConfigChange[] = rates.map((name) => ({ name, value: String(bytesPerSecond) }))
-  const resources = brokers.map((id) => ({ type: "broker" as const, name: String(id), changes }))
+  const resources = brokers.map((id) => {
+    const sharing = brokersOfNode(known, id).filter((each) => brokers.includes(each.id)).length
+    const value = String(Math.ceil(bytesPerSecond / Math.max(1, sharing)))
+    return { type: "broker" as const, name: String(id), changes: rates.map((name) => ({ name, value })) }
+  })
   const topics = new Map<string, { leader: string[]; follower: string[] }>()
   for (const { topic, partition, from, replicas } of moves) {
     const own = topics.get(topic) ?? { leader: [], follower: [] }

@@ -72,6 +72,9 @@ export const nodeSettings = [
   restart("ottla.machine.id", "string", null, {
     text: "Name of the machine, for brokers that share one; replicas of a partition are never on the same machine.",
   }),
+  restart("ottla.node.brokers", "string", "1", {
+    text: "Number of brokers of the node, each in its own thread: 1 to 64, or `auto` for one per core. Each further broker adds 1000 to the id and 10 to the ports.",
+  }),
   restart("process.roles", "list", required, {
     text: "Roles of the node: `broker`, `controller` or both.",
     valid: "[broker, controller]",

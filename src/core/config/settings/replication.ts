@@ -55,7 +55,7 @@ export const replicationSettings = [
     text: "The cluster moves replicas by itself: to a new broker, away from a disk that is nearly full, and in place of a lost broker.",
   }),
   live("ottla.balancer.throttle.bytes.per.second", "long", "50000000", {
-    text: "While the balancer is on, each broker sends and receives at most this rate for new replicas. It also limits reassignments of operators that have no throttle.",
+    text: "While the balancer is on, each node sends and receives at most this rate for new replicas. It also limits reassignments of operators that have no throttle.",
     valid: "[1,...]",
   }),
   none("replica.alter.log.dirs.io.max.bytes.per.second", "long", "9223372036854775807", {

@@ -1,4 +1,4 @@
-/** `ottla cluster balance`, `drain` and `reassign`. Each has a --dry-run. */
+/** `ottla cluster balance`, `drain`, `drain-node` and `reassign`. Each has a --dry-run. */
 import { decodeText } from "../../../core/base/text-encoding.js"
 import type { BrokerId } from "../../../core/base/ids.js"
 import { table } from "../text.js"
@@ -9,7 +9,7 @@ import type { ClusterState } from "../../../client/admin/cluster-state.js"
 import { brokerTimeoutMs, nameOf, readState } from "../../../client/admin/placement/read-state.js"
 import { some } from "../../../client/admin/diagnosis/health.js"
 import { reassignAll } from "../../../client/admin/placement/reassign.js"
-import { expectBroker } from "./members.js"
+import { expectBroker, expectNode } from "./members.js"
 import { carryOut, type MoveFlags } from "./moves.js"
 import { afterDrain, readMembers } from "./next-steps.js"
 import { cordon } from "../../../client/admin/placement/cordon.js"
@@ -44,22 +44,43 @@ export async function balance(
 export async function drain(session: Session, flags: MoveFlags, id: BrokerId): Promise<CommandResult> {
   const state = await readState(session.admin)
   expectBroker(state, id)
-  const moves = await movesFor(session, state, { kind: "drain", broker: id })
+  return drainBrokers(session, flags, state, [id], `broker ${id}`, { broker: id })
+}
+
+/** Drains all brokers of a node in one plan, so that no replica moves from one of them to another. */
+export async function drainNode(session: Session, flags: MoveFlags, id: BrokerId): Promise<CommandResult> {
+  const state = await readState(session.admin)
+  const brokers = expectNode(state, id).map((broker) => broker.id)
+  if (brokers.length === 0) throw new NotFoundError(`node ${id} is only a controller, and has no broker to drain`)
+  return drainBrokers(session, flags, state, brokers, `node ${id}`, { node: id, brokers })
+}
+
+/** `subject` names the brokers in texts, and `keys` in JSON. */
+async function drainBrokers(
+  session: Session,
+  flags: MoveFlags,
+  state: ClusterState,
+  ids: readonly BrokerId[],
+  subject: string,
+  keys: object,
+): Promise<CommandResult> {
+  const moves = await movesFor(session, state, { kind: "drain", broker: ids[0]!, further: ids.slice(1) })
   if (flags.dryRun) return { data: { dryRun: true, moves }, text: planText(moves) }
-  session.say(await cordon(session.admin, id))
-  const moved = await carryOut(session, state, moves, flags, ({ from }) => from.includes(id))
+  for (const id of ids) session.say(await cordon(session.admin, id))
+  const isDrained = (id: BrokerId): boolean => ids.includes(id)
+  const moved = await carryOut(session, state, moves, flags, ({ from }) => from.some(isDrained))
   // A cordon does not stop assignments that name the broker, and may have been refused.
-  const { partitions, quorum } = await readState(session.admin)
-  const left = partitions.filter(({ replicas }) => replicas.includes(id))
+  const after = await readState(session.admin)
+  const left = after.partitions.filter(({ replicas }) => replicas.some(isDrained))
   if (left.length > 0)
     throw new CommandError(
-      `broker ${id} has received ${some(left.length, "partition")} in the meantime (${left.slice(0, 3).map(nameOf).join(", ")}): run the command again`,
+      `${subject} has received ${some(left.length, "partition")} in the meantime (${left.slice(0, 3).map(nameOf).join(", ")}): run the command again`,
     )
   return {
-    data: { broker: id, moved },
+    data: { ...keys, moved },
     text: [
-      `broker ${id} has no partitions left (${some(moved, "partition")} moved)`,
-      ...afterDrain(await readMembers(session.admin), quorum, id),
+      `${subject} has no partitions left (${some(moved, "partition")} moved)`,
+      ...afterDrain(await readMembers(session.admin), after, ids[0]!),
     ],
   }
 }

@@ -51,7 +51,7 @@ const moving = {
   throttle: {
     kind: "parsed",
     parse: throttleRate,
-    brief: "Rate at which the moves copy into and out of each broker, such as 50MB/s; default: no limit",
+    brief: "Rate at which the moves copy into and out of each node, such as 50MB/s; default: no limit",
     optional: true,
     placeholder: "rate",
   },
@@ -121,13 +121,27 @@ const drain = defineCommand({
   docs: {
     brief: "Move all partitions away from a broker",
     fullDescription:
-      "Cordons a broker (cordoned.log.dirs=*), so that it gets no new replicas. Then moves its replicas to the others and waits until they are in sync. The broker need not run. The command can be stopped and run again.\nExample: ottla cluster drain 3 --dry-run",
+      "Cordons a broker (cordoned.log.dirs=*), so that it gets no new replicas. Then moves its replicas to the others and waits until they are in sync. The broker need not run. The command can be stopped and run again. Other brokers of the same node can get the replicas; `drain-node` empties a whole node.\nExample: ottla cluster drain 3 --dry-run",
   },
   parameters: { flags: moving, aliases, positional: nodeParameter("Id of the broker") },
   loader: async () => {
     const [{ runCommand }, change] = await Promise.all([import("./session.js"), import("./change.js")])
     return (io: Io, flags: ClusterFlags & MoveFlags, id: number) =>
       runCommand(io, flags, (session) => change.drain(session, flags, id))
+  },
+})
+
+const drainNode = defineCommand({
+  docs: {
+    brief: "Move all partitions away from all brokers of a node",
+    fullDescription:
+      "Cordons the brokers of a node, and moves their replicas to other nodes in one plan. The node need not run. The command can be stopped and run again.\nExample: ottla cluster drain-node 3 --dry-run",
+  },
+  parameters: { flags: moving, aliases, positional: nodeParameter("Id of the node") },
+  loader: async () => {
+    const [{ runCommand }, change] = await Promise.all([import("./session.js"), import("./change.js")])
+    return (io: Io, flags: ClusterFlags & MoveFlags, id: number) =>
+      runCommand(io, flags, (session) => change.drainNode(session, flags, id))
   },
 })
 
@@ -172,13 +186,27 @@ const removeBroker = defineCommand({
   docs: {
     brief: "Remove a broker that is stopped and has no partitions",
     fullDescription:
-      "A broker joins the cluster by starting; `ottla cluster balance` then gives it partitions. To remove a broker: drain it, stop it, remove it. A node that is also a voter needs `remove-controller` too.\nExample: ottla cluster drain 3 && systemctl stop ottla@3 && ottla cluster remove-broker 3",
+      "Removes the registration of one broker, for example after its node has started with fewer brokers. The broker joins again if it starts. `remove-node` removes a whole node for good.\nExample: ottla cluster remove-broker 1003",
   },
   parameters: { flags: { ...common, dryRun }, aliases, positional: nodeParameter("Id of the broker") },
   loader: async () => {
     const [{ runCommand }, members] = await Promise.all([import("./session.js"), import("./members.js")])
     return (io: Io, flags: ClusterFlags & { readonly dryRun: boolean }, id: number) =>
       runCommand(io, flags, (session) => members.removeBroker(session, flags, id))
+  },
+})
+
+const removeNode = defineCommand({
+  docs: {
+    brief: "Remove a node that is stopped and has no partitions",
+    fullDescription:
+      "Removes all brokers of the node, and its controller from the voters. The cluster then refuses the node until it starts with empty data directories. After an interruption, run the command again.\nExample: ottla cluster drain-node 3 && systemctl disable --now ottla@3 && ottla cluster remove-node 3",
+  },
+  parameters: { flags: { ...common, dryRun }, aliases, positional: nodeParameter("Id of the node") },
+  loader: async () => {
+    const [{ runCommand }, members] = await Promise.all([import("./session.js"), import("./members.js")])
+    return (io: Io, flags: ClusterFlags & { readonly dryRun: boolean }, id: number) =>
+      runCommand(io, flags, (session) => members.removeNode(session, flags, id))
   },
 })
 
@@ -214,7 +242,7 @@ const removeController = defineCommand({
   docs: {
     brief: "Remove a voter from the metadata quorum, running or lost",
     fullDescription:
-      "A voter whose disk is lost is removed with the id of that disk, and added again when its node runs with a new disk. A node that is listed in controller.quorum.voters, or has controller.quorum.auto.join.enable, does both automatically: stop it first if it must not vote any more.\nExample: ottla cluster remove-controller 3",
+      "A voter whose disk is lost is removed with the id of that disk, and added again when its node runs with a new disk. A node that is listed in controller.quorum.voters, or has controller.quorum.auto.join.enable, does both automatically: restart it as a broker only if it must not vote any more. `remove-node` removes a whole node for good.\nExample: ottla cluster remove-controller 3",
   },
   parameters: {
     flags: {
@@ -383,8 +411,10 @@ export const clusterRoutes = buildRouteMap({
     quorum,
     balance,
     drain,
+    drainNode,
     reassign,
     removeBroker,
+    removeNode,
     addController,
     removeController,
     rollingRestart,

@@ -64,16 +64,10 @@ const real = { dryRun: false }
 test("the removal of one of three voters names a successor, which add-controller makes a voter", async () => {
   await operating(async (t, session) => {
     const drained = (await drain(session, moving, 3)).text.join("\n")
-    assert.match(
-      drained,
-      /only 2 voters.*\nfirst .* add-controller 4\nstop it, then: .*remove-controller 3 && .*remove-broker 3$/,
-    )
+    assert.match(drained, /only 2 voters.*\nfirst .* add-controller 4\nstop it, then: .*remove-node 3$/)
     await t.stop(3)
     await t.passTime(1000)
-    assert.match(
-      (await removeBroker(session, real, 3)).text.join("\n"),
-      /also a voter.*\nnext: .*remove-controller 3$/s,
-    )
+    assert.match((await removeBroker(session, real, 3)).text.join("\n"), /also a voter.*\nnext: .*remove-node 3$/s)
     assert.match(
       (await removeController(session, real, 3)).text.join("\n"),
       /warning: .*only 2 voters.*add-controller 4$/s,
@@ -98,12 +92,12 @@ test("with controller.quorum.voters, the printed settings make a broker a voter,
     await t.stop(4)
     await t.start(4, Object.fromEntries([...lines].map(([, name, value]) => [name!, value!])))
     await t.until("it votes", async () => (await session.admin.describeQuorum()).voters[3])
-    assert.match((await removeController(session, { dryRun: true }, 3)).text[1]!, /make it a voter again: stop it/)
+    assert.match((await removeController(session, { dryRun: true }, 3)).text[1]!, /make it a voter again: restart/)
     await t.stop(3)
     await t.passTime(3000)
     assert.deepEqual((await removeController(session, real, 3)).text.slice(1), [
       `for the next start of nodes 1, 2, 4, set controller.quorum.voters=${t.voters([1, 2, 4])}`,
-      "if node 3 leaves for good, next: ottla cluster remove-broker 3",
+      "if node 3 leaves for good, next: ottla cluster remove-node 3",
     ])
     await client.close()
   })

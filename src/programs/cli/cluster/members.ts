@@ -1,5 +1,5 @@
-/** `ottla cluster remove-broker`, `add-controller` and `remove-controller`. Each has a --dry-run. */
-import type { ClusterState } from "../../../client/admin/cluster-state.js"
+/** `ottla cluster remove-node`, `remove-broker`, `add-controller` and `remove-controller`. Each has a --dry-run. */
+import type { BrokerState, ClusterState, QuorumState } from "../../../client/admin/cluster-state.js"
 import { lagging, some } from "../../../client/admin/diagnosis/health.js"
 import { nameOf, readQuorum, readState } from "../../../client/admin/placement/read-state.js"
 import type { BrokerId } from "../../../core/base/ids.js"
@@ -7,16 +7,91 @@ import { CommandError, NotFoundError, UsageError } from "../errors.js"
 import {
   afterAddedVoter,
   afterRemovedBroker,
+  afterRemovedNode,
   afterRemovedVoter,
   becomingController,
   controllerListenerOf,
+  mayReturn,
   readMembers,
+  replicasOfNode,
 } from "./next-steps.js"
 import type { CommandResult, Session } from "./session.js"
+import { brokersOfNode } from "../../../client/admin/placement/nodes.js"
 
 export function expectBroker(state: ClusterState, id: BrokerId): void {
   const ids = state.brokers.map((broker) => broker.id)
   if (!ids.includes(id)) throw new NotFoundError(`there is no broker ${id}; there are ${ids.join(", ")}`)
+}
+
+/** Returns the brokers of a node. There are none if it is only a voter. */
+export function expectNode({ brokers, quorum }: ClusterState, id: BrokerId): BrokerState[] {
+  const own = brokersOfNode(brokers, id)
+  const first = own[0]?.id ?? id
+  if (first < id) throw new CommandError(`${id} is a broker of node ${first}: give the id of the node`)
+  const voters = typeof quorum === "string" ? [] : quorum.voters.map((voter) => voter.id)
+  if (own.length > 0 || voters.includes(id)) return own
+  const nodes = new Set([...voters, ...brokers.map((broker) => brokersOfNode(brokers, broker.id)[0]!.id)])
+  throw new NotFoundError(`there is no node ${id}; there are ${[...nodes].sort((a, b) => a - b).join(", ")}`)
+}
+
+function expectNoPartitions(state: ClusterState, ids: readonly BrokerId[], subject: string, command: string): void {
+  const holds = state.partitions.filter(({ replicas }) => replicas.some((id) => ids.includes(id)))
+  if (holds.length > 0)
+    throw new CommandError(
+      `${subject} has ${some(holds.length, "partition")} (${holds.slice(0, 3).map(nameOf).join(", ")}): move them first with \`ottla cluster ${command}\``,
+    )
+}
+
+function expectMajorityWithout(quorum: QuorumState, id: BrokerId): void {
+  const { voters } = quorum
+  if (voters.length === 1) throw new CommandError(`node ${id} is the only voter and cannot be removed`)
+  const late = lagging(quorum)
+  const left = voters.filter((each) => each.id !== id)
+  const ready = left.filter((each) => !late.includes(each.id)).length
+  const majority = Math.floor(left.length / 2) + 1
+  if (ready < majority)
+    throw new CommandError(
+      `without node ${id} the quorum has ${left.length} voters and needs ${majority}, but only ${ready} are ready: start ${late.filter((each) => each !== id).join(", ") || "another voter"} first`,
+    )
+}
+
+const upgradeAdvice = "the voters are fixed, so first run `kafka-features.sh upgrade --feature kraft.version=1`"
+
+const hasFixedVoters = async (admin: Session["admin"]): Promise<boolean> =>
+  !(await admin.describeFeatures()).some(({ name, level }) => name === "kraft.version" && level > 0)
+
+/** Removes the voter and all brokers of a node that is stopped and has no partitions. The cluster refuses its disks. */
+export async function removeNode(
+  { admin }: Session,
+  { dryRun }: { readonly dryRun: boolean },
+  id: BrokerId,
+): Promise<CommandResult> {
+  const state = await readState(admin)
+  const { quorum } = state
+  if (typeof quorum === "string") throw new CommandError(quorum)
+  const own = expectNode(state, id)
+  const brokers = own.map((broker) => broker.id)
+  expectNoPartitions(state, [id, ...brokers], `node ${id}`, `drain-node ${id}`)
+  const voter = quorum.voters.find((each) => each.id === id)
+  if (voter !== undefined) {
+    expectMajorityWithout(quorum, id)
+    if (await hasFixedVoters(admin)) throw new CommandError(`node ${id} is a voter: ${upgradeAdvice}`)
+  }
+  if (own.some(({ fenced }) => !fenced)) throw new CommandError(`node ${id} is running: stop it first`)
+  const next = afterRemovedNode(await readMembers(admin), quorum, id)
+  const parts = [...brokers.map((each) => `broker ${each}`), ...(voter === undefined ? [] : [`voter ${id}`])]
+  const data = { removed: id, brokers, voter: voter !== undefined, dryRun }
+  if (dryRun) return { data, text: [`node ${id} would be removed (${parts.join(", ")})`, ...next] }
+
+  const retired: boolean[] = []
+  // A repeated command finds the further brokers through the first one, so that goes last.
+  for (const each of [...new Set([id, ...brokers])].reverse()) retired.push(await admin.retireBroker(each))
+  // Not earlier, because the controller takes the id of the metadata directory from the list of voters.
+  if (voter !== undefined) await admin.removeVoter({ id, directoryId: voter.directoryId })
+  const onReturn = retired.every(Boolean)
+    ? "disable its service: the cluster refuses it with its old disk. To add it again, start it with empty data directories"
+    : `warning: the version of the controller cannot refuse a removed node, so ${mayReturn(id)}`
+  return { data, text: [`node ${id} is removed (${parts.join(", ")})`, onReturn, ...next] }
 }
 
 /** Removes the registration of a broker that is stopped and has no partitions. */
@@ -27,14 +102,12 @@ export async function removeBroker(
 ): Promise<CommandResult> {
   const state = await readState(admin)
   expectBroker(state, id)
-  const holds = state.partitions.filter(({ replicas }) => replicas.includes(id))
-  if (holds.length > 0)
-    throw new CommandError(
-      `broker ${id} has ${some(holds.length, "partition")} (${holds.slice(0, 3).map(nameOf).join(", ")}): move them first with \`ottla cluster drain ${id}\``,
-    )
+  expectNoPartitions(state, [id], `broker ${id}`, `drain ${id}`)
   if (state.brokers.some((broker) => broker.id === id && !broker.fenced))
-    throw new CommandError(`broker ${id} is running: stop it first, otherwise it registers again`)
-  const next = afterRemovedBroker(await readMembers(admin), state.quorum, id)
+    throw new CommandError(
+      `broker ${id} is running: ${replicasOfNode(state, id) ?? "stop it first, otherwise it registers again"}`,
+    )
+  const next = afterRemovedBroker(await readMembers(admin), state, id)
   if (!flags.dryRun) await admin.unregisterBroker(id)
   return {
     data: { removed: id, dryRun: flags.dryRun },
@@ -63,9 +136,7 @@ export async function addController(
   const change = becomingController(members, quorum, id)
   if (change !== undefined) {
     // With fixed voters, a node that lists itself would disagree with the others about the majority.
-    const isFixed = !(await admin.describeFeatures()).some(({ name, level }) => name === "kraft.version" && level > 0)
-    const upgrade = "the voters are fixed, so first run `kafka-features.sh upgrade --feature kraft.version=1`"
-    throw new CommandError(`node ${id} is not a controller: ${isFixed ? upgrade : change}`)
+    throw new CommandError(`node ${id} is not a controller: ${(await hasFixedVoters(admin)) ? upgradeAdvice : change}`)
   }
   const listener = controllerListenerOf(members, id)
   const endpoint = given ?? (listener === undefined ? undefined : endpointOf(listener))
@@ -100,15 +171,7 @@ export async function removeController(
     const ids = voters.map((each) => each.id)
     throw new NotFoundError(`node ${id} is not a voter; the voters are ${ids.join(", ")}`)
   }
-  if (voters.length === 1) throw new CommandError(`node ${id} is the only voter and cannot be removed`)
-  const late = lagging(quorum)
-  const left = voters.filter((each) => each.id !== id)
-  const ready = left.filter((each) => !late.includes(each.id)).length
-  const majority = Math.floor(left.length / 2) + 1
-  if (ready < majority)
-    throw new CommandError(
-      `without node ${id} the quorum has ${left.length} voters and needs ${majority}, but only ${ready} are ready: start ${late.filter((each) => each !== id).join(", ") || "another voter"} first`,
-    )
+  expectMajorityWithout(quorum, id)
   const directoryId = flags.directory ?? voter.directoryId
   const next = afterRemovedVoter(await readMembers(admin), quorum, id)
   if (!flags.dryRun) await admin.removeVoter({ id, directoryId })

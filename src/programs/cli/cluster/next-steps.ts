@@ -1,10 +1,12 @@
 /** Tells the operator the next step in adding or removing a node, from the brokers and voters that the cluster has. */
 import type { Admin } from "../../../client/admin/admin.js"
-import type { QuorumState, VoterState } from "../../../client/admin/cluster-state.js"
+import type { ClusterState, QuorumState, VoterState } from "../../../client/admin/cluster-state.js"
 import { lagging, some } from "../../../client/admin/diagnosis/health.js"
 import { brokerTimeoutMs } from "../../../client/admin/placement/read-state.js"
 import { ClientError } from "../../../client/errors.js"
 import type { BrokerId } from "../../../core/base/ids.js"
+import { brokersOfNode } from "../../../client/admin/placement/nodes.js"
+import { brokerIdStride, mayShareNode } from "../../../core/config/node-brokers.js"
 
 const votersSetting = "controller.quorum.voters"
 const settingNames = [
@@ -51,40 +53,76 @@ export async function readMembers(admin: Admin): Promise<Member[]> {
   }
 }
 
-/** `quorum` is a text if it is unknown. */
-export function afterDrain(members: readonly Member[], quorum: QuorumState | string, id: BrokerId): string[] {
-  const stop = memberOf(members, id)?.isFenced ? "next" : "stop it, then"
-  if (!isVoter(quorum, id)) return [`${stop}: ottla cluster remove-broker ${id}`]
+/** Says that the node of this drained broker has replicas on other brokers. Undefined: it has none, and may stop. */
+export function replicasOfNode({ brokers, partitions }: ClusterState, id: BrokerId): string | undefined {
+  const ids = brokersOfNode(brokers, id).map((broker) => broker.id)
+  const holding = ids.filter((each) => partitions.some(({ replicas }) => replicas.includes(each)))
+  if (holding.length === 0) return undefined
+  return `node ${ids[0]} still has replicas on broker ${holding.join(", ")}. To empty the whole node: ottla cluster drain-node ${ids[0]}`
+}
+
+export function afterDrain(members: readonly Member[], state: ClusterState, id: BrokerId): string[] {
+  const replicas = replicasOfNode(state, id)
+  if (replicas !== undefined) return [replicas]
+  const { brokers, quorum } = state
+  const own = brokersOfNode(brokers, id)
+  const node = own[0]?.id ?? id
   return [
-    ...asVoter(members, quorum, id),
-    `${stop}: ottla cluster remove-controller ${id} && ottla cluster remove-broker ${id}`,
+    ...(isVoter(quorum, node) ? asVoter(members, quorum, node) : []),
+    `${own.every(({ fenced }) => fenced) ? "next" : "stop it, then"}: ottla cluster remove-node ${node}`,
   ]
 }
 
-export function afterRemovedBroker(members: readonly Member[], quorum: QuorumState | string, id: BrokerId): string[] {
-  if (!isVoter(quorum, id)) return forgetting(members, id)
-  return [...asVoter(members, quorum, id), `next: ottla cluster remove-controller ${id}`]
+/** The state is that before the removal. */
+export function afterRemovedBroker(
+  members: readonly Member[],
+  { brokers, quorum }: ClusterState,
+  id: BrokerId,
+): string[] {
+  const others = brokersOfNode(brokers, id).filter((broker) => broker.id !== id)
+  if (others.some(({ fenced }) => !fenced)) return []
+  const rest = others
+    .slice(0, 1)
+    .map((first) => `for the other brokers of its node: ottla cluster remove-node ${first.id}`)
+  if (isVoter(quorum, id)) return [...asVoter(members, quorum, id), `next: ottla cluster remove-node ${id}`, ...rest]
+  return rest.length > 0 ? rest : [mayReturn(id), ...forgetting(members, id)]
 }
+
+/** `members` and `quorum` are those before the removal. */
+export const afterRemovedNode = (members: readonly Member[], quorum: QuorumState, id: BrokerId): string[] => [
+  ...(isVoter(quorum, id) ? withoutVoter(members, quorum, id) : []),
+  ...forgetting(members, id),
+]
+
+export const mayReturn = (id: BrokerId): string => `node ${id} joins again if it starts: disable its service`
 
 /** `quorum` is that before the removal. */
 export function afterRemovedVoter(members: readonly Member[], quorum: QuorumState, id: BrokerId): string[] {
   const member = memberOf(members, id)
   const { [votersSetting]: listed, "controller.quorum.auto.join.enable": joins } = member?.settings ?? {}
   if (listed !== undefined || joins === "true")
-    return [`node ${id} runs, and its settings make it a voter again: stop it, then run this command again`]
-  const left = quorum.voters.filter((voter) => voter.id !== id)
+    return [
+      `node ${id} runs, and its settings make it a voter again: restart it as a broker only, then run this command again. If it leaves for good: ottla cluster drain-node ${id}`,
+    ]
   const leaving = member?.isFenced
-    ? `ottla cluster remove-broker ${id}`
-    : `ottla cluster drain ${id}, which names the further steps`
+    ? `ottla cluster remove-node ${id}`
+    : `ottla cluster drain-node ${id}, which names the further steps`
   // The settings of a node that is only a controller are not known here.
-  const mayRun = member === undefined && !lagging(quorum).includes(id)
+  const mayRun = members.length > 0 && member === undefined && !lagging(quorum).includes(id)
   return [
     ...(mayRun ? [`if node ${id} runs and lists itself in ${votersSetting}, it becomes a voter again: stop it`] : []),
+    ...withoutVoter(members, quorum, id),
+    ...(member === undefined ? forgetting(members, id) : [`if node ${id} leaves for good, next: ${leaving}`]),
+  ]
+}
+
+function withoutVoter(members: readonly Member[], quorum: QuorumState, id: BrokerId): string[] {
+  const left = quorum.voters.filter((voter) => voter.id !== id)
+  return [
     ...(left.length < safeVotersMin
       ? [`warning: ${fewVoters(left.length, "the quorum has")}`, `to add one, ${newVoter(members, quorum, id)}`]
       : []),
     ...(isFromSecurityInit(members) ? [] : outdatedVoters(members, left, id)),
-    ...(member === undefined ? forgetting(members, id) : [`if node ${id} leaves for good, next: ${leaving}`]),
   ]
 }
 
@@ -151,9 +189,11 @@ function newVoter(members: readonly Member[], quorum: QuorumState, leaving: Brok
   const machineOf = (id: BrokerId) => memberOf(members, id)?.settings["ottla.machine.id"] ?? id
   const taken = new Set(quorum.voters.map(({ id }) => machineOf(id)))
   const late = lagging({ ...quorum, voters: quorum.observers })
+  // The quorum lists the stopped brokers of the leaving node as observers for a while.
+  const isGone = (id: BrokerId) => mayShareNode(id, leaving) && memberOf(members, id)?.isFenced === true
   const [id] = quorum.observers
     .map(({ id }) => id)
-    .filter((id) => id !== leaving && !late.includes(id) && !taken.has(machineOf(id)))
+    .filter((id) => id !== leaving && !isGone(id) && !late.includes(id) && !taken.has(machineOf(id)))
     .sort((a, b) => a - b)
   const isGenerated = isFromSecurityInit(members)
   if (id === undefined)
@@ -172,9 +212,14 @@ function outdatedVoters(members: readonly Member[], voters: readonly Voter[], le
     return id !== leaving && listed !== undefined && sorted(listed) !== sorted(voters.map(({ id }) => id))
   })
   if (outdated.length === 0) return []
-  const nodes = `${outdated.length === 1 ? "node" : "nodes"} ${outdated.map(({ id }) => id).join(", ")}`
+  const ids = outdated.filter((member) => !isFurtherBroker(members, member)).map(({ id }) => id)
+  const nodes = `${ids.length === 1 ? "node" : "nodes"} ${ids.join(", ")}`
   return [`for the next start of ${nodes}, set ${votersSetting}=${votersText(voters)}`]
 }
+
+const isFurtherBroker = (members: readonly Member[], { id, settings }: Member): boolean =>
+  settings["ottla.machine.id"] !== undefined &&
+  settings["ottla.machine.id"] === memberOf(members, id - brokerIdStride)?.settings["ottla.machine.id"]
 
 const forgetting = (members: readonly Member[], id: BrokerId): string[] =>
   isFromSecurityInit(members) ? [`next, in the folder of the cluster: ottla security remove-node ${id}`] : []

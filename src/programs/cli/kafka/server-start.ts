@@ -13,7 +13,7 @@ export async function serverStart(args: readonly string[]): Promise<number> {
     return exitCodes.ok
   }
   const { config, set, insecure } = parseArguments(args)
-  return startServer({ config, set, insecure, brokers: 1, log: "text" })
+  return startServer({ config, set, insecure, log: "text" })
 }
 
 /** Errors: OptionError with the usage of the tool. */

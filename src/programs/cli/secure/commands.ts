@@ -23,7 +23,7 @@ const init = defineCommand({
   docs: {
     brief: "Create the certificates and settings of a secured cluster",
     fullDescription:
-      "Creates a certificate authority (CA), a folder for each node, and an admin user, and prints how to start and connect. A node uses four ports from 9092 on, or from the given port on. A further node on the same host starts 100 ports higher.\nExample: ottla security init --hosts kafka1,kafka2,kafka3 --out ottla-cluster",
+      "Creates a certificate authority (CA), a folder for each node, and an admin user, and prints how to start and connect. A node with one broker uses four ports from 9092 on, or from the given port on. A further node on the same host starts 100 ports higher.\nExample: ottla security init --hosts kafka1,kafka2,kafka3 --out ottla-cluster",
   },
   parameters: {
     flags: {
@@ -85,7 +85,7 @@ const removeNode = defineCommand({
   docs: {
     brief: "Remove a node from the list of nodes and from the settings of the others",
     fullDescription:
-      "The last step after `ottla cluster remove-broker`. It does not delete the folder of the node.\nExample: ottla security remove-node 3",
+      "The last step after `ottla cluster remove-node`. It does not delete the folder of the node.\nExample: ottla security remove-node 3",
   },
   parameters: ofNode,
   loader: async () => (await import("./secure.js")).removeNode,

@@ -55,11 +55,10 @@ test("the steps that the commands name replace a voter of a secured cluster, whi
   await start(4)
   await prints("cluster quorum", /4 voters/)
 
-  assert.match(await ottla("cluster drain 3"), /3 voters remain.*\nstop it, then: ottla cluster remove-controller 3 &&/)
+  assert.match(await ottla("cluster drain-node 3"), /3 voters remain.*\nstop it, then: ottla cluster remove-node 3/)
   await nodes.get(3)!.stop()
   await prints("cluster health", /broker fenced/)
-  assert.match(await ottla("cluster remove-controller 3"), /next: ottla cluster remove-broker 3/)
-  assert.match(await ottla("cluster remove-broker 3"), /ottla security remove-node 3/)
+  assert.match(await ottla("cluster remove-node 3"), /ottla security remove-node 3/)
   await ottla("security remove-node 3")
   for (const id of [1, 2, 4]) assert.match(readFileSync(fileOf(id), "utf8"), /voters=1@[^,]+,2@[^,]+,4@[^,]+\n/)
   await prints("cluster health", /^healthy/m)

@@ -161,7 +161,7 @@ export const removeNode = (io: Io, { dir }: Pick<Flags, "dir">, id: number): Pro
         `node ${id} is the only controller; first run \`ottla security make-controller\` for another node`,
       )
     return [
-      `Removed node ${id} from the files in ${dir}. If \`ottla cluster brokers\` still lists it, go on with \`ottla cluster drain ${id}\`.`,
+      `Removed node ${id} from the files in ${dir}. If \`ottla cluster brokers\` still lists it, go on with \`ottla cluster drain-node ${id}\`.`,
       ...saveNodes(dir, before, nodes),
       `Give applications and profiles these bootstrap addresses: ${addressesOf(nodes, "CLIENT")}`,
       `When it has left the cluster, delete ${join(dir, folderOf(node))} and its copy on ${node.host}: node.pem gives full access until it expires.`,
@@ -205,7 +205,7 @@ function saveNodes(dir: string, before: readonly PlannedNode[], nodes: readonly 
 function asVoter(nodes: readonly PlannedNode[]): string[] {
   const ids = nodes.filter(({ isController }) => isController).map(({ id }) => id)
   const count = ids.length
-  const even = `The files now list ${count} voters (${ids.join(", ")}), which survive no more failures than ${count - 1}. If one has left the cluster, run \`ottla security remove-node ID\`. To remove one, begin with \`ottla cluster drain ID\`.`
+  const even = `The files now list ${count} voters (${ids.join(", ")}), which survive no more failures than ${count - 1}. If one has left the cluster, run \`ottla security remove-node ID\`. To remove one, begin with \`ottla cluster drain-node ID\`.`
   return ["It becomes a voter by itself, which `ottla cluster quorum` shows.", ...(count % 2 === 0 ? [even] : [])]
 }
 

@@ -96,7 +96,7 @@ test("the replicas of a lost broker are made again as soon as another broker can
     await site.says(/warning: .*cannot replace broker 1 in 4 partitions.*add a broker/)
     await site.start(4)
     assert.doesNotMatch(
-      await site.says(/has nothing to move.*ottla cluster remove-broker 1/),
+      await site.says(/has nothing to move.*ottla cluster remove-node 1/),
       /not in sync|cannot replace/,
     )
     assert.deepEqual(await site.counts(), [0, 4, 4, 4])

@@ -7,6 +7,7 @@ import { nameOf } from "../../../client/admin/placement/read-state.js"
 import type { Usage } from "../../../client/admin/placement/usage.js"
 import { durationText } from "../../../core/base/format.js"
 import type { BrokerId } from "../../../core/base/ids.js"
+import { brokersOfNode } from "../../../client/admin/placement/nodes.js"
 
 /** Wider than that of `ottla cluster balance`, so that segments that come and go cause no moves. */
 const loadTolerance = 0.25
@@ -62,7 +63,7 @@ export function obstacleOf({ state, unchangedMs, absenceMs }: Facts): Obstacle |
   if (machines.size > 1)
     return {
       text: `moves nothing while more than one machine is absent (${brokersText(absent)})`,
-      remedy: "start these brokers, or run `ottla cluster drain` for each one that is lost",
+      remedy: "start these brokers, or run `ottla cluster drain-node` for each node that is lost",
     }
   const leftMs = absenceMs - Math.min(...absent.map(unchangedMs))
   if (leftMs > 0)
@@ -95,15 +96,20 @@ export function workOf(state: ClusterState, usage: Usage): Work | Status {
   if (lost.length > 0) return unrepaired(state, lost)
   const gone = sorted(state.brokers.filter(({ fenced }) => fenced).map(({ id }) => id))
   const notes = [
-    ...gone.map(
-      (id) =>
-        `Broker ${id} is stopped and has no replicas. If it does not return, run \`ottla cluster remove-broker ${id}\``,
-    ),
+    ...new Set(gone.map((id) => removalAdvice(state, id))),
     ...(full.length > 0
       ? [`The disk of ${brokersText(full)} is nearly full, but no other broker can take its replicas`]
       : []),
   ]
   return { text: ["has nothing to move", ...notes].join(". ") }
+}
+
+function removalAdvice({ brokers }: ClusterState, id: BrokerId): string {
+  const own = brokersOfNode(brokers, id)
+  const [subject, command] = own.every(({ fenced }) => fenced)
+    ? [`Node ${own[0]!.id}`, `remove-node ${own[0]!.id}`]
+    : [`Broker ${id}`, `remove-broker ${id}`]
+  return `${subject} is stopped and has no replicas. If it does not return, run \`ottla cluster ${command}\``
 }
 
 export class UnknownDisksError extends Error {}
