@@ -104,7 +104,9 @@ async function checkBrokers(server: ApiServer, isRefused: IsRefused, released: s
   await install(server, { replicas: 6 })
   await install(server, { replicas: 5, forceRevision: 2 })
   await isRefused({ replicas: 4 }, /4 of 5 brokers.* --set forceRevision=3/, "--reuse-values")
-  await install(server, { image: "ottla:2" }, "--reuse-values")
+  await install(server, { image: "ottla:2", brokersPerPod: 3 }, "--reuse-values")
+  assert.match(await settingsOf(server), /ottla.node.brokers=3/)
+  await isRefused({ replicas: 5 }, /1 of 3 brokers of each pod.* brokersPerPod=3.* --set forceRevision=4/)
   await uninstall(server)
   // No controller runs that would remove the finalizers of the claims.
   for (const name of names) await server.call("PUT", `${claims}/${name}`, { metadata: { name, finalizers: [] }, spec })

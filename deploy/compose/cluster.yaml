@@ -20,6 +20,8 @@ x-settings: &settings
   KAFKA_DEFAULT_REPLICATION_FACTOR: 3
   KAFKA_MIN_INSYNC_REPLICAS: 2
   KAFKA_LOG_DIRS: /var/lib/kafka/data
+  # To use more cores, raise this. Each further broker adds 10 to the ports: ottla-1 needs "127.0.0.1:29102:9102" too.
+  KAFKA_OTTLA_NODE_BROKERS: 1
   OTTLA_BOOTSTRAP: ottla-1:19092,ottla-2:19092,ottla-3:19092
 
 services:

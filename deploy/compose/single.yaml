@@ -17,6 +17,8 @@ services:
       KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
       KAFKA_CONTROLLER_QUORUM_VOTERS: 1@ottla:9093
       KAFKA_LOG_DIRS: /var/lib/kafka/data
+      # To use more cores, raise this. Each further broker adds 10 to the ports: publish "127.0.0.1:9102:9102" too.
+      KAFKA_OTTLA_NODE_BROKERS: 1
       OTTLA_BOOTSTRAP: ottla:19092
     healthcheck:
       test: [CMD, wget, -q, -O-, --no-proxy, "http://127.0.0.1:8082/readyz"]

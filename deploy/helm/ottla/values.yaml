@@ -3,8 +3,11 @@ image: ""
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Each pod is a broker, and its number is its node id. To lower it, drain brokers and set forceRevision.
+# Each pod is a node, and its number is its node id. To lower it, drain nodes and set forceRevision.
 replicas: 3
+# A broker uses about one core. Each further one adds 1000 to the id and 10 to the ports. Raise resources with it.
+# To lower it, drain brokers and set forceRevision.
+brokersPerPod: 1
 # The first pods are also controllers. Their number cannot change later.
 controllers: 3
 # Settings with Kafka's names, such as log.retention.hours: 72.

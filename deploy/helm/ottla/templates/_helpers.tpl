@@ -21,6 +21,18 @@
 {{ min .Values.controllers (.Values.replicas | default .Values.controllers) }}
 {{- end }}
 
+{{/* With --reuse-values from an older chart the value is missing. Broker 32 would need port 9404 of the probes. */}}
+{{- define "ottla.brokersPerPod" -}}
+{{- $count := ternary "1" (toString .Values.brokersPerPod) (kindIs "invalid" .Values.brokersPerPod) }}
+{{- if not (regexMatch "^([1-9]|[12][0-9]|3[01])$" $count) }}
+  {{- fail (printf "brokersPerPod=%s: give a number from 1 to 31" $count) }}
+{{- end }}
+{{- if or (hasKey .Values.settings "ottla.node.brokers") (toJson .Values.env | contains "KAFKA_OTTLA_NODE_BROKERS") }}
+  {{- fail "set brokersPerPod in place of ottla.node.brokers or its variable, because the chart derives ports from it" }}
+{{- end }}
+{{- $count }}
+{{- end }}
+
 {{/* The bytes of a quantity. The API server stores 1.5Gi as 1536Mi. */}}
 {{- define "ottla.bytes" -}}
 {{- $units := dict "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "Ki" 0x400 "Mi" 0x100000 "Gi" 0x40000000 "Ti" 0x10000000000 "Pi" 0x4000000000000 -}}

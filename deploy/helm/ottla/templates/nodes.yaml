@@ -90,6 +90,9 @@ spec:
             {{- with .Values.env }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
             - { name: clients, containerPort: 9092 }
+            {{- range untilStep 1 (include "ottla.brokersPerPod" . | int) 1 }}
+            - { name: clients-{{ . }}, containerPort: {{ mul . 10 | add 9092 }} }
+            {{- end }}
             - { name: monitoring, containerPort: 9404 }
           livenessProbe:
             httpGet: { path: /healthz, port: 9404 }

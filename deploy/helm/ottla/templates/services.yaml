@@ -25,4 +25,8 @@ spec:
     - { name: clients, port: 9092 }
     - { name: controllers, port: 9093 }
     - { name: brokers, port: 9094 }
+    {{- range untilStep 1 (include "ottla.brokersPerPod" . | int) 1 }}
+    - { name: clients-{{ . }}, port: {{ mul . 10 | add 9092 }} }
+    - { name: brokers-{{ . }}, port: {{ mul . 10 | add 9094 }} }
+    {{- end }}
     - { name: monitoring, port: 9404 }

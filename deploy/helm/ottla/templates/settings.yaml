@@ -4,7 +4,7 @@
 {{- range until (include "ottla.controllers" . | int) }}
 {{- $voters = append $voters (printf "%d@%s-%d.%s:9093" . $name . $domain) }}
 {{- end }}
-{{- /* Each pod is a broker. With no pods the cluster is only stopped. */}}
+{{- /* A pod has at most one replica of a partition. With no pods the cluster is only stopped. */}}
 {{- $replicas := min 3 (.Values.replicas | default (len $voters)) }}
 {{- $protocols := dict "CLIENT" "PLAINTEXT" "BROKER" "PLAINTEXT" "CONTROLLER" "PLAINTEXT" }}
 {{- if .Values.security.enabled }}
@@ -35,6 +35,9 @@ data:
     inter.broker.listener.name=BROKER
     listener.security.protocol.map={{ join "," $protocolMap }}
     log.dirs=/var/lib/kafka/data
+    {{- if ne (include "ottla.brokersPerPod" .) "1" }}
+    ottla.node.brokers={{ include "ottla.brokersPerPod" . }}
+    {{- end }}
     default.replication.factor={{ $replicas }}
     offsets.topic.replication.factor={{ $replicas }}
     transaction.state.log.replication.factor={{ $replicas }}

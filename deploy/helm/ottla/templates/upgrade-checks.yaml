@@ -47,7 +47,15 @@ Refuses an upgrade that would harm the cluster, before Helm changes anything. It
 {{- /* With 0 the cluster is only stopped. Kubernetes takes an empty number for 1. */}}
 {{- $remaining := max 1 .Values.replicas }}
 {{- if and (ne (toString .Values.replicas) "0") (lt $remaining $brokers) }}
-  {{- $risks = append $risks (printf "fewer brokers: %d of %d %s would remain, without the records of the others. Set replicas=%d, unless you have drained the others with `ottla cluster drain`." $remaining $brokers $counted $brokers) }}
+  {{- $risks = append $risks (printf "fewer brokers: %d of %d %s would remain, without the records of the others. Set replicas=%d, unless you have drained the others with `ottla cluster drain-node`." $remaining $brokers $counted $brokers) }}
+{{- end }}
+
+{{- if $files }}
+  {{- $before := get $files "server.properties" | regexFind "(?m)^ottla.node.brokers=.*" | splitList "=" | last | int }}
+  {{- $after := include "ottla.brokersPerPod" . | int }}
+  {{- if lt $after $before }}
+    {{- $risks = append $risks (printf "fewer brokers: %d of %d brokers of each pod would remain, and a pod does not start if the others have replicas. Set brokersPerPod=%d, unless you have drained all brokers from id %d on with `ottla cluster drain`." $after $before $before (mul $after 1000)) }}
+  {{- end }}
 {{- end }}
 
 {{- if $files }}
