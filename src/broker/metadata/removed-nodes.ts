@@ -25,9 +25,14 @@ export function removalRecords(image: MetadataImage, id: BrokerId, directories: 
   return [...added.map((each) => record(each, String(id))), ...forgotten.map((each) => record(each, null))]
 }
 
+const removal =
+  "this node was removed with `ottla cluster remove-node`, and cannot join the cluster with its old disk. To add it again, empty all its data directories (log.dirs, and metadata.log.dir if that is set), and start it. After `ottla security remove-node`, it also needs a new folder from `ottla security add-node`. Otherwise disable its service"
+
+/** Whether a node has ended because of `removalProblem`. The reason passes nodes and threads as a text. */
+export const isRemoval = (reason: string): boolean => reason.includes(removal)
+
 /** Returns why a node with these directories may not join the cluster. Undefined: it may. */
 export function removalProblem(image: MetadataImage, directories: readonly Uuid[]): string | undefined {
   const known = configOverrides(image, resourceType, resourceName)
-  if (!directories.some((directory) => known.has(directory))) return undefined
-  return "this node was removed with `ottla cluster remove-node`, and cannot join the cluster with its old disk. To add it again, empty all its data directories (log.dirs, and metadata.log.dir if that is set), and start it. Otherwise disable its service"
+  return directories.some((directory) => known.has(directory)) ? removal : undefined
 }

@@ -2,9 +2,10 @@
  * `ottla server start`: runs a node, or several brokers on one machine, until a signal stops them.
  *
  * Exit codes: 0 stopped; 1 could not start, had to stop because of an error, or did not stop cleanly; 2 invalid
- * settings.
+ * settings, or the node was removed from its cluster.
  */
 import { hostname } from "node:os"
+import { isRemoval } from "../../broker/metadata/removed-nodes.js"
 import { Node, StartError } from "../node/node.js"
 import { startError } from "../node/start-checks.js"
 import { brokersThatFit, budgetSizes } from "../../core/config/budget-sizes.js"
@@ -111,9 +112,12 @@ export async function startServer(options: StartOptions, onConsole?: (url: strin
     const error = startError(thrown)
     const isForUser = error instanceof StartError || error instanceof HttpStartError || count > 1
     failed(isForUser ? reasonText(error as Error) : ((error as Error).stack ?? String(error)))
-    process.exit(1)
+    process.exit(exitCodeOf(String(error)))
   }
 }
+
+/** systemd does not start a node again after code 2. */
+const exitCodeOf = (reason: string): number => (isRemoval(reason) ? exitCodes.usage : 1)
 
 /** A port in use is the most frequent error, and the system reports it only as a code. */
 function reasonText({ message }: Error): string {
@@ -142,7 +146,7 @@ async function startNode(
     onProgress: (readiness) => (state.readiness = readiness),
     onFatal: (reason) => {
       env.log.log("error", "the node stops at once", { reason })
-      process.exit(1)
+      process.exit(exitCodeOf(reason))
     },
   })
   if (hasRoomForGrowth(env.resources!.limits)) adjustHeapGrowth(env.timers)

@@ -150,7 +150,7 @@ export function place(
     )
   if (factor > machines)
     return impossible(
-      `The target replication factor of ${factor} cannot be reached because the ${brokers.length} registered broker(s) are on only ${machines} machine(s), and two replicas on one machine would fail together.`,
+      `The target replication factor of ${factor} cannot be reached because the ${brokers.length} registered broker(s)${someAreCordoned ? " with a log directory that is not cordoned" : ""} are on only ${machines} machine(s), and two replicas on one machine would fail together.`,
     )
   if (!brokers.some((broker) => !broker.fenced))
     return impossible("All brokers are currently fenced or in controlled shutdown.")

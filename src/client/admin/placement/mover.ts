@@ -35,7 +35,7 @@ export interface MoveProgress {
   readonly stalledMs: number
   /** Names of the partitions whose move has begun. */
   readonly moving: readonly string[]
-  /** Why no move can start. It is given only while none is in progress. */
+  /** Why no move can start, or why one that is in progress cannot end. */
   readonly obstacle: string | undefined
 }
 
@@ -131,8 +131,8 @@ async function moveAll(
     if (signal?.aborted) return { end: "stopped", progress: progress() }
     const next = takeFitting(waiting, room, concurrency - moving.length)
     moving.push(...next)
-    obstacle = moving.length === 0 ? obstacleOf([...waiting][0]!, room) : undefined
-    if (obstacle !== undefined && measuredMs - progressMs > roomWaitMs) return { end: "stuck", progress: progress() }
+    obstacle = moving.length === 0 ? obstacleOf([...waiting][0]!, room) : absenceOf(moving, usage)
+    if (moving.length === 0 && measuredMs - progressMs > roomWaitMs) return { end: "stuck", progress: progress() }
     if (throttle !== undefined && moving.length > 0 && (isFirst || next.length > 0))
       await setThrottles(admin, moving, throttle, brokers)
     if (next.length > 0) await reassignAll(admin, next)
@@ -180,6 +180,14 @@ function takeFitting(waiting: Set<Copy>, room: Room, count: number): Copy[] {
 function obstacleOf(copy: Copy, room: Room): string {
   const reason = room.shortage([copy]) ?? `the disks of broker ${room.silentBrokers(copy).join(", ")} cannot be read`
   return `${nameOf(copy)} cannot start, because ${reason}`
+}
+
+function absenceOf(moving: readonly Copy[], usage: Usage): string | undefined {
+  for (const copy of moving) {
+    const absent = copy.replicas.find((id) => !copy.from.includes(id) && !usage.has(id))
+    if (absent !== undefined) return `${nameOf(copy)} waits for broker ${absent}, which does not respond`
+  }
+  return undefined
 }
 
 /** Cancels the moves that would fill a disk, and returns them. Earlier moves get the room first. */

@@ -16,3 +16,11 @@ export function brokersOfNode(brokers: readonly BrokerState[], id: BrokerId): Br
 const areTogether = (a: BrokerState, b: BrokerState): boolean =>
   a.machine === b.machine ||
   (a.host === b.host && (a.port - b.port) / brokerPortStride === (a.id - b.id) / brokerIdStride)
+
+export const unknownMachine = (id: BrokerId): string => `broker ${id}`
+
+/** Returns the machine that a broker has named, or otherwise another broker of its node. */
+export function machineOfNode(brokers: readonly BrokerState[], broker: BrokerState): string {
+  const named = [broker, ...brokersOfNode(brokers, broker.id)].find(({ id, machine }) => machine !== unknownMachine(id))
+  return (named ?? broker).machine
+}

@@ -15,6 +15,7 @@ import { type ClusterHealth, diagnoseCluster } from "../diagnosis/cluster-health
 import { ClientError } from "../../errors.js"
 import type { Admin } from "../admin.js"
 import type { QuorumDescription } from "../cluster.js"
+import { machineOfNode, unknownMachine } from "./nodes.js"
 import { expectNoHiddenTopic, expectPermitted } from "./permissions.js"
 import { effectiveMinIsr } from "../../../core/base/min-isr.js"
 
@@ -45,7 +46,7 @@ export async function readState(admin: Admin, { acceptHidden = false } = {}): Pr
     Promise.all(
       described.brokers.map(async ({ id, host, port, rack, isFenced }): Promise<BrokerState> => {
         const machine = isFenced ? undefined : await machineOf(admin, id, check)
-        return { id, host, port, rack, machine: machine || `broker ${id}`, fenced: isFenced }
+        return { id, host, port, rack, machine: machine || unknownMachine(id), fenced: isFenced }
       }),
     ),
   ])
@@ -76,7 +77,7 @@ export async function readState(admin: Admin, { acceptHidden = false } = {}): Pr
   )
   return {
     clusterId: described.clusterId,
-    brokers,
+    brokers: brokers.map((each) => ({ ...each, machine: machineOfNode(brokers, each) })),
     partitions: partitions.sort((a, b) => (a.topic < b.topic ? -1 : a.topic > b.topic ? 1 : a.partition - b.partition)),
     quorum,
   }

@@ -89,7 +89,7 @@ export async function removeNode(
   // Not earlier, because the controller takes the id of the metadata directory from the list of voters.
   if (voter !== undefined) await admin.removeVoter({ id, directoryId: voter.directoryId })
   const onReturn = retired.every(Boolean)
-    ? "disable its service: the cluster refuses it with its old disk. To add it again, start it with empty data directories"
+    ? "disable its service: the cluster refuses it with its old disk. To add it again, set it up like a new node, with empty data directories"
     : `warning: the version of the controller cannot refuse a removed node, so ${mayReturn(id)}`
   return { data, text: [`node ${id} is removed (${parts.join(", ")})`, onReturn, ...next] }
 }

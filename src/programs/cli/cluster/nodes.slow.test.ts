@@ -7,6 +7,7 @@ import { type ClusterWorld, controllerPort, inClusterWorld } from "../../node/fi
 import { drain, drainNode } from "./change.js"
 import { moving, refusedWith } from "./fixtures/operating.js"
 import { removeBroker, removeNode } from "./members.js"
+import { brokers as listBrokers } from "./queries.js"
 import type { Session } from "./session.js"
 
 const real = { dryRun: false }
@@ -128,6 +129,35 @@ test("remove-node goes on after an interruption at each step", () =>
     Object.assign(session.admin, { retireBroker })
     await removeNode(session, real, 4)
     assert.equal(await members(session), "1,2,3 and 1,2,3")
+  }))
+
+test("a broker that does not respond stays on the machine of its node", () =>
+  withNodes(async (t, session) => {
+    t.crash(4)
+    await t.passTime(10_000)
+    await t.start(4, fourth(t, 4))
+    const { brokers } = await readState(session.admin)
+    assert.deepEqual(new Set(brokers.filter(({ id }) => id > 3).map(({ machine }) => machine)), new Set(["machine-4"]))
+  }))
+
+test("a drain names a target that is absent, and its broker shows the replicas that it still has", () =>
+  withNodes(async (t, session) => {
+    t.crash(4)
+    await t.passTime(10_000)
+    const held = (await readState(session.admin)).partitions.filter(({ replicas }) => replicas.includes(3))
+    await session.admin.alterPartitionReassignments(
+      held.map(({ topic, partition, replicas }) => ({
+        topic,
+        partition,
+        replicas: [1, replicas.includes(4) ? 1004 : 4],
+      })),
+    )
+    await t.passTime(1000)
+    assert.match(
+      (await listBrokers(session)).text.find((line) => line.startsWith("3"))!,
+      new RegExp(`serving +\\d+ +${held.length} `),
+    )
+    await refusedWith(drain(session, { ...moving, timeout: 5 }, 3), /waits for broker 4/)
   }))
 
 test("a broker may register again after remove-broker", () =>

@@ -4,7 +4,6 @@ import { sizeText, table } from "../text.js"
 import type { ClusterState, VoterState } from "../../../client/admin/cluster-state.js"
 import { brokerTimeoutMs, readHealth, readQuorum, readState } from "../../../client/admin/placement/read-state.js"
 import { isUnderReplicated, some } from "../../../client/admin/diagnosis/health.js"
-import { target } from "../../../client/admin/placement/layout.js"
 import { CommandError } from "../errors.js"
 import type { Session, CommandResult } from "./session.js"
 import { stalledTranslatedMirrors, warningsOf } from "./warnings.js"
@@ -50,7 +49,7 @@ const isMoving = ({ adding, removing }: ClusterState["partitions"][number]): boo
 export async function brokers({ admin }: Session): Promise<CommandResult> {
   const state = await readState(admin)
   const replicas = new Map<number, number>()
-  for (const id of state.partitions.flatMap(target)) replicas.set(id, (replicas.get(id) ?? 0) + 1)
+  for (const id of state.partitions.flatMap((each) => each.replicas)) replicas.set(id, (replicas.get(id) ?? 0) + 1)
   const rows = await Promise.all(
     state.brokers.map(async ({ id, host, port, rack, machine, fenced }) => {
       const dirs = fenced ? undefined : await directoriesOf(admin, id)
