@@ -153,7 +153,7 @@ test("a move that copies nothing ends after the time limit", async () => {
     ])
     await refusedWith(
       balance(session, { ...moving, leadersOnly: false, timeout: 10, throttle: 1_000_000 }),
-      /no progress for 10 s after .*in progress: t-0/,
+      /no progress for 10 s: t-0 waits for broker 3, .*after .*in progress: t-0/,
     )
   })
 })
