@@ -107,8 +107,8 @@ export class ReplicaHosting {
   }
 
   /**
-   * Returns false if the disk was full or a directory has just failed. Until a later attempt succeeds, clients see a
-   * partition that this broker does not serve.
+   * Returns false if the disk was full, a directory has just failed, or newer metadata rules out the log that was
+   * found. Until a later attempt succeeds, clients see a partition that this broker does not serve.
    */
   async #host(topic: TopicImage, index: number): Promise<boolean> {
     const { home, absentPartitions } = this.parts
@@ -127,6 +127,7 @@ export class ReplicaHosting {
       await this.parts.replicaLogs.deleteReplica(topic.name, topic.topicId, index)
       return true
     }
+    if (current !== state && this.parts.replicaLogs.isOutdated(log, current)) return false
     log.config = this.parts.configOf(topic.name)
     for (const name of [topic.topicId, topic.name]) {
       const awaited = absentPartitions.take(name, index)

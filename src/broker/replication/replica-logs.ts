@@ -84,6 +84,10 @@ export class ReplicaLogs {
         if (!(await this.setAsideDamaged(log))) return "later"
         log = undefined
       }
+      if (log !== undefined && this.isOutdated(log, state)) {
+        if (!(await this.#setAsideOutdated(log))) return "later"
+        log = undefined
+      }
       // An empty log must not replace one that the metadata relies on (KIP-966).
       if (log === undefined && this.isCountedOn(state) && this.#liesInFailedDirectory(state)) return "none"
       log ??= await logs.create(topic.name, index, {
@@ -106,6 +110,42 @@ export class ReplicaLogs {
     }
   }
 
+  /**
+   * Whether a replica that is being added must start without the log that it already has. The log may be from an
+   * earlier assignment, after which compaction has removed tombstones and markers that it lacks. Without a leader it
+   * stays, because it may be the only copy.
+   */
+  isOutdated(log: Log, state: PartitionImage): boolean {
+    const { nodeId, configOf } = this.options
+    if (!state.addingReplicas.includes(nodeId) || state.leader === -1 || this.isCountedOn(state)) return false
+    return log.offlineReason === undefined && log.logEndOffset > 0 && configOf(log.topic).cleanupPolicy.compact
+  }
+
+  /** Keeps the files, because the leader may have failed since the metadata was written. False: the disk has failed. */
+  async #setAsideOutdated(log: Log): Promise<boolean> {
+    const { env, logs } = this.options
+    await this.moves.cancel(log.topic, log.partition)
+    // A move to another directory may have replaced the log just before its cancellation.
+    const current = logs.get(log.topic, log.partition) ?? log
+    const future = logs.getFuture(log.topic, log.partition)
+    if (future !== undefined) await this.delete(future, reasons.otherCopy(current))
+    if (!(await this.#setAside(current))) return false
+    env.log.log("info", "an added replica starts again, because its old log may lack deletions", { log: log.name })
+    return true
+  }
+
+  async #setAside(log: Log): Promise<boolean> {
+    const { logs } = this.options
+    const directory = logs.directoryOf(log)
+    try {
+      await logs.setAside(log)
+      return true
+    } catch (error) {
+      directory.reportFailure(error)
+      return false
+    }
+  }
+
   /** A log of a topic that no longer exists gives up its folder, as it does for a new topic with exactly its name. */
   async #setAsideUnknown(folder: string): Promise<void> {
     const { logs, stateOf } = this.options
@@ -114,8 +154,7 @@ export class ReplicaLogs {
     if (log === undefined || stateOf(topic, log.topicId, partition) !== undefined) return
     // Without an id, it may belong to a topic that has not claimed it yet.
     if (log.topicId === zeroUuid && log.logEndOffset > 0) return
-    const directory = logs.directoryOf(log)
-    await logs.setAside(log).catch((error: unknown) => directory.reportFailure(error))
+    await this.#setAside(log)
   }
 
   /** Applies the metadata of the partition to its log. */
@@ -166,14 +205,8 @@ export class ReplicaLogs {
 
   /** The files are kept for an investigation, under a name that is not served. */
   async setAsideDamaged(log: Log): Promise<boolean> {
-    const { env, logs } = this.options
-    const directory = logs.directoryOf(log)
-    try {
-      await logs.setAside(log)
-    } catch (error) {
-      directory.reportFailure(error)
-      return false
-    }
+    const { env } = this.options
+    if (!(await this.#setAside(log))) return false
     env.log.log("warn", "a damaged replica starts again from its leader", { log: log.name, reason: log.offlineReason })
     return true
   }
@@ -246,7 +279,7 @@ export class ReplicaLogs {
       const directory = logs.directoryOf(log)
       const isBrought = isKnown(log) && log.logEndOffset > 0 && !directory.recoveryPoints.has(log.name)
       if (!isBrought || isFuturePath(log.path)) return this.delete(log, reasonOf(log))
-      await logs.setAside(log).catch((error: unknown) => directory.reportFailure(error))
+      await this.#setAside(log)
     }
     if (removed.length > 0) this.enqueue(() => inParallel(removed, remove))
   }

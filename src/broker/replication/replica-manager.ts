@@ -389,6 +389,11 @@ export class ReplicaManager implements PartitionHome {
       }
       if (partition === undefined) return [{ topic, index }]
       if (partition.state === state) return []
+      if (needsLogCheck(partition.state, state) && this.#logs.isOutdated(partition.log, state)) {
+        hosted[index] = undefined
+        this.#stopPartition(partition, Errors.NOT_LEADER_OR_FOLLOWER)
+        return [{ topic, index }]
+      }
       partition.update(state)
       this.#logs.follow(partition.log, state)
       this.#followRole(partition)
@@ -506,3 +511,12 @@ export class ReplicaManager implements PartitionHome {
 
 /** A mirror can create a deleted topic again with the same id. */
 const creationOf = (image: MetadataImage, topicId: Uuid): Uuid => topicMirror(image, topicId)?.creationId ?? zeroUuid
+
+/**
+ * Whether a running replica may have a log from an earlier assignment: it kept the log for lack of a leader, or it has
+ * missed a change that may have removed it. Each removal raises the leader epoch.
+ */
+function needsLogCheck(before: PartitionImage, after: PartitionImage): boolean {
+  if (after.leaderEpoch === before.leaderEpoch) return false
+  return before.leader === -1 || after.partitionEpoch > before.partitionEpoch + 1
+}

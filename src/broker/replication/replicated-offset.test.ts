@@ -168,3 +168,56 @@ test("no offset counts as replicated while the log is copied to another director
     await t.pass(500)
     assert.equal(t.log(0).listener.replicatedOffset, 1)
   }))
+
+/** Broker 2 learns nothing of this: it loses its replica, the key is deleted, and it gets the replica again. */
+async function deleteWhileUnassigned(t: ReplicationTest): Promise<void> {
+  t.controller.change("t", 0, { leader: 0, replicas: [0, 1], isr: [0, 1] })
+  await t.pass(100)
+  await write(t, "user", null)
+  await compact(t, [0, 1])
+  assert.equal(await content(t, 0), "")
+  t.controller.change("t", 0, { replicas: all, addingReplicas: [2] })
+}
+
+const isSetAside = (t: ReplicationTest): boolean => t.nodes[2]!.disk.paths().some((path) => path.includes("-stray/"))
+
+test("a replica that was unassigned while its broker was stopped sets its old log aside", () =>
+  inCompactedTopic(async (t) => {
+    t.crash(2)
+    await deleteWhileUnassigned(t)
+    await bringBack(t, 2)
+    assert.equal(await content(t, 2), "")
+    assert.ok(isSetAside(t))
+  }))
+
+test("a replica that was unassigned while its broker got no metadata sets its old log aside", () =>
+  inCompactedTopic(async (t) => {
+    const subscriber = t.controller.subscribers.get(2)!
+    t.controller.subscribers.delete(2)
+    await deleteWhileUnassigned(t)
+    t.controller.subscribers.set(2, subscriber)
+    subscriber.imageChanged()
+    await t.pass(2000)
+    assert.ok(t.controller.partition("t").isr.includes(2))
+    assert.equal(await content(t, 2), "")
+  }))
+
+test("the old log of an added replica stays as long as the partition has no leader", () =>
+  inCompactedTopic(async (t) => {
+    t.crash(2)
+    await deleteWhileUnassigned(t)
+    for (const id of [1, 0]) t.crash(id)
+    await t.start(2)
+    await t.pass(2000)
+    assert.equal(await content(t, 2), "user=data")
+    await bringBack(t, 0)
+    assert.equal(await content(t, 2), "")
+  }))
+
+test("an added replica keeps its log while the metadata relies on it", () =>
+  inCompactedTopic(async (t) => {
+    for (const id of [1, 2]) t.crash(id)
+    t.controller.change("t", 0, { addingReplicas: [2], isr: [0], elr: [2] })
+    await bringBack(t, 2)
+    assert.ok(!isSetAside(t))
+  }))
