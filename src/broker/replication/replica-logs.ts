@@ -94,6 +94,7 @@ export class ReplicaLogs {
         topicId: topic.topicId,
         config: configOf(topic.name),
         neverInSync: !this.#isInSync(state),
+        needsRoom: state.addingReplicas.includes(nodeId),
         ...wantedDirectory(state, nodeId),
       })
       if (log.topicId === zeroUuid) await logs.assignTopicId(log, topic.topicId)

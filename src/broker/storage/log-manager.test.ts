@@ -331,3 +331,13 @@ test("a sync that fails because the disk is full has lost written data: the dire
     assert.equal(await t.log.flush(), false)
     assert.match(t.manager.directories[0]!.failureReason ?? "", /ENOSPC/)
   }))
+
+test("the log of a move goes to the directory with the most room, and to that with fewer logs if they are alike", () =>
+  inLogWorld(async (t) => {
+    const create = async (partition: number, freeOfSecond: number): Promise<string> => {
+      t.manager.env.disk.freeBytes = async (path) => ({ total: 100e9, free: path === "/more" ? freeOfSecond : 50e9 })
+      return (await t.manager.create("t", partition, { topicId, config: smallConfig, needsRoom: true })).path
+    }
+    assert.equal(await create(1, 30e9), "/data/t-1")
+    assert.equal(await create(2, 49.9e9), "/more/t-2")
+  }, twoDirectories))

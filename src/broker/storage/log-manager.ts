@@ -28,6 +28,7 @@ import { incompleteFile } from "./missing-files.js"
 import { openLog } from "./open-log.js"
 import { RecurringWork } from "./recurring-work.js"
 import { EarlyCleanup } from "./space/early-cleanup.js"
+import { roomiest } from "./space/roomiest.js"
 import { clockWindowMs, openTrustedClock, saveTrustedClock, TrustedClock } from "./trusted-clock.js"
 
 /** A file is closed when nothing has used it for this time, or at most twice as long. */
@@ -102,6 +103,8 @@ export interface CreateLogOptions {
   readonly config: LogConfig
   /** The directory for the log. Default: the preferred one, or the open directory with the fewest logs. */
   readonly directoryId?: Uuid
+  /** A move will fill the log, so the default is among the directories with the most room. */
+  readonly needsRoom?: boolean
   /** See `neverInSyncFile`. */
   readonly neverInSync?: boolean
 }
@@ -353,6 +356,13 @@ export class LogManager {
     const open = online.filter((directory) => !cordoned.includes(directory))
     // A replica that is assigned to this broker needs a log, also if all directories are cordoned.
     const candidates = open.length > 0 ? open : online
+    const roomy = options.needsRoom && candidates.length > 1 ? await roomiest(this.env, candidates) : candidates
+    // A directory has failed during the measurement.
+    if (
+      online.some(({ failureReason }) => failureReason !== undefined) &&
+      this.failedDirectoryIds().length < this.directories.length
+    )
+      return this.create(topic, partition, options, kind)
     // Includes the logs that are being created, which may be thousands.
     const size = (directory: LogDirectory) => directory.logs.size + (this.#making.get(directory) ?? 0)
     const preferred = this.#preferred.get(topicPartitionName(topic, partition))
@@ -360,7 +370,7 @@ export class LogManager {
     const directory =
       online.find((candidate) => candidate.directoryId === options.directoryId) ??
       candidates.find((candidate) => candidate === preferred) ??
-      candidates.reduce<LogDirectory | undefined>(
+      roomy.reduce<LogDirectory | undefined>(
         (best, candidate) => (best === undefined || size(candidate) < size(best) ? candidate : best),
         undefined,
       )

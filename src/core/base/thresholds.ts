@@ -7,6 +7,9 @@
 /** Below the 25 % that the sizing advises, and above the shares at which replicas are moved. */
 export const diskFreeShareMin = 0.2
 
+/** A move of a replica must leave this part of its target disk free. */
+export const moveFreeShareMin = 0.1
+
 /** Warnings start this long before a certificate expires, but not before the last fifth of its validity. */
 export const certificateWarningMs = (validityMs: number): number => Math.min(30 * 86_400_000, validityMs / 5)
 

@@ -1,8 +1,9 @@
 /** Holds the placement of replicas while a plan changes it, with the counts and rules that all its steps use. */
 import type { BrokerId } from "../../../core/base/ids.js"
+import { moveFreeShareMin } from "../../../core/base/thresholds.js"
 import type { BrokerState, ClusterState, PartitionState } from "../cluster-state.js"
 import { nameOf } from "./read-state.js"
-import { partitionBytes, type Usage } from "./usage.js"
+import { type DirectoryUsage, partitionBytes, type Usage } from "./usage.js"
 
 /** An empty replica also needs memory and files. It counts as this many bytes, so empty ones are distributed too. */
 export const replicaOverheadBytes = 16 * 2 ** 20
@@ -11,13 +12,13 @@ export const replicaOverheadBytes = 16 * 2 ** 20
  * Below `nearlyFull`, replicas leave until `spare` is free. The gap between these two keeps them from moving back.
  * A move in progress is cancelled if it would leave less than `least`.
  */
-export const freeShares = { least: 0.05, needed: 0.1, nearlyFull: 0.15, spare: 0.2 } as const
+export const freeShares = { least: 0.05, needed: moveFreeShareMin, nearlyFull: 0.15, spare: 0.2 } as const
 /** A replica is small if it is below `replicaOverheadBytes` and below this part of the disk. */
 const smallShare = 0.001
 /** The conflict of two replicas on one machine. It is larger than any number of conflicts in a rack. */
 export const sameMachine = 10_000
 
-/** All log directories of a broker. The brokers of one machine share it. Infinity: not known. */
+/** One log directory of a broker, or the sum of them. The brokers of one machine share it. Infinity: not known. */
 export interface Disk {
   readonly totalBytes: number
   usableBytes: number
@@ -30,7 +31,10 @@ export interface Broker {
   readonly isRunning: boolean
   /** It may get new replicas. */
   readonly isOpen: boolean
+  /** The sum of its directories. */
   readonly disk: Disk
+  /** See `BrokerUsage`. The plan does not change their free space. */
+  readonly directories?: readonly DirectoryUsage[] | undefined
   /** The sum of the weights of its replicas. */
   load: number
   readonly replicas: Map<Topic, Set<Partition>>
@@ -78,7 +82,8 @@ export class Layout {
     this.brokers = state.brokers
       .map(({ id, rack, machine, fenced }): Broker => {
         const isOpen = !fenced && !usage.get(id)?.isCordoned && mayHold(id)
-        return { ...absent(id), rack, machine, isRunning: !fenced, isOpen, disk: disks.get(id)! }
+        const directories = usage.get(id)?.directories
+        return { ...absent(id), rack, machine, isRunning: !fenced, isOpen, disk: disks.get(id)!, directories }
       })
       .sort((a, b) => a.id - b.id)
     const byId = new Map(this.brokers.map((broker) => [broker.id, broker]))
@@ -154,9 +159,11 @@ export const isSmall = ({ bytes }: Pick<Partition, "bytes">, { totalBytes }: Dis
   bytes < Math.min(replicaOverheadBytes, totalBytes * smallShare)
 
 /** For a replica that must move. The layout has already removed the replicas `leaving`, but their disks have not. */
-export function hasRoom({ disk }: Broker, partition: Partition, leaving: readonly Broker[] = []): boolean {
+export function hasRoom({ disk, directories }: Broker, partition: Partition, leaving: readonly Broker[] = []): boolean {
   const copies = 1 + leaving.filter((each) => each.disk === disk).length
-  return keepsFree(disk, freeShares.needed, copies * partition.bytes)
+  const fitsOne =
+    directories?.some((each) => each.isOpen && keepsFree(each, freeShares.needed, partition.bytes)) ?? true
+  return fitsOne && keepsFree(disk, freeShares.needed, copies * partition.bytes)
 }
 
 /** Small replicas also move between two disks without spare room, as in a cluster on one laptop. */

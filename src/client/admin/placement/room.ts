@@ -2,13 +2,15 @@
  * Decides whether the disks have room for moves while they run.
  *
  * An old replica is deleted only after its move has ended. So a move needs room for a whole copy, even between two
- * brokers that share a disk.
+ * brokers that share a disk. A broker with several disks puts a new replica on the one with the most room. That may be
+ * another one by then, and the broker does not know what its other moves will add. So a move starts only if the disk
+ * with the most room could take all of them.
  */
 import { bytesText } from "../../../core/base/format.js"
 import type { BrokerId } from "../../../core/base/ids.js"
 import type { BrokerState, ClusterState, PartitionState } from "../cluster-state.js"
 import type { TopicPartition } from "../routing.js"
-import { type Disk, disksOf, freeShares, isSmall, keepsFree, target } from "./layout.js"
+import { best, type Disk, disksOf, freeShares, isSmall, keepsFree, target } from "./layout.js"
 import { nameOf } from "./read-state.js"
 import { partitionBytes, type Usage } from "./usage.js"
 
@@ -31,19 +33,61 @@ export const transferOf = ({ topic, partition, replicas, adding }: Reassigning):
   from: replicas.filter((id) => !adding.includes(id)),
 })
 
+interface Directory {
+  readonly disk: Disk
+  readonly isOpen: boolean
+  /** Undefined: all replicas of the broker. */
+  readonly replicas?: ReadonlySet<string>
+}
+
+/** Returns the directories of each broker. Brokers of one machine that report the same sizes share their disks. */
+function directoriesOf(brokers: readonly BrokerState[], usage: Usage): Map<BrokerId, readonly Directory[]> {
+  const whole = disksOf(brokers, usage)
+  const shared = new Map<string, Disk>()
+  return new Map(
+    brokers.map(({ id, machine }): [BrokerId, Directory[]] => {
+      const several = usage.get(id)?.directories?.map(({ totalBytes, usableBytes, isOpen, replicas }, index) => {
+        const key = `${machine}/${index}/${totalBytes}`
+        const disk = shared.get(key) ?? { totalBytes, usableBytes }
+        disk.usableBytes = Math.min(disk.usableBytes, usableBytes)
+        shared.set(key, disk)
+        return { disk, isOpen, replicas }
+      })
+      return [id, several ?? [{ disk: whole.get(id)!, isOpen: true }]]
+    }),
+  )
+}
+
+/** What a new replica needs of its disk. */
+interface Need {
+  readonly key: string
+  readonly disk: Disk
+  /** Left to copy. */
+  readonly bytes: number
+  readonly wholeBytes: number
+  /** The other disks that the broker may still choose. */
+  readonly others: readonly Disk[]
+}
+
+function add(sums: Map<Disk, number>, disk: Disk, bytes: number): void {
+  sums.set(disk, (sums.get(disk) ?? 0) + bytes)
+}
+
 /** The free space of one measurement, less what the reserved moves still have to copy. */
 export class Room {
-  readonly #disks: ReadonlyMap<BrokerId, Disk>
+  readonly #directories: ReadonlyMap<BrokerId, readonly Directory[]>
   readonly #reservedBytes = new Map<Disk, number>()
+  /** The part of the reserved bytes whose moves are not complete. */
+  readonly #copyingBytes = new Map<Disk, number>()
   /** A move that replaces another one must not reserve the same replica again. */
-  readonly #reservedReplicas = new Set<string>()
+  readonly #reservedReplicas = new Map<string, Need>()
 
   constructor(
     private readonly brokers: readonly BrokerState[],
     private readonly usage: Usage,
     running: readonly Reassigning[],
   ) {
-    this.#disks = disksOf(brokers, usage)
+    this.#directories = directoriesOf(brokers, usage)
     for (const each of running) if (each.adding.length > 0) this.#reserve(transferOf(each))
   }
 
@@ -61,12 +105,17 @@ export class Room {
     return fits
   }
 
-  /** Counts the old replicas of a move as deleted. */
+  /** Counts the new replicas of a move as copied, and the old ones as deleted. */
   complete(move: Transfer): void {
+    const name = nameOf(move)
+    for (const id of move.replicas) {
+      const need = this.#reservedReplicas.get(`${name}/${id}`)
+      if (need !== undefined) add(this.#copyingBytes, need.disk, -need.bytes)
+    }
     for (const id of move.from) {
-      const disk = this.#disks.get(id)
+      const disk = this.#diskWith(name, id)
       if (disk !== undefined && !move.replicas.includes(id))
-        this.#add(disk, -partitionBytes(this.usage, nameOf(move), [id]))
+        add(this.#reservedBytes, disk, -partitionBytes(this.usage, name, [id]))
     }
   }
 
@@ -88,16 +137,17 @@ export class Room {
   }
 
   #reserve(move: Transfer): void {
-    for (const { key, disk, bytes } of this.#needsOf(move)) {
-      this.#reservedReplicas.add(key)
-      this.#add(disk, bytes)
+    for (const need of this.#needsOf(move)) {
+      this.#reservedReplicas.set(need.key, need)
+      add(this.#reservedBytes, need.disk, need.bytes)
+      add(this.#copyingBytes, need.disk, need.bytes)
     }
   }
 
   #textOf(missingBytes: ReadonlyMap<Disk, number>): string | undefined {
     if (missingBytes.size === 0) return undefined
     const missing = [...missingBytes].map(([disk, bytes]) => {
-      const ids = [...this.#disks].filter(([, each]) => each === disk).map(([id]) => id)
+      const ids = [...this.#directories].filter(([, all]) => all.some((each) => each.disk === disk)).map(([id]) => id)
       return `${bytesText(Math.ceil(bytes))} on broker ${ids.join("/")}`
     })
     return `disk space is missing: ${missing.join(", ")} (${freeShares.needed * 100} % of a disk must stay free)`
@@ -106,8 +156,9 @@ export class Room {
   #missingBytes(moves: readonly Transfer[], share: number): Map<Disk, number> {
     const sums = new Map<Disk, number>()
     const missing = new Map<Disk, number>()
-    for (const { disk, bytes, wholeBytes } of moves.flatMap((move) => this.#needsOf(move))) {
-      const sum = (sums.get(disk) ?? this.#reservedBytes.get(disk) ?? 0) + bytes
+    for (const { disk, bytes, wholeBytes, others } of moves.flatMap((move) => this.#needsOf(move))) {
+      const elsewhere = others.reduce((all, each) => all + (this.#copyingBytes.get(each) ?? 0), 0)
+      const sum = (sums.get(disk) ?? (this.#reservedBytes.get(disk) ?? 0) + elsewhere) + bytes
       sums.set(disk, sum)
       // Replicas that are small in their sum also move to a disk without room, as in a cluster on one laptop.
       if (keepsFree(disk, share, sum) || isSmall({ bytes: Math.max(sum, wholeBytes) }, disk)) continue
@@ -117,19 +168,29 @@ export class Room {
   }
 
   /** Returns what is left to copy for each new replica that has no reservation. */
-  #needsOf(move: Transfer): { key: string; disk: Disk; bytes: number; wholeBytes: number }[] {
+  #needsOf(move: Transfer): Need[] {
     const name = nameOf(move)
     const wholeBytes = partitionBytes(this.usage, name, [...move.from, ...move.replicas])
     return move.replicas.flatMap((id) => {
       const key = `${name}/${id}`
-      const disk = this.#disks.get(id)
-      if (disk === undefined || move.from.includes(id) || this.#reservedReplicas.has(key)) return []
-      return [{ key, disk, bytes: wholeBytes - partitionBytes(this.usage, name, [id]), wholeBytes }]
+      if (move.from.includes(id) || this.#reservedReplicas.has(key)) return []
+      const chosen = this.#diskWith(name, id)
+      const open = (this.#directories.get(id) ?? []).filter(({ isOpen }) => isOpen).map((each) => each.disk)
+      const disk = chosen ?? best(open, (each) => [-this.#visibleRoom(each)])
+      if (disk === undefined) return []
+      const others = chosen === undefined ? open.filter((each) => each !== disk) : []
+      return [{ key, disk, bytes: wholeBytes - partitionBytes(this.usage, name, [id]), wholeBytes, others }]
     })
   }
 
-  #add(disk: Disk, bytes: number): void {
-    this.#reservedBytes.set(disk, (this.#reservedBytes.get(disk) ?? 0) + bytes)
+  #diskWith(name: string, id: BrokerId): Disk | undefined {
+    return this.#directories.get(id)?.find(({ replicas }) => replicas?.has(name) ?? true)?.disk
+  }
+
+  /** The room that the broker measures after the complete moves. */
+  #visibleRoom(disk: Disk): number {
+    const completeBytes = (this.#reservedBytes.get(disk) ?? 0) - (this.#copyingBytes.get(disk) ?? 0)
+    return disk.usableBytes - completeBytes - disk.totalBytes * freeShares.needed
   }
 }
 
@@ -148,7 +209,8 @@ export function fitMoves<M extends Placement>(
   for (const each of partitions) {
     const move = planned.get(nameOf(each))
     if (move !== undefined) left.set(move, { ...transferOf(each), replicas: move.replicas })
-    else if (each.removing.length > 0) room.complete({ ...transferOf(each), replicas: target(each) })
+    else if (each.adding.length + each.removing.length > 0)
+      room.complete({ ...transferOf(each), replicas: target(each) })
   }
   // A move can free the room for one that was tried before it.
   for (let before = Number.POSITIVE_INFINITY; left.size < before; ) {

@@ -4,6 +4,15 @@ import type { Admin } from "../admin.js"
 import type { LogDirectory } from "../replicas.js"
 import { brokerTimeoutMs, nameOf } from "./read-state.js"
 
+export interface DirectoryUsage {
+  readonly totalBytes: number
+  readonly usableBytes: number
+  /** The broker may choose it for a new replica. */
+  readonly isOpen: boolean
+  /** The names of its partitions. */
+  readonly replicas: ReadonlySet<string>
+}
+
 export interface BrokerUsage {
   /** Bytes of its replicas, by the name of the partition. */
   readonly replicas: ReadonlyMap<string, number>
@@ -12,6 +21,8 @@ export interface BrokerUsage {
   readonly usableBytes: number
   /** It accepts no new replicas (KIP-1066). */
   readonly isCordoned: boolean
+  /** The working directories, if there are several and their sizes are known. */
+  readonly directories?: readonly DirectoryUsage[]
 }
 
 /** A broker that does not respond is missing. */
@@ -32,11 +43,20 @@ function usageOf(directories: readonly LogDirectory[]): BrokerUsage {
   const counted = open.length > 0 ? open : working
   const sum = (key: "totalBytes" | "usableBytes") =>
     counted.reduce((all, each) => all + Number(each[key] ?? Infinity), 0)
+  const single = working.map(
+    (directory): DirectoryUsage => ({
+      totalBytes: Number(directory.totalBytes ?? Infinity),
+      usableBytes: Number(directory.usableBytes ?? Infinity),
+      isOpen: counted.includes(directory),
+      replicas: new Set(directory.replicas.filter(({ isFuture }) => !isFuture).map(nameOf)),
+    }),
+  )
   return {
     replicas: new Map(present.map((each) => [nameOf(each), Number(each.bytes)])),
     totalBytes: sum("totalBytes"),
     usableBytes: sum("usableBytes"),
     isCordoned: open.length === 0,
+    ...(single.length > 1 && single.every(({ totalBytes }) => totalBytes < Infinity) && { directories: single }),
   }
 }
 
