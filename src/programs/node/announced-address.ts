@@ -10,15 +10,28 @@ import { ipVersionOf, isWildcardHost, type ListenerEndpoint } from "../../core/c
 import type { ServerConfig } from "../../core/config/server-config.js"
 import type { PeerAddress } from "../../core/net/peer.js"
 
-/** Port 0 in the result stands for the port that the listener gets when it opens. */
-export function announcedAddress(config: ServerConfig, listener: ListenerEndpoint, hostname: string): PeerAddress {
+/** Whether each machine reaches itself at this host. */
+export const isLocalHost = (host: string): boolean => isLoopbackHost(host) || isWildcardHost(host)
+
+/**
+ * Port 0 in the result stands for the port that the listener gets when it opens. `stored`: the address of this voter in
+ * the metadata log.
+ */
+export function announcedAddress(
+  config: ServerConfig,
+  listener: ListenerEndpoint,
+  hostname: string,
+  stored?: PeerAddress,
+): PeerAddress {
   const { advertised, advertisedControllers, controllerListenerNames } = config.listeners
   const given = [...advertised, ...advertisedControllers].find(({ name }) => name === listener.name)
   const own = given ?? listener
   const hasGivenHost = given !== undefined && !isWildcardHost(given.host)
   // The settings of the quorum have the addresses of the first controller listener.
   const mayUseEntry = !hasGivenHost && listener.name === controllerListenerNames[0]
-  const entry = mayUseEntry ? (voterEntry(config, own) ?? bootstrapEntry(config, own, hostname)) : undefined
+  const entry = mayUseEntry
+    ? (voterEntry(config, own) ?? bootstrapEntry(config, own, hostname) ?? storedEntry(config, own, stored))
+    : undefined
   const { host, port } = entry ?? own
   return { host: isWildcardHost(host) ? hostname : host, port }
 }
@@ -43,4 +56,24 @@ function bootstrapEntry({ quorum }: ServerConfig, listener: PeerAddress, hostnam
     ({ host, port }) => port === listener.port && host.toLowerCase().startsWith(`${hostname.toLowerCase()}.`),
   )
   return isWildcardHost(listener.host) && entries.length === 1 ? entries[0] : undefined
+}
+
+/**
+ * The stored address of a listener on all interfaces, if the other nodes know this one by it: it is a bootstrap server,
+ * or this node is the only one of several voters that has a local address in its settings.
+ */
+function storedEntry(
+  { nodeId, quorum }: ServerConfig,
+  listener: PeerAddress,
+  stored: PeerAddress | undefined,
+): PeerAddress | undefined {
+  if (stored === undefined || stored.port !== listener.port) return undefined
+  if (!isWildcardHost(listener.host) || isLocalHost(stored.host)) return undefined
+  const { voters, bootstrapServers } = quorum
+  const isServer = bootstrapServers.some(({ host }) => host.toLowerCase() === stored.host.toLowerCase())
+  const isNamedByOthers =
+    voters.length > 1 &&
+    voters.some(({ id }) => id === nodeId) &&
+    voters.every(({ id, host }) => isLocalHost(host) === (id === nodeId))
+  return isServer || isNamedByOthers ? stored : undefined
 }

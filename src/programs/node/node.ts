@@ -29,6 +29,7 @@ import { FramePool } from "../../core/net/frame-pool.js"
 import { SharedReceiveBuffer } from "../../core/net/frame-reader.js"
 import { Lateness } from "../../core/net/lateness.js"
 import { InternalErrors } from "../../core/observe/internal-errors.js"
+import type { PeerAddress } from "../../core/net/peer.js"
 import type { Server } from "../../core/net/server.js"
 import type { HandledRequest, InboundFrame, ServerConnection } from "../../core/net/server-connection.js"
 import { MetadataLog } from "../../broker/raft/metadata-log.js"
@@ -133,8 +134,9 @@ export class Node {
   /** Topics that were deleted while this node was stopped. Undefined: their files are deleted too. */
   #removedTopicIds: Set<Uuid> | undefined = new Set<Uuid>()
   #endpoints: readonly Endpoint[] = []
-  /** Addresses of this node for other controllers. */
-  #controllerEndpoints: readonly Endpoint[] = []
+  #controllerListeners: readonly Endpoint[] = []
+  /** This voter's address in the metadata log. It stays known while a new disk replaces the voter. */
+  #storedAddress: PeerAddress | undefined
 
   private constructor(
     private readonly env: Env,
@@ -231,7 +233,7 @@ export class Node {
         clusterId: logs.clusterId,
         connect: peers.connectController,
         local: this.#controller.local,
-        endpoints: () => this.#controllerEndpoints,
+        endpoints: () => this.#controllerEndpoints(),
         image: () => this.#machine.committed,
         quorum: metadataLog,
         configuredVoters: config.quorum.voters.map(({ id }) => id),
@@ -328,7 +330,7 @@ export class Node {
         isController: config.isController,
         voters,
         bootstrapServers,
-        ownEndpoint: () => (node === undefined ? undefined : node.#controllerEndpoints[0]),
+        ownEndpoint: () => (node === undefined ? undefined : node.#controllerEndpoints()[0]),
         listenerName: config.listeners.controllerListenerNames[0] ?? "CONTROLLER",
         hasSeveralListeners: config.listeners.controllerListenerNames.length > 1,
         connect,
@@ -504,8 +506,8 @@ export class Node {
     await this.security.certificates.onMetadataLoaded()
     const { controllerListenerNames } = this.config.listeners
     const isControllers = ({ name }: ListenerEndpoint) => controllerListenerNames.includes(name)
-    if (this.#controller !== undefined) this.#controllerEndpoints = await this.#listen(isControllers)
-    this.#endpoints = this.#controllerEndpoints
+    if (this.#controller !== undefined) this.#controllerListeners = await this.#listen(isControllers)
+    this.#endpoints = this.#controllerEndpoints()
     const joining = this.#joinQuorum()
     this.options.onProgress?.(() => this.readiness())
     // Awaited below. Until then a failure has no other handler.
@@ -629,6 +631,17 @@ export class Node {
     }
     // Other nodes use the first of `controller.listener.names`.
     return endPoints.sort((a, b) => controllerListenerNames.indexOf(a.name) - controllerListenerNames.indexOf(b.name))
+  }
+
+  /** Addresses of this node for other controllers. A new node learns its stored address only after it has started. */
+  #controllerEndpoints(): readonly Endpoint[] {
+    const { config, options, metadataLog } = this
+    this.#storedAddress = metadataLog.voters.get(config.nodeId)?.endpoints[0] ?? this.#storedAddress
+    return this.#controllerListeners.map((endpoint) => {
+      const listener = config.listeners.listeners.find(({ name }) => name === endpoint.name)!
+      const { host } = announcedAddress(config, listener, options.hostname ?? "localhost", this.#storedAddress)
+      return { ...endpoint, host }
+    })
   }
 
   /** Requests of clients before the node is ready wait for it. Requests of other controllers must not wait. */

@@ -39,6 +39,26 @@ test("controllers on all interfaces form a cluster from bootstrap servers", asyn
   })
 })
 
+const quorums: Readonly<Record<string, (own: number) => Record<string, string>>> = {
+  "are bootstrap servers": () => ({ "controller.quorum.bootstrap.servers": "k1:9093,k2:9093,k3:9093" }),
+  "call themselves localhost": (own) => ({
+    "controller.quorum.voters": ids.map((id) => `${id}@${id === own ? "localhost" : `k${id}`}:9093`).join(),
+  }),
+}
+for (const [form, quorumOf] of Object.entries(quorums)) {
+  test(`controllers that ${form} form a cluster, and keep the names by which the others know them`, async () => {
+    await inClusterWorld(ids, async (t) => {
+      for (const id of ids) t.world.network.addName(`k${id}`, t.addressOf(id))
+      const listeners = "PLAINTEXT://:9092,CONTROLLER://:9093"
+      for (let start = 0; start < 2; start++) {
+        await Promise.all(ids.map((id) => t.start(id, { listeners, ...quorumOf(id) })))
+        await assertStoredHosts(t, (id) => `k${id}`)
+        for (const id of ids) t.crash(id)
+      }
+    })
+  })
+}
+
 /** Where the stored name of node `id` leads after the restart. Machine 5 has no power. */
 const wrongMachines: Readonly<Record<string, (id: number) => number>> = {
   "refuse connections": () => 4,

@@ -20,7 +20,8 @@ import {
   lockDirectory,
   promisedDirectoryId,
 } from "../../../broker/storage/directory-identity.js"
-import { decideFormation, type Introduction } from "./formation-decision.js"
+import { isLocalHost } from "../announced-address.js"
+import { decideFormation, type Introduction, remoteAddress } from "./formation-decision.js"
 import { serveIntroductions } from "./introductions.js"
 import { introductionOf, type QuorumServers, quorumServers } from "./quorum-servers.js"
 import type { NodeSecurity } from "../security/node-security.js"
@@ -160,8 +161,10 @@ class Formation {
     const { env, config, home } = this.options
     const clusterId = wantedCluster(config) ?? env.random.uuid()
     const name = config.listeners.controllerListenerNames[0] ?? "CONTROLLER"
+    const nodes = members.map(({ node }) => node)
     const voters = members.map(({ server, node }) => {
-      const { host, port } = this.#quorum.addresses.get(server)!
+      const listed = this.#quorum.addresses.get(server)!
+      const { host, port } = isLocalHost(listed.host) ? (remoteAddress(nodes, node.nodeId) ?? listed) : listed
       // A node that has responded at a wildcard address runs on this machine.
       const endpoint = { name, host: isWildcardHost(host) ? this.options.hostname : host, port }
       return { id: node.nodeId, directoryId: node.directoryId, endpoints: [endpoint] }

@@ -97,8 +97,8 @@ const refusals: [string, ReturnType<typeof decide>, RegExp][] = [
   ],
   ["two servers are one node", decide({ "c:9093": node(2) }), /b:9093 and c:9093 are addresses of the same node 2/],
   [
-    "a configured server is this node, but not its advertised address",
-    decide({}, { ownServers: new Set() }),
+    "the only server is this node, but not its advertised address",
+    decide({ "a:9093": node(1, { bootstrapServers: ["a:9093"] }) }, { servers: ["a:9093"], ownServers: new Set() }),
     /advertised with another address/,
   ],
 ]

@@ -4,10 +4,12 @@
  * The input is one round of responses from the controllers in the node's settings. If one of them reports a cluster,
  * the node joins it. Otherwise the controller with the smallest id creates a cluster, in which all of them vote. This
  * needs responses from all of them in the same round, with the same list of controllers. So one list never results in
- * two clusters, also if a node has lost its disk. An address that leads to this node must be its own, not that of a
- * load balancer.
+ * two clusters, also if a node has lost its disk. A single address must be this node's own, because behind a load
+ * balancer each node could find itself. In a list of voters, each node may call itself localhost.
  */
 import type { BrokerId, Uuid } from "../../../core/base/ids.js"
+import type { PeerAddress } from "../../../core/net/peer.js"
+import { isLocalHost } from "../announced-address.js"
 
 export interface Introduction {
   readonly nodeId: BrokerId
@@ -76,13 +78,36 @@ export function decideFormation(round: Round): FormationDecision {
 const wait = (reason: string): FormationDecision => ({ kind: "wait", reason })
 const refuse = (reason: string): FormationDecision => ({ kind: "refuse", reason })
 
+/** The address in an entry of a normalised list. Undefined: it is not the entry of voter `id`. */
+function addressOfVoter(entry: string, id: BrokerId): PeerAddress | undefined {
+  const match = /^(\d+)@(.*):(\d+)$/.exec(entry)
+  return match !== null && Number(match[1]) === id ? { host: match[2]!, port: Number(match[3]) } : undefined
+}
+
+/** Whether `own` is a local address that voter `id` uses for itself, and `other` is an entry of the same voter. */
+function standsFor(own: string, other: string, id: BrokerId): boolean {
+  const address = addressOfVoter(own, id)
+  return address !== undefined && isLocalHost(address.host) && addressOfVoter(other, id) !== undefined
+}
+
+/** The address of a voter for other machines, if one of the nodes has it in its list. */
+export function remoteAddress(nodes: readonly Introduction[], id: BrokerId): PeerAddress | undefined {
+  return nodes
+    .flatMap(({ bootstrapServers }) => bootstrapServers.flatMap((entry) => addressOfVoter(entry, id) ?? []))
+    .find(({ host }) => !isLocalHost(host))
+}
+
 function problemOf(
   { setting, self, servers, ownServers, idOf }: Round,
   members: readonly { readonly server: string; readonly node: Introduction }[],
 ): string | undefined {
   for (const [index, { server, node }] of members.entries()) {
     const configured = node.bootstrapServers
-    if (configured.length !== servers.length || configured.some((each) => !servers.includes(each)))
+    const matches = (theirs: string): boolean =>
+      servers.some(
+        (ours) => ours === theirs || standsFor(ours, theirs, self.nodeId) || standsFor(theirs, ours, node.nodeId),
+      )
+    if (configured.length !== servers.length || !configured.every(matches))
       return `${setting}: node ${node.nodeId} at ${server} has ${configured.join(",")}, this node has ${servers.join(",")}: set the same value on all nodes`
     const expected = idOf.get(server)
     if (expected !== undefined && node.nodeId !== expected)
@@ -92,7 +117,7 @@ function problemOf(
       return `${setting}: ${twin.server} and ${server} are addresses of the same node ${node.nodeId}: list each node once`
     if (twin !== undefined)
       return `node.id: ${twin.server} and ${server} both have id ${node.nodeId}: give each node a different id`
-    if (node.processId === self.processId && !ownServers.has(server))
+    if (servers.length === 1 && node.processId === self.processId && !ownServers.has(server))
       return `${setting}: ${server} is an address of this node, but its controller listener is advertised with another address: set advertised.listeners to the address in this setting`
   }
   return undefined
