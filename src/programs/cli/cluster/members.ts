@@ -3,6 +3,7 @@ import type { BrokerState, ClusterState, QuorumState } from "../../../client/adm
 import { lagging, some } from "../../../client/admin/diagnosis/health.js"
 import { nameOf, readQuorum, readState } from "../../../client/admin/placement/read-state.js"
 import type { BrokerId } from "../../../core/base/ids.js"
+import { pause } from "../../../core/env/waiting.js"
 import { CommandError, NotFoundError, UsageError } from "../errors.js"
 import {
   afterAddedVoter,
@@ -60,12 +61,34 @@ const upgradeAdvice = "the voters are fixed, so first run `kafka-features.sh upg
 const hasFixedVoters = async (admin: Session["admin"]): Promise<boolean> =>
   !(await admin.describeFeatures()).some(({ name, level }) => name === "kraft.version" && level > 0)
 
+/** A running voter fetches at least twice in this time. */
+const stoppedAfterMs = 1000
+const lookIntervalMs = 100
+
+/** Whether the voter leads or fetches again. One recent fetch proves nothing, because it may have stopped since. */
+async function isVoterRunning({ admin, env }: Session, id: BrokerId): Promise<boolean> {
+  let firstFetchMs: number | undefined
+  for (let waitedMs = 0; waitedMs <= stoppedAfterMs; waitedMs += lookIntervalMs) {
+    const { leaderId, voters } = await admin.describeQuorum()
+    const fetchMs = (of: BrokerId): number => voters.find((each) => each.id === of)?.lastFetchTimestamp ?? -1
+    if (leaderId === id) return true
+    // The leader's own time is the present.
+    if (fetchMs(id) < 0 || fetchMs(leaderId) - fetchMs(id) >= stoppedAfterMs) return false
+    firstFetchMs ??= fetchMs(id)
+    // The leader converts the times for each response, so the same fetch can differ a little.
+    if (fetchMs(id) - firstFetchMs > lookIntervalMs) return true
+    await pause(env.timers, lookIntervalMs)
+  }
+  return false
+}
+
 /** Removes the voter and all brokers of a node that is stopped and has no partitions. The cluster refuses its disks. */
 export async function removeNode(
-  { admin }: Session,
+  session: Session,
   { dryRun }: { readonly dryRun: boolean },
   id: BrokerId,
 ): Promise<CommandResult> {
+  const { admin } = session
   const state = await readState(admin)
   const { quorum } = state
   if (typeof quorum === "string") throw new CommandError(quorum)
@@ -77,7 +100,13 @@ export async function removeNode(
     expectMajorityWithout(quorum, id)
     if (await hasFixedVoters(admin)) throw new CommandError(`node ${id} is a voter: ${upgradeAdvice}`)
   }
-  if (own.some(({ fenced }) => !fenced)) throw new CommandError(`node ${id} is running: stop it first`)
+  if (own.some(({ fenced }) => !fenced) || (voter !== undefined && (await isVoterRunning(session, id)))) {
+    const isNeeded = voter !== undefined && quorum.voters.length === 2
+    const advice = isNeeded
+      ? `the quorum needs both voters, so run \`ottla cluster remove-controller ${id}\` before you stop it`
+      : "stop it first"
+    throw new CommandError(`node ${id} is running: ${advice}`)
+  }
   const next = afterRemovedNode(await readMembers(admin), quorum, id)
   const parts = [...brokers.map((each) => `broker ${each}`), ...(voter === undefined ? [] : [`voter ${id}`])]
   const data = { removed: id, brokers, voter: voter !== undefined, dryRun }

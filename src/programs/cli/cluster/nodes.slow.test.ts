@@ -181,3 +181,16 @@ test("a removed node that is only a controller does not join the voters, and end
     },
     (t) => [onlyController(t)],
   ))
+
+test("a node that is only a controller is not removed while it runs, but directly after its stop", () =>
+  withNodes(
+    async (t, session) => {
+      for (const dryRun of [true, false]) await refusedWith(removeNode(session, { dryRun }, 4), /node 4 is running/)
+      await t.stop(4)
+      const stoppedMs = session.env.clock.monotonicMs()
+      await removeNode(session, real, 4)
+      assert.ok(session.env.clock.monotonicMs() - stoppedMs < 1200)
+      assert.equal(await members(session), "1,2,3 and 1,2,3")
+    },
+    (t) => [onlyController(t)],
+  ))
