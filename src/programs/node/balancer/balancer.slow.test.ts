@@ -185,6 +185,7 @@ test("the balancer cancels a move whose target has lost its room, and does not s
     disk.options.capacityBytes = disk.usedBytes + partitionBytes / 2
     await site.says(/the balancer has nothing to move/)
     assert.ok(t.hasLogged(/warn the balancer cancels \d moves? .*disk space is missing: .* on broker 4/))
+    assert.match(await site.health(), /ago it cancelled \d moves? .*disk space is missing: .* on broker 4/)
     assert.deepEqual(await site.counts(), [4, 4, 4, 0])
   })
 })

@@ -37,6 +37,8 @@ const callTimeoutMs = 30_000
 const failuresBeforeWarning = 3
 /** A broker measures its free space at least this often. */
 const measuredWithinMs = 10_000
+/** The status names the last cancellation for this time. */
+const cancellationShownMs = 3_600_000
 const stuck: Status = {
   text: `waits for moves that have come no closer to their end for ${durationText(stuckMs)}`,
   remedy:
@@ -69,6 +71,8 @@ export class Balancer {
   #round: AbortController | undefined
   #own: OwnMoves = new Map()
   #failures = 0
+  /** The moves that were last cancelled, with the reason. */
+  #cancellation: { readonly text: string; readonly atMs: number } | undefined
   #status: Status | undefined
   #seen: { readonly image: MetadataImage; readonly state: ClusterState } | undefined
 
@@ -84,7 +88,15 @@ export class Balancer {
   get status(): Pick<Status, "text" | "remedy"> | undefined {
     if (this.#status === undefined || !this.#isInCharge()) return undefined
     const { text, figures } = this.#status
-    return { ...this.#status, text: figures === undefined ? text : `${text} (${figures})` }
+    const doing = figures === undefined ? text : `${text} (${figures})`
+    return { ...this.#status, text: doing + this.#cancellationText() }
+  }
+
+  #cancellationText(): string {
+    if (this.#cancellation === undefined) return ""
+    const { text, atMs } = this.#cancellation
+    const ageMs = Math.ceil((this.options.env.clock.monotonicMs() - atMs) / 1000) * 1000
+    return ageMs > cancellationShownMs ? "" : `; ${durationText(ageMs)} ago it cancelled ${text}`
   }
 
   onMetadata(): void {
@@ -211,7 +223,10 @@ export class Balancer {
       throttle: undefined,
       signal,
       report: (now) => this.#report({ ...(now.stalledMs > stuckMs ? stuck : { text }), figures: progressText(now) }),
-      onCancel: (moves) => env.log.log("warn", `the balancer cancels ${moves}`),
+      onCancel: (moves) => {
+        this.#cancellation = { text: moves, atMs: env.clock.monotonicMs() }
+        env.log.log("warn", `the balancer cancels ${moves}`)
+      },
     }).finally(() => {
       this.#freedMs = env.clock.monotonicMs() + freedWithinMs
     })
