@@ -80,6 +80,7 @@ import { mirroredDirectory } from "./mirror/in-kafka.js"
 import { debezium } from "./neighbours/debezium.js"
 import { flink } from "./neighbours/flink.js"
 import { parseOptions, positive } from "./options.js"
+import { production } from "./production/command.js"
 import { folderChecks } from "./resources/folders.js"
 import { linkChecks } from "./resources/links.js"
 import { registryClients } from "./registry/clients.js"
@@ -88,7 +89,6 @@ import { registryKarapace } from "./registry/karapace.js"
 import { registryKillLoop } from "./registry/kill-loop.js"
 import { budgetChecks } from "./resources/budgets.js"
 import { securityQuotas } from "./security/quotas.js"
-import { selfRepair } from "./security/self-repair.js"
 import { renewalUnderLoad } from "./security/renewal.js"
 import { tlsScan } from "./security/tls-scan.js"
 import { securityDataDirectory } from "./security/data-directory.js"
@@ -179,7 +179,6 @@ const checks: readonly Check[] = [
   mirrorRate,
   copiedSettings,
   renewalUnderLoad,
-  selfRepair,
   tlsScan,
   securityQuotas,
   alerts,
@@ -205,6 +204,7 @@ const commands: Readonly<Record<string, (options: Readonly<Record<string, string
   "power-cut": powerCut,
   "small-disk": smallDisk,
   churn,
+  production,
   "cluster-kill-loop": clusterKillLoop,
   "cluster-power-cut": clusterPowerCut,
   "cluster-tools": clusterTools,
@@ -236,6 +236,7 @@ npm run compat -- power-cut [--cuts N] [--seed N] [--nodes 1|3] [--partitions N]
 npm run compat -- small-disk [--partitions N] [--overlay yes]
 npm run compat -- cluster-kill-loop [--rounds N] [--seconds S] [--seed N] [--partitions N] [--faults leader,controller,...] [--clients few|bank] [--without librdkafka] [--network namespaces|proxies] [--journal FILE]
 npm run compat -- cluster-power-cut [--cuts N] [--seconds S] [--seed N] [--clients few|bank] [--without librdkafka] [--faults power-one,power-pair,power-all,dead-disk,full-disk] [--journal FILE]
+npm run compat -- production [--seed N] [--steps upgrade,kill,...]
 npm run compat -- churn [--minutes N]
 npm run compat -- cluster-tools [--only WORDS]
 npm run compat -- kafka-suite [--against kafka] [--groups quick,share] [--classes TransactionsTest] [--methods REGEX] [--continue] [--once] [--jobs N] [--list] [--logs DIR]

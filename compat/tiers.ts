@@ -41,7 +41,6 @@ export const releaseChecks: readonly string[] = [
   "streams-word-count",
   "mirror-from-kafka",
   "tiered-storage-minio",
-  "balancer",
   // The package and its promises.
   "examples",
   "examples-of-releases",

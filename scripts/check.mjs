@@ -46,6 +46,7 @@ const steps = {
   "replica-power-cuts": loop("power-cut", "--nodes", "3", "--cuts", "3"),
   "cluster-power-cuts": loop("cluster-power-cut", "--cuts", "3", "--without", "librdkafka"),
   "small-disk": [built("compat", "small-disk")],
+  production: loop("production"),
   regression: [built("bench", "regression")],
   librdkafka: [built("compat", "librdkafka-suite", "--groups", "core")],
   "kafka-suite": [built("compat", "kafka-suite", "--groups", "quick")],

@@ -19,6 +19,18 @@ export async function installPacked(folder: string, project: string): Promise<vo
   cpSync(join(content, folder), project, { recursive: true })
   const manifest = join(project, "package.json")
   writeFileSync(manifest, readFileSync(manifest, "utf8").replaceAll(/file:[./]+/g, `file:${file}`))
+  await installIn(project)
+}
+
+/** Installs the package with its dependencies in the folder `project`, and returns its root. Errors: `Skip`. */
+export async function installPackage(project: string): Promise<string> {
+  const dependencies = { ottla: `file:${(await pack()).file}` }
+  writeFileSync(join(project, "package.json"), JSON.stringify({ private: true, dependencies }))
+  await installIn(project)
+  return join(project, "node_modules", "ottla")
+}
+
+async function installIn(project: string): Promise<void> {
   const install = ["install", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline", "--loglevel=error"]
   const { code, stderr } = await run("npm", install, { cwd: project, timeoutMs })
   if (code !== 0 && /ENOTFOUND|ECONNREFUSED|EAI_AGAIN|ETIMEDOUT/.test(stderr))

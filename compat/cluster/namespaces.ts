@@ -33,6 +33,8 @@ export class NamespaceNetwork implements ClusterNetwork {
   /** A subnet of 10.0.0.0/8 that depends on the process id, so that several test runs do not conflict. */
   readonly #net = `10.${64 + ((process.pid >> 8) & 0x7f)}.${process.pid & 0xff}`
   readonly #close: () => void
+  /** The last part of each address that `renumber` has given. */
+  readonly #numbers = new Map<number, number>()
 
   private constructor(private readonly nodes: number) {
     this.#close = atEnd(() => this.#takeDown())
@@ -61,7 +63,7 @@ export class NamespaceNetwork implements ClusterNetwork {
   }
 
   #host(node: number): string {
-    return `${this.#net}.${node === 0 ? hubHost : node}`
+    return `${this.#net}.${node === 0 ? hubHost : (this.#numbers.get(node) ?? node)}`
   }
 
   #listener(node: number, port: number): Listener {
@@ -91,6 +93,15 @@ export class NamespaceNetwork implements ClusterNetwork {
     const { namespace, device } = this.#where(from)
     const neighbour = ["neigh", "replace", this.#host(to), "lladdr", unusedAddress, "nud", "permanent", "dev", device]
     await runOk("ip", [...namespace, ...neighbour])
+  }
+
+  /** Gives the node an address that no node has had. Nothing responds at its old one. */
+  async renumber(node: number): Promise<void> {
+    const change = (verb: string): Promise<string> =>
+      runOk("ip", ["-n", this.#name(node), "addr", verb, `${this.#host(node)}/24`, "dev", "eth0"])
+    await change("del")
+    this.#numbers.set(node, Math.max(this.nodes, ...this.#numbers.values()) + 1)
+    await change("add")
   }
 
   async delay(): Promise<void> {

@@ -1,18 +1,16 @@
-/** Mounts a file system of 40 MiB, and fills it as another program would. */
+/** Mounts a small file system, and fills it as another program would. */
 import { spawnSync } from "node:child_process"
-import { appendFileSync, mkdirSync, rmSync } from "node:fs"
+import { appendFileSync, mkdirSync, rmSync, statfsSync } from "node:fs"
 import { join } from "node:path"
 import { atEnd, onPath, runOk, Skip, temporaryDirectory } from "../work.js"
 
 export type FileSystemKind = "tmpfs" | "ext4"
 
-const size = "40M"
-
 export class SmallFileSystem {
   private constructor(readonly path: string) {}
 
   /** Errors: `Skip`. */
-  static async mount(kind: FileSystemKind): Promise<SmallFileSystem> {
+  static async mount(kind: FileSystemKind, size = "40M"): Promise<SmallFileSystem> {
     if (process.getuid?.() !== 0 || !onPath("mkfs.ext4")) throw new Skip("mounts need root on Linux, and mkfs.ext4")
     const home = temporaryDirectory("full-disk")
     const [path, image] = [join(home, "disk"), join(home, "image")]
@@ -23,6 +21,21 @@ export class SmallFileSystem {
     if (status !== 0) throw new Skip(`this machine does not allow the mount: ${stderr.trim()}`)
     atEnd(() => void spawnSync("umount", ["-l", path], { stdio: "ignore" }))
     return new SmallFileSystem(path)
+  }
+
+  /** The bytes that can be added until this part of the file system is used. */
+  bytesUntil(usedShare: number): number {
+    const { blocks, bsize } = statfsSync(this.path)
+    return Math.max(0, Math.round((usedShare - this.usedShare) * blocks * bsize))
+  }
+
+  get usedShare(): number {
+    const { blocks, bavail } = statfsSync(this.path)
+    return 1 - bavail / blocks
+  }
+
+  async fillTo(usedShare: number): Promise<void> {
+    await runOk("fallocate", ["--length", String(Math.max(1, this.bytesUntil(usedShare))), join(this.path, "other")])
   }
 
   takeFreeSpace(): void {

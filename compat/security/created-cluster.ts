@@ -1,7 +1,7 @@
 /** Creates a cluster with `ottla security init`, and runs its nodes with their files unchanged. */
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { Client } from "../../src/client/index.js"
+import { Client, type ClientOptions } from "../../src/client/index.js"
 import { freePortRange } from "../../verify/harness/free-port.js"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import { repository, runOk, temporaryDirectory } from "../work.js"
@@ -39,20 +39,15 @@ export class CreatedCluster {
   }
 
   /** A client of the admin user. */
-  client(): Client {
+  client(options: Pick<ClientOptions, "logger"> = {}): Client {
     const read = (name: string): string => readFileSync(join(this.folder, name), "utf8")
     const password = /password="(\w+)"/.exec(read("admin.properties"))![1]!
     return new Client({
+      ...options,
       bootstrap: this.bootstrap,
       tls: { ca: read("ca.pem") },
       sasl: { mechanism: "scram-sha-512", username: "admin", password },
     })
-  }
-
-  async addNode(place: Place): Promise<void> {
-    await ottla("security", "add-node", `${place.host}:${place.port}`, "--dir", this.folder)
-    this.places.push(place)
-    await this.start()
   }
 
   async create(): Promise<void> {
