@@ -41,3 +41,14 @@ test("a confirmation is valid for its producer only", () => {
   const { transactions, confirmation } = confirmed()
   assert.equal(transactions.check({ ...producer, producerId: 1001 }, confirmation), Errors.INVALID_PRODUCER_ID_MAPPING)
 })
+
+test("records are sent again if the broker became their leader after it had asked the coordinator", () => {
+  const { transactions, confirmation } = confirmed()
+  transactions.endConfirmation(confirmation)
+  assert.equal(transactions.check(producer, undefined), Errors.CONCURRENT_TRANSACTIONS)
+})
+
+test("records of a transaction without a producer id are refused for good", () => {
+  const { transactions } = confirmed()
+  assert.equal(transactions.check({ producerId: -1, producerEpoch: -1 }, undefined), Errors.INVALID_TXN_STATE)
+})

@@ -60,11 +60,12 @@ export class PartitionTransactions {
 
   /**
    * NONE: transactional records of the producer may be appended. CONCURRENT_TRANSACTIONS: a marker may have arrived
-   * meanwhile, so the coordinator must be asked again.
+   * meanwhile, or the broker has become the leader meanwhile, so the coordinator must be asked again.
    */
   check(producer: ProducerIdentity, confirmation: Confirmation | undefined): ErrorCode {
     if (!this.needsConfirmation(producer)) return Errors.NONE
-    if (confirmation === undefined) return Errors.INVALID_TXN_STATE
+    if (producer.producerId < 0 && confirmation === undefined) return Errors.INVALID_TXN_STATE
+    if (confirmation === undefined) return Errors.CONCURRENT_TRANSACTIONS
     if (confirmation.producerId !== producer.producerId || confirmation.producerEpoch !== producer.producerEpoch)
       return Errors.INVALID_PRODUCER_ID_MAPPING
     if (confirmation.errorCode !== Errors.NONE) return confirmation.errorCode
