@@ -169,6 +169,8 @@ export class Site {
       ...{ folder: disk.path, dataDirectory: join(disk.path, "data") },
       program: join(this.installed, "dist/ottla.js"),
       commandPrefix: [...this.network.commandPrefix(id), ...named],
+      // Linux shares the cores between sessions, so a node that starts or copies does not starve the others.
+      spawn: { detached: true },
     })
     machine.node.onLine((line) => this.log(`node ${id}`, line))
     await machine.node.printed(readyLine)

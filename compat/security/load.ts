@@ -1,5 +1,4 @@
 /** Sends records to a cluster all the time, and checks afterwards that it has stored each acknowledged one once. */
-import { setTimeout as sleep } from "node:timers/promises"
 import type { Client } from "../../src/client/index.js"
 import { until } from "../../verify/harness/until.js"
 import { expect, expectEqual } from "../work.js"
@@ -16,14 +15,13 @@ export class Load {
   #failure: unknown
   #isStopped = false
 
-  /** `pauseMs`: between two groups of records. */
-  constructor(client: Client, pauseMs = 0) {
-    this.#running = this.#run(client, pauseMs).catch((error: unknown) => {
+  constructor(client: Client) {
+    this.#running = this.#run(client).catch((error: unknown) => {
       this.#failure = error
     })
   }
 
-  async #run(client: Client, pauseMs: number): Promise<void> {
+  async #run(client: Client): Promise<void> {
     const producer = client.producer()
     const value = Buffer.alloc(1000)
     for (let next = 0; !this.#isStopped; ) {
@@ -36,7 +34,6 @@ export class Load {
       for (const [index, { partition, offset }] of (await producer.sendAll(records)).entries())
         this.acknowledged.set(`${partition}/${offset}`, records[index]!.key)
       expectEqual(this.acknowledged.size, next, "number of different acknowledged offsets")
-      if (pauseMs > 0) await sleep(pauseMs)
     }
   }
 
