@@ -87,7 +87,7 @@ async function choose({ site, random }: Scene): Promise<{ machine: Machine; name
   return { machine, name: `node ${machine.id}${isActive ? ", the active controller" : ""}` }
 }
 
-async function upgrade({ site }: Scene): Promise<string> {
+async function upgrade({ site, ledger }: Scene): Promise<string> {
   const versionOf = async (machine: Machine): Promise<string> =>
     JSON.parse(await site.get(machine, "/openapi.json")).info.version
   const before = await versionOf(site.machines[0]!)
@@ -104,6 +104,7 @@ async function upgrade({ site }: Scene): Promise<string> {
     site.command("cluster", "rolling-restart", "--restart", `touch ${requests}/{id}`),
     ...site.machines.map(restart),
   ])
+  await ledger.expectHealthy()
   for (const machine of site.machines) expectEqual(await versionOf(machine), version, `version of node ${machine.id}`)
   return `from ${before} to ${version}`
 }

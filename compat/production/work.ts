@@ -38,7 +38,7 @@ export const byPartition = (name: string, counts: readonly number[]): Record<str
   Object.fromEntries(counts.map((count, partition) => [`${name} in partition ${partition}`, count]))
 
 /** The time between two writes of a loop, and so the least gap. All nodes may have to share two cores. */
-export const tickMs = 250
+export const tickMs = 500
 
 /** Calls `act` at each tick, in one loop for each lane. Returns a function that ends the loops. */
 export function repeat(

@@ -9,10 +9,10 @@ export const compactedTopic = "users"
 const topic = compactedTopic
 const partitions = 4
 /** A key is deleted this number of rounds after its creation. */
-const lifeRounds = 31
+const lifeRounds = 16
 /** One of this number of transactions is aborted. */
 const abortedRounds = 5
-const configs = { "cleanup.policy": "compact", "segment.ms": "2000", "min.cleanable.dirty.ratio": "0.01" }
+const configs = { "cleanup.policy": "compact", "segment.ms": "3000", "min.cleanable.dirty.ratio": "0.01" }
 
 type Table = Map<string, string>
 
