@@ -26,6 +26,8 @@ export class Ledger {
   readonly #writes = new Map<string, Map<number, number[]>>()
   #failure: Error | undefined
   #stepBeganUs: number = nowUs()
+  /** From when the present step allows no long gap. */
+  #plannedFromUs: number | undefined
 
   constructor(
     private readonly site: Site,
@@ -57,6 +59,7 @@ export class Ledger {
   /** Takes one step and judges it. `act` returns what it has done. */
   async step(name: string, isFault: boolean, act: () => Promise<string>): Promise<void> {
     this.site.log("step", name)
+    this.#plannedFromUs = isFault ? undefined : this.#stepBeganUs
     const done = await act()
     await this.expectHealthy()
     this.report((await compareServed(this.site.admin, "compacted")).violations)
@@ -65,15 +68,26 @@ export class Ledger {
     await this.expectProgress()
     const [fromUs, untilUs] = [this.#stepBeganUs, nowUs()]
     this.#stepBeganUs = untilUs
-    const gaps = [...this.#writes]
-      .map(([writer, times]) => ({ writer, ms: Math.round(longestGapMs(times, [...times.keys()], fromUs, untilUs)) }))
-      .sort((a, b) => b.ms - a.ms)
+    const gaps = this.#gaps(fromUs, untilUs)
     this.site.log("gaps", gaps.map(({ writer, ms }) => `${writer} ${ms} ms`).join(", "))
     const gap = `longest gap ${String(gaps[0]!.ms).padStart(5)} ms (${gaps[0]!.writer})`
     this.say(`${name.padEnd(12)} ${gap}; ${Math.round((untilUs - fromUs) / 1e6)} s; ${done}; ${this.#disks()}`)
-    const long = isFault ? [] : gaps.filter(({ ms }) => ms > plannedGapMsMax)
+    const planned = this.#plannedFromUs === undefined ? [] : this.#gaps(this.#plannedFromUs, untilUs)
+    const long = planned.filter(({ ms }) => ms > plannedGapMsMax)
     const load = `the load average is ${loadavg()[0]!.toFixed(1)} on ${availableParallelism()} cores`
     this.report(long.map(({ writer, ms }) => `${writer} has waited for ${ms} ms without a fault; ${load}`))
+  }
+
+  /** The rest of the step is planned work. */
+  endFault(): void {
+    this.#plannedFromUs = nowUs()
+  }
+
+  /** The longest gap of each writer, with the longest one first. */
+  #gaps(fromUs: number, untilUs: number): { writer: string; ms: number }[] {
+    return [...this.#writes]
+      .map(([writer, times]) => ({ writer, ms: Math.round(longestGapMs(times, [...times.keys()], fromUs, untilUs)) }))
+      .sort((a, b) => b.ms - a.ms)
   }
 
   async close(): Promise<void> {

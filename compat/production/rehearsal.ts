@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises"
 import { SeededRandom } from "../random.js"
 import type { Plan } from "./command.js"
 import { Ledger } from "./ledger.js"
+import { compareServed } from "./served-replicas.js"
 import { Site } from "./site.js"
 import { steps } from "./steps.js"
 import type { Work } from "./work.js"
@@ -23,8 +24,7 @@ const works: Readonly<Record<string, Work>> = {
   backlog,
 }
 
-/** It only ends a hang. */
-const rehearsalMinutesMax = 30
+const rehearsalMinutesMax = 12
 
 const plan = JSON.parse(process.argv[2]!) as Plan
 const say = (line: string): void => void process.stdout.write(`${line}\n`)
@@ -43,8 +43,9 @@ async function rehearse(): Promise<boolean> {
   // This stops all nodes at once, so it comes after the works.
   await site.renameAll()
   await ledger.expectHealthy()
+  ledger.report((await compareServed(site.admin, "compacted")).violations)
   say("the cluster is healthy after all machines got new names, addresses and certificates")
-  return true
+  return ledger.isClean
 }
 
 async function hang(): Promise<never> {

@@ -128,6 +128,7 @@ async function kill(scene: Scene): Promise<string> {
   const { machine, name } = await choose(scene)
   await machine.node!.kill()
   await expectFailOver(scene, machine)
+  await expectHealthSays(scene, /not in sync/)
   await scene.site.start(machine)
   return name
 }
@@ -218,6 +219,7 @@ async function lostNode(scene: Scene): Promise<string> {
   await machine.node!.kill()
   await expectFailOver(scene, machine)
   await expectHealthSays(scene, /not in sync.*is absent and may return/s)
+  ledger.endFault()
   const { id } = await site.addNode()
   await site.command("config", "set", "broker", `${absence}=5000`)
   const unrepaired = async (): Promise<string[]> =>
