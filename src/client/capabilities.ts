@@ -27,14 +27,28 @@ export interface Capabilities {
   readonly hasQueues: boolean
   /** The broker stores idempotency keys. */
   readonly hasSyncKey: boolean
+  /** The broker passes requests of other nodes to its HTTP API. */
+  readonly forwardsHttp: boolean
 }
 
-type Answer = Pick<ResponseOf<typeof describeCluster>, "describesLoad" | "describesConditions" | "hasQueues">
+type Answer = Pick<
+  ResponseOf<typeof describeCluster>,
+  "describesLoad" | "describesConditions" | "hasQueues" | "forwardsHttp"
+>
 
-const question = { includeClusterAuthorizedOperations: false, includeFencedBrokers: false, asksForLoad: true }
+export const capabilityQuestion = {
+  includeClusterAuthorizedOperations: false,
+  includeFencedBrokers: false,
+  asksForLoad: true,
+}
 
 /** For a caller that needs other fields of DescribeCluster too. Its request must set `asksForLoad`. */
-export const capabilitiesOf = ({ describesLoad, describesConditions, hasQueues }: Answer): Capabilities => ({
+export const capabilitiesOf = ({
+  describesLoad,
+  describesConditions,
+  hasQueues,
+  forwardsHttp,
+}: Answer): Capabilities => ({
   isOttla: describesLoad,
   describesLoad,
   describesConditions,
@@ -42,9 +56,15 @@ export const capabilitiesOf = ({ describesLoad, describesConditions, hasQueues }
   describesRemoteLogs: describesLoad,
   hasQueues,
   hasSyncKey: hasQueues,
+  forwardsHttp,
 })
 
-export const noCapabilities = capabilitiesOf({ describesLoad: false, describesConditions: false, hasQueues: false })
+export const noCapabilities = capabilitiesOf({
+  describesLoad: false,
+  describesConditions: false,
+  hasQueues: false,
+  forwardsHttp: false,
+})
 
 const isUnsupported = (error: unknown): boolean =>
   error instanceof BrokerError && error.errorCode === Errors.UNSUPPORTED_VERSION
@@ -53,7 +73,7 @@ const isUnsupported = (error: unknown): boolean =>
 export const clusterCapabilities = (routing: Routing, call: Call): Promise<Capabilities> =>
   routing
     .one(call, async () => {
-      const answer = await routing.any(describeCluster, question, call)
+      const answer = await routing.any(describeCluster, capabilityQuestion, call)
       return outcome(answer.errorCode, "the cluster", capabilitiesOf(answer), answer.errorMessage)
     })
     .catch((error: unknown) => {
@@ -65,8 +85,8 @@ export const clusterCapabilities = (routing: Routing, call: Call): Promise<Capab
 export async function brokerCapabilities(routing: Routing, call: Call, nodeId?: number): Promise<Capabilities> {
   const asked =
     nodeId === undefined
-      ? routing.any(describeCluster, question, call)
-      : routing.node(nodeId, describeCluster, question, call)
+      ? routing.any(describeCluster, capabilityQuestion, call)
+      : routing.node(nodeId, describeCluster, capabilityQuestion, call)
   return capabilitiesOf(await asked)
 }
 
@@ -109,14 +129,18 @@ export class CapabilityWatch {
   /** Asks each broker. Only a response counts as no, because a broker that closes the connection may have crashed. */
   async #askAll(): Promise<boolean> {
     const { cluster, capability } = this
-    const first = await cluster.askAny(describeCluster, question, undefined, "admin").catch((error: unknown) => {
-      if (!isUnsupported(error)) throw error
-      return undefined
-    })
+    const first = await cluster
+      .askAny(describeCluster, capabilityQuestion, undefined, "admin")
+      .catch((error: unknown) => {
+        if (!isUnsupported(error)) throw error
+        return undefined
+      })
     if (first === undefined || !capabilitiesOf(first)[capability]) return false
     cluster.learn(first.brokers.map((broker) => ({ ...broker, nodeId: broker.brokerId })))
     const answers = await Promise.allSettled(
-      first.brokers.map(({ brokerId }) => cluster.ask(brokerId, describeCluster, question, brokerAnswerMsMax, "admin")),
+      first.brokers.map(({ brokerId }) =>
+        cluster.ask(brokerId, describeCluster, capabilityQuestion, brokerAnswerMsMax, "admin"),
+      ),
     )
     return answers.every((answer) => answer.status === "rejected" || capabilitiesOf(answer.value)[capability])
   }

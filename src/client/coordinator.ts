@@ -34,6 +34,8 @@ export class Coordinator {
     /** The group or the transactional id. */
     private readonly id: string,
     private readonly kind: keyof typeof kinds = "group",
+    /** False: no request goes to this broker. */
+    private readonly accepts?: (nodeId: number) => boolean,
   ) {}
 
   get isKnown(): boolean {
@@ -109,7 +111,8 @@ export class Coordinator {
       keyType: kinds[this.kind].keyType,
       coordinatorKeys: [this.id],
     })
-    const { errorCode, errorMessage, host, port } = coordinators[0] ?? {
+    const { errorCode, errorMessage, nodeId, host, port } = coordinators[0] ?? {
+      nodeId: -1,
       errorCode: Errors.COORDINATOR_NOT_AVAILABLE,
       errorMessage: null,
       host: "",
@@ -123,6 +126,7 @@ export class Coordinator {
       this.env.log.log("debug", what, { error: errorName(errorCode) })
       throw new ConnectionError(`${what}: ${errorByCode(errorCode)?.message}`)
     }
+    if (this.accepts?.(nodeId) === false) throw new ConnectionError(`${this.#name}: its coordinator has changed`)
     this.#address = { host, port }
     return this.#address
   }

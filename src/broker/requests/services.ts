@@ -16,6 +16,7 @@ import type { Env } from "../../core/env/env.js"
 import type { Endpoint, MetadataImage } from "../metadata/image.js"
 import type { InboundFrame, ServerConnection } from "../../core/net/server-connection.js"
 import type { Api, RequestOf, ResponseInputOf } from "../../core/protocol/message.js"
+import type { AnswerForwarded } from "../../core/protocol/messages/forward-http.js"
 import type { syncMirror } from "../../core/protocol/messages/sync-mirror.js"
 import type { MetadataLog } from "../raft/metadata-log.js"
 import type { ReplicaManager } from "../replication/replica-manager.js"
@@ -122,6 +123,8 @@ export interface Services extends NodeServices {
   readonly tiered: TieredServices | undefined
   readonly backup: BackupServices | undefined
   readonly facts: NodeFacts
+  /** Undefined: the node has no HTTP API. */
+  readonly answerHttp: AnswerForwarded | undefined
   /** Undefined: this broker does not copy the partition. */
   mirrorProgress(topic: string, partition: number): MirrorProgress | undefined
   /** Undefined: this broker does not copy the metadata of the mirror. */

@@ -97,7 +97,7 @@ export class Fetcher {
   readonly #positions = new Map<string, Position>()
   readonly #brokers = new Map<number, Broker>()
   #turns = new PartitionTurns()
-  readonly #readAhead: ReadAhead
+  readonly readAhead: ReadAhead
   /** Partitions that were in no request since they were added. */
   readonly #added = new WeakSet<Position>()
   /** Shared by all positions. */
@@ -115,7 +115,7 @@ export class Fetcher {
     private readonly events: FetcherEvents,
   ) {
     this.#rules = { isReadCommitted: options.isReadCommitted, checkCrcs: options.checkCrcs }
-    this.#readAhead = new ReadAhead(options)
+    this.readAhead = new ReadAhead(options)
     cluster.interest.add(this.#neededTopics)
   }
 
@@ -218,8 +218,8 @@ export class Fetcher {
   #pump(): void {
     if (this.#isClosed) return
     const nowMs = this.env.clock.monotonicMs()
-    this.#readAhead.measure(this.#positions, nowMs)
-    this.#wakeAt(this.#readAhead.reserveDueMs)
+    this.readAhead.measure(this.#positions, nowMs)
+    this.#wakeAt(this.readAhead.reserveDueMs)
     const wanted = new Map<number, Position[]>()
     const isPartial = new Set<number>()
     const resets = new Map<number, Position[]>()
@@ -238,7 +238,7 @@ export class Fetcher {
         continue
       }
       const nodeId = this.#nodeFor(position, nowMs)
-      if (isKnown && !this.#readAhead.admits(position)) {
+      if (isKnown && !this.readAhead.admits(position)) {
         if (nodeId !== undefined) isPartial.add(nodeId)
         continue
       }
@@ -390,7 +390,7 @@ export class Fetcher {
       return
     }
     const { minBytes, partitionMaxBytes, rackId } = this.options
-    const { reserveBytes } = this.#readAhead
+    const { reserveBytes } = this.readAhead
     const maxBytes = Math.min(this.options.maxBytes, reserveBytes || Number.POSITIVE_INFINITY)
     // A fetch for the reserve must not keep the next regular one waiting.
     if (reserveBytes > 0) broker.partialWaitMs = partialWaitMsMin

@@ -24,6 +24,8 @@ export class ReadAhead {
   reserveDueMs: number = Number.POSITIVE_INFINITY
   /** The size of the responses that the reserve allows now. 0: it is not used. */
   reserveBytes = 0
+  /** Memory in addition to `bufferBytes`. */
+  extraBytes = 0
   #isFull = false
   readonly #inReserve = new WeakSet<Position>()
 
@@ -31,7 +33,7 @@ export class ReadAhead {
 
   /** Call it before each round of `admits`. Drops records of parked partitions if they alone fill the memory. */
   measure(positions: ReadonlyMap<string, Position>, nowMs: number): void {
-    const { bufferBytes } = this.limits
+    const bufferBytes = this.limits.bufferBytes + this.extraBytes
     let activeBytes = 0
     let parkedBytes = 0
     let freeReserveBytes = Math.ceil(bufferBytes * reserveShare)

@@ -42,8 +42,15 @@ export interface HttpApiOptions extends OriginRules {
   readonly gate?: Gate | undefined
 }
 
+/** What a route finds in `context.env`. */
+export interface Bindings {
+  readonly socket: SimpleRequest["socket"]
+  readonly path: string
+  readonly isForwarded?: boolean
+}
+
 export class HttpApi {
-  readonly #app = new Hono<{ Bindings: { socket: SimpleRequest["socket"]; path: string } }>({
+  readonly #app = new Hono<{ Bindings: Bindings }>({
     getPath: (_request, options) => options!.env!.path,
   })
   readonly #counts = new Map<Route | AnyMount, RouteCounts>()
@@ -83,6 +90,11 @@ export class HttpApi {
     }
     for (const name in cors.headers) response.headers.set(name, cors.headers[name]!)
     return response
+  }
+
+  /** Answers a request whose origin another node has checked. That node also counts it. Never rejects. */
+  async answerForwarded(request: Request, path: string, remoteAddress: string): Promise<Response> {
+    return this.#app.fetch(request, { socket: { remoteAddress }, path, isForwarded: true })
   }
 
   /**
@@ -144,10 +156,11 @@ export class HttpApi {
     sender: () => Sender,
     work: (own: Route, taken: Taken) => Promise<A>,
     answerOf: (problem: SimpleAnswer) => A,
+    isForwarded = false,
   ): Promise<A> {
     const { errors } = this.options
     return this.#counted(
-      route,
+      isForwarded ? undefined : route,
       route.isOpen === true ? undefined : sender,
       (admission, taken) => work(admission?.routes[this.routes.indexOf(route)] ?? route, taken),
       (problem, error) =>
@@ -171,6 +184,7 @@ export class HttpApi {
             address: context.env.socket?.remoteAddress ?? "",
             authorization: context.req.header("authorization"),
             host: context.req.header("host"),
+            isForwarded: context.env.isForwarded,
           }),
           async (own, taken) => {
             if (each.isAnswerTaken === true && context.req.method === "HEAD")
@@ -178,6 +192,7 @@ export class HttpApi {
             return own.run(context, () => readWhole(context.req.raw, bodyBytesMax, taken))
           },
           responseOf,
+          context.env.isForwarded,
         ),
       )
     }
@@ -207,7 +222,7 @@ export class HttpApi {
    * it stores them. Without `sender` the request needs no credentials.
    */
   async #counted<A extends { readonly status: number }>(
-    target: Route | AnyMount,
+    target: Route | AnyMount | undefined,
     sender: (() => Sender) | undefined,
     work: (admission: Admission | undefined, taken: Taken) => Promise<A>,
     answerOf: (problem: Problem, error: unknown) => A,
@@ -236,7 +251,7 @@ export class HttpApi {
       if (isIn) occupancy.leave()
       if (bytesTaken > 0) occupancy.giveBytes(bytesTaken)
     }
-    this.#counts.get(target)!.answered(answer.status, this.env.clock.monotonicMs() - beganMs)
+    if (target !== undefined) this.#counts.get(target)!.answered(answer.status, this.env.clock.monotonicMs() - beganMs)
     return answer
   }
 

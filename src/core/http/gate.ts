@@ -9,6 +9,8 @@ export interface Sender {
   /** The headers with these names. */
   readonly authorization: string | undefined
   readonly host: string | undefined
+  /** Another node has admitted the request, and has passed it on. */
+  readonly isForwarded?: boolean | undefined
 }
 
 export interface Admission {

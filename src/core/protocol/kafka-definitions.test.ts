@@ -94,6 +94,7 @@ const ownFields = [
   "DescribeClusterResponse.describesConditions",
   "DescribeClusterResponse.describesLoad",
   "DescribeClusterResponse.hasQueues",
+  "DescribeClusterResponse.forwardsHttp",
   "DescribeClusterResponse.principal",
   "DescribeQuorumResponse.clocks",
   "EnvelopeRequest.requestId",

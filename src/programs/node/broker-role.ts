@@ -80,6 +80,7 @@ import { ThrottleShare } from "./balancer/throttle-share.js"
 export interface BrokerRoleOptions extends NodeFacts {
   readonly config: ServerConfig
   readonly isForDevelopment: boolean
+  readonly answerHttp: Services["answerHttp"]
   readonly node: NodeServices
   readonly logs: LogManager
   readonly producerEntries: Services["producerEntries"]
@@ -299,6 +300,7 @@ export class BrokerRole {
       producerEntries: options.producerEntries,
       schemaChecks: this.#schemaChecks,
       facts: options,
+      answerHttp: options.answerHttp,
       doubtfulLeaders: new DoubtfulLeaders({
         env,
         metadata: this.#metadata,

@@ -6,6 +6,7 @@
  * the controller allows the broker to serve them. The stop has the reverse order, and everything is on the disk at the
  * end. Also writes the metadata snapshots.
  */
+import type { AnswerForwarded } from "../../core/protocol/messages/forward-http.js"
 import { stackOf } from "../../core/base/assert.js"
 import type { BrokerId, Uuid } from "../../core/base/ids.js"
 import { Authorizer } from "../../broker/requests/access/authorizer.js"
@@ -71,6 +72,8 @@ export interface NodeOptions {
   readonly insecure?: boolean
   /** Groups do not wait for the session of a member whose process was reloaded. */
   readonly isForDevelopment?: boolean
+  /** Answers the HTTP requests that other nodes pass on. */
+  readonly answerHttp?: AnswerForwarded | undefined
   /** Advertised for a listener on all interfaces. */
   readonly hostname?: string
   /** Budgets of the process that this node reports with its own. */
@@ -245,6 +248,7 @@ export class Node {
       ? undefined
       : new BrokerRole({
           config,
+          answerHttp: options.answerHttp,
           isForDevelopment: options.isForDevelopment === true,
           node,
           incarnationId,

@@ -271,11 +271,24 @@ test("the name of a consumer belongs to its user: other callers get their own co
         [1, 2, 3],
       )
       assert.equal((await bob.get("/consumers/g/poll")).status, 200)
+      const { json } = await bob.post("/consumers/g/subscribe", { topics: ["t"], name: "report" })
       assert.equal(await join(as(basic("bob"), "192.0.2.2")), 3)
-      assert.equal((await bob.get("/consumers/g/poll?timeout_ms=10000")).status, 409)
+      assert.equal((await bob.get(`/consumers/g/poll?consumer_id=${json.consumer_id}`)).status, 409)
     },
     { hasOpenListener: true },
   ))
+
+for (const kind of ["topic", "group"] as const)
+  test(`workers of one user share a consumer, and each address needs its own right on the ${kind}`, () =>
+    inSecuredNode(async ({ admin, as, clientOf }) => {
+      const denied = { ...allow("read", kind), permission: "deny", host: "192.0.2.3" } as const
+      await admin.createAcls([allow("read", "topic"), allow("read", "group"), denied])
+      await send(clientOf("admin"))
+      const [first, second, third] = [1, 2, 3].map((last) => as(basic("bob"), `192.0.2.${last}`))
+      await first.post("/consumers/g/subscribe", { topics: ["t"] })
+      for (const [route, body] of memberSteps.slice(1, 4)) assert.equal((await call(third, route, body)).status, 403)
+      assert.notEqual((await second.get("/consumers/g/poll")).json.messages.length, 0)
+    }))
 
 test("ACLs and the audit log have the address of the caller, and changes of ACLs apply at once", () =>
   inSecuredNode(async ({ t, admin, as }) => {
@@ -345,7 +358,7 @@ test("a caller gets neither the consumers nor the remembered responses of anothe
     assert.equal((await bob.post("/topics/t/messages", record, keyed)).status, 403)
     const { json } = await root.post("/consumers/g/subscribe", { topics: ["t"] })
     for (const [route, body] of memberSteps.slice(1))
-      assert.equal((await call(bob, route, body, String(json.consumer_id))).status, 404)
+      assert.equal((await call(bob, route, body, String(json.consumer_id))).status, route.endsWith("seek") ? 403 : 404)
     assert.equal((await bob.get(`/consumers/g/poll?position=${json.position}`)).status, 404)
   }))
 

@@ -15,12 +15,15 @@ import type { HttpTls } from "../../core/http/sockets/tls-server.js"
 import { Budget } from "../../core/observe/budget.js"
 import { Samples, type Series } from "../../core/observe/exposition.js"
 import { InternalErrors } from "../../core/observe/internal-errors.js"
+import type { AnswerForwarded } from "../../core/protocol/messages/forward-http.js"
 import type { Settings } from "../../core/security/settings.js"
 import type { CertificateStore } from "../../core/security/tls/certificate-store.js"
+import { notServed } from "./forwarded-calls.js"
 import { remoteDanger } from "./http-access.js"
 
 export interface HttpService {
   readonly listener: HttpListenerFunction
+  readonly answerForwarded: AnswerForwarded
   close(): Promise<void>
 }
 
@@ -70,6 +73,7 @@ export class HttpGateway {
   readonly internalErrors: InternalErrors
   readonly #server: HttpServer
   #service: Promise<HttpService> | undefined
+  #open: (() => Promise<HttpService>) | undefined
   #urls: string[] = []
   #certificate: CertificateStore | undefined
 
@@ -165,9 +169,18 @@ export class HttpGateway {
     return this.#urls
   }
 
-  /** Requests wait until `open` has resolved. Without a listener it is not called. */
+  /** Requests wait until `open` has resolved. Without a listener, the first request of another node calls it. */
   serve(open: () => Promise<HttpService>): void {
-    if (this.#urls.length === 0) return
+    this.#open = open
+    if (this.#urls.length > 0) this.#load(open)
+  }
+
+  readonly answerForwarded: AnswerForwarded = (request) => {
+    if (this.#service === undefined && this.#open !== undefined) this.#load(this.#open)
+    return this.#service?.then((service) => service.answerForwarded(request), notServed) ?? notServed()
+  }
+
+  #load(open: () => Promise<HttpService>): void {
     this.#service = open()
     this.#server.handle(whenLoaded(this.#service))
     this.#service.then(
@@ -178,6 +191,7 @@ export class HttpGateway {
 
   /** Finishes the accepted requests, leaves the consumer groups and closes the sockets. */
   async close(): Promise<void> {
+    this.#open = undefined
     this.#server.stopAccepting()
     await (await this.#service)?.close()
     this.#certificate?.close()

@@ -11,6 +11,8 @@ import { backoffMs } from "../../core/env/waiting.js"
 import type { Series } from "../../core/observe/exposition.js"
 import type { Check } from "../../core/observe/health.js"
 import type { BrokerEndpoint } from "./broker-addresses.js"
+import type { AnswerForwarded } from "../../core/protocol/messages/forward-http.js"
+import { type ForwardedCall, type ForwardedResult, resultOf } from "./forwarded-calls.js"
 import type { Overrides } from "./machine-config.js"
 import type { LoggerOptions } from "../../core/env/node/logger.js"
 import type { OwnAddress } from "./own-addresses.js"
@@ -38,6 +40,7 @@ export type FromWorker =
   /** The broker has stopped because of an error. */
   | { readonly kind: "failed"; readonly reason: string }
   | { readonly kind: "stopped" }
+  | ForwardedCall
   | ({ readonly kind: "observed"; readonly question: number } & Observation)
 
 /** Metrics or the readiness of a broker. Metrics can take a while, readiness must not. */
@@ -49,6 +52,7 @@ export type Aspect = keyof Observation
 
 export type ToWorker =
   | { readonly kind: "stop" }
+  | ForwardedResult
   | { readonly kind: "observe"; readonly question: number; readonly aspect: Aspect }
 
 /** Time limit for a broker's response. */
@@ -62,8 +66,8 @@ const steadyMs = 60_000
 export class Machine {
   readonly #brokers: BrokerThread[]
 
-  constructor(tasks: readonly WorkerTask[], log: Logger) {
-    this.#brokers = tasks.map((task) => new BrokerThread(task, log))
+  constructor(tasks: readonly WorkerTask[], log: Logger, answerHttp: AnswerForwarded) {
+    this.#brokers = tasks.map((task) => new BrokerThread(task, log, answerHttp))
   }
 
   /** Resolves when all brokers are ready. Rejects with the reason of the first refusal. */
@@ -100,6 +104,7 @@ class BrokerThread {
   constructor(
     private readonly task: WorkerTask,
     private readonly log: Logger,
+    private readonly answerHttp: AnswerForwarded,
   ) {}
 
   start(): Promise<ReadyBroker> {
@@ -114,6 +119,8 @@ class BrokerThread {
           this.log.log("error", "the thread of a broker has ended and is started again", { reason })
       }
       worker.on("message", (message: FromWorker) => {
+        if (message.kind === "forwarded")
+          return void resultOf(this.answerHttp, message).then((result) => worker.postMessage(result))
         if (message.kind === "observed") return this.#observing.get(message.question)?.(message)
         if (message.kind === "ready") {
           isReady = true

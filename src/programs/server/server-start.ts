@@ -15,7 +15,6 @@ import { levelMemory } from "../../core/env/log-levels.js"
 import { createNodeEnv } from "../../core/env/node/index.js"
 import { withObjects } from "../../core/env/node/objects/index.js"
 import { NodeResources, processLimits } from "../../core/env/node/resources.js"
-import type { Budget } from "../../core/observe/budget.js"
 import { Samples } from "../../core/observe/exposition.js"
 import { outliveReaders } from "../cli/broken-pipe.js"
 import { addressesOf } from "./broker-addresses.js"
@@ -96,7 +95,7 @@ export async function startServer(options: StartOptions, onConsole?: (url: strin
     setCollectorFlags()
     const running = await (count === 1
       ? startNode(env, config, options, threads, http, state)
-      : startMachine(env, config, input, { insecure, log, nodes: count }, http.budget, state))
+      : startMachine(env, config, input, { insecure, log, nodes: count }, http, state))
     state.isStarting = false
     stop = () => http.close().then(running.stop)
     const { brokers, ownAddresses } = running
@@ -104,7 +103,8 @@ export async function startServer(options: StartOptions, onConsole?: (url: strin
     if (monitoring.urls.length > 0) env.log.log("info", "probes and metrics are served", { at: monitoring.urls.join() })
     ready(readyText(brokers, [...addressesOf(endpoints), ...http.urls]))
     if (!config.isBroker) return exitCodes.ok
-    const facts: ServerFacts = { settings: input, endpoints, ownAddresses, insecure, log, bodyBytesInAllMax }
+    const brokerIds = brokers.map(({ nodeId }) => nodeId)
+    const facts: ServerFacts = { settings: input, brokerIds, endpoints, ownAddresses, insecure, log, bodyBytesInAllMax }
     serveHttp(reachingOwn(env, ownAddresses), config, http, running, facts, state)
     if (http.urls.length > 0 && config.bool("ottla.console.enable")) onConsole?.(http.urls[0]!)
     return exitCodes.ok
@@ -140,6 +140,7 @@ async function startNode(
   const node = await Node.start({ ...reachingOwn(env, ownAddresses), recordThreads }, config, {
     hostname: hostname(),
     budgets: [http.budget],
+    answerHttp: http.answerForwarded,
     httpCertificate: http.certificate,
     insecure,
     isForDevelopment,
@@ -164,7 +165,7 @@ async function startMachine(
   config: ServerConfig,
   input: SettingsInput,
   shared: Pick<WorkerTask, "insecure" | "log" | "nodes">,
-  http: Budget,
+  http: HttpGateway,
   state: ServerState,
 ): Promise<Running> {
   const { properties } = input
@@ -178,11 +179,12 @@ async function startMachine(
   const machine = new Machine(
     all.map((overrides) => ({ ...shared, properties, overrides, ownAddresses })),
     env.log,
+    http.answerForwarded,
   )
   state.readiness = async () => (await machine.observe("checks")).checks
   state.sources.push(async () => {
     const own = new Samples({ node: config.nodeId })
-    http.collect(own)
+    http.budget.collect(own)
     return [...own.finish(), ...(await machine.observe("samples")).samples]
   })
   return { brokers: await machine.start(), ownAddresses, changedSettings: () => new Map(), stop: () => machine.stop() }
@@ -201,7 +203,15 @@ function serveHttp(
     const probes = { samples: () => state.samplesWithoutApi(), readiness: () => state.readiness() }
     const directories = brokers.flatMap((broker) => broker.directories)
     const { internalErrors } = http
-    const service = await ServerHttp.open(env, { config, facts, changedSettings, probes, directories, internalErrors })
+    const service = await ServerHttp.open(env, {
+      config,
+      facts,
+      changedSettings,
+      probes,
+      directories,
+      internalErrors,
+      hasListeners: http.urls.length > 0,
+    })
     state.api = service
     return service
   })

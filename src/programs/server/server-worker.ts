@@ -8,6 +8,7 @@ import { withObjects } from "../../core/env/node/objects/index.js"
 import { NodeResources } from "../../core/env/node/resources.js"
 import type { FromWorker, ToWorker, WorkerTask } from "./server-machine.js"
 import { type Check, stillStarting } from "../../core/observe/health.js"
+import { ForwardedCalls } from "./forwarded-calls.js"
 import { reachingOwn } from "./own-addresses.js"
 
 const send = (message: FromWorker) => parentPort?.postMessage(message)
@@ -30,8 +31,10 @@ async function run(task: WorkerTask): Promise<void> {
   const textOf = (error: unknown) => (error instanceof Error ? (error.stack ?? error.message) : String(error))
   let readiness = (): Check[] => stillStarting("the broker starts")
   let node: Node | undefined
+  const forwarded = new ForwardedCalls(send)
   try {
     parentPort?.on("message", (message: ToWorker) => {
+      if (message.kind === "forwarded") return forwarded.receive(message)
       if (message.kind === "observe") {
         const { question, aspect } = message
         if (aspect === "checks") return send({ kind: "observed", question, samples: [], checks: readiness() })
@@ -52,6 +55,7 @@ async function run(task: WorkerTask): Promise<void> {
     node = await Node.start(env, config!, {
       hostname: hostname(),
       insecure: task.insecure,
+      answerHttp: forwarded.ask,
       onProgress: (checks) => (readiness = checks),
       onFatal: (reason) => end({ kind: "failed", reason }, 1),
     })

@@ -12,11 +12,13 @@ import { AuthenticationError, ClosedError, ConnectionError, GroupError } from ".
 import { unobserved } from "../../client/observer.js"
 import type { Env } from "../../core/env/env.js"
 import type { ConnectionSecurity } from "../../core/security/connection-security.js"
-import type { GroupConsumerConfig, OpenGroupConsumer } from "./group-sessions.js"
+import type { GroupConsumerConfig, OpenGroupConsumer } from "./group-session.js"
 import { SharedMembership } from "./shared-membership.js"
 
 /** For each consumer; there may be a thousand. */
 const readAheadBytes = 1 << 20
+/** A held partition keeps up to twice that, for this number of polls. Beyond it, records may be fetched again. */
+const holdersMax = 16
 /** How long a request waits for the coordinator, for example while another broker takes its place. */
 const renewMsMax = 15_000
 
@@ -49,6 +51,8 @@ export const openGroupConsumer =
         },
       }
       const consumer = client.consumer(options)
+      // A member of a classic group cannot be continued, so it must reach the coordinator to leave.
+      consumer.acceptsCoordinator = (nodeId) => sharing.follows(nodeId) || groupProtocol === "classic"
       consumer.onRebalance(({ type, partitions }) => {
         if (type === "assigned") resolveJoined()
         onChanged(type === "assigned" ? [] : partitions)
@@ -88,7 +92,13 @@ export const openGroupConsumer =
       commit: (offsets) => consumer.commit(offsets),
       seek: (topic, partition, to) => consumer.seek(topic, partition, to),
       skipTo: (topic, partition, offset) => consumer.skipTo(topic, partition, offset),
-      setPolling: (isPolling) => membership?.setPolling(isPolling),
+      setPaused({ topic, partition }, isPaused) {
+        if (isClosed || consumer.awaitedForMs(topic, partition) === Number.POSITIVE_INFINITY) return
+        if (isPaused) consumer.pause(topic, partition)
+        else consumer.resume(topic, partition)
+      },
+      setHolders: (count) => consumer.setExtraBuffer(2 * readAheadBytes * Math.min(count, holdersMax)),
+      reconsider: () => membership?.reconsider(),
       async renew() {
         const late = new AbortController()
         const timer = env.timers.after(renewMsMax, () =>
@@ -99,11 +109,12 @@ export const openGroupConsumer =
           return consumer.committed(late)
         }).finally(() => timer.cancel())
         if (isClosed) throw new ClosedError("the consumer")
-        return committed.map(({ topic, partition, offset }) => ({
+        return committed.map(({ topic, partition, offset, metadata }) => ({
           topic,
           topicId: consumer.topicIdOf(topic) ?? zeroUuid,
           partition,
           committed: Number(offset),
+          metadata,
         }))
       },
       close(isStaying) {

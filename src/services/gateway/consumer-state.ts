@@ -5,7 +5,7 @@
  * caller has just stored. Invariant: without their response, nothing counts as read.
  */
 import { within } from "../../core/env/waiting.js"
-import type { GroupSession } from "./group-sessions.js"
+import type { GroupSession } from "./group-session.js"
 import { latestTimestamp } from "../../client/lookup.js"
 import type { Services } from "./services.js"
 
@@ -17,9 +17,12 @@ const endsWaitMsMax = 1_000
 
 /** Never rejects. */
 export async function stateAfterEmptyPoll({ env, lookup }: Services, session: GroupSession): Promise<ConsumerState> {
-  const { consumer, topics, isolation } = session
+  const { consumer, holds } = session
+  const { topics, isolation } = session.subscription
   const { assignment } = consumer
   if (assignment.length === 0) return "unassigned"
+  // The records of another worker may come again.
+  if (holds.hasRecords) return "reading"
   const positions = assignment.map(({ topic, partition }) => consumer.position(topic, partition))
   let state: ConsumerState = "reading"
   const compare = async (): Promise<void> => {

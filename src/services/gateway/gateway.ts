@@ -27,9 +27,11 @@ import { LazyStore } from "../registry/mount.js"
 import { type GatewayAccess, ownAccess } from "./callers/access.js"
 import { Caller, type CallerOptions } from "./callers/caller.js"
 import { Callers } from "./callers/callers.js"
-import { openGroupConsumer } from "./client-group-consumer.js"
 import { consoleOptions } from "./console-options.js"
-import type { OpenGroupConsumer } from "./group-sessions.js"
+import type { AnswerForwarded } from "../../core/protocol/messages/forward-http.js"
+import { GroupForwarding } from "./group-forwarding.js"
+import { GroupNodes } from "./group-nodes.js"
+import { GroupSessions } from "./group-sessions.js"
 import { Decisions } from "./queue-job.js"
 import { type QueueLimits, QueueRoom } from "./queue-room.js"
 import type { SharedServices } from "./services.js"
@@ -61,8 +63,8 @@ export interface GatewayOptions {
   readonly queries?: ServiceOptions | undefined
   /** The query service starts before its first use. */
   readonly resumesQueries?: boolean
-  /** For tests: replaces the consumers that are members of groups. */
-  readonly openGroupConsumer?: OpenGroupConsumer
+  /** The brokers of the node that this gateway is a part of. They pass requests to `answerForwarded`. */
+  readonly brokerIds?: readonly number[]
 }
 
 export interface ProbeSource {
@@ -82,6 +84,7 @@ export class Gateway {
   readonly #common: Caller
   readonly #callers: Callers | undefined
   readonly #console: ConsoleMount | undefined
+  readonly #nodes: GroupNodes | undefined
   #isClosed = false
 
   constructor(
@@ -93,12 +96,15 @@ export class Gateway {
     const own = ownAccess(access, [bootstrap].flat())
     const topic = options.schemasTopic
     const isConsole = options.console?.isAlone === true
+    const groups = new GroupSessions(env, options.brokerIds)
+    this.#nodes = options.brokerIds && new GroupNodes(env, own, options.brokerIds)
     this.#shared = {
       env,
       occupancy,
       gatewayKeys: { log: new KeyLog(), local: new KeyTable(env.clock), topicUsedUntilMs: Number.POSITIVE_INFINITY },
       idleProducerIds: [],
-      groupConsumers: { count: 0 },
+      groups,
+      groupForwarding: new GroupForwarding(env, groups, this.#nodes),
       sqlRuns: { count: 0 },
       queueRoom: new QueueRoom(options.queueLimits),
       decisions: new Decisions(),
@@ -116,12 +122,7 @@ export class Gateway {
         isAlone: options.isRegistry === true,
       },
     }
-    const open = (caller: CallerOptions) =>
-      new Caller(
-        this.#shared,
-        caller,
-        options.openGroupConsumer ?? openGroupConsumer(env, caller.bootstrap, caller.security),
-      )
+    const open = (caller: CallerOptions): Caller => new Caller(this.#shared, caller)
     this.#common = open({ bootstrap })
     this.#callers = access && new Callers(env, access, open)
     this.#console =
@@ -158,6 +159,8 @@ export class Gateway {
     return this.#api.answerPlain(request, readBody)
   }
 
+  readonly answerForwarded: AnswerForwarded = (request) => this.#shared.groupForwarding.answer(this.#api, request)
+
   async #readiness(): Promise<Check[]> {
     const ofNode = (await this.options.probes?.readiness?.()) ?? []
     const brokers = this.#callers?.logins.reach().then(() => 1) ?? this.#common.services.lookup.brokers()
@@ -172,14 +175,14 @@ export class Gateway {
   }
 
   usage(): GatewayUsage {
-    const { occupancy, groupConsumers, queueRoom } = this.#shared
+    const { occupancy, groups, queueRoom } = this.#shared
     return {
       routes: this.#api.usage(),
       gauges: new Map([
         ["ottla_http_requests_in_flight", occupancy.requests],
         ["ottla_http_body_bytes", occupancy.bodyBytes],
         ["ottla_http_streams", occupancy.streams],
-        ["ottla_http_group_consumers", groupConsumers.count],
+        ["ottla_http_group_consumers", groups.count],
         ["ottla_http_queue_members", queueRoom.members],
         ["ottla_http_queue_records", queueRoom.records],
         ["ottla_http_callers", this.#callers?.all.length ?? 0],
@@ -195,8 +198,11 @@ export class Gateway {
     this.#callers?.stop()
     const callers = [this.#common, ...(this.#callers?.all ?? [])]
     for (const { sql } of callers) sql.stop()
-    await Promise.all(callers.flatMap(({ services }) => [services.groups.close(), services.queues.close()]))
+    this.#shared.groupForwarding.stop()
+    const groupsClosed = this.#shared.groups.close(this.#nodes?.hasOthers === true)
+    await Promise.all([groupsClosed, ...callers.map(({ services }) => services.queues.close())])
     await this.#shared.occupancy.empty(this.env.timers, stopWaitMsMax)
+    this.#nodes?.close()
     await Promise.all(
       [...callers, this.#shared.queryService, this.#shared.schemas.store, this.#console, this.#callers?.audit].map(
         (each) => each?.close(),

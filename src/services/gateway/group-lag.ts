@@ -13,9 +13,10 @@ export interface PartitionLag {
 }
 
 /** Errors: Problem 404; those of the client, also for a single partition, because the total would be wrong. */
-export async function groupLag({ admin, groups }: Services, group: string): Promise<PartitionLag[]> {
+export async function groupLag({ admin, groups, groupUser: user }: Services, group: string): Promise<PartitionLag[]> {
   // The group does not know the topics of a consumer that is still joining.
-  const found = await admin.groupLag(group, { topics: groups.topicsOf(group) }).catch((error: unknown) => {
+  const topics = groups.of({ user, group }).flatMap(({ subscription }) => subscription.topics)
+  const found = await admin.groupLag(group, { topics }).catch((error: unknown) => {
     throw error instanceof ClientError && isAbsent(error) ? unknownGroup(group) : error
   })
   return found.map(({ topic, partition, committed, end, lag, error }) => {

@@ -7,8 +7,8 @@
 import type { Uuid } from "../../core/base/ids.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { latestTimestamp } from "../../client/lookup.js"
-import { asOnlyPoll, nameOf, type Partition, type PollOptions, takeRecords } from "./group-polls.js"
-import type { GroupSession } from "./group-sessions.js"
+import { asOnlyPoll, nameOf, type PollOptions, takeRecords } from "./group-polls.js"
+import type { GroupSession, Partition } from "./group-session.js"
 import { parsePosition, positionText, type Progress } from "./position-token.js"
 import type { Services } from "./services.js"
 
@@ -31,8 +31,8 @@ export interface Polled {
 }
 
 /** Errors: Problem 400; those of `GroupConsumer.renew`. */
-export async function placesAt({ consumer, consumerId }: GroupSession, text: string): Promise<Place[]> {
-  const position = parsePosition(consumerId, text)
+export async function placesAt({ consumer, subscription }: GroupSession, text: string): Promise<Place[]> {
+  const position = parsePosition(subscription.consumerId, text)
   return (await consumer.renew()).map((each) => {
     const named = position.get(each.topicId)?.get(each.partition)
     const isNamed = named !== undefined && (named.offset >= each.committed || named.below === each.committed)
@@ -40,17 +40,21 @@ export async function placesAt({ consumer, consumerId }: GroupSession, text: str
   })
 }
 
-export function positionOf({ consumerId }: GroupSession, places: readonly Place[]): string {
+export function positionOf({ subscription }: GroupSession, places: readonly Place[]): string {
   const position = new Map<Uuid, Map<number, Progress>>()
   for (const { topicId, partition, offset, committed } of places) {
     if (offset === committed) continue
     const partitions = position.get(topicId) ?? new Map<number, Progress>()
     position.set(topicId, partitions.set(partition, { offset, below: offset < committed ? committed : -1 }))
   }
-  return positionText(consumerId, position)
+  return positionText(subscription.consumerId, position)
 }
 
-export const toCommit = ({ topic, partition, offset }: Place): Partition & { readonly offset: bigint } => ({
+export const toCommit = ({
+  topic,
+  partition,
+  offset,
+}: Partition & { readonly offset: number }): Partition & { readonly offset: bigint } => ({
   topic,
   partition,
   offset: BigInt(offset),
@@ -67,17 +71,12 @@ export async function pollAt(
   const endMs = clock.monotonicMs() + options.timeoutMs
   while (session.poll !== undefined) await session.poll.end()
   return asOnlyPoll(session, options.signal, async (signal) => {
-    session.consumer.setPolling(true)
-    try {
-      do {
-        const timeoutMs = Math.max(0, endMs - clock.monotonicMs())
-        const polled = await pollOnce(services, session, position, { max: options.max, timeoutMs, signal })
-        if (polled !== undefined) return polled
-      } while (!signal.aborted && clock.monotonicMs() < endMs)
-      return { records: [], position, isInterrupted: true }
-    } finally {
-      session.consumer.setPolling(false)
-    }
+    do {
+      const timeoutMs = Math.max(0, endMs - clock.monotonicMs())
+      const polled = await pollOnce(services, session, position, { max: options.max, timeoutMs, signal })
+      if (polled !== undefined) return polled
+    } while (!signal.aborted && clock.monotonicMs() < endMs)
+    return { records: [], position, isInterrupted: true }
   })
 }
 
@@ -92,7 +91,7 @@ async function pollOnce(
   session.assignmentEnd = new AbortController()
   const { signal: changed } = session.assignmentEnd
   const places = await placesAt(session, position)
-  if (session.from === "latest") await commitStarts(services, session, places)
+  if (session.subscription.from === "latest") await commitStarts(services, session, places)
   if (changed.aborted || places.length !== consumer.assignment.length) return undefined
   for (const place of places) {
     const { topic, partition, offset } = place
@@ -114,7 +113,7 @@ async function pollOnce(
 
 /** Without this commit, a repeated poll would find a later end, and skip the records of the lost response. */
 async function commitStarts({ lookup }: Services, session: GroupSession, places: readonly Place[]): Promise<void> {
-  const { consumer, subscribedMs, isolation } = session
+  const { subscribedMs, isolation } = session.subscription
   const open = places.filter(({ offset }) => offset < 0)
   if (open.length === 0) return
   const ends = await lookup.offsetsAt(open, latestTimestamp, isolation)
@@ -124,5 +123,5 @@ async function commitStarts({ lookup }: Services, session: GroupSession, places:
     place.offset = found ?? (await lookup.offsetAt(place.topic, place.partition, subscribedMs, isolation))
     place.committed = place.offset
   }
-  await consumer.commit(open.map(toCommit))
+  await session.consumer.commit(open.map(toCommit))
 }

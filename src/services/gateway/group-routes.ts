@@ -1,9 +1,10 @@
 /**
  * HTTP routes for reading as a member of a group: subscribe, poll, commit offsets, change the position, and leave.
  *
- * They refuse partitions that are not assigned to the consumer, and offsets that do not exist. Polling never commits.
- * `group-sessions.ts` keeps the consumers between requests.
+ * They refuse partitions that are not assigned to the consumer, and offsets that do not exist. Polling commits no
+ * record. `group-subscriptions.ts` finds the consumer of a request.
  */
+import type { Context } from "hono"
 import * as v from "valibot"
 import { isValidTopicName } from "../../core/base/ids.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
@@ -11,15 +12,20 @@ import type { Env } from "../../core/env/env.js"
 import { within } from "../../core/env/waiting.js"
 import { consumerStates, stateAfterEmptyPoll } from "./consumer-state.js"
 import { leaseMsDefault, leaseMsMax, leaseMsMin } from "./consumer-ids.js"
-import { nameOf, type Partition, pollNext } from "./group-polls.js"
+import type { Offset } from "./group-holds.js"
+import { nameOf, noteCommitted, type PlainPollOptions, pollNext } from "./group-polls.js"
+import { notAssigned, notRead, unknownConsumer } from "./group-problems.js"
 import { type Place, placesAt, pollAt, positionOf, toCommit } from "./group-positions.js"
-import { type GroupConsumer, type GroupSession, joinWaitMsMax } from "./group-sessions.js"
-import { consumerIdIn } from "./position-token.js"
+import type { GroupConsumer, GroupSession, Partition } from "./group-session.js"
+import { type GroupCall, joinWaitMsMax } from "./group-sessions.js"
+import { type GroupRequest, sessionFor, subscribe, unsubscribe } from "./group-subscriptions.js"
+import { pollTimeoutMsMax } from "./limits.js"
+import { consumerIdIn, positionText } from "./position-token.js"
 import { protocolToJoin } from "./groups-of-cluster.js"
 import { earliestTimestamp, latestTimestamp } from "../../client/lookup.js"
 import { namedValues, strictObject } from "../../core/http/objects.js"
 import { logicalTypesSchema, offsetOutOfRange, outputRecordSchema, topicNameSchema } from "./payload.js"
-import { badField, Problem } from "../../core/http/problem.js"
+import { badField } from "../../core/http/problem.js"
 import {
   isolationSchema,
   linesOf,
@@ -34,7 +40,6 @@ import type { Services } from "./services.js"
 
 export const pollRecordsMax = 10_000
 const pollRecordsDefault = 500
-export const pollTimeoutMsMax = 60_000
 const pollTimeoutMsDefault = 1_000
 export const subscribedTopicsMax = 1_000
 
@@ -53,7 +58,7 @@ const params = v.strictObject({ group: groupNameSchema })
 const consumerIdSchema = v.pipe(
   v.optional(v.pipe(v.string(), v.maxLength(64))),
   v.description(
-    "The id that subscribe has returned. Optional with a position, and while the group has one consumer in this gateway.",
+    "The id that subscribe has returned. A consumer that polls with it keeps its own partitions. Without it and without a position, all workers share the partitions.",
   ),
 )
 const positionSchema = v.pipe(
@@ -98,28 +103,48 @@ const replacedProblem = "another consumer with the same name has replaced this o
 const consumerProblems = {
   400: "a field is invalid: `field` names it; nothing is committed",
   404: "the consumer no longer exists; subscribe again",
-  409: `the group has several consumers here and the request names none, or the group is rebalancing, or another request polls, or ${replacedProblem}`,
+  409: `the lease of the records has ended, or the request must name its consumer or offsets, or the group is rebalancing, or another request polls this consumer, or ${replacedProblem}`,
   503: "no broker can be reached",
 }
 
 export function groupRoutes(services: Services): Route[] {
-  const { env, admin, lookup, groups } = services
+  const { env, admin, lookup, groups, groupUser: user, groupForwarding } = services
 
-  const withConsumer = (
-    group: string,
-    { consumer_id: consumerId, position }: { consumer_id?: string | undefined; position?: string | undefined },
+  const callOf = (context: Context, group: string): GroupCall => ({
+    user,
+    group,
+    isHome: groupForwarding.isHome(context),
+  })
+
+  /** Runs `work` with the consumer of the request. `withoutConsumer` answers a plain request if there is none. */
+  const withConsumer = async (
+    call: GroupCall,
+    kind: GroupRequest["kind"],
+    { consumer_id: given, position }: { consumer_id?: string | undefined; position?: string | undefined },
     work: (session: GroupSession, position: string | undefined) => Promise<Response>,
+    withoutConsumer?: () => Promise<Response>,
   ): Promise<Response> => {
-    const reliance = position === undefined ? "memory" : "positions"
-    return groups.use(group, consumerId ?? consumerIdIn(position), reliance, (session) => work(session, position))
+    const consumerId = given ?? consumerIdIn(position)
+    const session = await sessionFor(groups, { ...call, kind, consumerId, hasPosition: position !== undefined })
+    if (session !== undefined) return groups.use(call, session, () => work(session, position))
+    if (withoutConsumer !== undefined && (consumerId ?? position) === undefined) return withoutConsumer()
+    throw unknownConsumer(call.group, consumerId)
   }
 
-  /** Offsets can be committed for assigned partitions, up to the last record that the consumer has read. */
+  const pollPlain = async <T>(session: GroupSession, isNamed: boolean, options: PlainPollOptions<T>): Promise<T> => {
+    while (session.poll?.signal.aborted) await session.poll.end()
+    session.hasOverlappingPolls ||= session.poll !== undefined && session.use === "plain" && !isNamed
+    if (!session.usesHolds) return pollNext(env.clock, session, options)
+    await session.settle()
+    await session.holds.begin()
+    return session.holds.poll(options)
+  }
+
+  /** Offsets can be committed for assigned partitions, up to their ends. */
   const checkOffsets = async (
     session: GroupSession,
     offsets: ReadonlyMap<string, ReadonlyMap<string, number>>,
-    places: readonly Place[] | undefined,
-  ) => {
+  ): Promise<Offset[]> => {
     const wanted = [...offsets].flatMap(([topic, partitions]) => {
       if (!isValidTopicName(topic))
         throw badField("offsets", `${topic} is not a valid topic name`, "write {topic: {partition: offset}}")
@@ -129,27 +154,100 @@ export function groupRoutes(services: Services): Route[] {
         return { topic, partition: Number(text), offset }
       })
     })
-    for (const { topic, partition } of wanted) await lookup.findPartition(topic, partition)
-    const ends = await lookup.offsetsAt(wanted, latestTimestamp)
-    for (const [index, { topic, partition, offset }] of wanted.entries()) {
+    // A polled offset exists, and its commit need not wait for the leader of its partition.
+    const unknown = wanted.filter((each) => !session.holds.hasReturned(each))
+    for (const { topic, partition } of unknown) await lookup.findPartition(topic, partition)
+    const ends = await lookup.offsetsAt(unknown, latestTimestamp)
+    for (const [index, { topic, partition, offset }] of unknown.entries()) {
       const end = ends[index] ?? (await lookup.offsetAt(topic, partition, latestTimestamp))
       if (offset <= end) continue
       const first = await lookup.offsetAt(topic, partition, earliestTimestamp)
       throw offsetOutOfRange(`offsets.${topic}.${partition}`, offset, first, end)
     }
-    const received = places && new Map(places.map((place) => [nameOf(place), Math.max(place.offset, place.committed)]))
-    for (const { topic, partition, offset } of wanted) {
-      const field = `offsets.${topic}.${partition}`
-      await mustBeAssigned(env, session.consumer, topic, partition, field)
-      const name = nameOf({ topic, partition })
-      const known =
-        received === undefined
-          ? [session.consumer.position(topic, partition), session.readUpTo.get(name)]
-          : [received.get(name)]
-      const reached = Math.max(0, ...known.map((each) => Number(each ?? 0)))
-      if (offset > reached) throw notRead(field, offset, reached)
+    for (const { topic, partition } of unknown)
+      await mustBeAssigned(env, session.consumer, topic, partition, `offsets.${topic}.${partition}`)
+    return wanted
+  }
+
+  /** Without `wanted`, it commits what the caller has received. */
+  const commit = async (
+    session: GroupSession,
+    wanted: Offset[] | undefined,
+    places: readonly Place[] | undefined,
+    host: string,
+  ): Promise<Offset[]> => {
+    if (session.usesHolds) {
+      await session.holds.begin()
+      return session.holds.commit(wanted ?? session.holds.polledUnder(host))
     }
-    return wanted.map((each) => ({ ...each, offset: BigInt(each.offset) }))
+    mustBeRead(session, wanted ?? [], places)
+    const received = places?.filter(({ isNamed }) => isNamed).map(toCommit) ?? [...session.polled.values()]
+    const offsets = wanted?.map(toCommit) ?? received
+    if (offsets.length > 0) await session.consumer.commit(offsets)
+    const committed = offsets.map(({ topic, partition, offset }) => ({ topic, partition, offset: Number(offset) }))
+    if (places === undefined) noteCommitted(session, offsets)
+    // A second worker has come during the commit.
+    if (session.holds.hasRecords)
+      await session.holds.commit(committed.filter((each) => session.holds.hasReturned(each)))
+    return committed
+  }
+
+  const targetOf = async ({ topic, partition, offset, timestamp }: SeekBody): Promise<Offset> => {
+    if ((offset === undefined) === (timestamp === undefined))
+      throw badField(
+        "offset",
+        "write exactly one of offset and timestamp",
+        'write {"offset": 0}, {"offset": "earliest"} or {"timestamp": 0}',
+      )
+    await lookup.findPartition(topic, partition)
+    const [earliest, latest] = await Promise.all([
+      lookup.offsetAt(topic, partition, earliestTimestamp),
+      lookup.offsetAt(topic, partition, latestTimestamp),
+    ])
+    const named = typeof offset === "string" ? { earliest, latest }[offset] : offset
+    const target = named ?? (await lookup.offsetAt(topic, partition, timestamp!))
+    if (target < earliest || target > latest) throw offsetOutOfRange("offset", target, earliest, latest)
+    return { topic, partition, offset: target }
+  }
+
+  /** A plain seek is committed, because it may be that of an operator, and the next poll may come after the lease. */
+  const seek = async (
+    session: GroupSession,
+    target: Offset,
+    position: string | undefined,
+    isNamed: boolean,
+  ): Promise<Response> => {
+    const { consumer } = session
+    const { topic, partition, offset } = target
+    if (position !== undefined) await consumer.renew()
+    await mustBeAssigned(env, consumer, topic, partition, "partition")
+    if (position !== undefined) {
+      const places = await placesAt(session, position)
+      const place = places.find((each) => nameOf(each) === nameOf(target))
+      if (place === undefined) throw notAssigned(target, "partition")
+      place.offset = offset
+      return jsonAnswer({ ...target, position: positionOf(session, places) })
+    }
+    if (session.usesHolds) {
+      await session.holds.begin()
+      await session.holds.seek(target)
+    } else {
+      consumer.seek(topic, partition, BigInt(offset))
+      session.polled.delete(nameOf(target))
+      session.readElsewhere.delete(nameOf(target))
+      if (!isNamed) await consumer.commit([toCommit(target)])
+    }
+    return jsonAnswer(target)
+  }
+
+  const seekEmpty = async (group: string, target: Offset): Promise<Response> => {
+    const { error } = (await admin.alterGroupOffsets(group, [toCommit(target)]))[0]!
+    if (error === undefined) return jsonAnswer(target)
+    if (error.code !== "UNKNOWN_MEMBER_ID") throw error
+    throw unknownConsumer(group).with({
+      detail: `${group} has members, but none of them is a consumer of this caller here`,
+      remedy: "send the request with the credentials of the group's workers, or stop its members first",
+    })
   }
 
   return [
@@ -159,7 +257,7 @@ export function groupRoutes(services: Services): Route[] {
       tag: "Consume",
       summary: "Add a consumer to a group",
       description:
-        "Each call adds one consumer, or replaces the one with the same `name`; a group may have several. It leaves when it is deleted, or after lease_ms without a request. If the group has no committed offset, it starts at `from`.",
+        "Each worker calls it when it starts, and may call it again. A call replaces the subscription with the same `name`. A subscription ends when it is deleted, or after lease_ms without a request. If the group has no committed offset, it starts at `from`.",
       params,
       body: strictObject({
         topics: v.pipe(
@@ -195,24 +293,17 @@ export function groupRoutes(services: Services): Route[] {
         429: "this gateway has too many consumers",
         503: "no broker can be reached",
       },
-      async handle({ params: { group }, body }) {
+      async handle({ context, params: { group }, body }) {
         const topics = [...new Set(body.topics)]
         await Promise.all(topics.map((topic) => services.missingTopics.findOrCreate(topic)))
         const groupProtocol = await protocolToJoin(admin, group)
         const { name, from, lease_ms: leaseMs, isolation } = body
         const subscribedMs = Math.floor(env.clock.wallMs())
-        const session = await groups.subscribe({
-          group,
-          name,
-          topics,
-          from,
-          leaseMs,
-          groupProtocol,
-          isolation,
-          subscribedMs,
-        })
-        const position = positionOf(session, [])
-        return jsonAnswer({ consumer_id: session.consumerId, name, group, topics, lease_ms: leaseMs, position })
+        const options = { from, leaseMs, isolation, subscribedMs }
+        const consumerId = user.ids.create(group, name, options)
+        await subscribe(groups, callOf(context, group), { ...options, consumerId, group, name, topics, groupProtocol })
+        const position = positionText(consumerId, new Map())
+        return jsonAnswer({ consumer_id: consumerId, name, group, topics, lease_ms: leaseMs, position })
       },
     }),
     route({
@@ -222,7 +313,7 @@ export function groupRoutes(services: Services): Route[] {
       tag: "Consume",
       summary: "Read the next records",
       description:
-        "Responds when there are records, or with none after timeout_ms. No record is committed. With `position` the poll can be repeated. If a poll without it fails, its records may have been sent, and the next poll would continue after them: subscribe again with the same name to continue at the committed offsets. `state` is `unassigned` if the consumer has no partitions, `reading` if there may be more records, `assigned_read` if it has read its partitions but has not all of its topics, and `all_read` if it has read all partitions of its topics. With Accept: application/x-ndjson the state and the position are in the headers Consumer-State and Consumer-Position.",
+        "Responds when there are records, or with none after timeout_ms. No record is committed. If several workers poll without `consumer_id` and `position`, a poll holds the partitions of its records until they are committed or lease_ms is over. With `position` the poll can be repeated. If a poll without it fails, subscribe again, so that its records are not skipped. `state` is `unassigned` if the consumer has no partitions, `reading` if there may be more records, `assigned_read` if it has read its partitions but has not all of its topics, and `all_read` if it has read all partitions of its topics. With Accept: application/x-ndjson the state and the position are in the headers Consumer-State and Consumer-Position.",
       params,
       query: v.strictObject({
         max_records: v.optional(integerText("max_records", 1, pollRecordsMax)),
@@ -245,7 +336,7 @@ export function groupRoutes(services: Services): Route[] {
       },
       problems: consumerProblems,
       handle: ({ context, params: { group }, query, signal }) =>
-        withConsumer(group, query, async (session, named) => {
+        withConsumer(callOf(context, group), "poll", query, async (session, named) => {
           const options = {
             max: query.max_records ?? pollRecordsDefault,
             timeoutMs: query.timeout_ms ?? pollTimeoutMsDefault,
@@ -253,7 +344,13 @@ export function groupRoutes(services: Services): Route[] {
           }
           const textsOf = (records: readonly ConsumerRecord[]) => services.schemaRecords.outputTexts(records, query)
           const polled = named === undefined ? undefined : await pollAt(services, session, named, options)
-          const messages = await (polled === undefined ? pollNext(session, options, textsOf) : textsOf(polled.records))
+          const messages = await (polled === undefined
+            ? pollPlain(session, query.consumer_id !== undefined, {
+                ...options,
+                host: hostOf(context),
+                convert: textsOf,
+              })
+            : textsOf(polled.records))
           const isReading = messages.length > 0 || polled?.isInterrupted === true
           const state = isReading ? "reading" : await stateAfterEmptyPoll(services, session)
           if (!accepts(context, ndjson))
@@ -272,7 +369,7 @@ export function groupRoutes(services: Services): Route[] {
       tag: "Consume",
       summary: "Commit offsets",
       description:
-        "Each offset is that of the next record to read. It may be at most one more than that of the last record that this consumer has received, or the position of a seek. Without `offsets`, everything before `position` is committed, or without that everything that was polled, except for partitions that other consumers have taken over. If one offset is invalid, none is committed.",
+        "Each offset is that of the next record to read. It may be at most one more than that of the last record that this consumer has received, or the position of a seek. Without `offsets`, everything before `position` is committed, or without that everything that was polled, except for partitions that other consumers have taken over. Several workers without `consumer_id` and `position` must send `offsets`. If one offset is invalid, none is committed.",
       params,
       isBodyOptional: true,
       body: strictObject({ offsets: v.optional(offsetsSchema), ...consumerEntries }),
@@ -286,20 +383,13 @@ export function groupRoutes(services: Services): Route[] {
         },
       },
       problems: consumerProblems,
-      handle: ({ params: { group }, query, body }) =>
-        withConsumer(group, { ...query, ...body }, async (session, position) => {
+      handle: ({ context, params: { group }, query, body }) =>
+        withConsumer(callOf(context, group), "commit", { ...query, ...body }, async (session, position) => {
           const places = position === undefined ? undefined : await placesAt(session, position)
-          const received = places?.filter(({ isNamed }) => isNamed).map(toCommit) ?? [...session.polled.values()]
-          const offsets = body.offsets === undefined ? received : await checkOffsets(session, body.offsets, places)
-          if (offsets.length > 0) await session.consumer.commit(offsets)
+          const wanted = body.offsets && (await checkOffsets(session, body.offsets))
           const committed = new Map<string, Record<string, number>>()
-          for (const { topic, partition, offset } of offsets) {
-            committed.set(topic, Object.assign(committed.get(topic) ?? {}, { [partition]: Number(offset) }))
-            const name = `${topic}-${partition}`
-            const polled = session.polled.get(name)
-            // A poll may have returned more records in the meantime.
-            if (polled !== undefined && polled.offset <= offset) session.polled.delete(name)
-          }
+          for (const { topic, partition, offset } of await commit(session, wanted, places, hostOf(context)))
+            committed.set(topic, Object.assign(committed.get(topic) ?? {}, { [partition]: offset }))
           return jsonAnswer({ offsets: Object.fromEntries(committed) })
         }),
     }),
@@ -309,7 +399,7 @@ export function groupRoutes(services: Services): Route[] {
       tag: "Consume",
       summary: "Change the position",
       description:
-        "Continues at an offset, at the start, at the end, or at the first record that is not older than a time.",
+        "Continues at an offset, at the start, at the end, or at the first record that is not older than a time. Without `consumer_id` and `position` the offset is committed, also if the group has no members.",
       params,
       query: v.strictObject(consumerEntries),
       body: strictObject({
@@ -338,42 +428,16 @@ export function groupRoutes(services: Services): Route[] {
         },
       },
       problems: consumerProblems,
-      handle: ({ params: { group }, query, body }) =>
-        withConsumer(group, { ...query, ...body }, async (session, position) => {
-          const { topic, partition, offset, timestamp } = body
-          if ((offset === undefined) === (timestamp === undefined))
-            throw badField(
-              "offset",
-              "write exactly one of offset and timestamp",
-              'write {"offset": 0}, {"offset": "earliest"} or {"timestamp": 0}',
-            )
-          await lookup.findPartition(topic, partition)
-          if (position !== undefined) await session.consumer.renew()
-          await mustBeAssigned(env, session.consumer, topic, partition, "partition")
-          const [first, end] = await Promise.all([
-            lookup.offsetAt(topic, partition, earliestTimestamp),
-            lookup.offsetAt(topic, partition, latestTimestamp),
-          ])
-          const target =
-            typeof offset === "number"
-              ? offset
-              : timestamp !== undefined
-                ? await lookup.offsetAt(topic, partition, timestamp)
-                : offset === "latest"
-                  ? end
-                  : first
-          if (target < first || target > end) throw offsetOutOfRange("offset", target, first, end)
-          if (position !== undefined) {
-            const places = await placesAt(session, position)
-            const place = places.find((each) => nameOf(each) === nameOf(body))
-            if (place === undefined) throw notAssigned(body, "partition")
-            place.offset = target
-            return jsonAnswer({ topic, partition, offset: target, position: positionOf(session, places) })
-          }
-          session.consumer.seek(topic, partition, BigInt(target))
-          session.polled.delete(`${topic}-${partition}`)
-          return jsonAnswer({ topic, partition, offset: target })
-        }),
+      handle({ context, params: { group }, query, body }) {
+        const named = { ...query, ...body }
+        return withConsumer(
+          callOf(context, group),
+          "seek",
+          named,
+          async (session, position) => seek(session, await targetOf(body), position, named.consumer_id !== undefined),
+          async () => seekEmpty(group, await targetOf(body)),
+        )
+      },
     }),
     route({
       method: "GET",
@@ -395,17 +459,20 @@ export function groupRoutes(services: Services): Route[] {
         },
       },
       problems: { 404: consumerProblems[404], 409: replacedProblem },
-      async handle({ params: { group, consumerId } }) {
-        const { name, topics, leaseMs, consumer } = await groups.use(group, consumerId, "nothing", (session) => session)
-        return jsonAnswer({
-          consumer_id: consumerId,
-          name,
-          group,
-          topics,
-          lease_ms: leaseMs,
-          assignment: consumer.assignment.map(({ topic, partition }) => ({ topic, partition })),
-        })
-      },
+      handle: ({ context, params: { group, consumerId } }) =>
+        withConsumer(callOf(context, group), "other", { consumer_id: consumerId }, async (session) => {
+          const { leaseMs, consumer } = session
+          const { name, topics } = session.subscriptions.get(consumerId) ?? session.subscription
+          if (session.usesPositions) await consumer.renew()
+          return jsonAnswer({
+            consumer_id: consumerId,
+            name,
+            group,
+            topics,
+            lease_ms: leaseMs,
+            assignment: consumer.assignment.map(({ topic, partition }) => ({ topic, partition })),
+          })
+        }),
     }),
     route({
       method: "DELETE",
@@ -416,13 +483,22 @@ export function groupRoutes(services: Services): Route[] {
       params: v.strictObject({ group: groupNameSchema, consumerId: v.string() }),
       answers: { 204: { description: "The consumer is deleted." } },
       problems: { 404: consumerProblems[404], 409: replacedProblem },
-      async handle({ params: { group, consumerId } }) {
-        await groups.remove(group, consumerId)
-        return new Response(null, { status: 204 })
-      },
+      handle: ({ context, params: { group, consumerId } }) =>
+        withConsumer(callOf(context, group), "other", { consumer_id: consumerId }, async (session) => {
+          if (session.usesPositions) await session.consumer.renew()
+          await unsubscribe(groups, session, consumerId)
+          return new Response(null, { status: 204 })
+        }),
     }),
-  ]
+  ].map((each) => groupForwarding.around(each))
 }
+
+interface SeekBody extends Partition {
+  readonly offset?: number | "earliest" | "latest" | undefined
+  readonly timestamp?: number | undefined
+}
+
+const hostOf = ({ req }: Context): string => req.header("host") ?? "localhost"
 
 const isAssigned = ({ assignment }: GroupConsumer, topic: string, partition: number): boolean =>
   assignment.some((each) => each.topic === topic && each.partition === partition)
@@ -440,24 +516,17 @@ async function mustBeAssigned(
   if (!isAssigned(consumer, topic, partition)) throw notAssigned({ topic, partition }, field)
 }
 
-const notAssigned = ({ topic, partition }: Partition, field: string): Problem =>
-  new Problem({
-    status: 409,
-    slug: "not-assigned",
-    title: "The partition is not assigned to this consumer",
-    field,
-    detail: `${topic}-${partition} is not assigned to this consumer at present`,
-    remedy:
-      "poll first, so that the consumer joins its group; GET /consumers/{group}/{consumerId} shows its partitions",
-    kafka: "REBALANCE_IN_PROGRESS",
-  })
-
-const notRead = (field: string, offset: number, reached: number): Problem =>
-  new Problem({
-    status: 400,
-    slug: "offset-not-read",
-    title: "The consumer has not read up to this offset",
-    field,
-    detail: `${offset} is larger than ${reached}, up to which this consumer has read`,
-    remedy: `commit at most ${reached}, or poll more records; to skip records, seek first`,
-  })
+/** Refuses an offset after the last record that the consumer has read. Errors: Problem 400. */
+function mustBeRead(session: GroupSession, offsets: readonly Offset[], places: readonly Place[] | undefined): void {
+  const received = places && new Map(places.map((place) => [nameOf(place), Math.max(place.offset, place.committed)]))
+  for (const { topic, partition, offset } of offsets) {
+    const name = nameOf({ topic, partition })
+    if (received === undefined && session.readElsewhere.has(name)) continue
+    const known =
+      received === undefined
+        ? [session.consumer.position(topic, partition), session.readUpTo.get(name)]
+        : [received.get(name)]
+    const reached = Math.max(0, ...known.map((each) => Number(each ?? 0)))
+    if (offset > reached) throw notRead(`offsets.${topic}.${partition}`, offset, reached)
+  }
+}

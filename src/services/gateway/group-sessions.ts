@@ -1,420 +1,321 @@
 /**
- * Keeps the group consumers that HTTP clients use, with their leases.
+ * Keeps the members that a gateway has in groups: opens them, continues those of other gateways, and ends them.
  *
- * A consumer without a request during its lease leaves its group, like a consumer whose process has ended. Offsets are
- * committed only on request, never by polling. A consumer with a name replaces the earlier one with that name, also on
- * another gateway (`named-members.ts`). A gateway adopts a consumer of another one when a request names a position.
- * Both then act as the same member (`shared-membership.ts`), and the one with the last request ends the lease.
+ * A consumer without a request during its lease leaves its group, like a consumer whose process has ended. A consumer
+ * with a name replaces the earlier one with that name, also on another gateway (`named-members.ts`). If separate
+ * gateways act as the same member (`shared-membership.ts`), the one with the last request ends the lease.
  */
-import type { Uuid } from "../../core/base/ids.js"
+import { AuthenticationError, ClientError, ConnectionError, GroupError } from "../../client/errors.js"
 import type { Env, Timer } from "../../core/env/env.js"
-import type { ConsumerRecord } from "../../client/consumer/record.js"
-import { ClientError, GroupError } from "../../client/errors.js"
-import type { Isolation } from "../../client/lookup.js"
 import { resultWithin, within } from "../../core/env/waiting.js"
-import type { ConsumerIds, ConsumerOptions } from "./consumer-ids.js"
+import { stopping, tooMany } from "../../core/http/problem.js"
+import { GroupMoved, replaced, unknownConsumer } from "./group-problems.js"
+import { GroupSession, type Subscription } from "./group-session.js"
+import type { GroupUser } from "./group-user.js"
 import { groupConsumersMax } from "./limits.js"
-import { memberRequestMsMax, type NamedMembers, type StoredMember } from "./named-members.js"
-import { badField, Problem, stopping, tooMany } from "../../core/http/problem.js"
-import type { Sharing } from "./shared-membership.js"
-
-/** What the gateway needs of a consumer. */
-export interface GroupConsumer {
-  readonly assignment: readonly { readonly topic: string; readonly partition: number }[]
-  /** Empty until the group has assigned an id. */
-  readonly memberId: string
-  /** Resolves at the first assignment of partitions. */
-  readonly joined: Promise<void>
-  /** Resolves when other gateways can find the member, or never will. */
-  readonly admitted: Promise<void>
-  /** The offset of the next record of an assigned partition. Undefined until it is known. */
-  position(topic: string, partition: number): bigint | undefined
-  poll(options: {
-    readonly max?: number
-    readonly timeoutMs?: number
-    readonly signal?: AbortSignal
-  }): Promise<ConsumerRecord[]>
-  commit(
-    offsets: readonly { readonly topic: string; readonly partition: number; readonly offset: bigint }[],
-  ): Promise<void>
-  seek(topic: string, partition: number, to: bigint | "earliest" | "latest" | { readonly timestamp: number }): void
-  /** Like `seek`, but keeps the records that were read ahead if it can. */
-  skipTo(topic: string, partition: number, offset: bigint): void
-  /** See `SharedMembership.setPolling`. */
-  setPolling(isPolling: boolean): void
-  /**
-   * Renews the lease for all gateways. Returns the member's partitions with their committed offsets, or -1.
-   * Errors: GroupError, BrokerError, ConnectionError, ClosedError.
-   */
-  renew(): Promise<{ topic: string; topicId: Uuid; partition: number; committed: number }[]>
-  /** `isStaying`: a member of the consumer protocol stays in its group, for other gateways. */
-  close(isStaying: boolean): Promise<void>
-}
-
-export interface GroupConsumerConfig {
-  readonly groupId: string
-  readonly groupInstanceId?: string
-  readonly topics: readonly string[]
-  readonly from: "earliest" | "latest"
-  readonly autoCommit: false
-  readonly isolationLevel: Isolation
-  readonly groupProtocol: "classic" | "consumer"
-  readonly maxPollIntervalMs: number
-}
-
-/**
- * Opens a consumer with its own connections. Responses of a connection come in order, and those of this one wait for
- * records.
- */
-export type OpenGroupConsumer = (
-  config: GroupConsumerConfig,
-  sharing: Sharing,
-  /** Called when the assignment changes. */
-  onChanged: (revoked: GroupConsumer["assignment"]) => void,
-) => GroupConsumer
+import { type MemberMark, parseMark, type Use } from "./member-mark.js"
+import { memberRequestMsMax, type StoredMember } from "./named-members.js"
 
 /** How long a new consumer may take to join its group before a request about its partitions fails. */
 export const joinWaitMsMax = 5_000
-/** The lease ends before the poll interval, so that the consumer leaves its group cleanly. */
-const pollIntervalMarginMs = 30_000
-/** Ids of replaced consumers that are remembered for each caller. Older ones count as unknown. */
-const replacedIdsMax = 100
+/** Ids of replaced consumers that are remembered. Older ones count as unknown. */
+const replacedIdsMax = 10_000
+/** With these errors a group reports that another member has the instance id. */
+const nameErrors = new Set(["FENCED_INSTANCE_ID", "UNRELEASED_INSTANCE_ID"])
 
-export interface Subscription extends ConsumerOptions {
+export interface GroupCall {
+  readonly user: GroupUser
   readonly group: string
-  /** Chosen by the caller. */
-  readonly name: string | undefined
-  readonly topics: readonly string[]
-  readonly groupProtocol: "classic" | "consumer"
+  /** This is the node of the group's coordinator, so it gets the requests of all nodes. */
+  readonly isHome: boolean
 }
 
-/** `positions`: the request names a position. `memory`: it relies on what this gateway has returned before. */
-export type Reliance = "positions" | "memory" | "nothing"
-
-export interface GroupSession extends Subscription {
-  readonly consumerId: string
-  readonly consumer: GroupConsumer
-  /** The poll in progress. */
-  poll: { end(): Promise<void> } | undefined
-  /** A poll with a position sets it. It is aborted when the assignment changes. */
-  assignmentEnd: AbortController | undefined
-  /** For polls with a position: the offset of each partition since which the consumer has returned no record. */
-  readonly standsAt: Map<string, number>
-  /** Offsets after the polled records that are not committed yet, of partitions that are still assigned. */
-  readonly polled: Map<string, { topic: string; partition: number; offset: bigint }>
-  /** For each partition, the offset after the last record that was ever returned. */
-  readonly readUpTo: Map<string, bigint>
-}
-
-interface Held extends GroupSession {
-  readonly sharing: Sharing
-  /** Its caller names positions, and may use other gateways too. */
-  isShared: boolean
-  timer: Timer | undefined
-  lastUsedMs: number
-  /** It has had to give up partitions, so another consumer may have taken its name. */
-  hasLostPartitions: boolean
+interface Entry {
+  readonly session: GroupSession
+  /** See `GroupCall`. The session ends when that changes. */
+  isHome: boolean
+  timer?: Timer
+  release(): void
 }
 
 export class GroupSessions {
-  readonly #held = new Map<string, Held>()
+  /** By the id of the member's own subscription. */
+  readonly #entries = new Map<string, Entry>()
   /** Oldest first. */
   readonly #replacedIds = new Set<string>()
-  /** By group. Consumers that end together share one request. */
+  readonly #leavingIds = new Set<string>()
+  /** The sessions that have ended here so that another gateway can continue them. */
+  readonly #passedOn = new WeakSet<GroupSession>()
+  /** Consumers that end together share one request. */
   readonly #lookUps = new Map<string, Promise<Map<string, StoredMember>>>()
   #isClosed = false
 
   constructor(
     private readonly env: Env,
-    private readonly open: OpenGroupConsumer,
-    private readonly members: NamedMembers,
-    private readonly ids: ConsumerIds,
-    /** The consumers of all callers. */
-    private readonly all: { count: number },
-    private readonly ownMax: number,
+    /** The brokers of this node. Undefined: this is a separate gateway. */
+    private readonly brokerIds: readonly number[] | undefined,
   ) {}
 
   get count(): number {
-    return this.#held.size
+    return this.#entries.size
   }
 
-  /** The topics of this caller's consumers in a group. */
-  topicsOf(group: string): string[] {
-    return this.#ofGroup(group).flatMap(({ topics }) => topics)
+  /** The caller's sessions in a group, oldest first. */
+  of({ user, group }: Pick<GroupCall, "user" | "group">): GroupSession[] {
+    const found: GroupSession[] = []
+    for (const { session } of this.#entries.values())
+      if (session.subscription.group === group && session.user.identity === user.identity) found.push(session)
+    return found
   }
 
-  /** Errors: Problem 409, 429, 503; errors of the client. */
-  async subscribe(subscription: Subscription): Promise<GroupSession> {
-    const { group, name } = subscription
-    const consumerId = this.ids.create(group, name, subscription)
-    if (name === undefined) this.#add(subscription, consumerId, false)
-    else await this.#addNamed(subscription, consumerId, name)
-    await within(this.env.timers, joinWaitMsMax, this.#get(group, consumerId).consumer.admitted)
-    return this.#get(group, consumerId)
+  /** The session that serves a subscription. Errors: Problem 409 if it is replaced. */
+  find(call: GroupCall, consumerId: string): GroupSession | undefined {
+    if (this.#replacedIds.has(consumerId)) throw replaced(call.group)
+    return this.of(call).find(({ subscriptions }) => subscriptions.has(consumerId))
   }
 
-  async #addNamed(subscription: Subscription, consumerId: string, name: string): Promise<void> {
-    const { group, topics } = subscription
-    const earlier = (): Held | undefined => this.#ofGroup(group).find((session) => session.name === name)
-    if (earlier() === undefined) this.#checkRoom()
-    const mustWait = await this.members.freePlace({ group, name }, topics)
-    this.#replace(earlier())
-    const { consumer } = this.#add(subscription, consumerId, false)
+  /** Adds a member to the group. Errors: Problem 409, 429, 503; errors of the client. */
+  async join(call: GroupCall, subscription: Subscription, use: Use): Promise<GroupSession> {
+    const { consumerId, group, name, topics } = subscription
+    const { members } = call.user
+    let mustWait = false
+    if (name !== undefined) {
+      const earlier = (): GroupSession | undefined => this.of(call).find((each) => each.subscription.name === name)
+      if (earlier() === undefined) this.#checkRoom(call.user)
+      mustWait = await members.freePlace({ group, name }, topics)
+      this.#replace(earlier())
+    }
+    const session = this.#add(call, subscription, use, false)
     if (mustWait)
-      await this.members.awaitPlace({ group, name }, () => (this.#held.has(consumerId) ? consumer.memberId : undefined))
+      await members.awaitPlace({ group, name: name! }, () =>
+        this.#entryOf(session) ? session.consumer.memberId : undefined,
+      )
+    await within(this.env.timers, joinWaitMsMax, session.consumer.admitted)
+    return this.find(call, consumerId) ?? this.#refuseEnded(session)
   }
 
   /** Continues a consumer of another gateway if its group has it. Errors: Problem 409, 429; errors of the client. */
-  async #adopt(group: string, consumerId: string): Promise<void> {
-    const id = this.ids.read(group, consumerId)
-    if (id === undefined || this.#replacedIds.has(consumerId)) return
-    const members = await this.members.stored(group)
-    const own = members.get(this.ids.memberIdOf(group, consumerId))
+  async adopt(call: GroupCall, consumerId: string, needsMemory: boolean): Promise<void> {
+    const { user, group, isHome } = call
+    const id = user.ids.read(group, consumerId)
+    if (id === undefined || (needsMemory && !isHome)) return
+    const members = await user.members.stored(group)
+    const own = members.get(user.ids.memberIdOf(group, consumerId))
     if (own === undefined && [...members.values()].some(({ name }) => id.hasName(name))) throw replaced(group)
-    if (own === undefined || this.#held.has(consumerId)) return
-    this.#add({ ...id.options, group, name: own.name, topics: own.topics, groupProtocol: "consumer" }, consumerId, true)
+    if (own === undefined) return
+    const mark = parseMark(own.rackId)
+    if (isHome && mark?.isOfNode) this.continue(call, own, mark)
+    else if (!needsMemory) this.continue(call, own, { consumerId, use: "position", leaseMs: id.options.leaseMs })
   }
 
-  #checkRoom(): void {
-    if (this.all.count >= groupConsumersMax || this.count >= this.ownMax)
+  /** Returns the caller's members in the group that this gateway does not have. Errors: those of the client. */
+  async elsewhere({ user, group }: GroupCall): Promise<{ member: StoredMember; mark: MemberMark }[]> {
+    return [...(await user.members.stored(group))].flatMap(([memberId, member]) => {
+      const mark = parseMark(member.rackId)
+      const isOwn = mark !== undefined && user.ids.memberIdOf(group, mark.consumerId) === memberId
+      return isOwn && !this.#knows(mark.consumerId) ? { member, mark } : []
+    })
+  }
+
+  /** Acts as a member that is in its group already. Errors: Problem 429, 503. */
+  continue(
+    call: GroupCall,
+    { name, topics }: StoredMember,
+    { consumerId, use, leaseMs }: Pick<MemberMark, "consumerId" | "use" | "leaseMs">,
+  ): void {
+    const { user, group } = call
+    const options = user.ids.read(group, consumerId)?.options
+    if (options === undefined || this.#knows(consumerId)) return
+    this.#add(call, { ...options, consumerId, group, name, topics, leaseMs, groupProtocol: "consumer" }, use, true)
+  }
+
+  #knows(consumerId: string): boolean {
+    return this.#entries.has(consumerId) || this.#leavingIds.has(consumerId) || this.#replacedIds.has(consumerId)
+  }
+
+  #checkRoom(user: GroupUser): void {
+    const own = [...this.#entries.values()].filter(({ session }) => session.user === user).length
+    if (this.count >= groupConsumersMax || own >= user.consumersMax)
       throw tooMany(
         "consumers",
-        this.count >= this.ownMax ? this.ownMax : groupConsumersMax,
+        own >= user.consumersMax ? user.consumersMax : groupConsumersMax,
         "delete consumers that are not used; idle ones leave after their lease",
       )
   }
 
-  #add(subscription: Subscription, consumerId: string, isAdopted: boolean): Held {
+  #add({ user, isHome }: GroupCall, subscription: Subscription, use: Use, isAdopted: boolean): GroupSession {
     if (this.#isClosed) throw stopping()
-    this.#checkRoom()
-    const { group, name, topics, from, leaseMs, groupProtocol, isolation } = subscription
-    const polled: GroupSession["polled"] = new Map()
-    const leaseMark = `ottla-http-${this.env.random.uuid()}`
-    const sharing: Sharing = { memberId: this.ids.memberIdOf(group, consumerId), isAdopted, leaseMark }
-    const consumer = this.open(
-      {
-        groupId: group,
-        ...(name !== undefined && { groupInstanceId: this.members.instanceIdOf(name) }),
-        topics,
-        from,
-        autoCommit: false,
-        isolationLevel: isolation,
-        groupProtocol,
-        maxPollIntervalMs: leaseMs + pollIntervalMarginMs,
-      },
-      sharing,
-      (revoked) => {
-        session.hasLostPartitions ||= revoked.length > 0
-        session.standsAt.clear()
-        session.assignmentEnd?.abort()
-        // If the partition comes back, another consumer may have committed a higher offset.
-        for (const { topic, partition } of revoked) polled.delete(`${topic}-${partition}`)
-      },
-    )
-    const session: Held = {
-      ...subscription,
-      consumerId,
-      consumer,
-      sharing,
-      isShared: isAdopted,
-      poll: undefined,
-      assignmentEnd: undefined,
-      standsAt: new Map(),
-      polled,
-      readUpTo: new Map(),
-      timer: undefined,
-      hasLostPartitions: false,
-      lastUsedMs: this.env.clock.monotonicMs(),
+    this.#checkRoom(user)
+    const follows = (coordinatorId: number): boolean => {
+      if (entry.isHome && !this.brokerIds?.includes(coordinatorId)) this.#passOn(session)
+      return !this.#passedOn.has(session)
     }
-    this.#held.set(session.consumerId, session)
-    this.all.count++
-    this.#watch(session)
+    const isOfNode = this.brokerIds !== undefined
+    const session: GroupSession = new GroupSession(this.env, user, subscription, { use, isAdopted, isOfNode, follows })
+    const entry: Entry = { session, isHome, release: user.hold() }
+    this.#entries.set(subscription.consumerId, entry)
+    this.#watch(entry)
     return session
   }
 
-  /**
-   * Runs `work` with the consumer and renews its lease. Without an id, it is the only one of the group.
-   * Errors: Problem 400, 404, 409, 429; errors of the client and of `work`.
-   */
-  async use<T>(
-    group: string,
-    consumerId: string | undefined,
-    reliance: Reliance,
-    work: (session: GroupSession) => T | Promise<T>,
-  ): Promise<T> {
-    if (consumerId !== undefined && reliance !== "memory" && !this.#held.has(consumerId))
-      await this.#adopt(group, consumerId)
-    const session = this.#get(group, consumerId)
-    if (reliance === "memory" && session.isShared)
-      throw session.sharing.isAdopted ? unknownConsumer(group, consumerId) : missingPosition()
-    session.isShared ||= reliance === "positions"
+  /** Runs `work` with the session and renews its lease. Errors: Problem 404, 409, 503; ClientError. */
+  async use<T>(call: GroupCall, session: GroupSession, work: () => T | Promise<T>): Promise<T> {
+    const { name } = session.subscription
+    session.lastUsedMs = this.env.clock.monotonicMs()
     // A replaced consumer has nothing left to commit, so its commit would succeed.
-    if (session.name !== undefined && session.hasLostPartitions && session.consumer.assignment.length === 0) {
+    if (name !== undefined && session.hasLostPartitions && session.consumer.assignment.length === 0)
       await this.#checkName(session)
-      this.#get(group, session.consumerId)
-    }
+    const entry = this.#entryOf(session) ?? this.#refuseEnded(session)
+    entry.isHome ||= call.isHome
+    let isSettled = false
     try {
-      if (reliance === "nothing" && session.isShared) await session.consumer.renew()
-      return await work(session)
+      if (!session.usesPositions) await session.settle()
+      isSettled = !session.usesPositions
+      return await work()
     } catch (error) {
-      if (error instanceof GroupError && session.name !== undefined) {
+      if (error instanceof GroupError && name !== undefined) {
         if (nameErrors.has(error.code)) this.#replace(session)
         else await this.#checkName(session)
       }
-      if (this.#replacedIds.has(session.consumerId)) throw replaced(group)
-      if (!session.isShared || !(error instanceof GroupError && error.code === "UNKNOWN_MEMBER_ID")) throw error
-      await this.#end(session, false)
-      throw unknownConsumer(group, session.consumerId)
+      if (!isSettled && error instanceof GroupError && error.code === "UNKNOWN_MEMBER_ID") await this.end(session)
+      // The next attempt opens the consumer with the login of the present caller.
+      if (session.user !== call.user && mayBeAboutLogin(error)) this.#passOn(session)
+      if (this.#entryOf(session) === undefined) this.#refuseEnded(session)
+      throw error
+    } finally {
+      session.lastUsedMs = this.env.clock.monotonicMs()
     }
   }
 
-  #get(group: string, consumerId: string | undefined): Held {
-    if (consumerId !== undefined && this.#replacedIds.has(consumerId)) throw replaced(group)
-    const session = consumerId === undefined ? this.#only(group) : this.#held.get(consumerId)
-    if (session === undefined || session.group !== group) throw unknownConsumer(group, consumerId)
-    session.lastUsedMs = this.env.clock.monotonicMs()
-    return session
+  #entryOf(session: GroupSession): Entry | undefined {
+    const entry = this.#entries.get(session.subscription.consumerId)
+    return entry?.session === session ? entry : undefined
+  }
+
+  #refuseEnded(session: GroupSession): never {
+    const { group, consumerId } = session.subscription
+    if (this.#isClosed) throw stopping()
+    if (this.#replacedIds.has(consumerId)) throw replaced(group)
+    throw this.#passedOn.has(session) ? new GroupMoved(group) : unknownConsumer(group, consumerId)
   }
 
   /** Ends a named consumer if another member has its name. Never rejects. */
-  async #checkName(session: Held): Promise<void> {
-    const { group, name, consumer } = session
+  async #checkName(session: GroupSession): Promise<void> {
+    const { subscription, consumer, user } = session
     const { memberId } = consumer
-    const holderId = await this.members.holderOf({ group, name: name! }).catch(() => undefined)
+    const holderId = await user.members.holderOf({ ...subscription, name: subscription.name! }).catch(() => undefined)
     // A member of a classic group gets a new id when it joins again.
     const isSameMember = memberId !== "" && memberId === consumer.memberId
     if (isSameMember && holderId !== undefined && holderId !== memberId) this.#replace(session)
   }
 
   /** Closes a consumer whose place in the group belongs to its successor. */
-  #replace(session: Held | undefined): void {
+  #replace(session: GroupSession | undefined): void {
     if (session === undefined || !this.#forget(session)) return
-    this.#replacedIds.add(session.consumerId)
+    this.#replacedIds.add(session.subscription.consumerId)
     if (this.#replacedIds.size > replacedIdsMax) this.#replacedIds.delete(this.#replacedIds.values().next().value!)
     session.consumer.close(false).catch((error: unknown) => this.#notClean(error))
   }
 
-  #ofGroup(group: string): Held[] {
-    return [...this.#held.values()].filter((session) => session.group === group)
+  /** Ends all sessions of a group that another node serves. Their members stay. */
+  moved(group: string): void {
+    for (const { session } of this.#entries.values()) if (session.subscription.group === group) this.#passOn(session)
   }
 
-  #only(group: string): Held | undefined {
-    const all = this.#ofGroup(group).filter(({ sharing }) => !sharing.isAdopted)
-    if (all.length < 2) return all[0]
-    throw new Problem({
-      status: 409,
-      slug: "which-consumer",
-      title: "The group has several consumers",
-      field: "consumer_id",
-      detail: `this gateway has ${all.length} consumers of ${group}`,
-      remedy: "add consumer_id, as POST /consumers/{group}/subscribe has returned it",
+  #passOn(session: GroupSession): void {
+    if (this.#entryOf(session) === undefined) return
+    this.#passedOn.add(session)
+    void this.end(session, true)
+  }
+
+  #watch(entry: Entry): void {
+    const { session } = entry
+    const leftMs = (): number =>
+      session.poll !== undefined || session.holds.isPolled
+        ? session.leaseMs
+        : session.lastUsedMs + session.leaseMs - this.env.clock.monotonicMs()
+    entry.timer = this.env.timers.after(Math.max(1, leftMs()), () => {
+      if (leftMs() > 0) this.#watch(entry)
+      else this.#endLease(entry).catch((error: unknown) => this.#notClean(error))
     })
   }
 
-  /** Leaves the group. Errors: Problem 404, 409. */
-  async remove(group: string, consumerId: string): Promise<void> {
-    await this.use(group, consumerId, "nothing", () => this.#end(this.#get(group, consumerId), false))
-  }
-
-  #watch(session: Held): void {
-    const nowMs = this.env.clock.monotonicMs()
-    const dueMs = session.poll !== undefined ? nowMs + session.leaseMs : session.lastUsedMs + session.leaseMs
-    session.timer = this.env.timers.after(Math.max(1, dueMs - nowMs), () => {
-      const idleMs = this.env.clock.monotonicMs() - session.lastUsedMs
-      if (session.poll !== undefined || idleMs < session.leaseMs) return this.#watch(session)
-      this.#endLease(session).catch((error: unknown) => this.#notClean(error))
-    })
-  }
-
-  async #endLease(session: Held): Promise<void> {
-    const { group, consumerId, leaseMs, lastUsedMs } = session
+  async #endLease(entry: Entry): Promise<void> {
+    const { session } = entry
+    const { leaseMs, lastUsedMs } = session
+    const { group, consumerId } = session.subscription
     const isStaying = await this.#isUsedElsewhere(session)
-    if (this.#held.get(consumerId) !== session) return
-    if (session.lastUsedMs !== lastUsedMs) return this.#watch(session)
+    if (this.#entryOf(session) === undefined) return
+    if (session.lastUsedMs !== lastUsedMs) return this.#watch(entry)
     if (!isStaying)
       this.env.log.log("info", "a consumer leaves its group after its lease", { group, consumerId, leaseMs })
-    await this.#end(session, isStaying)
+    await this.end(session, isStaying)
   }
 
   /** Whether another gateway has had the last request of the consumer. */
-  async #isUsedElsewhere({ group, sharing, isShared }: Held): Promise<boolean> {
-    const lookUp = this.#lookUps.get(group) ?? this.members.stored(group).finally(() => this.#lookUps.delete(group))
-    this.#lookUps.set(group, lookUp)
+  async #isUsedElsewhere(session: GroupSession): Promise<boolean> {
+    const { group } = session.subscription
+    const key = JSON.stringify([session.user.identity, group])
+    const lookUp = this.#lookUps.get(key) ?? session.user.members.stored(group).finally(() => this.#lookUps.delete(key))
+    this.#lookUps.set(key, lookUp)
     try {
       const members = await resultWithin(this.env.timers, memberRequestMsMax, lookUp)
-      if (members === undefined) return isShared
-      const mark = members.get(sharing.memberId)?.rackId
-      return mark ? mark !== sharing.leaseMark : sharing.isAdopted
+      if (members === undefined) return true
+      const mark = members.get(session.memberId)?.rackId
+      return mark ? !mark.startsWith(session.writer) : session.isAdopted
     } catch (error) {
-      if (error instanceof ClientError) return isShared
+      if (error instanceof ClientError) return true
       throw error
     }
   }
 
-  /** False: the consumer has ended before. */
-  #forget(session: Held): boolean {
-    if (this.#held.get(session.consumerId) !== session) return false
-    session.timer?.cancel()
-    this.#held.delete(session.consumerId)
-    this.all.count--
+  /** False: the session has ended before. */
+  #forget(session: GroupSession): boolean {
+    const entry = this.#entryOf(session)
+    if (entry === undefined) return false
+    entry.timer?.cancel()
+    entry.release()
+    session.holds.close()
+    this.#entries.delete(session.subscription.consumerId)
     return true
   }
 
-  async #end(session: Held, isForOthers: boolean): Promise<void> {
-    const { group, name, consumer, sharing } = session
+  /** `isForOthers`: the member stays in its group. Never rejects, because a group removes a silent member. */
+  async end(session: GroupSession, isForOthers = false): Promise<void> {
+    const { consumer, user } = session
+    const { group, name, consumerId } = session.subscription
     if (!this.#forget(session)) return
     // A member of a classic group has another id, and no other gateway can continue it.
-    const isStaying = isForOthers && consumer.memberId === sharing.memberId
-    await consumer.close(isStaying)
-    if (name === undefined || isStaying) return
-    // If this fails, the group removes the member when its session ends.
-    const left = this.members.leave({ group, name }, consumer.memberId).catch((error: unknown) => this.#notClean(error))
-    await within(this.env.timers, memberRequestMsMax, left)
+    const isStaying = isForOthers && consumer.memberId === session.memberId
+    const notClean = (error: unknown): void => this.#notClean(error)
+    if (isStaying) return consumer.close(true).catch(notClean)
+    this.#leavingIds.add(consumerId)
+    await consumer.close(false).catch(notClean)
+    if (name !== undefined)
+      await within(
+        this.env.timers,
+        memberRequestMsMax,
+        user.members.leave({ group, name }, consumer.memberId).catch(notClean),
+      )
+    this.#leavingIds.delete(consumerId)
   }
 
   #notClean(error: unknown): void {
     this.env.log.log("warn", "a consumer did not leave cleanly", { reason: String(error) })
   }
 
-  async close(): Promise<void> {
+  /** The members stay that another node can continue, and those with several workers also for the next start. */
+  async close(hasOtherNodes: boolean): Promise<void> {
     this.#isClosed = true
-    const end = async (session: Held): Promise<void> =>
-      this.#end(session, session.isShared || (await this.#isUsedElsewhere(session)))
-    await Promise.all([...this.#held.values()].map(end))
+    const end = async ({ session, isHome }: Entry): Promise<void> => {
+      const isContinued = session.usesPositions || (isHome && (hasOtherNodes || !session.isAlone))
+      await this.end(session, isContinued || (await this.#isUsedElsewhere(session)))
+    }
+    await Promise.all([...this.#entries.values()].map(end))
   }
 }
 
-/** With these errors a group reports that another member has the instance id. */
-const nameErrors = new Set(["FENCED_INSTANCE_ID", "UNRELEASED_INSTANCE_ID"])
-
-const replaced = (group: string): Problem =>
-  new Problem({
-    status: 409,
-    slug: "fenced",
-    title: "Another consumer has replaced this one",
-    field: "consumer_id",
-    detail: `a newer consumer of ${group} has subscribed with the same name, and continues from the committed offsets`,
-    remedy: "stop this program; consumers that run at the same time need different names",
-    kafka: "FENCED_INSTANCE_ID",
-  })
-
-const missingPosition = (): Problem =>
-  badField(
-    "position",
-    "earlier requests of this consumer have named a position, so only its caller knows what it has received",
-    "add the position of the last response",
-  )
-
-const unknownConsumer = (group: string, consumerId: string | undefined): Problem =>
-  new Problem({
-    status: 404,
-    slug: "unknown-consumer",
-    title: "The consumer does not exist",
-    field: "consumer_id",
-    detail:
-      consumerId === undefined
-        ? `this gateway has no consumer of ${group}`
-        : `this gateway has no consumer ${consumerId} of ${group}, or its lease has ended`,
-    remedy: `subscribe: POST /consumers/${encodeURIComponent(group)}/subscribe with {"topics": [...]}. Behind a load balancer, each request needs the position of the last response`,
-    kafka: "UNKNOWN_MEMBER_ID",
-  })
+const mayBeAboutLogin = (error: unknown): boolean =>
+  error instanceof AuthenticationError ||
+  error instanceof ConnectionError ||
+  (error instanceof ClientError && error.code.endsWith("_AUTHORIZATION_FAILED"))

@@ -130,6 +130,7 @@ test("without offsets, a commit contains what was polled since the last one, wit
     const first = await subscribe(g)
     assert.deepEqual(await poll(g, "value=text"), ["a", "a"])
     const second = await subscribe(g)
+    await poll(g, `timeout_ms=0&consumer_id=${second}`)
     const partitionsOf = async (id: string) =>
       ((await g.get(`/consumers/g/${id}`)).json.assignment as { partition: number }[]).map(({ partition }) => partition)
     const untilAssigned = async (id: string, count: number) => {
@@ -184,8 +185,9 @@ test("the consumers of a group are distinguished by their ids", () =>
     await store(g, ["a"])
     const [first, second] = [await subscribe(g), await subscribe(g)]
     assert.notEqual(first, second)
-    await g.refused(g.get("/consumers/g/poll"), 409, "consumer_id")
     assert.deepEqual(await poll(g, `value=text&consumer_id=${first}`), ["a"])
+    assert.deepEqual(await poll(g, `consumer_id=${second}`), [])
+    await g.refused(g.get("/consumers/g/poll"), 409, "consumer_id")
     const described = (await g.get(`/consumers/g/${first}`)).json
     assert.deepEqual(described.assignment, [{ topic: "t", partition: 0 }])
     assert.equal((await g.ask("DELETE", `/consumers/g/${second}`)).status, 204)
@@ -211,11 +213,11 @@ test("a consumer leaves after its lease, and one that is used stays", () =>
 test("records of a poll whose client has disconnected are returned by the next poll", () =>
   inWorld(async (g) => {
     await g.t.createTopic()
-    await subscribe(g)
+    const id = await subscribe(g)
     const leaving = new AbortController()
     const left = g.get("/consumers/g/poll?timeout_ms=60000", { signal: leaving.signal })
     await g.t.passTime(1000)
-    const busy = await g.get("/consumers/g/poll")
+    const busy = await g.get(`/consumers/g/poll?consumer_id=${id}`)
     assert.equal(busy.status, 409, "one poll at a time")
     leaving.abort()
     await left

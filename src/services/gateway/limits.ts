@@ -10,3 +10,5 @@ export const batchRecordsMax = 100_000
 export const answerRecordsMax = 10_000
 /** Stored size of the records in one response. */
 export const answerBytesMax = 4 << 20
+/** How long a poll may wait for records. */
+export const pollTimeoutMsMax = 60_000

@@ -10,6 +10,7 @@ import type { GatewayUsage } from "./usage.js"
 
 export interface LoadedGateway {
   readonly listener: HttpListenerFunction
+  readonly answerForwarded: Gateway["answerForwarded"]
   usage(): GatewayUsage
   resumeQueries(): void
   close(): Promise<void>
@@ -19,6 +20,7 @@ export function loadGateway(env: Env, options: GatewayOptions): LoadedGateway {
   const gateway = new Gateway(env, options)
   return {
     listener: httpListener(gateway),
+    answerForwarded: gateway.answerForwarded,
     usage: () => gateway.usage(),
     resumeQueries: () => gateway.resumeQueries(),
     close: () => gateway.close(),

@@ -4,7 +4,6 @@ import { test } from "node:test"
 import { Errors } from "../../core/protocol/errors.js"
 import { createPartitions } from "../../core/protocol/messages/create-partitions.js"
 import { refusingStored } from "../../core/sim/refused-answers.js"
-import { openGroupConsumer } from "./client-group-consumer.js"
 import { Gateway } from "./gateway.js"
 import { linesIdleMs } from "./produce-lines.js"
 import { GatewayWorld, inGatewayWorld } from "./fixtures/gateway-world.js"
@@ -523,8 +522,7 @@ test("a repeated request learns the offset of a record that may be stored", () =
     const bootstrap = `${g.t.node.address}:9092`
     let errorCode: number = Errors.NOT_LEADER_OR_FOLLOWER
     const env = refusingStored(g.t.clients.env, () => errorCode)
-    const openConsumer = openGroupConsumer(env, [bootstrap])
-    const options = { bootstrap, version: "0.0.0", isOnLoopback: true, openGroupConsumer: openConsumer }
+    const options = { bootstrap, version: "0.0.0", isOnLoopback: true }
     const doubtful = new GatewayWorld(g.t, new Gateway(env, options))
     const withKey = { headers: { "idempotency-key": "one" } }
     const first = await doubtful.post("/topics/t/messages", { valueText: "a" }, withKey)

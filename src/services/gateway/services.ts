@@ -11,7 +11,9 @@ import type { RunningQueries } from "../query/contract.js"
 import type { ServiceMount } from "../query/service/mount.js"
 import type { LazyStore, RegistryMount } from "../registry/mount.js"
 import type { AtomicRecords } from "./atomic-records.js"
+import type { GroupForwarding } from "./group-forwarding.js"
 import type { GroupSessions } from "./group-sessions.js"
+import type { GroupUser } from "./group-user.js"
 import type { BatchSender } from "./keys/batch-sender.js"
 import type { GatewayKeys, KeyStore } from "./keys/key-store.js"
 import type { Occupancy } from "../../core/http/occupancy.js"
@@ -45,7 +47,8 @@ export interface SharedServices {
   readonly occupancy: Occupancy
   readonly gatewayKeys: GatewayKeys
   readonly idleProducerIds: ProducerIdentity[]
-  readonly groupConsumers: { count: number }
+  readonly groups: GroupSessions
+  readonly groupForwarding: GroupForwarding
   readonly sqlRuns: { count: number }
   readonly queueRoom: QueueRoom
   readonly decisions: Decisions
@@ -80,7 +83,7 @@ export interface Services extends SharedServices {
   readonly admin: Admin
   /** The client of `admin`. */
   readonly client: ClientCore
-  readonly groups: GroupSessions
+  readonly groupUser: GroupUser
   readonly queues: QueueReceipts
   /** The schema registry, with the rights of the caller. */
   readonly registry: RegistryMount

@@ -105,6 +105,7 @@ import {
 import { shareStateApis } from "../../../core/protocol/messages/share-state.js"
 import { alterQueue, defineQueue, storeLetters } from "../../../core/protocol/messages/queue-definitions.js"
 import { syncGroup } from "../../../core/protocol/messages/sync-group.js"
+import { forwardHttp } from "../../../core/protocol/messages/forward-http.js"
 import { syncKey } from "../../../core/protocol/messages/sync-key.js"
 import { syncMirror } from "../../../core/protocol/messages/sync-mirror.js"
 import { syncRemoteSegments } from "../../../core/protocol/messages/sync-remote-segments.js"
@@ -343,6 +344,7 @@ export const brokerRules: ReadonlyMap<Api, RequestRule> = new Map([
   rule(addOffsetsToTxn, transactionAndGroup),
   rule(txnOffsetCommit, transactionAndGroup, failedCommit),
   rule(endTxn, transaction),
+  rule(forwardHttp, clusterAction, onlyCode),
   rule(syncKey, (access) => (access.allowsAnyTopicWrite() ? undefined : refusals.topic), onlyCode),
   rule(
     writeTxnMarkers,

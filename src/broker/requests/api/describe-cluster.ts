@@ -31,6 +31,7 @@ export const describeBrokersHandler = handler(describeCluster, (services, reques
     errorCode: Errors.NONE,
     brokers: brokersOf(services.image(), listenerName, version >= 2 && request.includeFencedBrokers),
     principal: request.asksForLoad ? context.identity.principal : "",
+    forwardsHttp: request.asksForLoad && services.answerHttp !== undefined,
     hasQueues: request.asksForLoad,
     describesLoad: request.asksForLoad,
     describesConditions: request.asksForLoad,

@@ -341,6 +341,7 @@ function requests(name: string, topicId: string): Request[] {
     case "SaslAuthenticate":
     case "RecordAudit":
     case "RelayClient":
+    case "ForwardHttp":
     case "CutLogs":
     case "CopyLogs":
     case "EndBackup":

@@ -86,6 +86,7 @@ import { deleteShareGroupOffsetsHandler } from "./delete-share-group-offsets.js"
 import { streamsGroupDescribeHandler } from "./streams-group-describe.js"
 import { streamsGroupHeartbeatHandler } from "./streams-group-heartbeat.js"
 import { syncGroupHandler } from "./sync-group.js"
+import { forwardHttpHandler } from "./forward-http.js"
 import { syncKeyHandler } from "./sync-key.js"
 import { unregisterBrokerHandler } from "./unregister-broker.js"
 import { syncMirrorHandler } from "./sync-mirror.js"
@@ -169,6 +170,7 @@ export function brokerHandlers(): readonly ApiHandler[] {
     describeMirrorsHandler,
     syncMirrorHandler,
     syncKeyHandler,
+    forwardHttpHandler,
     explainGroupHandler,
     readClusterMetadataHandler,
     describeReplicaLogsHandler,

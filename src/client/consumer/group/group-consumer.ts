@@ -102,6 +102,11 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
    * @internal
    */
   commitsStarts: boolean
+  /**
+   * Called with the coordinator before requests go to it. False: they fail.
+   * @internal
+   */
+  acceptsCoordinator: (nodeId: number) => boolean = () => true
   readonly #stuck: StuckRecords
   readonly #batchLimit: BatchLimit
   readonly #coordinator: Coordinator
@@ -166,7 +171,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     this.#batchLimit = new BatchLimit(env, options.sessionTimeoutMs, () => this.#inWork().length > 0)
     this.#listeners = new RebalanceListeners(env, groupId, rebalanceTimeoutMs)
     this.#missing = new MissingTopics(env, cluster, options)
-    this.#coordinator = new Coordinator(env, cluster, groupId)
+    this.#coordinator = new Coordinator(env, cluster, groupId, "group", (nodeId) => this.acceptsCoordinator(nodeId))
     this.#membership = membershipOf(env, cluster, options, {
       processed: () => {
         this.#processed.processed()
@@ -346,6 +351,14 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
    */
   skipTo(topic: string, partition: number, offset: bigint): void {
     if (!this.positionOf(topic, partition).skipTo(Number(offset))) this.seek(topic, partition, offset)
+  }
+
+  /**
+   * Allows this much more than `bufferBytes`.
+   * @internal
+   */
+  setExtraBuffer(bytes: number): void {
+    this.fetcher.readAhead.extraBytes = bytes
   }
 
   /** @internal */

@@ -41,5 +41,6 @@ export const describeCluster = api({
     hasQueues: bool({ taggedVersions: "0+", tag: 10_005 }),
     // of the sender; a broker that returns it has RecordAudit
     principal: string({ taggedVersions: "0+", tag: 10_006 }),
+    forwardsHttp: bool({ taggedVersions: "0+", tag: 10_007 }),
   },
 })

@@ -71,6 +71,7 @@ import { alterQueue, defineQueue, storeLetters } from "./queue-definitions.js"
 import { readClusterMetadata } from "./read-cluster-metadata.js"
 import { removeRaftVoter } from "./remove-raft-voter.js"
 import { syncGroup } from "./sync-group.js"
+import { forwardHttp } from "./forward-http.js"
 import { syncKey } from "./sync-key.js"
 import { unregisterBroker } from "./unregister-broker.js"
 import { updateFeatures } from "./update-features.js"
@@ -207,6 +208,7 @@ export const ottlaApis: readonly Api[] = [
   defineQueue,
   alterQueue,
   syncKey,
+  forwardHttp,
   storeLetters,
   explainGroup,
   introduceNode,

@@ -7,6 +7,7 @@ import { gatewaySettings } from "../../../services/gateway/gateway-settings.js"
 import { loadGateway } from "../../../services/gateway/load-gateway.js"
 import { RelayReceiver } from "../../../core/http/sockets/relay/receiver.js"
 import { addressesOf } from "../broker-addresses.js"
+import { resultOf } from "../forwarded-calls.js"
 import { optionsOfNode } from "../query-service/service-options.js"
 import { version } from "../../cli/version.js"
 import { taskAccess } from "./task-access.js"
@@ -36,6 +37,7 @@ async function run(task: HttpTask): Promise<void> {
     ...settings,
     bodyBytesInAllMax: task.bodyBytesInAllMax,
     version,
+    brokerIds: task.brokerIds,
     // Only this listener of the other brokers is sure to be reachable.
     bootstrap: addressesOf(endpoints, config.listeners.interBrokerListenerName),
     access: await taskAccess(env, config, presentTask),
@@ -56,6 +58,7 @@ async function run(task: HttpTask): Promise<void> {
   }
   parentPort!.on("message", (message: ToHttpWorker) => {
     if (message.kind === "relay") requests.receive(message.messages)
+    else if (message.kind === "forwarded") void resultOf(gateway.answerForwarded, message).then(send)
     else if (message.kind === "settings") changed = message.changed
     else if (message.kind === "usage") send({ kind: "usage", usage: gateway.usage() })
     else if (message.kind === "queries") gateway.resumeQueries()

@@ -17,6 +17,8 @@ import { busy, type Refusal, starting, stopping } from "../../../core/http/socke
 import { type HttpListenerFunction, refuseForNow, whenLoaded } from "../../../core/http/sockets/server.js"
 import { queriesTopic } from "../../../services/query/service/topic-name.js"
 import { addressesOf } from "../broker-addresses.js"
+import type { AnswerForwarded } from "../../../core/protocol/messages/forward-http.js"
+import { notServed } from "../forwarded-calls.js"
 import { nodeAccess, type OpenAccess } from "../http-access.js"
 import type { HttpService } from "../http-gateway.js"
 import { version } from "../../cli/version.js"
@@ -31,6 +33,8 @@ export interface ServerHttpOptions {
   readonly facts: ServerFacts
   readonly probes: ProbeSource
   readonly internalErrors: InternalErrors
+  /** False: the service only answers the requests that other nodes pass on. */
+  readonly hasListeners: boolean
   /** The log directories of the brokers in this process. */
   readonly directories: readonly string[]
   /** The settings of the node that were changed while it runs. */
@@ -51,6 +55,7 @@ export class ServerHttp implements HttpService {
     private readonly access: OpenAccess | undefined,
     private readonly files: StartFiles,
   ) {
+    if (!options.hasListeners) return
     const own = ownAccess(
       access,
       addressesOf(options.facts.endpoints, options.config.listeners.interBrokerListenerName),
@@ -100,6 +105,11 @@ export class ServerHttp implements HttpService {
     if (!this.#isClosed) this.#thread ??= this.#startThread()
     if (this.#thread === undefined) return refuse(this.#isClosed ? stopping : starting)
     return this.#thread.requests.hasRoom ? this.#thread.requests.relay(incoming, outgoing) : refuse(busy)
+  }
+
+  readonly answerForwarded: AnswerForwarded = (request) => {
+    if (!this.#isClosed) this.#thread ??= this.#startThread()
+    return this.#thread?.forwarded.ask(request) ?? notServed()
   }
 
   async #loadProbes(): Promise<LoadedGateway> {

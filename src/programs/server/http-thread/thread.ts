@@ -9,6 +9,7 @@ import type { ToReceiver, ToSender } from "../../../core/http/sockets/relay/mess
 import { RelaySender } from "../../../core/http/sockets/relay/sender.js"
 import type { InternalErrors } from "../../../core/observe/internal-errors.js"
 import type { BrokerEndpoint } from "../broker-addresses.js"
+import { type ForwardedCall, ForwardedCalls, type ForwardedResult } from "../forwarded-calls.js"
 import type { SettingsInput } from "../server-settings.js"
 import type { StartFiles } from "./start-files.js"
 import type { OwnAddress } from "../own-addresses.js"
@@ -17,6 +18,7 @@ export type ChangedSettings = ReadonlyMap<string, string>
 
 export interface ServerFacts {
   readonly settings: SettingsInput
+  readonly brokerIds: readonly number[]
   readonly endpoints: readonly BrokerEndpoint[]
   readonly ownAddresses: readonly OwnAddress[]
   readonly insecure: boolean
@@ -33,11 +35,13 @@ export interface HttpTask extends ServerFacts {
 }
 
 export type ToHttpWorker =
+  | ForwardedCall
   | { readonly kind: "relay"; readonly messages: readonly ToReceiver[] }
   | { readonly kind: "settings"; readonly changed: ChangedSettings }
   | { readonly kind: "usage" | "queries" | "stop" }
 
 export type FromHttpWorker =
+  | ForwardedResult
   | { readonly kind: "relay"; readonly messages: readonly ToSender[] }
   | { readonly kind: "usage"; readonly usage: GatewayUsage }
 
@@ -52,6 +56,7 @@ const workerFile = `./http-worker${import.meta.url.endsWith(".mjs") ? ".mjs" : "
 
 export class HttpThread {
   readonly requests: RelaySender
+  readonly forwarded: ForwardedCalls = new ForwardedCalls((call) => this.#send(call))
   /** Resolves with the reason. */
   readonly ended: Promise<unknown>
   readonly #worker: Worker
@@ -85,6 +90,7 @@ export class HttpThread {
       this.#worker.on("exit", (code) => {
         clearInterval(watching)
         this.requests.abort()
+        this.forwarded.abort()
         resolve(failure ?? `exit code ${code}`)
       })
     })
@@ -96,6 +102,7 @@ export class HttpThread {
 
   #receive(message: FromHttpWorker): void {
     if (message.kind === "relay") this.requests.receive(message.messages)
+    else if (message.kind === "forwarded") this.forwarded.receive(message)
     else {
       this.#usage = message.usage
       this.#usageWait = undefined

@@ -8,9 +8,10 @@ import type { ConnectionSecurity } from "../../../core/security/connection-secur
 import { excludesWaiting, isolatesRecords, untraced } from "../../../client/options.js"
 import { adminRoutes } from "../admin-routes.js"
 import { AtomicRecords } from "../atomic-records.js"
+import { openGroupConsumer } from "../client-group-consumer.js"
 import { ConsumerIds } from "../consumer-ids.js"
 import { groupRoutes } from "../group-routes.js"
-import { GroupSessions, type OpenGroupConsumer } from "../group-sessions.js"
+import { ReadRights } from "../group-user.js"
 import { BatchSender } from "../keys/batch-sender.js"
 import { KeyStore } from "../keys/key-store.js"
 import { keyRecordBytesMax, KeyTopic } from "../keys/key-topic.js"
@@ -58,11 +59,7 @@ export class Caller {
   readonly #clients: readonly ClientCore[]
   readonly #ownStore: LazyStore | undefined
 
-  constructor(
-    shared: SharedServices,
-    { bootstrap, security, credentials, auditOf }: CallerOptions,
-    openGroupConsumer: OpenGroupConsumer,
-  ) {
+  constructor(shared: SharedServices, { bootstrap, security, credentials, auditOf }: CallerOptions) {
     const { env, bodyBytesMax, schemas } = shared
     const options = {
       bootstrap,
@@ -119,14 +116,15 @@ export class Caller {
       client: adminClient,
       registry,
       schemaRecords: new SchemaRecords(env.clock, registry),
-      groups: new GroupSessions(
-        env,
-        openGroupConsumer,
+      groupUser: {
+        identity: credentials?.identity ?? "",
+        open: openGroupConsumer(env, bootstrap, security),
         members,
-        new ConsumerIds(env.random, credentials?.identity ?? ""),
-        shared.groupConsumers,
-        occupancy.shareOf(groupConsumersMax),
-      ),
+        ids: new ConsumerIds(env.random, credentials?.identity ?? ""),
+        rights: new ReadRights(lookup.cluster),
+        consumersMax: occupancy.shareOf(groupConsumersMax),
+        hold: () => this.hold(),
+      },
       queues: new QueueReceipts(
         { env, admin, lookup, newClient, identity: credentials?.identity ?? "" },
         credentials === undefined ? shared.queueRoom : shared.queueRoom.half(),
@@ -154,7 +152,7 @@ export class Caller {
   }
 
   get isIdle(): boolean {
-    return this.#holds === 0 && this.services.groups.count === 0 && this.services.queues.isEmpty
+    return this.#holds === 0 && this.services.queues.isEmpty
   }
 
   /** See `Services.hold`. */

@@ -54,7 +54,7 @@ export class Callers implements Gate {
   }
 
   async admit(sender: Sender): Promise<Admission> {
-    const { caller, release } = await this.hold(sender, this.access.isInsecure)
+    const { caller, release } = await this.hold(sender, this.access.isInsecure || sender.isForwarded === true)
     const { routes, services } = caller
     return { routes, mount: services.registry, occupancy: services.occupancy, release }
   }
@@ -76,9 +76,19 @@ export class Callers implements Gate {
       )
     if (this.#isClosed) throw stopping()
     const key = `${address} ${login?.sasl.mechanism} ${login?.credentials.owner}`
-    const entry = this.#entries.get(key) ?? this.#add(key, address, login)
+    const known = this.#entries.get(key)
+    const entry = known ?? this.#add(key, address, login)
+    if (login !== undefined && login.credentials.expiresMs > (known?.login?.credentials.expiresMs ?? 0))
+      this.#renew(login)
     if (login !== undefined && login.credentials.expiresMs >= entry.login!.credentials.expiresMs) entry.login = login
     return { caller: entry.caller, user: login?.credentials.user, release: entry.caller.hold() }
+  }
+
+  /** Gives a newer token to all addresses of its owner, because they share the connections of group consumers. */
+  #renew(login: Login): void {
+    const { owner, expiresMs } = login.credentials
+    for (const entry of this.#entries.values())
+      if (entry.login?.credentials.owner === owner && entry.login.credentials.expiresMs < expiresMs) entry.login = login
   }
 
   #add(key: string, address: string, login: Login | undefined): Entry {
