@@ -12,7 +12,7 @@ import { tooMany } from "./problem.js"
 export const requestsMax = 10_000
 /** Size of the bodies of all requests in progress. */
 export const bodyBytesInAllMax = 64 << 20
-/** Event streams, each with its own consumer. */
+/** Event streams. Each may need its own consumer. */
 export const streamsMaxDefault = 1_100
 /**
  * Results of lines (application/x-ndjson) that clients have not read, of all requests. Above this number, lines are

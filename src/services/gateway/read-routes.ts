@@ -5,30 +5,21 @@
  * The client keeps the position: `next_offset` of a page, or the id of the last event, which it sends as
  * `Last-Event-ID` or `last_event_id`. The gateway stores nothing between requests.
  */
-import { Buffer } from "node:buffer"
+import type { Buffer } from "node:buffer"
 import * as v from "valibot"
-import type { Consumer } from "../../client/consumer/consumer.js"
 import { answerBytesMax, answerRecordsMax } from "./limits.js"
 import { earliestTimestamp, type Isolation, isolations, latestTimestamp } from "../../client/lookup.js"
-import {
-  logicalTypesSchema,
-  offsetOutOfRange,
-  outputRecordSchema,
-  type OutputForms,
-  topicNameSchema,
-  valueForms,
-} from "./payload.js"
-import { badField, type ProblemBody, defect } from "../../core/http/problem.js"
+import { logicalTypesSchema, offsetOutOfRange, outputRecordSchema, topicNameSchema, valueForms } from "./payload.js"
+import { badField } from "../../core/http/problem.js"
 import { problemOf } from "../../client/http-problems.js"
-import { accepts, integerText, type Route, route, textAnswer } from "../../core/http/route.js"
+import { accepts, integerText, type Route, route } from "../../core/http/route.js"
 import type { Services } from "./services.js"
-import { streamHeaders, streamOf } from "../../core/http/streams.js"
+import { joinedBytes, movable } from "../../core/http/body-bytes.js"
+import { streamHeaders } from "../../core/http/streams.js"
+import { type Cursor, cursorOf, StreamFeeds } from "./stream-feeds.js"
 
 export const offsetMax = Number.MAX_SAFE_INTEGER
 const limitDefault = 100
-/** Time between comments that keep an event stream open. Proxies end a response after 30 to 60 silent seconds. */
-export const heartbeatIntervalMs = 15_000
-const streamRecordsMax = 500
 
 const ndjson = "application/x-ndjson"
 const cursorPattern = /^(?:\d{1,10}:\d{1,16}(?:,\d{1,10}:\d{1,16})*)?$/
@@ -71,20 +62,24 @@ const pageSchema = v.strictObject({
   ),
 })
 
-/** Records as JSON: `{"messages": [...]}` with further fields, or one record per line. */
+/** Records as JSON: `{"messages": [...]}` with further fields. */
 export const messagesAnswer = (records: readonly string[], rest: object = {}): Response => {
   const others = JSON.stringify(rest).slice(1)
-  return textAnswer(`{"messages":[${records.join(",")}]${others === "}" ? "" : ","}${others}`)
+  const bytes = joinedBytes(records, ",", '{"messages":[', `]${others === "}" ? "" : ","}${others}`)
+  return new Response(movable(bytes), { headers: { "content-type": "application/json" } })
 }
 /** No cache may repeat this response, and the signal of its request aborts if it is not written completely. */
 export function takenAnswer(response: Response): Response {
   response.headers.set("cache-control", "no-store")
   return response
 }
-export const linesOf = (records: readonly string[]): string => records.map((record) => `${record}\n`).join("")
+/** The body of one response, with one record per line. */
+export const linesOf = (records: readonly string[]): Buffer<ArrayBuffer> =>
+  movable(joinedBytes(records, "\n", "", records.length === 0 ? "" : "\n"))
 
 export function readRoutes(services: Services): Route[] {
   const { lookup } = services
+  const feeds = new StreamFeeds(services)
   return [
     route({
       method: "GET",
@@ -193,29 +188,17 @@ export function readRoutes(services: Services): Route[] {
         const cursor = await startOf(services, topic, wanted, lastEvent, query)
         if (services.hasSecurity) await checkMayRead(services, topic, cursor)
         services.occupancy.takeStream()
-        const { consumer, close } = services.reader(topic, wanted, {
-          isWhole: query.partition === undefined,
-          isolation: query.isolation,
-        })
-        for (const [partition, offset] of cursor) consumer.seek(topic, partition, BigInt(offset))
         const asLines = accepts(context, ndjson)
-        const leaving = new AbortController()
-        const events = follow(services, consumer, cursor, asLines, query, leaving.signal)
+        const { partition, isolation, value, key, logical_types } = query
+        const kind = { topic, isWhole: partition === undefined, isolation, value, key, logical_types, asLines }
         return new Response(
-          streamOf(events, () => {
-            leaving.abort()
-            services.occupancy.endStream()
-            void close()
-          }),
+          feeds.open(kind, cursor, () => services.occupancy.endStream()),
           { headers: { "content-type": asLines ? ndjson : "text/event-stream", ...streamHeaders } },
         )
       },
     }),
   ]
 }
-
-/** The next offset of each partition. Each event contains it, because the client may continue there. */
-type Cursor = Map<number, number>
 
 interface LastEvent {
   /** Empty: there was none. */
@@ -267,46 +250,8 @@ async function startOf(
 }
 
 function parseCursor({ id, field }: LastEvent): Cursor {
-  const places = id.split(",").map((place) => place.split(":").map(Number) as [number, number])
-  if (!cursorPattern.test(id) || places.some(([, offset]) => offset > offsetMax))
+  const cursor = cursorOf(id)
+  if (!cursorPattern.test(id) || [...cursor.values()].some((offset) => offset > offsetMax))
     throw badField(field, "it is not the id of an event of this stream", unchangedId)
-  return new Map(places)
-}
-
-const cursorText = (cursor: Cursor): string =>
-  [...cursor].map(([partition, offset]) => `${partition}:${offset}`).join(",")
-
-/** The name is not `open`, because EventSource has an event of that name. */
-const positionEvent = (cursor: Cursor): string => `id: ${cursorText(cursor)}\nevent: position\ndata: {}\n\n`
-const errorEvent = (body: ProblemBody): string => `event: error\ndata: ${JSON.stringify(body)}\n\n`
-
-async function* follow(
-  { schemaRecords }: Services,
-  consumer: Consumer,
-  cursor: Cursor,
-  asLines: boolean,
-  forms: OutputForms,
-  signal: AbortSignal,
-): AsyncGenerator<Buffer> {
-  // The first event confirms the connection and contains the position.
-  if (!asLines) yield Buffer.from(positionEvent(cursor))
-  while (!signal.aborted) {
-    let text = ""
-    try {
-      const records = await consumer.poll({ max: streamRecordsMax, timeoutMs: heartbeatIntervalMs, signal })
-      if (signal.aborted) return
-      for (const [index, data] of (await schemaRecords.outputTexts(records, forms)).entries()) {
-        const { partition, offset } = records[index]!
-        cursor.set(partition, Number(offset) + 1)
-        text += asLines ? `${data}\n` : `id: ${cursorText(cursor)}\nevent: record\ndata: ${data}\n\n`
-      }
-      if (records.length === 0) text = asLines ? "\n" : ": alive\n\n"
-    } catch (error) {
-      if (signal.aborted) return
-      const { body } = problemOf(error) ?? defect()
-      yield Buffer.from(asLines ? `${JSON.stringify({ error: body })}\n` : errorEvent(body))
-      return
-    }
-    yield Buffer.from(text)
-  }
+  return cursor
 }

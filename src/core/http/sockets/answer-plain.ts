@@ -26,17 +26,15 @@ function bodyOf(incoming: IncomingMessage): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     // The connection can end while the credentials are verified.
     if (incoming.destroyed) return reject(new Error("the connection ended before the body was read"))
-    let first: Buffer | undefined
-    let more: Buffer[] | undefined
-    incoming.on("data", (chunk: Buffer) => {
-      if (first === undefined) first = chunk
-      else if (more === undefined) more = [first, chunk]
-      else more.push(chunk)
-    })
-    incoming.on("end", () => resolve(more === undefined ? (first ?? Buffer.alloc(0)) : Buffer.concat(more)))
-    // This event also follows an error.
-    incoming.on("close", () => {
-      if (!incoming.readableEnded) reject(new Error("the connection ended before the end of the body"))
+    const chunks: Buffer[] = []
+    const add = (chunk: Buffer): void => void chunks.push(chunk)
+    const cut = (): void => reject(new Error("the connection ended before the end of the body"))
+    // The event `close` also follows an error.
+    incoming.on("data", add).on("close", cut)
+    incoming.once("end", () => {
+      // The listeners would keep the body in memory until the response is written.
+      incoming.off("data", add).off("close", cut)
+      resolve(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks))
     })
   })
 }

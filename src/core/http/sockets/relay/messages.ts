@@ -1,6 +1,7 @@
 /** Declares the messages that carry HTTP requests to another thread and their responses back, and sends them. */
 import { Buffer } from "node:buffer"
 import type { OutgoingHttpHeaders } from "node:http"
+import { isNode } from "../../../env/node/internals.js"
 
 export interface RequestHead {
   readonly method: string
@@ -63,19 +64,31 @@ export const packBytes = (bytes: Buffer): Bytes =>
 export const unpackBytes = (bytes: Bytes): Buffer =>
   typeof bytes === "string" ? Buffer.from(bytes, "latin1") : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 
+/** `moved` is the transfer list of `postMessage`. */
+export type Post<Message> = (messages: readonly Message[], moved: ArrayBuffer[]) => void
+
 /** Sends the messages of one turn of the event loop together. */
 export class Outbox<Message> {
   #messages: Message[] = []
+  #moved: ArrayBuffer[] = []
 
-  constructor(private readonly post: (messages: readonly Message[]) => void) {}
+  constructor(private readonly post: Post<Message>) {}
 
-  add(message: Message): void {
+  /**
+   * `moved`: the trimmed bytes in the message, if this thread never uses them again. Their memory then moves to the
+   * other thread, which saves two copies. Other runtimes than Node may still use the memory of a request.
+   */
+  add(message: Message, moved?: Bytes): void {
+    if (typeof moved === "object" && moved.length > textBytesMax && isNode)
+      this.#moved.push(moved.buffer as ArrayBuffer)
     if (this.#messages.push(message) === 1) setImmediate(() => this.flush())
   }
 
   flush(): void {
     const messages = this.#messages
+    const moved = this.#moved
     this.#messages = []
-    if (messages.length > 0) this.post(messages)
+    this.#moved = []
+    if (messages.length > 0) this.post(messages, moved)
   }
 }

@@ -4,7 +4,7 @@ import type { IncomingMessage, ServerResponse } from "node:http"
 import { setTimeout } from "node:timers/promises"
 import { stackOf } from "../../../base/assert.js"
 import { callListener, type HttpListenerFunction } from "../server.js"
-import { Outbox, sizeOf, type ToReceiver, type ToSender, unpackBytes, unpackHead } from "./messages.js"
+import { Outbox, type Post, sizeOf, type ToReceiver, type ToSender, unpackBytes, unpackHead } from "./messages.js"
 import { RelayedRequest, RelayedResponse } from "./streams.js"
 
 /** Size of the messages after which the receiver sends an acknowledgement. */
@@ -22,7 +22,7 @@ export class RelayReceiver {
 
   constructor(
     private readonly listener: HttpListenerFunction,
-    post: (messages: readonly ToSender[]) => void,
+    post: Post<ToSender>,
   ) {
     this.#outbox = new Outbox(post)
   }

@@ -6,6 +6,7 @@ import {
   Outbox,
   packBytes,
   packHead,
+  type Post,
   sizeOf,
   type ToReceiver,
   type ToSender,
@@ -33,7 +34,7 @@ export class RelaySender {
 
   constructor(
     private readonly internalErrors: InternalErrors,
-    post: (messages: readonly ToReceiver[]) => void,
+    post: Post<ToReceiver>,
   ) {
     this.#outbox = new Outbox(post)
   }
@@ -76,7 +77,7 @@ export class RelaySender {
 
   #send(message: ToReceiver): void {
     this.#backlogBytes += sizeOf(message)
-    this.#outbox.add(message)
+    this.#outbox.add(message, message[2])
   }
 
   #forgetIfComplete(id: number, { incoming, outgoing, socket }: Exchange): void {

@@ -7,6 +7,7 @@
  */
 import { Buffer } from "node:buffer"
 import { Readable, Writable } from "node:stream"
+import { isMovable } from "../../body-bytes.js"
 import {
   type Outbox,
   packBytes,
@@ -106,7 +107,7 @@ export class RelayedResponse extends Writable {
     if (this.#head === undefined) return super.end(body)
     if (body && isTaken(...this.#head)) return super.end(body)
     const whole = body instanceof Uint8Array ? trimmed(body) : String(body ?? "")
-    this.outbox.add(["response", this.id, ...this.#head, whole])
+    this.outbox.add(["response", this.id, ...this.#head, whole], isMovable(body) ? whole : undefined)
     this.#head = undefined
     this.#isComplete = true
     return super.end()
@@ -123,7 +124,8 @@ export class RelayedResponse extends Writable {
     this.flushHeaders()
     this.#writing = done
     const bytes = chunks.length === 1 ? chunks[0]!.chunk : Buffer.concat(chunks.map(({ chunk }) => chunk))
-    this.outbox.add(["write", this.id, packBytes(bytes)])
+    const packed = packBytes(bytes)
+    this.outbox.add(["write", this.id, packed], isMovable(bytes) ? packed : undefined)
   }
 
   override _final(done: Done): void {
