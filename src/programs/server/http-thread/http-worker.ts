@@ -17,7 +17,7 @@ import { reachingOwn } from "../own-addresses.js"
 /** Time limit for the last bytes of responses when the gateway has closed. */
 const lastWritesMsMax = 100
 
-const send = (message: FromHttpWorker): void => parentPort!.postMessage(message)
+const send = (message: FromHttpWorker, moved?: ArrayBuffer[]): void => parentPort!.postMessage(message, moved)
 
 /** It has the clock of the main thread, from which the times of the charts come. */
 function envOf({ log, clockOriginMs }: HttpTask): Env {
@@ -50,7 +50,7 @@ async function run(task: HttpTask): Promise<void> {
     queries: optionsOfNode(config, presentTask),
     probes: { readiness: () => [{ name: "path", isOk: false, detail: "only /readyz has the state of the broker" }] },
   })
-  const requests = new RelayReceiver(gateway.listener, (messages) => send({ kind: "relay", messages }))
+  const requests = new RelayReceiver(gateway.listener, (messages, moved) => send({ kind: "relay", messages }, moved))
   const stop = async (): Promise<void> => {
     await gateway.close()
     await requests.finish(lastWritesMsMax)

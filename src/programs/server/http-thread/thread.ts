@@ -73,7 +73,7 @@ export class HttpThread {
     files: StartFiles,
     internalErrors: InternalErrors,
   ) {
-    this.requests = new RelaySender(internalErrors, (messages) => this.#send({ kind: "relay", messages }))
+    this.requests = new RelaySender(internalErrors, (messages, moved) => this.#send({ kind: "relay", messages }, moved))
     let changed = changedSettings()
     const clockOriginMs = Number(process.hrtime.bigint()) / 1e6 - env.clock.monotonicMs()
     const workerData: HttpTask = { ...facts, changed, files, history, clockOriginMs }
@@ -96,8 +96,8 @@ export class HttpThread {
     })
   }
 
-  #send(message: ToHttpWorker): void {
-    this.#worker.postMessage(message)
+  #send(message: ToHttpWorker, moved?: ArrayBuffer[]): void {
+    this.#worker.postMessage(message, moved)
   }
 
   #receive(message: FromHttpWorker): void {
