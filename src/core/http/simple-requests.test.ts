@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { Buffer } from "node:buffer"
 import { test } from "node:test"
 import * as v from "valibot"
-import { isSurelyRecordWithId, recordWithIdSchema } from "../../services/gateway/payload.js"
+import { isSurelyRecordInBatch, recordInBatchSchema } from "../../services/gateway/payload.js"
 import { type GatewayWorld, inGatewayWorld } from "../../services/gateway/fixtures/gateway-world.js"
 
 const url = "/topics/t/messages"
@@ -111,13 +111,13 @@ test("a record that passes the quick check also passes the schema unchanged", ()
   ])
     for (const value of values) {
       const record = { valueText: "v", [name]: value }
-      if (!isSurelyRecordWithId(record)) continue
+      if (!isSurelyRecordInBatch(record)) continue
       sure++
-      const result = v.safeParse(recordWithIdSchema, record)
+      const result = v.safeParse(recordInBatchSchema, record)
       assert.ok(result.success, JSON.stringify(record))
       assert.deepEqual(result.output, record)
     }
   assert.ok(sure > 10)
   for (const other of [[], null, 1, JSON.parse('{"__proto__":{"key":"a"}}')])
-    assert.equal(isSurelyRecordWithId(other), false)
+    assert.equal(isSurelyRecordInBatch(other), false)
 })

@@ -12,14 +12,13 @@ import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { problemOfDelay } from "../../client/producer/delayed-records.js"
 import type { ProducerRecord } from "../../client/producer/producer.js"
 import type { Header } from "../../client/producer/producer-batch.js"
+import { isBase64 } from "../../core/http/base64.js"
 import { parseJson } from "../../core/http/json.js"
 import { compactJson, JsonText, partsOf } from "../../core/http/json-text.js"
 import { namedValues, strictObject } from "../../core/http/objects.js"
 import { badField, Problem } from "../../core/http/problem.js"
 import { parseNotBefore } from "../../core/protocol/not-before.js"
 
-const base64Pattern = /^[A-Za-z0-9+/]*={0,2}$/
-const isBase64 = (text: string): boolean => text.length % 4 === 0 && base64Pattern.test(text)
 const base64 = (what: string) =>
   v.pipe(
     v.string(`${what}: not text; write bytes as base64`),
@@ -114,7 +113,10 @@ const recordEntries = {
     v.union(
       [
         v.pipe(v.array(headerSchema), v.maxLength(headersMax)),
-        namedValues(v.nullable(v.string()), "headers: values must be text"),
+        v.pipe(
+          namedValues(v.nullable(v.string()), "headers: values must be text"),
+          v.transform((values): Record<string, string | null> => Object.fromEntries(values)),
+        ),
       ],
       "headers: write an array of {name, value} or an object with text values",
     ),
@@ -153,6 +155,8 @@ export const recordInBatchSchema = v.pipe(
   ),
 )
 
+const recordFields: ReadonlySet<string> = new Set(Object.keys(recordEntries))
+
 const isWhole = (value: unknown, max: number): boolean =>
   typeof value === "number" && Number.isInteger(value) && value >= 0 && value <= max
 
@@ -161,14 +165,15 @@ export function isSurelyRecord(value: unknown): value is v.InferOutput<typeof re
   return isSurely(value, false)
 }
 
-export function isSurelyRecordWithId(value: unknown): value is RecordInput {
+export function isSurelyRecordInBatch(value: unknown): value is RecordInput {
   return isSurely(value, true)
 }
 
-function isSurely(value: unknown, mayHaveId: boolean): boolean {
+function isSurely(value: unknown, isInBatch: boolean): boolean {
   if (typeof value !== "object" || value === null || Array.isArray(value)) return false
   for (const name in value) {
     const field = (value as Record<string, unknown>)[name]
+    if (field === undefined && (name === "id" || name === "topic" ? isInBatch : recordFields.has(name))) continue
     switch (name) {
       case "key":
       case "valueText":
@@ -177,6 +182,10 @@ function isSurely(value: unknown, mayHaveId: boolean): boolean {
       case "value":
         if (typeof field !== "string" || !isBase64(field)) return false
         break
+      case "headers":
+        if (!isObject(field)) return false
+        for (const key in field) if (typeof field[key] !== "string") return false
+        break
       case "partition":
         if (!isWhole(field, partitionMax)) return false
         break
@@ -184,7 +193,7 @@ function isSurely(value: unknown, mayHaveId: boolean): boolean {
         if (!isWhole(field, timestampMax)) return false
         break
       case "id":
-        if (!mayHaveId || typeof field !== "string" || field.length > idLengthMax) return false
+        if (!isInBatch || typeof field !== "string" || field.length > idLengthMax) return false
         break
       default:
         return false
@@ -201,6 +210,7 @@ export type RecordInput = v.InferOutput<typeof recordWithIdSchema> & {
 /** Parses a record. JSON values keep their text. Errors: as `parseJson`. */
 export function readRecord(bytes: Buffer, field?: string): unknown {
   const value = parseJson(bytes, field)
+  unsetNulls(value)
   if (hasJsonForm(value)) keepTexts(value, bytes.toString(), 0)
   return value
 }
@@ -209,7 +219,9 @@ export function readRecord(bytes: Buffer, field?: string): unknown {
 export function readBatch(bytes: Buffer): unknown {
   const value = parseJson(bytes)
   const messages = (value as { messages?: unknown } | null)?.messages
-  if (!Array.isArray(messages) || !messages.some(hasJsonForm)) return value
+  if (!Array.isArray(messages)) return value
+  for (const message of messages) unsetNulls(message)
+  if (!messages.some(hasJsonForm)) return value
   const text = bytes.toString()
   for (const { name, start } of partsOf(text)) {
     if (name !== "messages") continue
@@ -229,15 +241,14 @@ const isObject = (value: unknown): value is JsonForms =>
 
 const hasJsonForm = (value: unknown): value is JsonForms =>
   isObject(value) &&
-  ("valueJson" in value || "keyJson" in value || (Array.isArray(value.headers) && value.headers.some(hasJsonForm)))
+  (value.valueJson !== undefined ||
+    value.keyJson !== undefined ||
+    (Array.isArray(value.headers) && value.headers.some(hasJsonForm)))
 
 function keepTexts(record: JsonForms, text: string, start: number): void {
   for (const { name, start: from, end } of partsOf(text, start)) {
     if (name === "valueJson" || name === "keyJson") {
-      // Null is a JSON value, but not if another form is given.
-      const isUnused = record[name] === null && hasOtherForm(record, name)
-      if (isUnused) delete record[name]
-      else record[name] = new JsonText(compactJson(text.slice(from, end)))
+      if (record[name] !== undefined) record[name] = new JsonText(compactJson(text.slice(from, end)))
     } else if (name === "headers" && Array.isArray(record.headers)) {
       let index = 0
       for (const item of partsOf(text, from)) {
@@ -248,10 +259,20 @@ function keepTexts(record: JsonForms, text: string, start: number): void {
   }
 }
 
-const hasOtherForm = (record: JsonForms, name: "valueJson" | "keyJson"): boolean =>
-  (name === "keyJson" ? ["key", "keyBase64"] : ["value", "valueText", "valueBase64"]).some(
-    (form) => record[form] !== undefined && record[form] !== null,
-  )
+/**
+ * Replaces null by undefined in the fields of a record or header, because many clients write null for each field that
+ * is not set. Null stays as a JSON value only if no other form of the key or value is present, not even as null.
+ */
+function unsetNulls(fields: unknown): void {
+  if (!isObject(fields)) return
+  for (const name in fields) {
+    if (fields[name] !== null) continue
+    if (name === "keyJson" && !("key" in fields || "keyBase64" in fields)) continue
+    if (name === "valueJson" && !("value" in fields || "valueText" in fields || "valueBase64" in fields)) continue
+    fields[name] = undefined
+  }
+  if (Array.isArray(fields.headers)) for (const header of fields.headers) unsetNulls(header)
+}
 
 /**
  * Converts a record for the producer.
@@ -262,19 +283,20 @@ export function toProducerRecord(topic: string, input: RecordInput, at = ""): Pr
   const { headers, partition, timestamp, delay, notBefore } = input
   if (delay !== undefined && notBefore !== undefined)
     throw badField(`${at}delay`, "delay and notBefore are both given", "write one of them")
-  return {
+  const record: { -readonly [Name in keyof ProducerRecord]: ProducerRecord[Name] } = {
     topic,
     key: chooseOne(at, "key", input.key, input.keyBase64, input.keyJson),
     value:
       input.valueText === undefined && input.valueJson === undefined
         ? bytesOf(input.value)
         : chooseOne(at, "value", input.valueText, input.value ?? undefined, input.valueJson),
-    ...(headers !== undefined && { headers: toHeaders(headers, at) }),
-    ...(partition !== undefined && { partition }),
-    ...(timestamp !== undefined && { timestamp }),
-    ...(delay !== undefined && { delay }),
-    ...(notBefore !== undefined && { notBefore: parseNotBefore(String(notBefore)) }),
   }
+  if (headers !== undefined) record.headers = toHeaders(headers, at)
+  if (partition !== undefined) record.partition = partition
+  if (timestamp !== undefined) record.timestamp = timestamp
+  if (delay !== undefined) record.delay = delay
+  if (notBefore !== undefined) record.notBefore = parseNotBefore(String(notBefore))
+  return record
 }
 
 const bytesOf = (text: string | null | undefined): Buffer | null =>
@@ -287,8 +309,8 @@ function chooseOne(
   encoded: string | undefined,
   json: JsonText | undefined,
 ): string | Buffer | null {
-  const given = [text, encoded, json].filter((form) => form !== undefined && form !== null)
-  if (given.length > 1) throw badField(`${at}${name}`, `${at}${name} is given in two forms`, "write one of them")
+  const forms = Number(typeof text === "string") + Number(encoded !== undefined) + Number(json !== undefined)
+  if (forms > 1) throw badField(`${at}${name}`, `${at}${name} is given in two forms`, "write one of them")
   if (encoded !== undefined) return Buffer.from(encoded, "base64")
   if (json !== undefined) return json.text
   return text ?? null
@@ -296,7 +318,7 @@ function chooseOne(
 
 /** In their order. Names may repeat. */
 function toHeaders(headers: NonNullable<RecordInput["headers"]>, at: string): Header[] {
-  if (headers instanceof Map) return [...headers].map(([key, value]) => ({ key, value }))
+  if (!Array.isArray(headers)) return Object.keys(headers).map((key) => ({ key, value: headers[key] ?? null }))
   return headers.map(({ name, value, valueBase64, valueJson }, index) => ({
     key: name,
     value: chooseOne(`${at}headers.${index}.`, "value", value, valueBase64, valueJson),
@@ -361,25 +383,28 @@ export function outputText(
   decoded?: { readonly key: Decoded | undefined; readonly value: Decoded | undefined },
 ): string {
   const { topic, partition, offset, timestamp, key, value, headers } = record
-  const start = { topic, partition, offset: Number(offset), timestamp }
-  const keyAndValue = `${decodedText("key", decoded?.key, keyText(key))},${decodedText("value", decoded?.value, valueText(value, form))}`
-  const headersData = headers.map(({ key: name, value: bytes }) =>
-    bytes === null || isUtf8(bytes)
-      ? { name, value: bytes === null ? null : bytes.toString() }
-      : { name, valueBase64: bytes.toString("base64") },
-  )
-  return `${JSON.stringify(start).slice(0, -1)},${keyAndValue},"headers":${JSON.stringify(headersData)}}`
+  const keyAndValue = `${decodedText("key", decoded?.key, textOrBase64("key", key))},${decodedText("value", decoded?.value, valueText(value, form))}`
+  let headersText = ""
+  for (const header of headers)
+    headersText += `${headersText === "" ? "" : ","}{"name":${quoted(header.key)},${textOrBase64("value", header.value)}}`
+  return `{"topic":${quoted(topic)},"partition":${partition},"offset":${Number(offset)},"timestamp":${timestamp},${keyAndValue},"headers":[${headersText}]}`
 }
+
+/** ASCII that JSON writes without escapes. This test is faster than `JSON.stringify` and `isUtf8` for short texts. */
+const plainText = /^[ !#-[\]-~]*$/
+const quoted = (text: string): string => (plainText.test(text) ? `"${text}"` : JSON.stringify(text))
 
 function decodedText(part: string, decoded: Decoded | undefined, otherwise: string): string {
   if (decoded?.json !== undefined) return `"${part}Json":${compactJson(decoded.json)}`
   return decoded === undefined ? otherwise : `${otherwise},"${part}Error":${JSON.stringify(decoded.error)}`
 }
 
-const keyText = (key: Buffer | null): string =>
-  key === null || isUtf8(key)
-    ? `"key":${JSON.stringify(key?.toString() ?? null)}`
-    : `"keyBase64":"${key.toString("base64")}"`
+function textOrBase64(name: string, bytes: Buffer | null): string {
+  if (bytes === null) return `"${name}":null`
+  const text = bytes.toString()
+  if (plainText.test(text)) return `"${name}":"${text}"`
+  return isUtf8(bytes) ? `"${name}":${JSON.stringify(text)}` : `"${name}Base64":"${bytes.toString("base64")}"`
+}
 
 function valueText(value: Buffer | null, form: ValueForm): string {
   if (value === null) return '"value":null'

@@ -21,7 +21,7 @@ import { batchRecordsMax } from "./limits.js"
 import { type LineStore, storeLines } from "./produce-lines.js"
 import {
   isSurelyRecord,
-  isSurelyRecordWithId,
+  isSurelyRecordInBatch,
   readBatch,
   readRecord,
   type RecordInput,
@@ -68,7 +68,7 @@ const batchSchema = strictObject({
     v.maxLength(batchRecordsMax, `messages: write at most ${batchRecordsMax} records`),
   ),
   atomic: v.pipe(
-    v.optional(v.boolean("atomic: write true or false")),
+    v.optional(v.nullable(v.boolean("atomic: write true or false"))),
     v.description(
       "Stores all records or none, in one transaction. Reads with isolation=read_committed return all of them or none, soon after the response.",
     ),
@@ -79,14 +79,15 @@ type Messages = BatchInput["messages"]
 function isSurelyBatch(value: unknown): value is BatchInput {
   if (typeof value !== "object" || value === null) return false
   let isOther = false
-  for (const name in value) if (name !== "messages") isOther = true
-  const { messages } = value as { messages?: unknown }
+  for (const name in value) if (name !== "messages" && name !== "atomic") isOther = true
+  const { messages, atomic } = value as { messages?: unknown; atomic?: unknown }
   return (
     !isOther &&
+    typeof (atomic ?? false) === "boolean" &&
     Array.isArray(messages) &&
     messages.length > 0 &&
     messages.length <= batchRecordsMax &&
-    messages.every(isSurelyRecordWithId)
+    messages.every(isSurelyRecordInBatch)
   )
 }
 const batchAnswerSchema = v.strictObject({
@@ -269,18 +270,29 @@ export function produceRoutes(services: Services): Route[] {
     const { messages, atomic } = body
     if (atomic === true) return storeAtomically(topic, messages, trace, keyed)
     const prepare = () => prepareBatch(topic, messages)
-    const settled =
+    const ids = messages.map(({ id }) => id)
+    const storing =
       keyed === undefined
-        ? await producer.sendAllSettled(allWithTrace(await prepare(), trace))
-        : settledOf(await keyed.store(topic, messages, prepare))
+        ? producer.sendAllSettled(allWithTrace(await prepare(), trace))
+        : keyed.store(topic, messages, prepare).then(settledOf)
+    return batchAnswer(topic, ids, storing)
+  }
+
+  /** Waits for the brokers without the messages, which each garbage collection would otherwise copy. */
+  const batchAnswer = async (
+    topic: string,
+    ids: readonly (string | undefined)[],
+    storing: Promise<Settled>,
+  ): Promise<SimpleAnswer> => {
+    const settled = await storing
     const { offsets, partitions, failed } = settled
     if (failed.size === 0) return done(200, JSON.stringify({ topic, offsets, partitions }))
-    if (failed.size === messages.length) {
+    if (failed.size === ids.length) {
       const error = await whyFailed(topic, failed.get(0))
       const isAlike = new Set([...failed.values()].map(storedOf)).size === 1
       throw storingProblem(error, isAlike || error !== failed.get(0) ? storedOf(error) : "maybe")
     }
-    const results = messages.map(({ id }, index) =>
+    const results = ids.map((id, index) =>
       resultOf(index, id, failed.has(index) ? undefined : placeIn(settled, index), failed.get(index)),
     )
     return done(207, JSON.stringify({ topic, results }))
