@@ -94,7 +94,7 @@ test("an incomplete body is refused, stores nothing, and its memory is released"
   }))
 
 test("a record that passes the quick check also passes the schema unchanged", () => {
-  const values = [undefined, null, "", "a", "YQ==", "%", 0, 1, -1, 0.5, 2 ** 31, 9e15, {}, []]
+  const values = [undefined, null, "", "a", "YQ==", "%", 0, 1, -1, 0.5, 2 ** 31, 9e15, {}, [], { a: "b" }, { a: 1 }]
   let sure = 0
   for (const name of [
     "key",
@@ -107,6 +107,9 @@ test("a record that passes the quick check also passes the schema unchanged", ()
     "partition",
     "timestamp",
     "id",
+    "topic",
+    "schema",
+    "delay",
     "x",
   ])
     for (const value of values) {

@@ -7,6 +7,7 @@ import { text } from "node:stream/consumers"
 import { type TestContext, test } from "node:test"
 import { setImmediate } from "node:timers/promises"
 import type { HttpApi } from "../../api.js"
+import { movable } from "../../body-bytes.js"
 import { httpListener } from "../listener.js"
 import { recordedErrors } from "../../../observe/fixtures/recorded-errors.js"
 import { Outbox, type ToReceiver, type ToSender, unreadBodyBytesMax } from "./messages.js"
@@ -17,9 +18,11 @@ import { RelayedResponse } from "./streams.js"
 /** Both ends are in this thread. With `held`, messages wait there. */
 async function relayed(t: TestContext, fetch: HttpApi["fetch"], held?: ToReceiver[]) {
   const listener = httpListener({ fetch, answerPlain: () => undefined })
-  const receiver = new RelayReceiver(listener, (messages) => sender.receive(structuredClone(messages)))
-  const sender: RelaySender = new RelaySender(recordedErrors().internalErrors, (messages) =>
-    held === undefined ? receiver.receive(structuredClone(messages)) : held.push(...messages),
+  const receiver = new RelayReceiver(listener, (messages, transfer) =>
+    sender.receive(structuredClone(messages, { transfer })),
+  )
+  const sender: RelaySender = new RelaySender(recordedErrors().internalErrors, (messages, transfer) =>
+    held === undefined ? receiver.receive(structuredClone(messages, { transfer })) : held.push(...messages),
   )
   const server = createServer((incoming, outgoing) => sender.relay(incoming, outgoing))
   await once(server.listen(0, "127.0.0.1"), "listening")
@@ -48,6 +51,21 @@ test("bodies of any size, headers and the address of the client arrive unchanged
     assert.equal(response.headers.get("seen"), "value 127.0.0.1")
     assert.ok(body.equals(Buffer.from(await response.arrayBuffer())))
   }
+})
+
+test("only a body that is marked as movable leaves the thread of its handler", async (t) => {
+  let body = Buffer.alloc(0)
+  const { url } = await relayed(
+    t,
+    async ({ url }) => new Response(body, { headers: { "cache-control": url.split("/").at(-1)! } }),
+  )
+  for (const caching of ["no-store", "private"])
+    for (const isMarked of [false, true]) {
+      body = Buffer.alloc(20_000, "x")
+      if (isMarked) movable(body)
+      assert.equal(await (await fetch(`${url}/${caching}`)).text(), "x".repeat(20_000))
+      assert.equal(body.length, isMarked ? 0 : 20_000)
+    }
 })
 
 test("a body is read only as fast as its handler takes it", async (t) => {
