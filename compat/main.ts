@@ -39,6 +39,7 @@ import { kafkajsFacade } from "./clients/kafkajs-facade.js"
 import { kafkajsGroups } from "./clients/kafkajs-groups.js"
 import { nodeRdkafka } from "./clients/node-rdkafka.js"
 import { openapi, schemathesis } from "./clients/openapi.js"
+import { openapiClients } from "./clients/openapi-clients.js"
 import { ottlaClient } from "./clients/ottla-client.js"
 import { ottlaClientUnderFaults } from "./clients/ottla-client-under-faults.js"
 import { ottlaQueue } from "./clients/ottla-queue.js"
@@ -124,6 +125,7 @@ const checks: readonly Check[] = [
   ottlaClientUnderFaults,
   ottlaQueue,
   openapi,
+  openapiClients,
   schemathesis,
   dashboardBrowser,
   consoleKafka,

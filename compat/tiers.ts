@@ -35,6 +35,7 @@ export const releaseChecks: readonly string[] = [
   "compaction-from-kafka",
   "share-confluent-kafka-python",
   "openapi",
+  "openapi-clients",
   "security-kafkajs",
   "registry-clients",
   "connect-standalone",

@@ -5,8 +5,11 @@
  * Half of the requests for each operation follow the schemas. The other half are damaged, for example truncated. All
  * are generated from a fixed seed. Schemathesis sends further requests and checks the responses.
  */
+import { writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { pathToFileURL } from "node:url"
+import type { JsonSchema } from "../../src/core/http/json-schema.js"
+import { expanded } from "../../src/core/http/named-schemas.js"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import type { Check } from "../check.js"
 import { SeededRandom } from "../random.js"
@@ -51,6 +54,9 @@ const answerTimeoutMs = 3_000
 /** Creating thousands of partitions takes longer than `answerTimeoutMs`. */
 const partitionsMax = 10
 
+const documentAt = async (base: string): Promise<JsonSchema> =>
+  (await (await fetch(`${base}/openapi.json`)).json()) as JsonSchema
+
 export const openapi: Check = {
   name: "openapi",
   about: "@seriousme/openapi-schema-validator 2.11.0",
@@ -63,8 +69,9 @@ export const openapi: Check = {
     )) as { Validator: new () => { validate(document: unknown): Promise<{ valid: boolean; errors?: unknown }> } }
     const { broker, base } = await brokerWithHttp()
     try {
-      const document = (await (await fetch(`${base}/openapi.json`)).json()) as Document
-      const { valid, errors } = await new Validator().validate(structuredClone(document))
+      const served = await documentAt(base)
+      const document = expanded(served) as unknown as Document
+      const { valid, errors } = await new Validator().validate(served)
       expect(valid, `the OpenAPI document is invalid: ${JSON.stringify(errors)}`)
       const random = new SeededRandom(seed)
       let answers = 0
@@ -82,7 +89,7 @@ export const openapi: Check = {
   },
 }
 
-async function brokerWithHttp(): Promise<{ broker: BrokerProcess; base: string }> {
+export async function brokerWithHttp(): Promise<{ broker: BrokerProcess; base: string }> {
   const httpPort = await freePort()
   const base = `http://127.0.0.1:${httpPort}`
   const dataDirectory = temporaryDirectory("openapi")
@@ -118,14 +125,13 @@ export const schemathesis: Check = {
         ...["--checks", schemathesisChecks.join(","), "--request-timeout", "20"],
         // Operations that wait for records are excluded. So is topic creation, because the schema allows topics with
         // 10,000 partitions, which take a long time.
-        ...["--exclude-path-regex", "stream|poll|receive", "--exclude-operation-id", "post_topics"],
+        ...["--exclude-path-regex", "stream|poll|receive", "--exclude-operation-id", "createTopic"],
       ]
       const program = join(dirname(python), "schemathesis")
-      const result = await run(program, ["run", `${base}/openapi.json`, ...options], {
-        // Schemathesis writes files to its working directory.
-        cwd: temporaryDirectory("schemathesis"),
-        timeoutMs: 300_000,
-      })
+      const cwd = temporaryDirectory("schemathesis")
+      // Schemathesis must know all accepted forms, because it expects that others are refused.
+      writeFileSync(join(cwd, "openapi.json"), JSON.stringify(expanded(await documentAt(base))))
+      const result = await run(program, ["run", "openapi.json", ...options], { cwd, timeoutMs: 300_000 })
       expect(result.code === 0, result.stdout)
       expect(broker.isAlive, "the broker ended by itself")
       return tail(result.stdout, 1).replaceAll("=", "").trim()

@@ -9,6 +9,7 @@ interface Schema {
   readonly anyOf?: readonly Schema[]
   readonly oneOf?: readonly Schema[]
   readonly allOf?: readonly Schema[]
+  readonly "x-also-accepted"?: readonly Schema[]
   readonly enum?: readonly unknown[]
 }
 
@@ -32,12 +33,12 @@ export async function openapiNames(api: string, origin: string): Promise<Names> 
 
   function keysOf(schema: Schema | boolean | undefined, path: string): string[] {
     if (typeof schema !== "object") return []
-    const { $ref, properties = {}, anyOf = [], oneOf = [], allOf = [] } = schema
+    const { $ref, properties = {}, anyOf = [], oneOf = [], allOf = [], "x-also-accepted": others = [] } = schema
     if ($ref !== undefined) return keysOf(document.components?.schemas?.[$ref.split("/").at(-1)!], path)
     return [
       ...(schema.enum ?? []).map((value) => `${path}=${value}`),
       ...Object.entries(properties).flatMap(([key, value]) => [`${path}.${key}`, ...keysOf(value, `${path}.${key}`)]),
-      ...[schema.items, schema.additionalProperties, ...anyOf, ...oneOf, ...allOf].flatMap((each) =>
+      ...[schema.items, schema.additionalProperties, ...anyOf, ...oneOf, ...allOf, ...others].flatMap((each) =>
         keysOf(each, path),
       ),
     ]

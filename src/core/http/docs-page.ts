@@ -5,6 +5,7 @@
  * All texts are escaped.
  */
 import type { JsonSchema } from "./json-schema.js"
+import { expanded } from "./named-schemas.js"
 
 export const docsPolicy =
   "default-src 'none'; style-src 'sha256-STYLE'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
@@ -41,7 +42,7 @@ const escapeHtml = (text: string): string => text.replace(/[&<>"']/g, (each) => 
 
 export function docsPage(document: JsonSchema): string {
   const info = document.info as { title: string; version: string; description: string }
-  const paths = document.paths as Readonly<Record<string, Readonly<Record<string, Operation>>>>
+  const paths = expanded(document).paths as Readonly<Record<string, Readonly<Record<string, Operation>>>>
   const byTag = new Map<string, string[]>()
   for (const [path, methods] of Object.entries(paths))
     for (const [method, operation] of Object.entries(methods)) {

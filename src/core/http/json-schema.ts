@@ -13,6 +13,7 @@ interface Part {
   readonly kind: string
   readonly type: string
   readonly requirement?: unknown
+  readonly title?: string
   readonly description?: string
   readonly metadata?: Record<string, unknown>
   readonly entries?: Record<string, Part>
@@ -24,6 +25,10 @@ interface Part {
   readonly default?: unknown
   readonly pipe?: readonly Part[]
 }
+
+/** An extension of JSON Schema with further forms of a value. Generators of clients ignore it. */
+export const alsoAccepted = "x-also-accepted"
+const int32Max = 0x7fffffff
 
 export const jsonSchemaOf = (schema: AnySchema): JsonSchema => translate(schema as unknown as Part)
 
@@ -48,6 +53,8 @@ function translate(part: Part): JsonSchema {
         : each.kind === "schema"
           ? translate(each)
           : { ...found, ...action(each, found) }
+  // Without a format, generated clients use 32 bits, which is too few for offsets and timestamps.
+  if (found.type === "integer") return { ...found, format: Number(found.maximum) <= int32Max ? "int32" : "int64" }
   return found
 }
 
@@ -63,9 +70,9 @@ function base(part: Part): JsonSchema {
     case "unknown":
       return {}
     case "literal":
-      return { const: part.literal }
+      return { type: typeof part.literal, const: part.literal }
     case "picklist":
-      return { enum: part.options }
+      return { type: typeof part.options![0], enum: part.options }
     case "optional":
       return part.default === undefined
         ? translate(part.wrapped!)
@@ -78,12 +85,18 @@ function base(part: Part): JsonSchema {
     case "record":
       return { type: "object", additionalProperties: translate(part.value!) }
     case "union":
-      return { anyOf: (part.options as readonly Part[]).map(translate) }
+      return unionOf((part.options as readonly Part[]).map(translate))
     case "strict_object":
       return objectOf(part.entries!)
     default:
       throw new TypeError(`JSON Schema for ${part.type} is not implemented`)
   }
+}
+
+/** Of a map and an array, only the map is the type. The generated Java and Go code for that union does not compile. */
+function unionOf(forms: readonly JsonSchema[]): JsonSchema {
+  const map = forms.find(({ additionalProperties }) => typeof additionalProperties === "object")
+  return map === undefined ? { anyOf: forms } : { ...map, [alsoAccepted]: forms.filter((form) => form !== map) }
 }
 
 function objectOf(entries: Record<string, Part>, takesNulls = false): JsonSchema {
@@ -101,19 +114,21 @@ function objectOf(entries: Record<string, Part>, takesNulls = false): JsonSchema
 }
 
 function orNull(schema: JsonSchema): JsonSchema {
-  if (Array.isArray(schema.type) || Object.keys(schema).length === 0) return schema
-  if (typeof schema.type === "string") return { ...schema, type: [schema.type, "null"] }
-  const { description, default: fallback, ...rest } = schema
-  return {
-    anyOf: [rest, { type: "null" }],
-    ...(description !== undefined && { description }),
-    ...(fallback !== undefined && { default: fallback }),
-  }
+  const { type, anyOf, enum: values } = schema
+  if (Array.isArray(anyOf)) return { ...schema, anyOf: [...anyOf, { type: "null" }] }
+  if (typeof type !== "string") return schema
+  if (!Array.isArray(values)) return { ...schema, type: [type, "null"] }
+  // The default moves into the description, because the generated Go code for it does not compile.
+  const { default: fallback, ...rest } = schema
+  const description = `Default: ${fallback}. ${schema.description ?? ""}`.trim()
+  return { ...rest, type: [type, "null"], enum: [...values, null], ...(fallback !== undefined && { description }) }
 }
 
 function action(part: Part, found: JsonSchema): JsonSchema {
   const isArray = found.type === "array"
   switch (part.type) {
+    case "title":
+      return { title: part.title }
     case "description":
       return { description: part.description }
     case "metadata":

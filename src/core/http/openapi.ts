@@ -1,5 +1,6 @@
 /** Generates the OpenAPI 3.1 document from the routes and their schemas. */
-import { entriesOf, isOptional, type JsonSchema, jsonSchemaOf } from "./json-schema.js"
+import { alsoAccepted, entriesOf, isOptional, type JsonSchema, jsonSchemaOf } from "./json-schema.js"
+import { NamedSchemas, typeName } from "./named-schemas.js"
 import { problemSchema } from "./problem.js"
 import type { Answer, Route } from "./route.js"
 
@@ -21,9 +22,10 @@ export function openApiDocument(
   hasSecurity = false,
   about = {},
 ): JsonSchema {
+  const named = new NamedSchemas()
   const paths: Record<string, Record<string, JsonSchema>> = {}
   for (const each of routes)
-    (paths[each.path] ??= {})[each.method.toLowerCase()] = operation(each, hasSecurity && each.isOpen !== true)
+    (paths[each.path] ??= {})[each.method.toLowerCase()] = operation(each, named, hasSecurity && each.isOpen !== true)
   return {
     openapi: "3.1.0",
     info: {
@@ -35,13 +37,15 @@ export function openApiDocument(
     },
     servers: [{ url: "/v1" }, { url: "/" }, { url: ".", description: "Behind a proxy with a path prefix" }],
     paths,
-    components: { schemas: { Problem: jsonSchemaOf(problemSchema) }, ...(hasSecurity && { securitySchemes }) },
+    components: { schemas: named.all, ...(hasSecurity && { securitySchemes }) },
   }
 }
 
-function operation(each: Route, needsLogin: boolean): JsonSchema {
+function operation(each: Route, named: NamedSchemas, needsLogin: boolean): JsonSchema {
+  const name = typeName(each.name)
+  const problem = named.refer(jsonSchemaOf(problemSchema), "Problem")
   return {
-    operationId: operationId(each),
+    operationId: each.name,
     tags: [each.tag],
     summary: each.summary,
     ...(needsLogin && { security: [{ basic: [] }, { bearer: [] }] }),
@@ -51,7 +55,7 @@ function operation(each: Route, needsLogin: boolean): JsonSchema {
       requestBody: {
         required: each.isBodyOptional !== true,
         content: {
-          "application/json": { schema: jsonSchemaOf(each.body) },
+          "application/json": { schema: named.refer(jsonSchemaOf(each.body), `${name}Body`) },
           ...Object.fromEntries(
             Object.entries(each.otherBodies ?? {}).map(([type, { description }]) => [
               type,
@@ -62,13 +66,12 @@ function operation(each: Route, needsLogin: boolean): JsonSchema {
       },
     }),
     responses: {
-      ...Object.fromEntries(Object.entries(each.answers).map(([status, answer]) => [status, response(answer)])),
+      ...Object.fromEntries(
+        Object.entries(each.answers).map(([status, answer]) => [status, response(answer, named, name)]),
+      ),
       ...Object.fromEntries(
         Object.entries({ ...commonProblems(each), ...each.problems, ...(needsLogin && securityProblems(each)) }).map(
-          ([status, description]) => [
-            status,
-            { description, content: { [problemType]: { schema: { $ref: "#/components/schemas/Problem" } } } },
-          ],
+          ([status, description]) => [status, { description, content: { [problemType]: { schema: problem } } }],
         ),
       ),
     },
@@ -86,9 +89,15 @@ function commonProblems({ params, query, body }: Route): Record<number, string> 
   }
 }
 
-function response({ description, schema, contentTypes = ["application/json"] }: Answer): JsonSchema {
+/** A generated client has one type for the results of an operation, so all its statuses must have the same schema. */
+function response(
+  { description, schema, contentTypes = ["application/json"] }: Answer,
+  named: NamedSchemas,
+  name: string,
+): JsonSchema {
   if (schema === undefined) return { description }
-  const content = Object.fromEntries(contentTypes.map((type) => [type, { schema: jsonSchemaOf(schema) }]))
+  const found = named.refer(jsonSchemaOf(schema), `${name}Result`)
+  const content = Object.fromEntries(contentTypes.map((type) => [type, { schema: found }]))
   return { description, content }
 }
 
@@ -96,22 +105,26 @@ function parametersIn(place: "path" | "query" | "header", each: Route): JsonSche
   const schema = place === "path" ? each.params : each.query
   const entries = place === "header" ? (each.headers ?? {}) : schema === undefined ? {} : entriesOf(schema)
   return Object.entries(entries).map(([name, entry]) => {
-    const { description, ...rest } = jsonSchemaOf(entry)
+    const { description, anyOf, ...rest } = jsonSchemaOf(entry)
     return {
       name,
       in: place,
       required: place === "path" || (place === "query" && !isOptionalEntry(entry)),
       ...(description !== undefined && { description }),
-      schema: rest,
+      // Generated clients cannot write a union into a URL.
+      schema: anyOf === undefined ? rest : textOfAny(anyOf as JsonSchema[]),
     }
   })
 }
+
+/** A text that is one of these words or whole numbers. */
+const textOfAny = (forms: readonly JsonSchema[]): JsonSchema => ({
+  type: "string",
+  pattern: `^(${forms.flatMap((form) => (form.enum as string[] | undefined) ?? "-?[0-9]+").join("|")})$`,
+  [alsoAccepted]: forms,
+})
 
 const isOptionalEntry = (entry: Parameters<typeof isOptional>[0]): boolean => {
   const first = (entry as unknown as { pipe?: readonly (typeof entry)[] }).pipe?.[0]
   return isOptional(first ?? entry)
 }
-
-/** `post_topics_topic_messages` */
-export const operationId = ({ method, path }: Pick<Route, "method" | "path">): string =>
-  `${method.toLowerCase()}${path.replace(/[{}]/g, "").replace(/[^A-Za-z0-9]+/g, "_")}`

@@ -48,21 +48,27 @@ export interface ProblemBody {
 const integer = v.pipe(v.number(), v.integer())
 
 /** `ProblemBody` in the OpenAPI document. */
-export const problemSchema = v.strictObject({
-  type: v.string(),
-  title: v.string(),
-  status: integer,
-  detail: v.string(),
-  field: v.optional(v.string()),
-  remedy: v.optional(v.string()),
-  stored: v.pipe(
-    v.optional(v.picklist(storedValues)),
-    v.description(
-      "For requests that store records: whether they are in the topic. Only after `no` is sending them again safe without an Idempotency-Key.",
+export const problemSchema = v.pipe(
+  v.strictObject({
+    type: v.string(),
+    title: v.string(),
+    status: integer,
+    detail: v.string(),
+    field: v.optional(v.string()),
+    remedy: v.optional(v.string()),
+    stored: v.pipe(
+      v.optional(v.picklist(storedValues)),
+      v.description(
+        "For requests that store records: whether they are in the topic. Only after `no` is sending them again safe without an Idempotency-Key.",
+      ),
     ),
-  ),
-  kafka_error: v.strictObject({ code: integer, name: v.string(), retriable: v.boolean() }),
-})
+    kafka_error: v.pipe(
+      v.strictObject({ code: integer, name: v.string(), retriable: v.boolean() }),
+      v.title("KafkaError"),
+    ),
+  }),
+  v.title("Problem"),
+)
 
 /** Values of the header WWW-Authenticate. */
 export const challenges = { Basic: 'Basic realm="ottla", charset="UTF-8"', Bearer: 'Bearer realm="ottla"' } as const

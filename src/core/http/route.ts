@@ -36,6 +36,8 @@ export interface Call<P, Q, B> {
 }
 
 interface Declaration<P, Q, B> {
+  /** The name of the method in generated clients, such as `publishBatch`. */
+  readonly name: string
   readonly method: "GET" | "POST" | "DELETE"
   /** `/topics/{topic}`; also served with the prefix `/v1`. */
   readonly path: string
@@ -74,6 +76,7 @@ interface Declaration<P, Q, B> {
 }
 
 export interface Route {
+  readonly name: string
   readonly method: "GET" | "POST" | "DELETE"
   readonly path: string
   readonly tag: string

@@ -24,37 +24,49 @@ const adminTimeoutMs = 15_000
 
 const integer = v.pipe(v.number(), v.integer())
 const params = v.strictObject({ topic: topicNameSchema })
-const topicSchema = v.strictObject({
-  topic: v.string(),
-  partitions: integer,
-  replication_factor: integer,
-  internal: v.boolean(),
-})
-const describedSchema = v.strictObject({
-  topic: v.string(),
-  topic_id: v.string(),
-  internal: v.boolean(),
-  partitions: v.array(
-    v.strictObject({
-      partition: integer,
-      leader: v.pipe(integer, v.description("-1: no leader")),
-      leader_epoch: integer,
-      replicas: v.array(integer),
-      isr: v.array(integer),
-      earliest_offset: v.nullable(integer),
-      latest_offset: v.nullable(integer),
-    }),
-  ),
-})
-const groupSchema = v.strictObject({ group: v.string(), type: v.string(), protocol: v.string(), state: v.string() })
-const lagSchema = v.array(
+const topicSchema = v.pipe(
   v.strictObject({
     topic: v.string(),
-    partition: integer,
-    committed_offset: v.pipe(integer, v.description("-1: nothing is committed")),
-    end_offset: integer,
-    lag: integer,
+    partitions: integer,
+    replication_factor: integer,
+    internal: v.boolean(),
   }),
+  v.title("Topic"),
+)
+const describedSchema = v.pipe(
+  v.strictObject({
+    topic: v.string(),
+    topic_id: v.string(),
+    internal: v.boolean(),
+    partitions: v.array(
+      v.strictObject({
+        partition: integer,
+        leader: v.pipe(integer, v.description("-1: no leader")),
+        leader_epoch: integer,
+        replicas: v.array(integer),
+        isr: v.array(integer),
+        earliest_offset: v.nullable(integer),
+        latest_offset: v.nullable(integer),
+      }),
+    ),
+  }),
+  v.title("TopicDescription"),
+)
+const groupSchema = v.pipe(
+  v.strictObject({ group: v.string(), type: v.string(), protocol: v.string(), state: v.string() }),
+  v.title("Group"),
+)
+const lagSchema = v.array(
+  v.pipe(
+    v.strictObject({
+      topic: v.string(),
+      partition: integer,
+      committed_offset: v.pipe(integer, v.description("-1: nothing is committed")),
+      end_offset: integer,
+      lag: integer,
+    }),
+    v.title("PartitionLag"),
+  ),
 )
 
 const internalTopic = (topic: string): Problem =>
@@ -74,6 +86,7 @@ export function adminRoutes(services: Services): Route[] {
 
   function clusterRoute(): Route {
     return route({
+      name: "describeCluster",
       method: "GET",
       path: "/cluster",
       tag: "Administrate",
@@ -106,6 +119,7 @@ export function adminRoutes(services: Services): Route[] {
 function topicRoutes({ lookup, audit }: Services): Route[] {
   return [
     route({
+      name: "listTopics",
       method: "GET",
       path: "/topics",
       tag: "Administrate",
@@ -132,6 +146,7 @@ function topicRoutes({ lookup, audit }: Services): Route[] {
       },
     }),
     route({
+      name: "createTopic",
       method: "POST",
       path: "/topics",
       tag: "Administrate",
@@ -188,6 +203,7 @@ function topicRoutes({ lookup, audit }: Services): Route[] {
       },
     }),
     route({
+      name: "describeTopic",
       method: "GET",
       path: "/topics/{topic}",
       tag: "Administrate",
@@ -228,6 +244,7 @@ function topicRoutes({ lookup, audit }: Services): Route[] {
       },
     }),
     route({
+      name: "deleteTopic",
       method: "DELETE",
       path: "/topics/{topic}",
       tag: "Administrate",
@@ -265,6 +282,7 @@ function clusterGroupRoutes(services: Services): Route[] {
   const groupParams = v.strictObject({ group: groupNameSchema })
   return [
     route({
+      name: "listGroups",
       method: "GET",
       path: "/groups",
       tag: "Administrate",
@@ -281,6 +299,7 @@ function clusterGroupRoutes(services: Services): Route[] {
       },
     }),
     route({
+      name: "describeGroup",
       method: "GET",
       path: "/groups/{group}",
       tag: "Administrate",
@@ -311,6 +330,7 @@ function clusterGroupRoutes(services: Services): Route[] {
       },
     }),
     route({
+      name: "readGroupLag",
       method: "GET",
       path: "/groups/{group}/lag",
       tag: "Administrate",
@@ -330,6 +350,7 @@ function clusterGroupRoutes(services: Services): Route[] {
       },
     }),
     route({
+      name: "deleteGroup",
       method: "DELETE",
       path: "/groups/{group}",
       tag: "Administrate",

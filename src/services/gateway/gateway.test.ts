@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { createHash } from "node:crypto"
 import { test } from "node:test"
+import { expanded } from "../../core/http/named-schemas.js"
 import { type GatewayWorld, inGatewayWorld } from "./fixtures/gateway-world.js"
 
 interface Document {
@@ -25,7 +26,8 @@ interface Schema {
   readonly additionalProperties?: boolean | Schema
 }
 
-const documentOf = async (g: GatewayWorld) => (await g.get("/openapi.json")).json as unknown as Document
+const documentOf = async (g: GatewayWorld) =>
+  expanded(JSON.parse((await g.get("/openapi.json")).text)) as unknown as Document
 
 test("the OpenAPI document has every route and no other", () =>
   inGatewayWorld(async (g) => {

@@ -61,17 +61,23 @@ const idOrVersion = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(pa
 const schemaChoice = (json: string, subject: string) =>
   v.pipe(
     v.optional(
-      v.union(
-        [
-          v.boolean(),
-          strictObject({
-            subject: v.optional(v.string()),
-            version: v.optional(idOrVersion),
-            id: v.optional(idOrVersion),
-            messageName: v.optional(v.string()),
-          }),
-        ],
-        "write true, or an object with subject, version, id or messageName",
+      v.pipe(
+        v.union(
+          [
+            v.boolean(),
+            v.pipe(
+              strictObject({
+                subject: v.optional(v.string()),
+                version: v.optional(idOrVersion),
+                id: v.optional(idOrVersion),
+                messageName: v.optional(v.string()),
+              }),
+              v.title("SchemaVersion"),
+            ),
+          ],
+          "write true, or an object with subject, version, id or messageName",
+        ),
+        v.title("SchemaChoice"),
       ),
     ),
     v.description(
@@ -84,6 +90,7 @@ export const delaySchema = v.pipe(
   v.optional(
     v.pipe(
       v.union([v.number(), v.pipe(v.string(), v.maxLength(100))], delayForm),
+      v.title("Delay"),
       v.check((delay) => problemOfDelay({ topic: "", value: null, delay }) === undefined, delayForm),
     ),
   ),
@@ -94,6 +101,7 @@ const notBeforeSchema = v.pipe(
   v.optional(
     v.pipe(
       v.union([v.number(), v.string()], notBeforeForm),
+      v.title("NotBefore"),
       v.check((time) => (parseNotBefore(String(time)) ?? -1) >= 0, notBeforeForm),
     ),
   ),
@@ -134,6 +142,7 @@ const recordEntries = {
 /** A record to store. */
 export const recordSchema = v.pipe(
   strictObject(recordEntries),
+  v.title("Message"),
   v.description(
     "A record. `key` is text (or keyBase64, keyJson), and `value` is base64 (or valueText, valueJson). Write one form of each at most. A record without a value, or with null, is a tombstone. `timestamp` is in milliseconds since 1970.",
   ),
@@ -150,6 +159,7 @@ export const recordInBatchSchema = v.pipe(
     id: v.optional(v.pipe(v.string(), v.maxLength(idLengthMax))),
     topic: v.optional(topicNameSchema),
   }),
+  v.title("BatchMessage"),
   v.description(
     "A record as in POST /topics/{topic}/messages. `id` is returned with its result. With `atomic`, `topic` can name another topic than the path.",
   ),
@@ -350,15 +360,20 @@ export type Decoded =
   | { readonly json: string; readonly error?: undefined }
   | { readonly json?: undefined; readonly error: string }
 
-export const outputHeaderSchema = v.strictObject({
-  name: v.string(),
-  value: v.optional(v.nullable(v.string())),
-  valueBase64: v.optional(v.string()),
-})
+/** The limit gives it the same type in generated clients as the partition of a request. */
+export const outputPartitionSchema = v.pipe(v.number(), v.integer(), v.maxValue(partitionMax))
+export const outputHeaderSchema = v.pipe(
+  v.strictObject({
+    name: v.string(),
+    value: v.optional(v.nullable(v.string())),
+    valueBase64: v.optional(v.string()),
+  }),
+  v.title("StoredHeader"),
+)
 export const outputRecordSchema = v.pipe(
   v.strictObject({
     topic: v.string(),
-    partition: v.pipe(v.number(), v.integer()),
+    partition: outputPartitionSchema,
     offset: v.pipe(v.number(), v.integer()),
     timestamp: v.pipe(v.number(), v.integer()),
     key: v.optional(v.nullable(v.string())),
@@ -371,6 +386,7 @@ export const outputRecordSchema = v.pipe(
     valueError: v.optional(v.string()),
     headers: v.array(outputHeaderSchema),
   }),
+  v.title("StoredMessage"),
   v.description(
     "A stored record. `key` and the `value` of a header are text if the bytes are UTF-8. Otherwise `keyBase64` and `valueBase64` contain the bytes. Both are null if there is none. `value` is base64, or null for a tombstone. With value=text or value=json it becomes `valueText` or `valueJson` if the bytes are UTF-8 or JSON. With value=schema and key=schema, `valueJson` and `keyJson` are decoded with the schema that the record names; if that fails, `valueError` or `keyError` has the reason.",
   ),

@@ -18,6 +18,7 @@ const checksSchema = v.strictObject({
 export function probeRoutes({ probes, hasSecurity, lookup }: Services): Route[] {
   return [
     route({
+      name: "checkHealth",
       method: "GET",
       path: "/healthz",
       isOpen: true,
@@ -27,6 +28,7 @@ export function probeRoutes({ probes, hasSecurity, lookup }: Services): Route[] 
       handle: () => jsonAnswer({ status: "alive" }),
     }),
     route({
+      name: "checkReadiness",
       method: "GET",
       path: "/readyz",
       isOpen: true,
@@ -42,6 +44,7 @@ export function probeRoutes({ probes, hasSecurity, lookup }: Services): Route[] 
       },
     }),
     route({
+      name: "readMetrics",
       method: "GET",
       path: "/metrics",
       tag: "Operate",

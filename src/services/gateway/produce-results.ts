@@ -2,17 +2,21 @@ import * as v from "valibot"
 import type { RecordMetadata } from "../../client/producer/producer.js"
 import { problemSchema } from "../../core/http/problem.js"
 import { storingProblem } from "../../client/http-problems.js"
+import { outputPartitionSchema } from "./payload.js"
 
 const integer = v.pipe(v.number(), v.integer())
-export const resultSchema = v.strictObject({
-  index: integer,
-  id: v.optional(v.string()),
-  status: integer,
-  partition: v.optional(integer),
-  offset: v.optional(integer),
-  timestamp: v.optional(integer),
-  error: v.optional(problemSchema),
-})
+export const resultSchema = v.pipe(
+  v.strictObject({
+    index: integer,
+    id: v.optional(v.string()),
+    status: integer,
+    partition: v.optional(outputPartitionSchema),
+    offset: v.optional(integer),
+    timestamp: v.optional(integer),
+    error: v.optional(problemSchema),
+  }),
+  v.title("MessageResult"),
+)
 
 export type Place = Pick<RecordMetadata, "partition" | "timestamp"> & { readonly offset: number | bigint }
 

@@ -22,6 +22,7 @@ import { type LineStore, storeLines } from "./produce-lines.js"
 import {
   isSurelyRecord,
   isSurelyRecordInBatch,
+  outputPartitionSchema,
   readBatch,
   readRecord,
   type RecordInput,
@@ -54,7 +55,7 @@ const integer = v.pipe(v.number(), v.integer())
 
 export const storedSchema = v.strictObject({
   topic: v.string(),
-  partition: integer,
+  partition: outputPartitionSchema,
   offset: v.pipe(
     integer,
     v.description("-1: stored by an earlier attempt whose response was lost; the offset is unknown"),
@@ -92,14 +93,20 @@ function isSurelyBatch(value: unknown): value is BatchInput {
 }
 const batchAnswerSchema = v.strictObject({
   topic: v.string(),
-  offsets: v.pipe(v.array(integer), v.description("One for each message, in their order")),
-  partitions: v.pipe(v.array(integer), v.description("One for each message, in their order")),
+  offsets: v.pipe(v.optional(v.array(integer)), v.description("With status 200: one for each message, in their order")),
+  partitions: v.pipe(
+    v.optional(v.array(outputPartitionSchema)),
+    v.description("With status 200: one for each message, in their order"),
+  ),
   topics: v.pipe(
     v.optional(v.array(v.string())),
     v.description("One for each message, in their order, if a message names its topic"),
   ),
+  results: v.pipe(
+    v.optional(v.array(resultSchema)),
+    v.description("With status 207: one for each message, in their order. Those with `error` have failed."),
+  ),
 })
-const mixedSchema = v.strictObject({ topic: v.string(), results: v.array(resultSchema) })
 
 const problems = {
   400: "the body is not a valid record, or does not match its schema: `field` names the place",
@@ -330,6 +337,7 @@ export function produceRoutes(services: Services): Route[] {
 
   return [
     route({
+      name: "publish",
       method: "POST",
       path: "/topics/{topic}/messages",
       isStoring: true,
@@ -365,6 +373,7 @@ export function produceRoutes(services: Services): Route[] {
         ),
     }),
     route({
+      name: "publishBatch",
       method: "POST",
       path: "/topics/{topic}/messages/batch",
       isStoring: true,
@@ -378,7 +387,7 @@ export function produceRoutes(services: Services): Route[] {
       headers,
       answers: {
         200: { description: "All records are stored.", schema: batchAnswerSchema },
-        207: { description: "Some records are stored; `status` shows which.", schema: mixedSchema },
+        207: { description: "Some records have failed; `results` shows which.", schema: batchAnswerSchema },
       },
       problems,
       read: readBatch,

@@ -60,12 +60,15 @@ const receiveSchema = strictObject({
   ),
 })
 const lockedUntilSchema = described(integer, "The end of the lock, in milliseconds since 1970")
-const receivedSchema = v.strictObject({
-  receipt: v.string(),
-  attempt: described(integer, "1 for the first delivery of the record"),
-  locked_until: lockedUntilSchema,
-  ...outputRecordSchema.entries,
-})
+const receivedSchema = v.pipe(
+  v.strictObject({
+    receipt: v.string(),
+    attempt: described(integer, "1 for the first delivery of the record"),
+    locked_until: lockedUntilSchema,
+    ...outputRecordSchema.entries,
+  }),
+  v.title("ReceivedMessage"),
+)
 
 const receiptSchema = v.pipe(v.string("write the receipt of a record as text"), v.maxLength(receiptLengthMax))
 const receiptEntries = {
@@ -91,13 +94,20 @@ const resultSchema = v.strictObject({
   locked_until: v.optional(lockedUntilSchema),
   error: v.optional(problemSchema),
 })
-const resultsSchema = v.strictObject({ results: v.array(resultSchema) })
+const resultsSchema = v.pipe(
+  v.strictObject({
+    ...v.partial(resultSchema).entries,
+    results: v.optional(v.array(v.pipe(resultSchema, v.title("ReceiptResult")))),
+  }),
+  v.title("ReceiptsResult"),
+  v.description("`results` if the request has `receipts`, and otherwise the fields of one result"),
+)
 const forReceipts = {
   method: "POST",
   tag,
   params,
   answers: {
-    200: { description: "It is done for all receipts.", schema: v.union([resultSchema, resultsSchema]) },
+    200: { description: "It is done for all receipts.", schema: resultsSchema },
     207: { description: "It has failed for some or all of `receipts`; `status` shows which.", schema: resultsSchema },
   },
   problems: {
@@ -111,6 +121,7 @@ export function queueRoutes(services: Services): Route[] {
   const { lookup, queues } = services
   return [
     route({
+      name: "receive",
       method: "POST",
       path: "/queues/{group}/receive",
       tag,
@@ -177,6 +188,7 @@ export function queueRoutes(services: Services): Route[] {
       },
     }),
     route({
+      name: "acknowledge",
       ...forReceipts,
       path: "/queues/{group}/acknowledge",
       summary: "Finish records",
@@ -185,6 +197,7 @@ export function queueRoutes(services: Services): Route[] {
       handle: ({ params: { group }, body }) => answerFor(body, (receipt) => queues.accept(group, receipt)),
     }),
     route({
+      name: "release",
       ...forReceipts,
       path: "/queues/{group}/release",
       summary: "Give records back for another attempt",
@@ -199,6 +212,7 @@ export function queueRoutes(services: Services): Route[] {
       },
     }),
     route({
+      name: "extend",
       ...forReceipts,
       path: "/queues/{group}/extend",
       summary: "Extend the locks of records",
@@ -207,6 +221,7 @@ export function queueRoutes(services: Services): Route[] {
       handle: ({ params: { group }, body }) => answerFor(body, (receipt) => queues.extend(group, receipt)),
     }),
     route({
+      name: "reject",
       ...forReceipts,
       path: "/queues/{group}/reject",
       summary: "Set records aside",

@@ -82,6 +82,7 @@ export function readRoutes(services: Services): Route[] {
   const feeds = new StreamFeeds(services)
   return [
     route({
+      name: "readRecords",
       method: "GET",
       path: "/topics/{topic}/partitions/{partition}/records",
       tag: "Read",
@@ -139,6 +140,7 @@ export function readRoutes(services: Services): Route[] {
       },
     }),
     route({
+      name: "streamRecords",
       method: "GET",
       path: "/topics/{topic}/stream",
       isAnswerTaken: true,

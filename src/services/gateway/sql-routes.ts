@@ -1,5 +1,6 @@
 /** Declares the route that runs SQL and streams its results. */
 import * as v from "valibot"
+import { typeName } from "../../core/http/named-schemas.js"
 import { badField, Problem } from "../../core/http/problem.js"
 import { problemOf } from "../../client/http-problems.js"
 import { type Route, route } from "../../core/http/route.js"
@@ -10,25 +11,34 @@ import type { SqlRuns } from "./sql-runs.js"
 const ndjson = "application/x-ndjson"
 const heartbeatIntervalMs = 15_000
 
-const settingsSchema = v.strictObject(
-  Object.fromEntries(Object.entries(properties).map(([name, values]) => [name, v.optional(v.picklist(values))])),
+const settingsSchema = v.pipe(
+  v.strictObject(
+    Object.fromEntries(Object.entries(properties).map(([name, values]) => [name, v.optional(v.picklist(values))])),
+  ),
+  v.title("SqlSettings"),
 )
 
-const event = (type: string, entries: v.ObjectEntries = {}) => v.strictObject({ type: v.picklist([type]), ...entries })
-const eventSchema = v.union([
-  event("columns", { columns: v.array(v.strictObject({ name: v.string(), type: v.string() })) }),
-  event("rows", { rows: v.array(v.strictObject({ values: v.record(v.string(), v.unknown()), deleted: v.boolean() })) }),
-  event("end"),
-  event("note", { message: v.string() }),
-  event("settings", { settings: settingsSchema }),
-  event("done", { skipped: v.number() }),
-  event("error", {
-    code: v.string(),
-    message: v.string(),
-    line: v.optional(v.number()),
-    column: v.optional(v.number()),
-  }),
-])
+const event = (type: string, entries: v.ObjectEntries = {}) =>
+  v.pipe(v.strictObject({ type: v.picklist([type]), ...entries }), v.title(`Sql${typeName(type)}Event`))
+const eventSchema = v.pipe(
+  v.union([
+    event("columns", { columns: v.array(v.strictObject({ name: v.string(), type: v.string() })) }),
+    event("rows", {
+      rows: v.array(v.strictObject({ values: v.record(v.string(), v.unknown()), deleted: v.boolean() })),
+    }),
+    event("end"),
+    event("note", { message: v.string() }),
+    event("settings", { settings: settingsSchema }),
+    event("done", { skipped: v.number() }),
+    event("error", {
+      code: v.string(),
+      message: v.string(),
+      line: v.optional(v.number()),
+      column: v.optional(v.number()),
+    }),
+  ]),
+  v.title("SqlEvent"),
+)
 
 const invalidSql = (code: string, detail: string): Problem =>
   new Problem({
@@ -42,6 +52,7 @@ const invalidSql = (code: string, detail: string): Problem =>
 
 export const sqlRoutes = (runs: SqlRuns): Route[] => [
   route({
+    name: "runSql",
     method: "POST",
     path: "/sql",
     tag: "SQL",

@@ -42,6 +42,7 @@ const pageSchema = v.object({
 
 export const peerRoute = (plan: Plan, router: Router): Route =>
   route({
+    name: "readOwnPartitions",
     method: "POST",
     path,
     tag: "Internal",

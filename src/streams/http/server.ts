@@ -49,26 +49,29 @@ function processRoutes(app: StreamsCore): Route[] {
   const description = describe(app.plan)
   const shared = { method: "GET", tag: "Application" } as const
   const plain = (about: string) => ({ 200: { description: about, schema: v.string(), contentTypes: ["text/plain"] } })
-  const probe = (path: string, summary: string, isOk: () => boolean) =>
+  const probe = (name: string, path: string, summary: string, isOk: () => boolean) =>
     route({
+      name,
       ...{ ...shared, path, summary, isOpen: true },
       answers: { 200: { description: "Yes, with the state" }, 503: { description: "No, with the state" } },
       handle: () => jsonAnswer({ state: app.state }, isOk() ? 200 : 503),
     })
   return [
     route({
+      name: "describeTopology",
       ...{ ...shared, path: "/topology", summary: "Describe the operators, stores and topics" },
       query: v.strictObject({ format: v.optional(v.picklist(["text", "mermaid"])) }),
       answers: plain("The description"),
       handle: ({ query }) => text(description[query.format ?? "text"]),
     }),
     route({
+      name: "readMetrics",
       ...{ ...shared, path: "/metrics", summary: "Read the metrics of this process" },
       answers: plain("The text format of Prometheus"),
       handle: () => text(app.metricsText(), "version=0.0.4; "),
     }),
-    probe("/healthz", "Ask whether this process works", () => app.error === undefined),
-    probe("/readyz", "Ask whether all tasks of this process run", () => app.state === "running"),
+    probe("checkHealth", "/healthz", "Ask whether this process works", () => app.error === undefined),
+    probe("checkReadiness", "/readyz", "Ask whether all tasks of this process run", () => app.state === "running"),
   ]
 }
 

@@ -159,11 +159,13 @@ export function storeRoutes(plan: Plan, router: Router): Route[] {
   })
   return [
     route({
+      name: "listStores",
       ...{ method: "GET", path: "/stores", tag: "Stores", summary: "List the stores" },
       answers: { 200: { description: "Name, kind, default of keyFormat and paths of each store" } },
       handle: () => jsonAnswer({ stores }),
     }),
     route({
+      name: "readEntry",
       ...{ ...shared, path: "/stores/{store}/entry", summary: "Read the entry of a key" },
       query: v.strictObject({
         key: v.string(),
@@ -185,6 +187,7 @@ export function storeRoutes(plan: Plan, router: Router): Route[] {
         }),
     }),
     route({
+      name: "readRange",
       ...{ ...shared, path: "/stores/{store}/range", summary: "Read entries in the order of the bytes of their keys" },
       query: v.strictObject({
         from: described(v.string(), "The lowest key."),
@@ -202,6 +205,7 @@ export function storeRoutes(plan: Plan, router: Router): Route[] {
         })),
     }),
     route({
+      name: "readWindows",
       ...{ ...shared, path: "/stores/{store}/windows", summary: "Read windows or sessions, oldest first" },
       query: v.strictObject({
         key: described(v.string(), "Default: all keys."),
