@@ -252,6 +252,7 @@ export function groupRoutes(services: Services): Route[] {
 
   return [
     route({
+      name: "subscribe",
       method: "POST",
       path: "/consumers/{group}/subscribe",
       tag: "Consume",
@@ -307,6 +308,7 @@ export function groupRoutes(services: Services): Route[] {
       },
     }),
     route({
+      name: "poll",
       method: "GET",
       path: "/consumers/{group}/poll",
       isAnswerTaken: true,
@@ -364,6 +366,7 @@ export function groupRoutes(services: Services): Route[] {
         }),
     }),
     route({
+      name: "commitOffsets",
       method: "POST",
       path: "/consumers/{group}/offsets",
       tag: "Consume",
@@ -394,6 +397,7 @@ export function groupRoutes(services: Services): Route[] {
         }),
     }),
     route({
+      name: "seek",
       method: "POST",
       path: "/consumers/{group}/seek",
       tag: "Consume",
@@ -440,6 +444,7 @@ export function groupRoutes(services: Services): Route[] {
       },
     }),
     route({
+      name: "describeConsumer",
       method: "GET",
       path: "/consumers/{group}/{consumerId}",
       tag: "Consume",
@@ -475,6 +480,7 @@ export function groupRoutes(services: Services): Route[] {
         }),
     }),
     route({
+      name: "deleteConsumer",
       method: "DELETE",
       path: "/consumers/{group}/{consumerId}",
       tag: "Consume",
