@@ -2,9 +2,11 @@
  * Runs one load on an HTTP API, in its own process. `load-worker.js requests PORT PATH RECORDS RECORD_BYTES CONNECTIONS
  * SECONDS` sends records with POST requests. `load-worker.js readers PORT TOPIC READERS RECORDS` opens event streams,
  * and measures until each has got all records. `load-worker.js get PORT PATH CONNECTIONS SECONDS` repeats a GET.
+ * `load-worker.js batches PORT TOPIC BATCH_RECORDS CONNECTIONS RECORDS` publishes keyed records of 1 KB with a header,
+ * and `load-worker.js polls PORT TOPIC BATCH_RECORDS RECORDS` reads them in a new group.
  *
- * Uses raw sockets and prepared requests, with one request in flight on each connection, so that the result shows the
- * server and not the client. Prints one line of JSON.
+ * Except for polls, it uses raw sockets and prepared requests, with one request in flight on each connection, so that
+ * the result shows the server and not the client. Prints one line of JSON.
  */
 import { once } from "node:events"
 import { connect, type Socket } from "node:net"
@@ -78,6 +80,38 @@ async function requests(port: number, request: Buffer, connections: number, seco
     ),
   )
   return { answered, seconds: (performance.now() - began) / 1000 }
+}
+
+async function batches(port: number, topic: string, batchRecords: number, connections: number, records: number) {
+  const messages = Array.from({ length: batchRecords }, (_, index) => ({
+    key: `user_${index}`,
+    value: Buffer.from(JSON.stringify(Array.from({ length: 52 }, Math.random))).toString("base64"),
+    headers: { trace_id: "abc" },
+  }))
+  const request = requestOf("POST", `/topics/${topic}/messages/batch`, JSON.stringify({ messages }))
+  const began = performance.now()
+  let answered = 0
+  const goesOn = (): boolean => (answered += batchRecords) < records
+  await Promise.all(Array.from({ length: connections }, () => lane(port, request, goesOn)))
+  return { answered, seconds: (performance.now() - began) / 1000 }
+}
+
+async function polls(port: number, topic: string, batchRecords: number, records: number) {
+  const ask = async (method: string, path: string, body: string | null = null) => {
+    const url = `http://${host}:${port}/consumers/load-${process.pid}/${path}`
+    const response = await fetch(url, { method, body, headers: { "content-type": "application/json" } })
+    return response.ok ? response.text() : fail(`refused: ${await response.text()}`)
+  }
+  const { consumer_id: id } = JSON.parse(await ask("POST", "subscribe", JSON.stringify({ topics: [topic] })))
+  const began = performance.now()
+  let answered = 0
+  while (answered < records) {
+    if (performance.now() - began > readersWaitMsMax) fail(`polls have returned ${answered} of ${records} records`)
+    answered += JSON.parse(await ask("GET", `poll?max_records=${batchRecords}&timeout_ms=1000`)).messages.length
+  }
+  const seconds = (performance.now() - began) / 1000
+  await ask("DELETE", id)
+  return { answered, seconds }
 }
 
 interface Deferred {
@@ -157,10 +191,13 @@ async function readers(port: number, topic: string, count: number, records: numb
 
 const [load, port, place, ...numbers] = process.argv.slice(2) as [string, string, string, ...string[]]
 const [a, b, c, d] = numbers.map(Number) as [number, number, number, number]
-const result = await (load === "readers"
-  ? readers(Number(port), place, a, b)
-  : load === "get"
-    ? requests(Number(port), requestOf("GET", place, ""), a, b)
-    : requests(Number(port), requestOf("POST", place, recordsBody(a, b)), c, d))
+const loads: Readonly<Record<string, () => Promise<object>>> = {
+  readers: () => readers(Number(port), place, a, b),
+  batches: () => batches(Number(port), place, a, b, c),
+  polls: () => polls(Number(port), place, a, b),
+  get: () => requests(Number(port), requestOf("GET", place, ""), a, b),
+  requests: () => requests(Number(port), requestOf("POST", place, recordsBody(a, b)), c, d),
+}
+const result = await loads[load]!()
 process.stdout.write(`${JSON.stringify({ ...result, cpuSeconds: process.cpuUsage().user / 1e6 })}\n`)
 process.exit(0)

@@ -1,159 +1,166 @@
 /**
- * `npm run bench -- http`: measures the requests and event streams that the HTTP API of one broker can serve.
+ * `npm run bench -- http`: measures the requests, polls and event streams that the HTTP API of one broker can serve.
  *
- * Each request load runs once as a warm-up and is then measured several times. The event streams run only once, without
- * a warm-up. Writes the section in bench/RESULTS.md. The client is `load-worker.ts`, in its own process.
+ * Each load has a warm-up and is then measured several times. `--beside DIR` runs the build of another checkout in turn
+ * with this one. `--only TEXT` selects loads by their title. A complete run writes the section in bench/RESULTS.md,
+ * except with `--no-write`. The client is `load-worker.ts`, in its own process.
  */
-import { mkdirSync, rmSync } from "node:fs"
-import { join } from "node:path"
+import { mkdirSync, readFileSync, rmSync } from "node:fs"
+import { join, resolve } from "node:path"
 import { fileURLToPath } from "node:url"
 import { machineLine } from "../../verify/harness/machine.js"
 import { writeSection } from "../../verify/harness/page.js"
 import { Processes } from "../processes.js"
 import { median } from "../../verify/harness/statistics.js"
-import { host, ottla, withCpu } from "../systems.js"
+import { ottla, type OttlaServer, withCpu } from "../systems.js"
 
-const recordBytes = 100
-const batchRecords = 1_000
-const readers = 1_000
-const readerRecords = 100
-
-interface Load {
-  readonly title: string
-  readonly unit: string
-  /** Number of records in a request; undefined for event streams. */
-  readonly records?: number
-  readonly connections: number
-}
-
-const loads: readonly Load[] = [
-  ...[256, 64].map((connections) => ({
-    title: `one record of ${recordBytes} B a request`,
-    unit: "requests/s",
-    records: 1,
-    connections,
-  })),
-  ...[64, 256].map((connections) => ({
-    title: `${batchRecords.toLocaleString("en")} records of ${recordBytes} B a request`,
-    unit: "records/s",
-    records: batchRecords,
-    connections,
-  })),
-  { title: `event streams that all get ${readerRecords} records`, unit: "events/s", connections: readers },
-]
-
-interface Result {
-  readonly answered: number
-  readonly seconds: number
-  readonly openSeconds?: number
-}
-
-interface Measured {
-  readonly rate: number
-  readonly seconds: number
-  readonly openSeconds: number
-  /** CPU time of the server for each response, in microseconds; undefined where the system does not report it. */
-  readonly cpuMicros: number | undefined
+const textOption = (name: string): string | undefined => {
+  const at = process.argv.indexOf(`--${name}`)
+  return at < 0 ? undefined : (process.argv[at + 1] ?? "")
 }
 
 const option = (name: string, otherwise: number): number => {
-  const at = process.argv.indexOf(`--${name}`)
-  const value = at < 0 ? otherwise : Number(process.argv[at + 1])
+  const value = Number(textOption(name) ?? otherwise)
   if (!(value > 0)) throw new Error(`--${name}: give a number above 0`)
   return value
 }
 
-/** `--only TEXT` runs only the loads with this text in their title. The table then contains only these loads. */
-const onlyAt = process.argv.indexOf("--only")
-const only = onlyAt < 0 ? "" : (process.argv[onlyAt + 1] ?? "")
+const [seconds, runs] = [option("seconds", 5), option("runs", 3)]
+const [only, beside] = [textOption("only") ?? "", textOption("beside")]
+const partitions = { load: 4, keyed: 10 }
+const keyedRecords = 200_000
 
-const say = (line: string) => process.stderr.write(`bench: ${line}\n`)
+interface Load {
+  readonly title: string
+  readonly connections: number
+  /** The arguments of the worker, without the port. */
+  readonly args: readonly [string, ...(string | number)[]]
+  /** The records in each answer that the worker counts. Default: 1. */
+  readonly records?: number
+  readonly warmUpRuns: number
+  /** It writes the records that this load reads. */
+  readonly after?: Load
+}
+
+const keyedBatches: Load = {
+  title: "batches of 500 keyed records of 1 KB",
+  connections: 8,
+  args: ["batches", "keyed", 500, 8, keyedRecords],
+  warmUpRuns: 4,
+}
+
+const loads: readonly Load[] = [
+  ...[256, 64].map(
+    (connections): Load => ({
+      title: "one record of 100 B a request",
+      connections,
+      args: ["requests", "/topics/load/messages", 1, 100, connections, seconds],
+      warmUpRuns: 1,
+    }),
+  ),
+  ...[64, 256].map(
+    (connections): Load => ({
+      title: "1,000 records of 100 B a request",
+      connections,
+      args: ["requests", "/topics/load/messages/batch", 1_000, 100, connections, seconds],
+      records: 1_000,
+      warmUpRuns: 1,
+    }),
+  ),
+  keyedBatches,
+  {
+    title: "polls of up to 500 keyed records of 1 KB",
+    connections: 1,
+    args: ["polls", "keyed", 500, keyedRecords],
+    warmUpRuns: 4,
+    after: keyedBatches,
+  },
+  {
+    title: "event streams that all get 100 records",
+    connections: 1_000,
+    args: ["readers", "load", 1_000, 100],
+    warmUpRuns: 0,
+  },
+]
+
+interface Measured {
+  readonly rate: number
+  /** CPU time of the server for each record, in microseconds; NaN where the system does not report it. */
+  readonly cpuMicros: number
+}
+
 const root = process.cwd()
+const builds = beside === undefined ? [root] : [root, resolve(beside)]
 const work = join(root, "bench", ".work")
 const worker = fileURLToPath(new URL("./load-worker.js", import.meta.url))
+const processes = new Processes()
 
-const number = (value: number) => Math.round(value).toLocaleString("en")
+const number = (value: number): string => Math.round(value).toLocaleString("en")
+const versionOf = (build: string): string => JSON.parse(readFileSync(join(build, "package.json"), "utf8")).version
 
-async function measure(processes: Processes, seconds: number, runs: number): Promise<Map<Load, Measured[]>> {
+async function runOnce(server: OttlaServer, { args: [kind, ...rest], records = 1 }: Load): Promise<Measured> {
+  const args = [worker, kind, server.httpPort, ...rest].map(String)
+  const { result, cpu = Number.NaN } = await withCpu(server, () => processes.run(process.execPath, args))
+  const line = result.split("\n").find((each) => each.startsWith("{"))!
+  const { answered, seconds: took } = JSON.parse(line) as { answered: number; seconds: number }
+  return { rate: (answered * records) / took, cpuMicros: (cpu * 1e6) / (answered * records) }
+}
+
+async function rowOf(load: Load, servers: readonly OttlaServer[]): Promise<string[]> {
+  const measured = servers.map((): Measured[] => [])
+  if (load.after !== undefined) for (const server of servers) await runOnce(server, load.after)
+  for (let run = -load.warmUpRuns; run < runs; run++)
+    for (const [index, server] of servers.entries()) {
+      const each = await runOnce(server, load)
+      process.stderr.write(
+        `bench: ${load.title}, ${load.connections} connections, ${builds[index]}: ${number(each.rate)} records/s, ${each.cpuMicros.toFixed(1)} us of CPU each${run < 0 ? " (warming)" : ""}\n`,
+      )
+      if (run >= 0) measured[index]!.push(each)
+    }
+  const [own, other] = measured.map((all) => median(all.map(({ cpuMicros }) => cpuMicros))!)
+  const rate = median(measured[0]!.map((each) => each.rate))!
+  const compared = other === undefined ? [] : [other.toFixed(1), (own! / other).toFixed(2)]
+  return [load.title, number(load.connections), number(rate), own!.toFixed(1), ...compared]
+}
+
+async function measure(): Promise<string[][]> {
   const directory = join(work, "http-data")
   rmSync(directory, { recursive: true, force: true })
-  const server = await ottla(root, {}, process.env.BENCH_NODE_OPTIONS?.split(" ")).start(directory)
-  const { httpPort } = server
-  const found = new Map<Load, Measured[]>()
+  const servers: OttlaServer[] = []
   try {
-    const created = await fetch(`http://${host}:${httpPort}/topics`, {
-      method: "POST",
-      headers: { "content-type": "application/json" },
-      body: '{"topic":"load","partitions":4}',
-    })
-    if (created.status !== 201) throw new Error(`the topic cannot be made: ${await created.text()}`)
-    for (const load of loads.filter(({ title }) => title.includes(only))) {
-      const measured: Measured[] = []
-      for (let run = 0; run <= (load.records === undefined ? 0 : runs); run++) {
-        const path = load.records === 1 ? "/topics/load/messages" : "/topics/load/messages/batch"
-        const args =
-          load.records === undefined
-            ? ["readers", httpPort, "load", load.connections, readerRecords]
-            : ["requests", httpPort, path, load.records, recordBytes, load.connections, seconds]
-        const { result, cpu } = await withCpu(server, () =>
-          processes.run(process.execPath, [worker, ...args.map(String)]),
-        )
-        const {
-          answered,
-          seconds: took,
-          openSeconds = 0,
-        } = JSON.parse(result.split("\n").find((line) => line.startsWith("{"))!) as Result
-        const isWarming = load.records !== undefined && run === 0
-        const each = {
-          rate: (answered * (load.records ?? 1)) / took,
-          seconds: took,
-          openSeconds,
-          cpuMicros: cpu === undefined ? undefined : (cpu * 1e6) / answered,
-        }
-        say(
-          `${load.title}, ${load.connections} connections: ${number(each.rate)} ${load.unit}, ${each.cpuMicros?.toFixed(1)} us of CPU each${isWarming ? " (warming)" : ""}`,
-        )
-        if (!isWarming) measured.push(each)
+    for (const [index, build] of builds.entries()) {
+      const server = await ottla(build, {}, process.env.BENCH_NODE_OPTIONS?.split(" ")).start(
+        join(directory, `${index}`),
+      )
+      servers.push(server)
+      for (const [topic, count] of Object.entries(partitions)) {
+        const created = await fetch(`${server.url}/topics`, {
+          method: "POST",
+          headers: { "content-type": "application/json" },
+          body: JSON.stringify({ topic, partitions: count }),
+        })
+        if (created.status !== 201) throw new Error(`the topic cannot be made: ${await created.text()}`)
       }
-      found.set(load, measured)
     }
+    const rows: string[][] = []
+    for (const load of loads) if (load.title.includes(only)) rows.push(await rowOf(load, servers))
+    return rows
   } finally {
-    await server.stop()
+    await Promise.all(servers.map((server) => server.stop()))
     rmSync(directory, { recursive: true, force: true })
   }
-  return found
 }
 
-function table(found: ReadonlyMap<Load, readonly Measured[]>): string {
-  const lines = [
-    "| load | connections | rate | CPU of the server, us per request or event | seconds |",
-    "|---|---:|---:|---:|---:|",
-  ]
-  for (const [load, measured] of found) {
-    const of = (figure: "rate" | "seconds" | "openSeconds") => median(measured.map((each) => each[figure])) ?? 0
-    const cpu = median(measured.flatMap(({ cpuMicros }) => (cpuMicros === undefined ? [] : [cpuMicros])))
-    const seconds =
-      load.records === undefined
-        ? `${of("seconds").toFixed(1)}, after ${of("openSeconds").toFixed(1)} to open`
-        : of("seconds").toFixed(1)
-    lines.push(
-      `| ${load.title} | ${number(load.connections)} | ${number(of("rate"))} ${load.unit} | ${cpu?.toFixed(1) ?? "not told"} | ${seconds} |`,
-    )
-  }
-  return lines.join("\n")
-}
-
-const processes = new Processes()
-const [seconds, runs] = [option("seconds", 5), option("runs", 3)]
 mkdirSync(work, { recursive: true })
-const found = await measure(processes, seconds, runs)
-const text = `\`npm run bench -- http\` measures one broker with its HTTP API. The client is another process on the same machine and keeps its connections, with one request in progress on each. Bodies are JSON with base64 values, the topic has 4
-partitions, and all in-sync replicas acknowledge. Figures are medians of ${runs} runs of ${seconds} s, except for the event streams, which run once. CPU is that of the whole server.
+const titles = ["load", "connections", "records/s", "CPU of the server, us per record"]
+if (beside !== undefined) titles.push(`CPU of version ${versionOf(beside)}`, "ratio")
+const table = [titles, titles.map((_, index) => (index === 0 ? "---" : "---:")), ...(await measure())]
+const text = `\`npm run bench -- http\` measures one broker with its HTTP API. The client is another process on the same machine and keeps its connections, with one request in progress on each. Bodies are JSON with base64 values, and all in-sync replicas acknowledge. Figures are medians of ${runs} runs. A run with keyed records has ${number(keyedRecords)} of them in ${partitions.keyed} partitions. The other loads have ${partitions.load} partitions, and requests run for ${seconds} s. CPU is that of the whole server. For event streams it includes opening them, and a record counts once for each stream.
 
 ${machineLine(work)}, ${new Date().toISOString().slice(0, 10)}.
 
-${table(found)}
+${table.map((cells) => `| ${cells.join(" | ")} |`).join("\n")}
 `
-writeSection(root, "HTTP API", text)
+if (only === "" && !process.argv.includes("--no-write")) writeSection(root, "HTTP API", text)
 process.stdout.write(`\n${text}`)
 process.exit(0)
