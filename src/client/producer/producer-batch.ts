@@ -9,6 +9,7 @@ import { batchHeaderBytes, type CompressionType } from "../../core/protocol/batc
 import { compress } from "../../core/protocol/compression/compression.js"
 import { recordsOf, sealBatch, setHeader } from "../../core/protocol/record-batch.js"
 import { sequencePlus } from "../../core/protocol/sequences.js"
+import { Base64Value } from "./base64-value.js"
 
 export type Bytes = string | Uint8Array | null | undefined
 export type HeaderValue = string | Uint8Array | null
@@ -302,7 +303,8 @@ function putVarlong(memory: Buffer, at: number, value: number): number {
 function putData(memory: Buffer, at: number, data: Bytes, bytes: number): number {
   at = putVarint(memory, at, bytes)
   if (bytes <= 0) return at
-  if (typeof data !== "string") memory.set(data!, at)
+  if (data instanceof Base64Value) memory.write(data.text, at, bytes, "base64")
+  else if (typeof data !== "string") memory.set(data!, at)
   else if (bytes > shortTextLength || bytes !== data.length) memory.write(data, at, bytes, "utf8")
   else for (let index = 0; index < bytes; index++) memory[at + index] = data.charCodeAt(index)
   return at + bytes

@@ -4,6 +4,7 @@
  * Invariant: a record without a problem can be encoded.
  */
 import type { ConsumerRecord } from "../consumer/record.js"
+import { Base64Value } from "./base64-value.js"
 import { isDelayed, problemOfDelay } from "./delayed-records.js"
 import type { ProducerRecord } from "./producer.js"
 
@@ -14,7 +15,8 @@ export function problemOf(record: ProducerRecord, onIgnored?: (name: string) => 
   const { topic, key, value, headers, partition, timestamp } = record
   if (typeof topic !== "string" || topic === "") return "topic: the name of a topic is missing"
   if (key !== undefined && !isBytes(key)) return `key: ${nameOf(key)} is ${bytesAre}`
-  if (value !== undefined && !isBytes(value)) return `value: ${nameOf(value)} is ${bytesAre}`
+  if (value !== undefined && !isBytes(value) && !(value instanceof Base64Value))
+    return `value: ${nameOf(value)} is ${bytesAre}`
   if (partition !== undefined && !(Number.isInteger(partition) && partition >= 0))
     return `partition: ${String(partition)} is not a partition number. The first partition is 0`
   if (timestamp !== undefined && !(Number.isSafeInteger(timestamp) && timestamp >= 0))
@@ -101,7 +103,8 @@ function problemOfHeaders(headers: unknown): string | undefined {
 }
 
 function problemOfList(headers: readonly unknown[]): string | undefined {
-  for (const [index, header] of headers.entries()) {
+  for (let index = 0; index < headers.length; index++) {
+    const header = headers[index]
     if (typeof header !== "object" || header === null)
       return `headers: [${index}]: ${nameOf(header)} is not { key, value }`
     const { key, value } = header as { readonly key?: unknown; readonly value?: unknown }

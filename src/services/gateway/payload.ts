@@ -1,14 +1,14 @@
 /**
- * Converts keys, values and headers of records from and to JSON.
+ * Declares the JSON of records, and converts it for the producer. `record-text.ts` writes it.
  *
  * `key` and the `value` of a header are text, and the `value` of a record is base64. Other forms have their type in the
  * name: `valueText`, `valueJson`, `keyBase64`, `keyJson`, and `valueBase64` of a header. Returned bytes that are not
  * UTF-8 have a base64 form, so that nothing is lost.
  */
-import { Buffer, isUtf8 } from "node:buffer"
+import { Buffer } from "node:buffer"
 import * as v from "valibot"
 import { isValidTopicName, topicNamePattern } from "../../core/base/ids.js"
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import { base64Value } from "../../client/producer/base64-value.js"
 import { problemOfDelay } from "../../client/producer/delayed-records.js"
 import type { ProducerRecord } from "../../client/producer/producer.js"
 import type { Header } from "../../client/producer/producer-batch.js"
@@ -309,8 +309,8 @@ export function toProducerRecord(topic: string, input: RecordInput, at = ""): Pr
   return record
 }
 
-const bytesOf = (text: string | null | undefined): Buffer | null =>
-  text === null || text === undefined ? null : Buffer.from(text, "base64")
+const bytesOf = (text: string | null | undefined): Uint8Array | null =>
+  text === null || text === undefined ? null : base64Value(text)
 
 function chooseOne(
   at: string,
@@ -391,55 +391,6 @@ export const outputRecordSchema = v.pipe(
     "A stored record. `key` and the `value` of a header are text if the bytes are UTF-8. Otherwise `keyBase64` and `valueBase64` contain the bytes. Both are null if there is none. `value` is base64, or null for a tombstone. With value=text or value=json it becomes `valueText` or `valueJson` if the bytes are UTF-8 or JSON. With value=schema and key=schema, `valueJson` and `keyJson` are decoded with the schema that the record names; if that fails, `valueError` or `keyError` has the reason.",
   ),
 )
-
-/** A record as one line of JSON, as in `outputRecordSchema`. */
-export function outputText(
-  record: ConsumerRecord,
-  form: ValueForm,
-  decoded?: { readonly key: Decoded | undefined; readonly value: Decoded | undefined },
-): string {
-  const { topic, partition, offset, timestamp, key, value, headers } = record
-  const keyAndValue = `${decodedText("key", decoded?.key, textOrBase64("key", key))},${decodedText("value", decoded?.value, valueText(value, form))}`
-  let headersText = ""
-  for (const header of headers)
-    headersText += `${headersText === "" ? "" : ","}{"name":${quoted(header.key)},${textOrBase64("value", header.value)}}`
-  return `{"topic":${quoted(topic)},"partition":${partition},"offset":${Number(offset)},"timestamp":${timestamp},${keyAndValue},"headers":[${headersText}]}`
-}
-
-/** ASCII that JSON writes without escapes. This test is faster than `JSON.stringify` and `isUtf8` for short texts. */
-const plainText = /^[ !#-[\]-~]*$/
-const quoted = (text: string): string => (plainText.test(text) ? `"${text}"` : JSON.stringify(text))
-
-function decodedText(part: string, decoded: Decoded | undefined, otherwise: string): string {
-  if (decoded?.json !== undefined) return `"${part}Json":${compactJson(decoded.json)}`
-  return decoded === undefined ? otherwise : `${otherwise},"${part}Error":${JSON.stringify(decoded.error)}`
-}
-
-function textOrBase64(name: string, bytes: Buffer | null): string {
-  if (bytes === null) return `"${name}":null`
-  const text = bytes.toString()
-  if (plainText.test(text)) return `"${name}":"${text}"`
-  return isUtf8(bytes) ? `"${name}":${JSON.stringify(text)}` : `"${name}Base64":"${bytes.toString("base64")}"`
-}
-
-function valueText(value: Buffer | null, form: ValueForm): string {
-  if (value === null) return '"value":null'
-  if ((form === "text" || form === "json") && isUtf8(value)) {
-    const text = value.toString()
-    if (form === "text") return `"valueText":${JSON.stringify(text)}`
-    if (isJson(text)) return `"valueJson":${compactJson(text)}`
-  }
-  return `"value":"${value.toString("base64")}"`
-}
-
-function isJson(text: string): boolean {
-  try {
-    JSON.parse(text)
-    return true
-  } catch {
-    return false
-  }
-}
 
 /** A request for an offset that does not exist. */
 export const offsetOutOfRange = (field: string, offset: number, first: number, end: number): Problem =>

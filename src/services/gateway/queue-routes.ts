@@ -178,7 +178,10 @@ export function queueRoutes(services: Services): Route[] {
           const messages = received.flatMap(({ delivery: { deliveryCount, lockedUntil } }, index) =>
             receipts[index] === undefined
               ? []
-              : `{"receipt":"${receipts[index]}","attempt":${deliveryCount},"locked_until":${lockedUntil},${texts[index]!.slice(1)}`,
+              : {
+                  before: `"receipt":"${receipts[index]}","attempt":${deliveryCount},"locked_until":${lockedUntil},`,
+                  ...texts[index]!,
+                },
           )
           return takenAnswer(messagesAnswer(messages, warnings.length > 0 ? { warnings } : {}))
         } catch (error) {

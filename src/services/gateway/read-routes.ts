@@ -14,8 +14,9 @@ import { badField } from "../../core/http/problem.js"
 import { problemOf } from "../../client/http-problems.js"
 import { accepts, integerText, type Route, route } from "../../core/http/route.js"
 import type { Services } from "./services.js"
-import { joinedBytes, movable } from "../../core/http/body-bytes.js"
+import { BodyWriter, movable } from "../../core/http/body-bytes.js"
 import { streamHeaders } from "../../core/http/streams.js"
+import { type RecordText, writeRecord } from "./record-text.js"
 import { type Cursor, cursorOf, StreamFeeds } from "./stream-feeds.js"
 
 export const offsetMax = Number.MAX_SAFE_INTEGER
@@ -63,9 +64,14 @@ const pageSchema = v.strictObject({
 })
 
 /** Records as JSON: `{"messages": [...]}` with further fields. */
-export const messagesAnswer = (records: readonly string[], rest: object = {}): Response => {
+export const messagesAnswer = (records: readonly RecordText[], rest: object = {}): Response => {
   const others = JSON.stringify(rest).slice(1)
-  const bytes = joinedBytes(records, ",", '{"messages":[', `]${others === "}" ? "" : ","}${others}`)
+  const bytes = BodyWriter.bytesOf((body) => {
+    body.ascii('{"messages":[')
+    for (let index = 0; index < records.length; index++)
+      writeRecord(index === 0 ? body : body.ascii(","), records[index]!)
+    body.text(`]${others === "}" ? "" : ","}${others}`)
+  })
   return new Response(movable(bytes), { headers: { "content-type": "application/json" } })
 }
 /** No cache may repeat this response, and the signal of its request aborts if it is not written completely. */
@@ -74,8 +80,15 @@ export function takenAnswer(response: Response): Response {
   return response
 }
 /** The body of one response, with one record per line. */
-export const linesOf = (records: readonly string[]): Buffer<ArrayBuffer> =>
-  movable(joinedBytes(records, "\n", "", records.length === 0 ? "" : "\n"))
+export function linesOf(records: readonly RecordText[]): Buffer<ArrayBuffer> {
+  const bytes = BodyWriter.bytesOf((body) => {
+    for (const record of records) {
+      writeRecord(body, record)
+      body.ascii("\n")
+    }
+  })
+  return movable(bytes)
+}
 
 export function readRoutes(services: Services): Route[] {
   const { lookup } = services

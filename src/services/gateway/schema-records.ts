@@ -13,7 +13,8 @@ import { badField, Problem } from "../../core/http/problem.js"
 import { clientOf } from "../registry/in-process.js"
 import type { RegistryMount } from "../registry/mount.js"
 import { InvalidSchemaError } from "../../core/schema/format.js"
-import { type Decoded, type OutputForms, outputText, type RecordInput, toProducerRecord } from "./payload.js"
+import { type Decoded, type OutputForms, type RecordInput, toProducerRecord } from "./payload.js"
+import type { RecordText } from "./record-text.js"
 
 const parts = [
   { part: "key", choice: "keySchema", json: "keyJson" },
@@ -73,14 +74,15 @@ export class SchemaRecords {
     }
   }
 
-  /** Each record as in `outputText`. One that cannot be decoded keeps its bytes and gets the reason. */
-  outputTexts(records: readonly ConsumerRecord[], forms: OutputForms): string[] | Promise<string[]> {
-    if (forms.value !== "schema" && forms.key !== "schema") return records.map((each) => outputText(each, forms.value))
-    const textOf = async (serde: Serde, record: ConsumerRecord): Promise<string> => {
+  /** Prepares records for `writeRecord`. One that cannot be decoded keeps its bytes and gets the reason. */
+  outputTexts(records: readonly ConsumerRecord[], forms: OutputForms): RecordText[] | Promise<RecordText[]> {
+    if (forms.value !== "schema" && forms.key !== "schema")
+      return records.map((record) => ({ record, form: forms.value }))
+    const textOf = async (serde: Serde, record: ConsumerRecord): Promise<RecordText> => {
       const [key, value] = await Promise.all(
         parts.map(({ part }) => (forms[part] === "schema" ? this.#decoded(serde, record, part, forms) : undefined)),
       )
-      return outputText(record, forms.value, { key, value })
+      return { record, form: forms.value, key, value }
     }
     if (records.length === 0) return []
     return this.#serde().then((serde) => Promise.all(records.map((record) => textOf(serde, record))))

@@ -5,6 +5,7 @@ import type { Clock } from "../../core/env/env.js"
 import { clientOf } from "../registry/in-process.js"
 import type { RegistryMount } from "../registry/mount.js"
 import { rightsMsMax } from "../registry/rights.js"
+import { linesOf } from "./read-routes.js"
 import { SchemaRecords } from "./schema-records.js"
 
 const registryWith = (isAllowed: () => boolean): RegistryMount =>
@@ -32,7 +33,8 @@ test("a removed right applies to reading within a second, also if the registry l
   )
   const value = Buffer.from("\0\0\0\0\x01{}")
   const record = { topic: "t", partition: 0, offset: 0n, timestamp: 0, key: null, value, headers: [] }
-  const read = async (): Promise<string> => String(await records.outputTexts([record], { value: "schema" } as never))
+  const read = async (): Promise<string> =>
+    String(linesOf(await records.outputTexts([record], { value: "schema" } as never)))
   assert.match(await read(), /"valueJson":\{\}/)
   nowMs = 1_001 - rightsMsMax
   assert.match(await read(), /denied/)

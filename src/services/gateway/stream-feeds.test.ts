@@ -5,7 +5,6 @@ import { pause } from "../../core/env/waiting.js"
 import { type GatewayWorld, inGatewayWorld } from "./fixtures/gateway-world.js"
 import { ClientCore } from "../../client/core.js"
 import { unobserved } from "../../client/observer.js"
-import { outputText } from "./payload.js"
 import type { SchemaRecords } from "./schema-records.js"
 import { cursorOf, StreamFeeds, type StreamKind } from "./stream-feeds.js"
 import { brokerPort } from "../../programs/node/fixtures/broker-world.js"
@@ -19,7 +18,7 @@ async function feedsIn(g: GatewayWorld) {
   const counts = { consumers: 0, encoded: 0 }
   const outputTexts: SchemaRecords["outputTexts"] = (records, { value }) => {
     counts.encoded += records.length
-    return records.map((record) => outputText(record, value))
+    return records.map((record) => ({ record, form: value }))
   }
   const feeds = new StreamFeeds({
     schemaRecords: { outputTexts } as SchemaRecords,

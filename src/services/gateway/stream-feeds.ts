@@ -7,10 +7,11 @@
  */
 import { Buffer } from "node:buffer"
 import { problemOf } from "../../client/http-problems.js"
-import { joinedBytes } from "../../core/http/body-bytes.js"
+import { BodyWriter } from "../../core/http/body-bytes.js"
 import { defect } from "../../core/http/problem.js"
 import { streamOf } from "../../core/http/streams.js"
 import type { OutputForms } from "./payload.js"
+import { writeRecord } from "./record-text.js"
 import type { Reader, ReaderOptions, Services } from "./services.js"
 
 /** Time between comments that keep an event stream open. Proxies end a response after 30 to 60 silent seconds. */
@@ -104,13 +105,17 @@ class Feed {
     try {
       const { signal } = this.#closing
       const records = await this.#reader.consumer.poll({ max: chunkRecordsMax, timeoutMs: heartbeatIntervalMs, signal })
-      const texts = (await this.sources.schemaRecords.outputTexts(records, kind)).map((data, index) => {
-        const { partition, offset } = records[index]!
-        cursor.set(partition, Number(offset) + 1)
-        return kind.asLines ? `${data}\n` : `id: ${cursorText(cursor)}\nevent: record\ndata: ${data}\n\n`
+      const texts = await this.sources.schemaRecords.outputTexts(records, kind)
+      const bytes = BodyWriter.bytesOf((body) => {
+        for (const text of texts) {
+          cursor.set(text.record.partition, Number(text.record.offset) + 1)
+          if (!kind.asLines) body.ascii("id: ").ascii(cursorText(cursor)).ascii("\nevent: record\ndata: ")
+          writeRecord(body, text)
+          body.ascii(kind.asLines ? "\n" : "\n\n")
+        }
+        if (texts.length === 0) body.ascii(kind.asLines ? "\n" : ": alive\n\n")
       })
-      if (texts.length === 0) texts.push(kind.asLines ? "\n" : ": alive\n\n")
-      return { bytes: joinedBytes(texts), position: cursorText(cursor) }
+      return { bytes, position: cursorText(cursor) }
     } catch (error) {
       const json = JSON.stringify((problemOf(error) ?? defect()).body)
       const text = kind.asLines ? `{"error":${json}}\n` : `event: error\ndata: ${json}\n\n`
