@@ -43,6 +43,17 @@ for (const how of ["kill", "stop"] as const) {
       }))
 }
 
+test("a long lease and an uncommitted seek survive a move of the group", () =>
+  withBalancedNodes(async (nodes) => {
+    await nodes.store(2)
+    const query = `consumer_id=${(await subscribe(nodes, { lease_ms: 100_000 })).consumer_id}`
+    await pollAll(nodes, query)
+    await nodes.call(`/consumers/g/seek?${query}`, { topic: "t", partition: 0, offset: 1 })
+    await nodes.end(await nodes.coordinator(), "stop")
+    await nodes.t.passTime(60_000)
+    assert.deepEqual(await pollAll(nodes, query), ["0/1"])
+  }))
+
 test("only one node reads for a consumer with positions", () =>
   withBalancedNodes(async (nodes) => {
     await nodes.store(1)

@@ -195,3 +195,44 @@ rule(
     await other.gateway.close()
   },
 )
+
+rule(
+  "a restarted worker that commits without offsets continues after the lease",
+  { partitions: 6, workers: 1 },
+  async (worker, g) => {
+    await worker.poll()
+    await worker.subscribe()
+    for (let polls = 0; (await g.get("/groups/g/lag")).json.total_lag !== 0; polls++) {
+      assert.ok(polls < 40, "the group does not advance")
+      if ((await worker.poll()).length > 0) await g.post("/consumers/g/offsets")
+      await g.t.passTime(500)
+    }
+  },
+)
+
+rule("the uncommitted records of a deleted worker go to its successor", { workers: 0 }, async (worker, g) => {
+  const { consumer_id: id } = await worker.subscribe()
+  await worker.poll()
+  await worker.subscribe()
+  await g.ask("DELETE", `/consumers/g/${id}`)
+  assert.deepEqual(await worker.offsets(), [0, 1, 2, 3])
+})
+
+rule(
+  "a group still has several workers if only one of them subscribes after the end of their member",
+  {},
+  async (worker, g) => {
+    await worker.poll()
+    await g.t.passTime(2 * leaseMs)
+    await worker.subscribe()
+    assert.deepEqual([await worker.offsets(), await worker.offsets()], [[0, 1, 2, 3], []])
+  },
+)
+
+rule("the commit of a single worker does not undo a seek", { workers: 1 }, async (worker) => {
+  await worker.poll()
+  await worker.seek(1)
+  assert.deepEqual((await worker.commit(4)).offsets, { t: { 0: 1 } })
+  await worker.poll()
+  assert.deepEqual((await worker.commit(4)).offsets, { t: { 0: 4 } })
+})

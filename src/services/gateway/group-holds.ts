@@ -12,6 +12,8 @@ import { pause } from "../../core/env/waiting.js"
 import { abortedWith, nameOf, type PlainPollOptions } from "./group-polls.js"
 import { leaseEnded, whichConsumer } from "./group-problems.js"
 import type { GroupSession, Partition, StoredOffset } from "./group-session.js"
+import { noteText, parseNote } from "./offset-notes.js"
+import { UnnamedCommits } from "./unnamed-commits.js"
 
 export interface Offset extends Partition {
   readonly offset: number
@@ -38,16 +40,11 @@ interface Progress extends Partition {
   writes: number
 }
 
-/** The metadata of a committed offset: the version, the end of the held records, and the end of the lease. */
-const holdPattern = /^ottla-http-hold 1 (\d+) (\d+)( void)?$/
-const holdText = ({ hold }: Progress): string =>
-  hold === undefined ? "" : `ottla-http-hold 1 ${hold.end} ${hold.lease.endsAtMs}${hold.isVoid ? " void" : ""}`
-
-/** Polls that arrive under more host names all count as simultaneous. */
-const hostsMax = 100
+/** How long after its lease a worker is expected to continue without a new subscription, if its member has ended. */
+const sharedAfterLeaseMs = 600_000
 const lateWarning =
   "an HTTP worker has not committed its records within the lease, so they are read again. If it has not crashed, it " +
-  "needs a smaller max_records or a larger lease_ms"
+  "must commit after each poll, and may need a smaller max_records or a larger lease_ms"
 
 export class Holds {
   readonly #partitions = new Map<string, Progress>()
@@ -56,8 +53,9 @@ export class Holds {
   readonly #queue = new Set<AbortController>()
   /** The partitions that the group wants back. They get no new hold. */
   #wanted = new Map<string, Partition>()
-  /** By host name: until when it is known that several workers poll under it. */
-  readonly #crowdedUntilMs = new Map<string, number>()
+  readonly #unnamed: UnnamedCommits
+  /** It has the records that were polled while the member had a single worker. */
+  #inherited: Lease | undefined
   readonly #unstored = new Set<Progress>()
   #lastWrite: Promise<void> | undefined
   #nextWrite: Promise<void> | undefined
@@ -65,7 +63,9 @@ export class Holds {
   constructor(
     private readonly env: Env,
     private readonly session: GroupSession,
-  ) {}
+  ) {
+    this.#unnamed = new UnnamedCommits(env.clock)
+  }
 
   get isInUse(): boolean {
     return this.#leases.size > 0
@@ -86,14 +86,14 @@ export class Holds {
 
   /** Continues the holds that an earlier node has stored. */
   load(stored: readonly StoredOffset[]): void {
-    const leases = new Map<string, Lease>()
+    const leases = new Map<number, Lease>()
     for (const each of stored) {
-      const [, end, endsAt, isVoid] = holdPattern.exec(each.metadata) ?? []
-      if (endsAt === undefined) continue
-      const leftMs = Math.min(this.session.leaseMs, Number(endsAt) - this.env.clock.wallMs())
-      const lease = leases.get(endsAt) ?? this.#extend(this.#newLease(""), leftMs)
-      leases.set(endsAt, lease)
-      this.#hold(lease, each, each.committed, Number(end), isVoid !== undefined)
+      const { hold } = parseNote(each.metadata)
+      if (hold === undefined) continue
+      const leftMs = Math.min(this.session.leaseMs, hold.endsAtMs - this.env.clock.wallMs())
+      const lease = leases.get(hold.endsAtMs) ?? this.#extend(this.#newLease(""), leftMs)
+      leases.set(hold.endsAtMs, lease)
+      this.#hold(lease, each, each.committed, hold.end, hold.isVoid)
     }
   }
 
@@ -108,14 +108,24 @@ export class Holds {
       this.#unstored.add(this.#hold(lease, each, Number(each.first), Number(each.offset)))
     }
     session.polled = new Map()
+    session.sought.clear()
+    this.#inherited = lease ?? this.#inherited
+  }
+
+  /** The worker that was the only one has ended, so its records come again at once. */
+  async endInherited(): Promise<void> {
+    await this.begin()
+    if (this.#inherited !== undefined) this.#giveBack(this.#inherited)
   }
 
   /** Returns records of partitions without a hold. Errors: those of the consumer and of `convert`. */
   async poll<T>(options: PlainPollOptions<T>): Promise<T> {
-    this.#noteArrival(options.host)
+    const hasOpenPoll = [...this.#leases].some(({ host }) => host === options.host)
+    const isAdmitted = this.#unnamed.admitsPoll(options.host, hasOpenPoll, this.session.leaseMs)
     const lease = this.#newLease(options.host)
     try {
-      const records = await this.#takeInTurn(lease, options)
+      if (!isAdmitted) await pause(this.env.timers, options.timeoutMs, options.signal)
+      const records = isAdmitted ? await this.#takeInTurn(lease, options) : []
       this.#extend(lease)
       const converting = options.convert(records)
       const [converted] = await Promise.all([converting, records.length > 0 && this.#store(lease.partitions)])
@@ -189,7 +199,9 @@ export class Holds {
    * Commits offsets of assigned partitions, and returns where these continue. An offset that is passed already changes
    * nothing. Errors: Problem 409; those of the consumer.
    */
-  async commit(offsets: readonly Offset[]): Promise<Offset[]> {
+  async commit(named: readonly Offset[] | undefined, host: string): Promise<Offset[]> {
+    this.#unnamed.hasNamedCommits ||= named !== undefined
+    const offsets = named ?? this.#polledUnder(host)
     const { consumer, leaseMs } = this.session
     const found = offsets.map(({ topic, partition, offset }) => {
       const progress = this.#partitions.get(nameOf({ topic, partition }))
@@ -215,9 +227,8 @@ export class Holds {
   }
 
   /** Returns what a commit without offsets means: the records of the last poll under this host. Errors: Problem 409. */
-  polledUnder(host: string): Offset[] {
-    const isCrowded = this.env.clock.monotonicMs() < (this.#crowdedUntilMs.get(host) ?? 0)
-    if (isCrowded || this.#crowdedUntilMs.size >= hostsMax)
+  #polledUnder(host: string): Offset[] {
+    if (!this.#unnamed.admitsCommit(host, this.session.leaseMs))
       throw whichConsumer(
         `several workers poll ${this.session.subscription.group}, so it is not known which records this one has handled`,
         'send {"offsets": {topic: {partition: offset of the last record + 1}}}, or ',
@@ -225,14 +236,6 @@ export class Holds {
     return [...this.#leases]
       .flatMap((lease) => (lease.host === host ? [...lease.partitions] : []))
       .map(({ topic, partition, hold }) => ({ topic, partition, offset: hold!.end }))
-  }
-
-  #noteArrival(host: string): void {
-    const nowMs = this.env.clock.monotonicMs()
-    const crowded = this.#crowdedUntilMs
-    for (const [name, untilMs] of crowded) if (untilMs <= nowMs) crowded.delete(name)
-    if (crowded.size < hostsMax && [...this.#leases].some((lease) => lease.host === host))
-      crowded.set(host, nowMs + 2 * this.session.leaseMs)
   }
 
   /**
@@ -360,11 +363,19 @@ export class Holds {
     }
   }
 
+  #noteOf({ hold }: Progress): string {
+    const { isAlone, leaseMs } = this.session
+    return noteText({
+      sharedUntilMs: isAlone ? undefined : Math.ceil(this.env.clock.wallMs()) + leaseMs + sharedAfterLeaseMs,
+      hold: hold && { end: hold.end, endsAtMs: hold.lease.endsAtMs, isVoid: hold.isVoid },
+    })
+  }
+
   async #write(): Promise<void> {
     this.#nextWrite = undefined
     const all = [...this.#unstored]
     this.#unstored.clear()
-    const offsets = all.map((each) => ({ ...each, offset: BigInt(each.committed), metadata: holdText(each) }))
+    const offsets = all.map((each) => ({ ...each, offset: BigInt(each.committed), metadata: this.#noteOf(each) }))
     try {
       await this.session.consumer.commit(offsets)
     } catch (error) {

@@ -83,6 +83,7 @@ export async function takeRecords(consumer: GroupConsumer, options: PollOptions)
 /** Returns the next records. Errors: Problem 409; those of the consumer and of `convert`. */
 export function pollNext<T>(clock: Clock, session: GroupSession, options: PlainPollOptions<T>): Promise<T> {
   return asOnlyPoll(session, options.signal, async (signal) => {
+    session.polledBy = session.subscriptions.keys().next().value
     const records = await takeRecords(session.consumer, { ...options, signal })
     const spans = spansOf(records)
     let isDelivered = false
@@ -126,6 +127,7 @@ function noteDelivered(
   for (const [name, { topic, partition, first, end }] of spans) {
     if (assigned.has(name))
       polled.set(name, { topic, partition, first: polled.get(name)?.first ?? first, offset: end, polledMs, host })
+    session.sought.delete(name)
     if (end > (session.readUpTo.get(name) ?? 0n)) session.readUpTo.set(name, end)
   }
   signal.addEventListener("abort", () => {

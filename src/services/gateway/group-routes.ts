@@ -19,6 +19,7 @@ import { type Place, placesAt, pollAt, positionOf, toCommit } from "./group-posi
 import type { GroupConsumer, GroupSession, Partition } from "./group-session.js"
 import { type GroupCall, joinWaitMsMax } from "./group-sessions.js"
 import { type GroupRequest, sessionFor, subscribe, unsubscribe } from "./group-subscriptions.js"
+import { noteText } from "./offset-notes.js"
 import { pollTimeoutMsMax } from "./limits.js"
 import { consumerIdIn, positionText } from "./position-token.js"
 import { protocolToJoin } from "./groups-of-cluster.js"
@@ -133,7 +134,7 @@ export function groupRoutes(services: Services): Route[] {
 
   const pollPlain = async <T>(session: GroupSession, isNamed: boolean, options: PlainPollOptions<T>): Promise<T> => {
     while (session.poll?.signal.aborted) await session.poll.end()
-    session.hasOverlappingPolls ||= session.poll !== undefined && session.use === "plain" && !isNamed
+    session.hasUnknownWorkers ||= session.poll !== undefined && session.use === "plain" && !isNamed
     if (!session.usesHolds) return pollNext(env.clock, session, options)
     await session.settle()
     await session.holds.begin()
@@ -178,17 +179,21 @@ export function groupRoutes(services: Services): Route[] {
   ): Promise<Offset[]> => {
     if (session.usesHolds) {
       await session.holds.begin()
-      return session.holds.commit(wanted ?? session.holds.polledUnder(host))
+      return session.holds.commit(wanted, host)
     }
     mustBeRead(session, wanted ?? [], places)
     const received = places?.filter(({ isNamed }) => isNamed).map(toCommit) ?? [...session.polled.values()]
-    const offsets = wanted?.map(toCommit) ?? received
+    const offsets =
+      wanted?.map((each) => toCommit({ ...each, offset: session.sought.get(nameOf(each)) ?? each.offset })) ?? received
     if (offsets.length > 0) await session.consumer.commit(offsets)
     const committed = offsets.map(({ topic, partition, offset }) => ({ topic, partition, offset: Number(offset) }))
     if (places === undefined) noteCommitted(session, offsets)
     // A second worker has come during the commit.
     if (session.holds.hasRecords)
-      await session.holds.commit(committed.filter((each) => session.holds.hasReturned(each)))
+      await session.holds.commit(
+        committed.filter((each) => session.holds.hasReturned(each)),
+        host,
+      )
     return committed
   }
 
@@ -235,7 +240,9 @@ export function groupRoutes(services: Services): Route[] {
       consumer.seek(topic, partition, BigInt(offset))
       session.polled.delete(nameOf(target))
       session.readElsewhere.delete(nameOf(target))
-      if (!isNamed) await consumer.commit([toCommit(target)])
+      if (isNamed) session.sought.delete(nameOf(target))
+      else session.sought.set(nameOf(target), offset)
+      await (isNamed ? storeSeek(session, target) : consumer.commit([toCommit(target)]))
     }
     return jsonAnswer(target)
   }
@@ -502,6 +509,13 @@ export function groupRoutes(services: Services): Route[] {
 interface SeekBody extends Partition {
   readonly offset?: number | "earliest" | "latest" | undefined
   readonly timestamp?: number | undefined
+}
+
+/** Stores a seek without committing it. Otherwise a node that continues the consumer would skip the sought records. */
+async function storeSeek({ consumer, memberId }: GroupSession, target: Offset): Promise<void> {
+  const { committed = -1 } = (await consumer.renew()).find((each) => nameOf(each) === nameOf(target)) ?? {}
+  const metadata = noteText({ seek: { memberId, offset: target.offset } })
+  if (committed >= 0) await consumer.commit([{ ...target, offset: BigInt(committed), metadata }])
 }
 
 const hostOf = ({ req }: Context): string => req.header("host") ?? "localhost"

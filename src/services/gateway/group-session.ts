@@ -7,7 +7,8 @@ import type { ConsumerOptions } from "./consumer-ids.js"
 import { Holds } from "./group-holds.js"
 import { nameOf } from "./group-polls.js"
 import type { GroupUser } from "./group-user.js"
-import { markText, type Use } from "./member-mark.js"
+import { markText, type Use } from "../../core/protocol/member-mark.js"
+import { parseNote } from "./offset-notes.js"
 import type { Sharing } from "./shared-membership.js"
 
 export interface Partition {
@@ -122,7 +123,8 @@ export class GroupSession implements Sharing {
   /** By id: the member's own subscription, and those of further workers with plain requests. */
   readonly subscriptions = new Map<string, Subscription>()
   hasUnknownSubscriptions: boolean
-  hasOverlappingPolls = false
+  /** Polls have overlapped, or the previous member had several workers. */
+  hasUnknownWorkers = false
   /** Another gateway has a member for plain requests in this group. */
   hasOtherGateways = false
   use: Exclude<Use, "many">
@@ -139,6 +141,10 @@ export class GroupSession implements Sharing {
   readonly standsAt = new Map<string, number>()
   /** Of a single worker without positions, for partitions that are still assigned. */
   polled = new Map<string, Uncommitted>()
+  /** The subscription of that worker. */
+  polledBy: string | undefined
+  /** The offsets of plain seeks, until a poll returns records from there. Commits do not change them. */
+  readonly sought = new Map<string, number>()
   /** For each partition, the offset after the last record that was ever returned. */
   readonly readUpTo = new Map<string, bigint>()
   /** The partitions of which the worker may have records that an earlier node has returned. */
@@ -151,7 +157,7 @@ export class GroupSession implements Sharing {
   #settling: Promise<void> | undefined
 
   constructor(
-    env: Env,
+    private readonly env: Env,
     readonly user: GroupUser,
     readonly subscription: Subscription,
     { use, isAdopted, isOfNode, follows }: SessionOptions,
@@ -189,12 +195,15 @@ export class GroupSession implements Sharing {
     this.assignmentEnd?.abort()
     // If the partition comes back, another consumer may have committed a higher offset.
     for (const each of revoked) this.polled.delete(nameOf(each))
+    for (const each of revoked) this.sought.delete(nameOf(each))
     this.holds.forget(revoked)
+    // The next request reads the notes of the new partitions.
+    if (revoked.length === 0 && this.use === "plain") this.#storedMark = undefined
   }
 
   /** The member is known to serve only one worker. */
   get isAlone(): boolean {
-    const mayHaveOthers = this.hasUnknownSubscriptions || this.hasOverlappingPolls || this.hasOtherGateways
+    const mayHaveOthers = this.hasUnknownSubscriptions || this.hasUnknownWorkers || this.hasOtherGateways
     return this.subscriptions.size === 1 && !mayHaveOthers
   }
 
@@ -243,6 +252,8 @@ export class GroupSession implements Sharing {
     await Promise.all(this.#leaving.splice(0))
     const stored = await consumer.renew()
     this.#storedMark = mark
+    const wasShared = stored.some((each) => this.env.clock.wallMs() < (parseNote(each.metadata).sharedUntilMs ?? 0))
+    this.hasUnknownWorkers ||= wasShared && this.use === "plain" && this.subscription.name === undefined
     if (!takesOver) return
     const assigned = new Set(consumer.assignment.map(nameOf))
     const added = stored.filter((each) => assigned.has(nameOf(each)) && !kept.has(nameOf(each)))
@@ -250,7 +261,11 @@ export class GroupSession implements Sharing {
     for (const { topic, partition, committed } of added)
       if (from === "latest" && committed < 0) consumer.seek(topic, partition, { timestamp: subscribedMs })
     if (!this.#mustLoad) return
-    for (const each of added) this.readElsewhere.add(nameOf(each))
+    for (const each of added) {
+      const { seek } = parseNote(each.metadata)
+      if (seek?.memberId === this.memberId) consumer.seek(each.topic, each.partition, BigInt(seek.offset))
+      this.readElsewhere.add(nameOf(each))
+    }
     this.holds.load(added)
     this.#mustLoad = false
     consumer.reconsider()

@@ -13,7 +13,7 @@ import { GroupMoved, replaced, unknownConsumer } from "./group-problems.js"
 import { GroupSession, type Subscription } from "./group-session.js"
 import type { GroupUser } from "./group-user.js"
 import { groupConsumersMax } from "./limits.js"
-import { type MemberMark, parseMark, type Use } from "./member-mark.js"
+import { type MemberMark, parseMark, type Use } from "../../core/protocol/member-mark.js"
 import { memberRequestMsMax, type StoredMember } from "./named-members.js"
 
 /** How long a new consumer may take to join its group before a request about its partitions fails. */

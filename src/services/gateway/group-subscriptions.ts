@@ -8,7 +8,7 @@ import { Problem } from "../../core/http/problem.js"
 import { missingPosition, unknownConsumer, whichConsumer } from "./group-problems.js"
 import type { GroupSession, Subscription } from "./group-session.js"
 import type { GroupCall, GroupSessions } from "./group-sessions.js"
-import { isForPlainRequests } from "./member-mark.js"
+import { isForPlainRequests } from "../../core/protocol/member-mark.js"
 
 export interface GroupRequest extends GroupCall {
   readonly kind: "poll" | "commit" | "seek" | "other"
@@ -47,6 +47,7 @@ export async function subscribe(sessions: GroupSessions, call: GroupCall, subscr
 
 /** Ends a subscription. Its member leaves the group unless it serves others. */
 export async function unsubscribe(sessions: GroupSessions, session: GroupSession, consumerId: string): Promise<void> {
+  if (session.polledBy === consumerId) await session.holds.endInherited()
   session.subscriptions.delete(consumerId)
   if (session.subscriptions.size === 0 && !session.hasUnknownSubscriptions) await sessions.end(session)
 }
@@ -138,6 +139,7 @@ async function ownSession(
   if (subscription === undefined) throw unknownConsumer(group, id)
   const isMember = subscription === session.subscription
   if (hasPosition ? isMember && !session.usesHolds : isMember || session.isAlone) {
+    if (hasPosition) session.sought.clear()
     if (hasPosition || session.use === "new") session.use = hasPosition ? "position" : "id"
     return session
   }

@@ -5,6 +5,7 @@
  * A change of members or metadata raises the group epoch, and a new epoch leads to a new target assignment. Every
  * function that raises the epoch also makes sure that the target is computed. Manages all timers of these groups.
  */
+import { parseMark } from "../../../../core/protocol/member-mark.js"
 import { type ErrorCode, Errors } from "../../../../core/protocol/errors.js"
 import type { ClientInfo, GroupEvent, Groups, Now, GroupOutcome, ShardContext } from "../contract.js"
 import type { ConsumerGroup } from "./consumer-group.js"
@@ -128,10 +129,12 @@ export class GroupChanges {
   }
 
   /** Restarts the session timer of a member. */
-  touch(group: ConsumerGroup, member: ConsumerMember, now: Now): void {
+  touch(group: ConsumerGroup, member: ConsumerMember, now: Now, leastMs = 0): void {
     const { memberId } = member
-    const sessionTimeoutMs =
-      member.classic?.sessionTimeoutMs ?? this.context.settings.consumerSessionTimeoutMs(group.groupId)
+    const sessionTimeoutMs = Math.max(
+      leastMs,
+      member.classic?.sessionTimeoutMs ?? this.context.settings.consumerSessionTimeoutMs(group.groupId),
+    )
     const live = this.#live(group.groupId, memberId)
     live.lastHeartbeatMs = now.monotonicMs
     live.sessionTimeoutMs = sessionTimeoutMs
@@ -266,6 +269,11 @@ export class GroupChanges {
    */
   loaded(group: ConsumerGroup, now: Now): GroupOutcome {
     this.watchAll(group, now)
+    // The heartbeats of an HTTP consumer begin again only with its next request.
+    for (const member of group.members.values()) {
+      const mark = parseMark(member.rackId)
+      if (mark?.isOfNode) this.touch(group, member, now, mark.leaseMs)
+    }
     const { groupId, groupEpoch: generation } = group
     this.note(groupId, { type: "group-loaded", generation, members: group.members.size }, now)
     if (group.isEmpty) return { records: [] }

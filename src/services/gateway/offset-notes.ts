@@ -1,0 +1,25 @@
+/** Writes and reads what a gateway stores in the metadata of a committed offset, for its successor. */
+import * as v from "valibot"
+
+const prefix = "ottla-http 1 "
+const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
+
+/** Times are those of the wall clock. */
+const noteSchema = v.object({
+  /** Until then a new member must expect several workers. */
+  sharedUntilMs: v.optional(count),
+  hold: v.optional(v.object({ end: count, endsAtMs: count, isVoid: v.boolean() })),
+  /** A seek that the member has not committed. */
+  seek: v.optional(v.object({ memberId: v.string(), offset: count })),
+})
+const textSchema = v.pipe(v.string(), v.parseJson(), noteSchema)
+
+export type OffsetNote = v.InferOutput<typeof noteSchema>
+
+export const noteText = (note: OffsetNote): string => prefix + JSON.stringify(note)
+
+/** The metadata of other clients is an empty note. */
+export function parseNote(metadata: string): OffsetNote {
+  const parsed = metadata.startsWith(prefix) ? v.safeParse(textSchema, metadata.slice(prefix.length)) : undefined
+  return parsed?.success ? parsed.output : {}
+}
