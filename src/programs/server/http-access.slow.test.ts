@@ -335,6 +335,24 @@ test("a user who is deleted and created again is locked out within a second, eve
     assert.match(await stream, /event: error\n.*"status":401/)
   }))
 
+test("a stream gets no records through the stream of another caller", () =>
+  inSecuredNode(async ({ t, admin, as }) => {
+    await admin.createAcls([allow("read", "topic")])
+    await admin.setUser({ name: "bob", password: "own" })
+    const linesFor = (g: GatewayWorld) =>
+      g.request("GET", "/topics/t/stream", undefined, { headers: { accept: "application/x-ndjson" } })
+    const streams = [await linesFor(as(basic("admin"))), await linesFor(as(basic("bob", "own")))].map(({ body }) =>
+      body!.getReader(),
+    )
+    await admin.deleteUser({ name: "bob" })
+    await t.passTime(1000)
+    await as(basic("admin")).post("/topics/t/messages", record)
+    const [ofAdmin, ofBob] = await Promise.all(streams.map(async (each) => String((await each.read()).value)))
+    assert.match(ofAdmin!, /^\{"topic":"t"/)
+    assert.match(ofBob!, /^\{"error":/)
+    await streams[0]!.cancel()
+  }))
+
 test("one caller cannot take all streams", () =>
   inSecuredNode(async ({ admin, as }) => {
     await admin.createAcls([allow("read", "topic")])
