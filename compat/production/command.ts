@@ -15,7 +15,7 @@ import { namespacesArePossible } from "../cluster/namespaces.js"
 import { positive } from "../options.js"
 import { SeededRandom } from "../random.js"
 import { runner } from "../upgrade/checks.js"
-import { repository, Skip, start, temporaryDirectory, workDirectory } from "../work.js"
+import { pathOf, repository, Skip, start, temporaryDirectory, workDirectory } from "../work.js"
 import type { Programs } from "./site.js"
 import { namedSteps, orderedSteps, type StepName } from "./steps.js"
 
@@ -43,6 +43,7 @@ export async function production(options: Readonly<Record<string, string>>): Pro
   const steps = options.steps === undefined ? orderedSteps(new SeededRandom(seed)) : namedSteps(options.steps)
   const obstacle = namespacesArePossible()
   if (obstacle !== undefined) throw new Skip(`no network namespaces: ${obstacle}`)
+  for (const program of ["nginx", "haproxy"]) await pathOf(program, `/usr/sbin/${program}`)
   const [current, release, python] = await Promise.all([
     installPackage(temporaryDirectory("package")),
     steps.includes("upgrade") ? buildRelease(runner, releases.at(-1)!) : undefined,

@@ -60,6 +60,7 @@ export class Ledger {
   async step(name: string, isFault: boolean, act: () => Promise<string>): Promise<void> {
     this.site.log("step", name)
     this.#plannedFromUs = isFault ? undefined : this.#stepBeganUs
+    for (const work of this.#works.values()) await work.beginStep?.(isFault)
     const done = await act()
     await this.expectHealthy()
     this.report((await compareServed(this.site.admin, "compacted")).violations)

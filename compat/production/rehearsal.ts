@@ -9,6 +9,7 @@ import { steps } from "./steps.js"
 import type { Work } from "./work.js"
 import { backlog } from "./works/backlog.js"
 import { compaction } from "./works/compaction.js"
+import { httpWorkers } from "./works/http-workers.js"
 import { orders } from "./works/orders.js"
 import { queue } from "./works/queue.js"
 import { retention } from "./works/retention.js"
@@ -21,6 +22,7 @@ const works: Readonly<Record<string, Work>> = {
   orders,
   transactions,
   queue,
+  http: httpWorkers,
   backlog,
 }
 

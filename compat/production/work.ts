@@ -15,6 +15,8 @@ export interface Work {
 }
 
 export interface RunningWork {
+  /** Called before each step. `isFault`: it kills a node or cuts a link. */
+  beginStep?(isFault: boolean): Promise<void>
   /** Counts by their names, such as the position of each reader. Each must grow after each step. */
   progress(): Readonly<Record<string, number>>
   /** Ends the writes. */
