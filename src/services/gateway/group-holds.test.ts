@@ -46,7 +46,9 @@ const rule = (
 rule("a poll holds its partition until its last record is committed", {}, async (worker) => {
   assert.deepEqual(await worker.offsets(), [0, 1, 2, 3])
   await worker.commit(3)
-  assert.deepEqual(await worker.call("poll"), { messages: [], state: "reading" })
+  const { hint, ...empty } = await worker.call("poll")
+  assert.deepEqual(empty, { messages: [], state: "reading" })
+  assert.match(String(hint), /t-0 .*offset 4 .*9 s/)
   const waiting = worker.offsets()
   await worker.commit(4)
   assert.deepEqual(await waiting, [4, 5, 6, 7])
@@ -236,3 +238,19 @@ rule("the commit of a single worker does not undo a seek", { workers: 1 }, async
   await worker.poll()
   assert.deepEqual((await worker.commit(4)).offsets, { t: { 0: 4 } })
 })
+
+rule(
+  "after a deploy with other topics, the new workers continue before the old lease ends, as one member",
+  { workers: 0 },
+  async (worker, g) => {
+    await g.t.createTopic("u")
+    await worker.subscribe({ lease_ms: 60_000 })
+    await worker.call("offsets", commitOf(await worker.poll()))
+    for (let seconds = 0; ; seconds++, await g.t.passTime(1000)) {
+      await worker.subscribe({ topics: ["t", "u"] })
+      assert.ok(seconds < 15 && ((await g.get("/groups/g")).json.members as unknown[]).length <= 2)
+      const { status, json } = await g.get("/consumers/g/poll")
+      if (status === 200) return assert.equal(json.messages[0]?.offset, 4)
+    }
+  },
+)

@@ -79,6 +79,15 @@ export class Holds {
     return [...this.#leases].some(({ partitions }) => partitions.size > 0)
   }
 
+  /** Says why a poll may be empty. Undefined: no partition is held. */
+  get hint(): string | undefined {
+    const [oldest] = [...this.#leases].find(({ partitions }) => partitions.size > 0)?.partitions ?? []
+    if (oldest?.hold === undefined) return undefined
+    const { end, lease } = oldest.hold
+    const leftS = Math.max(0, Math.round((lease.endsAtMs - this.env.clock.wallMs()) / 1000))
+    return `an earlier poll holds ${nameOf(oldest)} until offset ${end} is committed, or its lease ends in ${leftS} s`
+  }
+
   /** Whether a poll holds the partition up to this offset or further. */
   hasReturned(wanted: Offset): boolean {
     return wanted.offset <= (this.#partitions.get(nameOf(wanted))?.hold?.end ?? -1)

@@ -338,6 +338,7 @@ export function groupRoutes(services: Services): Route[] {
           schema: v.strictObject({
             messages: v.array(outputRecordSchema),
             state: stateSchema,
+            hint: v.pipe(v.optional(v.string()), v.description("For people: why there are no records")),
             position: nextPositionSchema,
           }),
           contentTypes: ["application/json", ndjson],
@@ -363,7 +364,13 @@ export function groupRoutes(services: Services): Route[] {
           const isReading = messages.length > 0 || polled?.isInterrupted === true
           const state = isReading ? "reading" : await stateAfterEmptyPoll(services, session)
           if (!accepts(context, ndjson))
-            return takenAnswer(messagesAnswer(messages, { state, position: polled?.position }))
+            return takenAnswer(
+              messagesAnswer(messages, {
+                state,
+                hint: isReading ? undefined : session.holds.hint,
+                position: polled?.position,
+              }),
+            )
           const headers = {
             "content-type": ndjson,
             "consumer-state": state,

@@ -127,6 +127,10 @@ export class GroupSession implements Sharing {
   hasUnknownWorkers = false
   /** Another gateway has a member for plain requests in this group. */
   hasOtherGateways = false
+  /** Plain polls are refused, because it reads other topics than the member that serves them. */
+  isSuccessor = false
+  /** Since when its polls are refused because of a successor, without a further subscription to its own topics. */
+  refusedSinceMs: number | undefined
   use: Exclude<Use, "many">
   /** That of the newest subscription. */
   leaseMs: number
@@ -230,6 +234,7 @@ export class GroupSession implements Sharing {
   addSubscription(subscription: Subscription, left?: Promise<unknown>): void {
     this.subscriptions.set(subscription.consumerId, subscription)
     this.leaseMs = subscription.leaseMs
+    this.refusedSinceMs = undefined
     if (left !== undefined) this.#leaving.push(left)
     if (this.subscriptions.size <= subscriptionsMax) return
     this.subscriptions.delete(this.subscriptions.keys().next().value!)

@@ -51,7 +51,7 @@ export class GroupSessions {
   #isClosed = false
 
   constructor(
-    private readonly env: Env,
+    readonly env: Env,
     /** The brokers of this node. Undefined: this is a separate gateway. */
     private readonly brokerIds: readonly number[] | undefined,
   ) {}

@@ -16,6 +16,11 @@ export interface GroupRequest extends GroupCall {
   readonly hasPosition: boolean
 }
 
+/** Workers whose polls are refused subscribe again within this time, if they still run. */
+const resubscribeMsMax = 10_000
+
+const isShared = ({ use, isSuccessor }: GroupSession): boolean => use === "plain" || (use === "new" && isSuccessor)
+
 const readsTheSame = (a: Subscription, b: Subscription): boolean =>
   a.isolation === b.isolation && [...a.topics].sort().join() === [...b.topics].sort().join()
 
@@ -23,18 +28,17 @@ const readsTheSame = (a: Subscription, b: Subscription): boolean =>
 export async function subscribe(sessions: GroupSessions, call: GroupCall, subscription: Subscription): Promise<void> {
   const { name } = subscription
   await takeOver(sessions, call, false)
-  const findShared = (): GroupSession | undefined => sessions.of(call).find(({ use }) => use === "plain")
-  let shared = findShared()
-  await checkRights(call, shared)
-  const earlier = name && [...(shared?.subscriptions.values() ?? [])].find((each) => each.name === name)
-  if (earlier && !(shared!.isAlone && shared!.subscription.name === name))
-    await unsubscribe(sessions, shared!, earlier.consumerId)
-  shared = findShared()
+  for (const each of sessions.of(call).filter(isShared)) {
+    const earlier = name && [...each.subscriptions.values()].find((other) => other.name === name)
+    await checkRights(call, each)
+    if (earlier && !(each.isAlone && each.subscription === earlier))
+      await unsubscribe(sessions, each, earlier.consumerId)
+  }
+  const shared = sessions.of(call).find((each) => isShared(each) && readsTheSame(each.subscription, subscription))
   const replacesMember = sessions
     .of(call)
     .some(({ subscriptions }) => name !== undefined && [...subscriptions.values()].some((each) => each.name === name))
-  if (shared === undefined || replacesMember || !readsTheSame(shared.subscription, subscription))
-    return void (await sessions.join(call, subscription, "new"))
+  if (shared === undefined || replacesMember) return void (await sessions.join(call, subscription, "new"))
   shared.addSubscription(subscription)
   try {
     await sessions.use(call, shared, () => {})
@@ -110,11 +114,12 @@ async function sharedSession(sessions: GroupSessions, request: GroupRequest): Pr
   if (shared === undefined) return undefined
   const others = forPlainRequests(sessions, request).filter((each) => each !== shared)
   const same = others.filter((each) => readsTheSame(each.subscription, shared.subscription))
-  if (request.kind === "poll" && same.length < others.length)
-    throw whichConsumer(
-      `the subscriptions of ${request.group} differ in their topics or isolation`,
-      `subscribe to the same topics in all workers and try again (an unused subscription ends after ${shared.leaseMs} ms), or `,
-    )
+  if (same.length === others.length) shared.refusedSinceMs = undefined
+  else if (request.kind === "poll") {
+    for (const other of others) other.isSuccessor = true
+    await endIfOutdated(sessions, shared)
+    return sharedSession(sessions, request)
+  }
   shared.use = "plain"
   for (const other of same) {
     const left = sessions.end(other)
@@ -125,6 +130,21 @@ async function sharedSession(sessions: GroupSessions, request: GroupRequest): Pr
   if (!request.isHome && (shared.isAlone ? shared.polled.size > 0 : shared.hasOtherGateways))
     shared.hasOtherGateways = (await sessions.elsewhere(request)).some(({ mark }) => isForPlainRequests(mark.use))
   return shared
+}
+
+/**
+ * Ends a member whose workers were replaced by some with other topics. Until then no poll is answered, because a worker
+ * could get records of a topic that it does not know. Errors: Problem 409.
+ */
+function endIfOutdated(sessions: GroupSessions, session: GroupSession): Promise<void> {
+  const nowMs = sessions.env.clock.monotonicMs()
+  const hasRecords = session.holds.isInUse || session.polled.size > 0 || session.poll !== undefined
+  if (hasRecords || session.refusedSinceMs === undefined) session.refusedSinceMs = nowMs
+  if (session.use === "plain" && nowMs >= session.refusedSinceMs + resubscribeMsMax) return sessions.end(session)
+  throw whichConsumer(
+    `the subscriptions of ${session.subscription.group} differ in their topics or isolation`,
+    "stop the workers with the old topics, and subscribe and poll again until their subscription has ended, or ",
+  )
 }
 
 /** Returns the member of a subscription that reads with its id or with positions. */
