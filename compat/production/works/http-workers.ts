@@ -1,6 +1,6 @@
 /**
  * Runs the programs and load balancers of the guide to the HTTP API: a publisher behind HAProxy, and three workers with
- * plain requests behind nginx. In each step one worker is replaced, and in a step with a fault it is killed.
+ * plain requests behind nginx. Each step replaces one worker. With a fault, it is killed before its commit.
  *
  * Each partition must be handled in order and without a gap, each worker must get a share, and only a fault may make a
  * record come twice. The work begins when all nodes have the current version.
@@ -58,7 +58,13 @@ function programOf(role: "publisher" | "worker", { username, password }: Login, 
   const api = "https://localhost:${role === "worker" ? ports.nginx : ports.haproxy}"
   const credentials = { Authorization: "Basic ${btoa(`${username}:${password}`)}" }
   const note = (...words) => appendFileSync(${JSON.stringify(journal)}, words.join(" ") + "\\n")
-  const handle = ({ partition, valueJson }) => sleep(40).then(() => note("handled", process.pid, partition, valueJson))
+  let crashes = false
+  process.on("SIGUSR2", () => (crashes = true))
+  async function handle({ partition, valueJson }) {
+    await sleep(40)
+    note("handled", process.pid, partition, valueJson)
+    if (crashes) process.kill(process.pid, "SIGKILL")
+  }
   let isStopping = () => false
   process.on("SIGTERM", () => (isStopping = () => true))
   ${call}${publish}${role === "worker" ? work!.replace("topics:", `lease_ms: ${leaseMs}, topics:`) : publishing}`
@@ -129,7 +135,7 @@ export const httpWorkers: Work = {
         if (site.installed !== site.programs.current) return
         appendFileSync(journal, isFault ? "fault\n" : "planned\n")
         publisher ??= run("publisher")
-        if (workers.length > 0) await end(workers.shift()!, isFault ? "SIGKILL" : "SIGTERM")
+        if (workers.length > 0) await end(workers.shift()!, isFault ? "SIGUSR2" : "SIGTERM")
         while (workers.length < 3) workers.push(run("worker"))
         await until(
           "each worker has a share",
