@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { loadLanguages } from "../../client/schema/languages.js"
+import { linesOf } from "../../services/gateway/read-routes.js"
 import { SchemaRecords } from "../../services/gateway/schema-records.js"
 import { buildBatch } from "../../core/protocol/record-batch.js"
 import { clientOf } from "../../services/registry/in-process.js"
@@ -45,7 +46,8 @@ test("after a fail-back, the registry, the HTTP API and the validation of record
       headers: [],
     }
     const records = new SchemaRecords(first.env.clock, first.mount)
-    const decoded = async (): Promise<string> => String(await records.outputTexts([record], { value: "schema" }))
+    const decoded = async (): Promise<string> =>
+      String(linesOf(await records.outputTexts([record], { value: "schema" })))
     const check = new RecordCheck(first.env, { bootstrap: a.bootstrap })
     const batch = buildBatch({ records: [{ key: null, value: record.value }] })
     const accepts = async (name: string): Promise<boolean> =>

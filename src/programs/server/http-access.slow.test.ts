@@ -284,7 +284,8 @@ for (const kind of ["topic", "group"] as const)
       const denied = { ...allow("read", kind), permission: "deny", host: "192.0.2.3" } as const
       await admin.createAcls([allow("read", "topic"), allow("read", "group"), denied])
       await send(clientOf("admin"))
-      const [first, second, third] = [1, 2, 3].map((last) => as(basic("bob"), `192.0.2.${last}`))
+      const at = (last: number) => as(basic("bob"), `192.0.2.${last}`)
+      const [first, second, third] = [at(1), at(2), at(3)]
       await first.post("/consumers/g/subscribe", { topics: ["t"] })
       for (const [route, body] of memberSteps.slice(1, 4)) assert.equal((await call(third, route, body)).status, 403)
       assert.notEqual((await second.get("/consumers/g/poll")).json.messages.length, 0)

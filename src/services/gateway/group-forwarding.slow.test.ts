@@ -144,8 +144,13 @@ async function runWorkers(nodes: BalancedNodes, hasFaults: boolean): Promise<voi
   )
 }
 
-for (let seed = 1; seed <= byTier(8, 500); seed++) {
-  const hasFaults = seed % 4 !== 0
-  test(`plain workers handle each record in order, ${hasFaults ? "through crashes and lost responses" : "and once"} (seed ${seed})`, () =>
-    withBalancedNodes((nodes) => runWorkers(nodes, hasFaults), seed))
-}
+for (const [rule, hasFaults, seeds] of [
+  ["and once", false, byTier(2, 100)],
+  ["through crashes and lost responses", true, byTier(6, 500)],
+] as const)
+  test(`plain workers handle each record in order, ${rule} (${seeds} seeds)`, async () => {
+    for (let seed = 1; seed <= seeds; seed++)
+      await withBalancedNodes((nodes) => runWorkers(nodes, hasFaults), seed).catch((cause: unknown) => {
+        throw new Error(`seed ${seed}`, { cause })
+      })
+  })
