@@ -43,6 +43,9 @@ export interface Context {
   say(line: string): void
 }
 
+/** The part of the context that starts brokers and runs them alternately. */
+export type RunContext = Pick<Context, "directory" | "runs" | "samples" | "onPhase" | "say">
+
 /**
  * More memory is warmed than the load writes: the page allocator does not return the same pages in the same order, and
  * the load generator needs memory too.
@@ -74,12 +77,12 @@ export async function keepWarm(context: Context, bytes: number): Promise<() => v
 }
 
 /** V8 writes a profile only at a clean stop. Otherwise the faster way is enough. */
-const end = (context: Context, brokers: Pick<Server, "stop" | "kill">): Promise<void> =>
+const end = (context: RunContext, brokers: Pick<Server, "stop" | "kill">): Promise<void> =>
   context.onPhase === undefined ? brokers.kill() : brokers.stop()
 
 /** Starts a new broker for `work`. Afterwards, also after an error, stops it and deletes its data. */
 export async function onFreshServer(
-  context: Context,
+  context: RunContext,
   system: System,
   work: (server: Server, client: WireClient, logDirectory: string) => Promise<void>,
 ): Promise<void> {
@@ -103,7 +106,7 @@ export async function onFreshServer(
 
 /** Like `onFreshServer`, with a new cluster of three nodes. */
 export async function onFreshCluster(
-  context: Context,
+  context: RunContext,
   system: ClusterSystem,
   work: (cluster: Cluster, client: WireClient) => Promise<void>,
 ): Promise<void> {
@@ -138,7 +141,7 @@ export const alternate = (
 ): Promise<void> => byTurns(context, group, systems, run)
 
 export async function byTurns<S extends Pick<System, "title">>(
-  context: Context,
+  context: RunContext,
   group: string,
   systems: readonly S[],
   run: (system: S, index: number) => Promise<void>,
@@ -159,7 +162,7 @@ export async function byTurns<S extends Pick<System, "title">>(
 }
 
 /** Tells the user now, and in the report, that `what` was not measured. */
-export function reportFailure(context: Context, what: string, error: unknown): void {
+export function reportFailure(context: RunContext, what: string, error: unknown): void {
   const { message } = error as Error
   context.samples.skipped.set(what, message.split("\n")[0]!)
   context.say(`${what}: failed: ${message}`)

@@ -86,19 +86,24 @@ export async function startBuild(
   return { ...server, httpPort, url: `http://${host}:${httpPort}` }
 }
 
-/** `nodeOptions`: options of Node.js for the broker. */
-export function ottla(root: string, extras: Extras = {}, nodeOptions: readonly string[] = []): System<OttlaServer> {
+/** `nodeOptions` and `node`: the options and the program of Node.js for the broker. */
+export function ottla(
+  root: string,
+  extras: Extras = {},
+  nodeOptions: readonly string[] = [],
+  node: string = process.execPath,
+): System<OttlaServer> {
   return {
     name: "ottla",
     title: "Ottla",
-    with: (other) => ottla(root, other, nodeOptions),
+    with: (other) => ottla(root, other, nodeOptions, node),
     prepare: async () => {},
     start: async (directory) => {
       const port = await freePort()
       const listeners = [`PLAINTEXT://${host}:${port}`, ...(extras.listeners ?? [])].join(",")
       const settings = { listeners, ...settingsOf(extras.settings ?? []) }
       const flags = extras.isInsecure ? ["--insecure"] : []
-      return startBuild(root, directory, { port, settings, nodeOptions, flags })
+      return startBuild(root, directory, { port, settings, node, nodeOptions, flags })
     },
   }
 }

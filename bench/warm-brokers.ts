@@ -8,7 +8,7 @@ import { readdirSync } from "node:fs"
 import { deleteTopics } from "../src/core/protocol/messages/delete-topics.js"
 import { until } from "../verify/harness/until.js"
 import { BrokerError, type WireClient } from "../verify/harness/wire-client.js"
-import { byTurns, type Context, reportFailure } from "./context.js"
+import { byTurns, reportFailure, type RunContext } from "./context.js"
 import { settleDisk } from "../verify/harness/machine.js"
 import type { System } from "./systems.js"
 
@@ -21,8 +21,8 @@ type Run = (index: number) => Promise<void>
  * `open` starts and warms one system, and then calls `ready` with the work of one run. `ready` resolves when all runs
  * of all systems have ended. A system that fails is left out, and the reason is reported.
  */
-export async function onWarmBrokers<S extends Pick<System, "name" | "title">>(
-  context: Context,
+export async function onWarmBrokers<S extends Pick<System, "title">>(
+  context: RunContext,
   group: string,
   systems: readonly S[],
   open: (system: S, ready: (run: Run) => Promise<void>) => Promise<void>,
@@ -38,7 +38,7 @@ export async function onWarmBrokers<S extends Pick<System, "name" | "title">>(
 
 /** Like `onWarmBrokers`, but `work` decides what to do with the values that `ready` got. */
 export async function withAllOpen<S extends Pick<System, "title">, T>(
-  context: Context,
+  context: RunContext,
   group: string,
   systems: readonly S[],
   open: (system: S, ready: (value: T) => Promise<void>) => Promise<void>,
@@ -61,12 +61,17 @@ export async function withAllOpen<S extends Pick<System, "title">, T>(
   await openFrom(systems)
 }
 
-/** Deletes a topic. Resolves when its folders have left the log directories and the disk has no more work. */
+/** Like `removeTopic`, but also waits until the disk has no more work. */
 export async function deleteTopic(client: WireClient, topic: string, logDirectories: readonly string[]): Promise<void> {
+  await removeTopic(client, topic, logDirectories)
+  settleDisk()
+}
+
+/** Deletes a topic. Resolves when its folders have left the log directories. */
+export async function removeTopic(client: WireClient, topic: string, logDirectories: readonly string[]): Promise<void> {
   const request = { topics: [], topicNames: [topic], timeoutMs: deleteTimeoutMs }
   const { errorCode } = (await client.request(deleteTopics, deleteTopicsVersion, request)).responses[0]!
   if (errorCode !== 0) throw new BrokerError(`topic ${topic} is not deleted`, errorCode)
   const isThere = () => logDirectories.some((path) => readdirSync(path).some((name) => name.startsWith(`${topic}-`)))
   await until(`the files of topic ${topic} are deleted`, () => !isThere())
-  settleDisk()
 }

@@ -39,10 +39,14 @@ export async function compaction(context: Context): Promise<void> {
       await compactFromNowOn(port)
       const reached = (isSo: () => boolean): Promise<boolean> =>
         until("the partition is compacted", isSo, { withinMs: doneMsMax, everyMs: lookAgainMs })
-      await reached(() => readdirSync(folder).some((name) => name.endsWith(".cleaned")) || cleanedTo(logDirectory) > 0)
+      await reached(
+        () => readdirSync(folder).some((name) => name.endsWith(".cleaned")) || cleanedTo(logDirectory, topic) > 0,
+      )
       const [startedMs, cpuBefore] = [performance.now(), cpuSeconds(pid)]
       const busy = runTask(processes, probe)
-      await inPhase(context, { row: "compact", bytes }, () => reached(() => cleanedTo(logDirectory) >= lastOffset))
+      await inPhase(context, { row: "compact", bytes }, () =>
+        reached(() => cleanedTo(logDirectory, topic) >= lastOffset),
+      )
       samples.add("compact/time", system.name, performance.now() - startedMs)
       const cpu = cpuBefore === undefined ? undefined : cpuSeconds(pid)! - cpuBefore
       samples.add("compact/cpu", system.name, cpu === undefined ? undefined : cpu / (bytes / 1e9))
@@ -61,8 +65,8 @@ async function compactFromNowOn(port: number): Promise<void> {
   await client.close()
 }
 
-/** The offset up to which the partition is compacted. 0: it is not. */
-function cleanedTo(logDirectory: string): number {
+/** The offset up to which the first partition is compacted. 0: it is not. */
+export function cleanedTo(logDirectory: string, topic: string): number {
   const path = join(logDirectory, "cleaner-offset-checkpoint")
   if (!existsSync(path)) return 0
   const [, offset = "0"] = new RegExp(`^${topic} 0 (\\d+)$`, "m").exec(readFileSync(path, "utf8")) ?? []

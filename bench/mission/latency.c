@@ -15,12 +15,13 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { readers_max = 16, partitions_max = 63, value_bytes = 1000, different_values = 4096 };
+enum { readers_max = 16, partitions_max = 1000, value_bytes = 1000, different_values = 4096 };
 enum { patience_seconds = 60, look_every_us = 1000, probe_every_us = 200000 };
 
 struct reader {
   rd_kafka_queue_t *queue;
-  /* One bit for each partition from which a probe has arrived. A probe is a record without a key. */
+  /* The partitions from which a probe has arrived, and their number. A probe is a record without a key. */
+  char has_probe[partitions_max];
   atomic_long probed;
   /* The records of the current run. */
   atomic_long received;
@@ -99,8 +100,10 @@ static rd_kafka_queue_t *open_group(int index) {
 static void take(struct reader *reader, const rd_kafka_message_t *message) {
   long index;
   if (message->err) fprintf(stderr, "latency: %s\n", rd_kafka_message_errstr(message));
-  else if (message->key_len != sizeof index) reader->probed |= 1L << message->partition;
-  else {
+  else if (message->key_len != sizeof index) {
+    reader->probed += !reader->has_probe[message->partition];
+    reader->has_probe[message->partition] = 1;
+  } else {
     memcpy(&index, message->key, sizeof index);
     if (reader == readers && index < planned) latencies[index] = now() - start - (double)index / rate;
     reader->received++;
@@ -122,7 +125,7 @@ static void *read_records(void *own) {
 static void await_readers(void) {
   double deadline = now() + patience_seconds;
   for (int index = 0; index < reader_count; index++)
-    while (readers[index].probed != (long)((1UL << partitions) - 1)) {
+    while (readers[index].probed < partitions) {
       expect(now() < deadline, "a reader gets no records");
       for (int partition = 0; partition < partitions; partition++)
         rd_kafka_produce(output, partition, 0, values[0], 1, 0, 0, 0);

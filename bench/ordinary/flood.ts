@@ -5,14 +5,19 @@ import { orderBatches } from "./orders.js"
 import { preparedRequests } from "./requests.js"
 import type { Outcome, Shape } from "./shape.js"
 
-const connections = 8
 const requestsInFlight = 5
 
 /** Sends until one of the limits is reached. */
 export type Flood = (port: number, limits: Partial<Pick<Outcome, "seconds" | "records">>) => Promise<Outcome>
 
-export function prepareFlood(shape: Shape, topic: string): Flood {
-  const send = preparedRequests(topic, shape.partitions, orderBatches(shape, shape.amount))
+export interface FloodOptions {
+  readonly connections?: number
+  /** The number of different batches. No two of them share a key. */
+  readonly batches?: number
+}
+
+export function prepareFlood(shape: Shape, topic: string, { connections = 8, batches }: FloodOptions = {}): Flood {
+  const send = preparedRequests(topic, shape.partitions, orderBatches(shape, shape.amount, batches))
   return async (port, { seconds = Infinity, records = Infinity }) => {
     const clients = await Promise.all(Array.from({ length: connections }, () => WireClient.connect({ host, port })))
     const startMs = performance.now()

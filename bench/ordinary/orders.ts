@@ -26,10 +26,8 @@ export function order(number: number, bytes: number): string {
   return JSON.stringify(fields)
 }
 
-const differentBatches = 200
-
-export function orderBatches({ codec, recordBytes }: Shape, recordsPerBatch: number): Buffer[] {
-  return Array.from({ length: differentBatches }, (_, batch) => {
+export function orderBatches({ codec, recordBytes }: Shape, recordsPerBatch: number, count: number = 200): Buffer[] {
+  return Array.from({ length: count }, (_, batch) => {
     const records = Array.from({ length: recordsPerBatch }, (_, index) => {
       const number = batch * recordsPerBatch + index
       return { key: Buffer.from(`user_${number}`), value: Buffer.from(order(number, recordBytes)) }
