@@ -18,9 +18,9 @@ createServer((request, response) => {
     return [404, document("Error", "<Code>NoSuchKey</Code>")]
   }
   const [status, body] = answer()
-  // Without its checksum in the answer, the broker would read the object again.
+  // Without its MD5 or CRC-32C in the answer, the broker would read the object again.
   const headers = {
-    etag: '"1"',
+    etag: `"${Buffer.from(String(request.headers["content-md5"] ?? "none"), "base64").toString("hex")}"`,
     "content-length": body.length,
     [checksumHeader]: request.headers[checksumHeader] ?? "",
   }
