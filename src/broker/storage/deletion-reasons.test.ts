@@ -5,7 +5,7 @@ import { objectReasons, type Reason, reasons } from "./deletion-reasons.js"
 import { inLogWorld } from "./fixtures/log-world.js"
 
 const deletingCall =
-  /\.(unlink|removeDirectory|removeSegments|raiseStart|restartedAt)\(|file\.truncate\(|([sS]tore|objects)\.delete\(/g
+  /\.(unlink|removeDirectory|removeFiles|removeFolder|removeSegments|raiseStart|restartedAt)\(|file\.truncate\(|([sS]tore|objects)\.delete\(/g
 const checked = "checks a reason"
 
 /** The number of deleting calls in each file of the server, and why they lose no record. */
@@ -26,7 +26,7 @@ const places: Readonly<Record<string, readonly [number, string]>> = {
   "broker/storage/log-directory.ts": [1, "the mark of a clean stop"],
   "broker/storage/log-folders.ts": [1, "the topic id of a new log"],
   "broker/storage/log-loading.ts": [1, "a folder that was deleted with a reason"],
-  "broker/storage/log-manager.ts": [2, checked],
+  "broker/storage/log-manager.ts": [3, checked],
   "broker/storage/log-truncation.ts": [7, checked],
   "broker/storage/log-writer.ts": [1, "a write that has failed"],
   "broker/storage/open-log.ts": [6, "recovery: only above the recovery point, or below a stored start"],
@@ -34,6 +34,7 @@ const places: Readonly<Record<string, readonly [number, string]>> = {
   "broker/storage/rewritten-file.ts": [1, "indexes and temporary files"],
   "broker/storage/segment-deletion.ts": [3, checked],
   "broker/storage/segment-files.ts": [2, "an index without entries"],
+  "broker/storage/space/removals.ts": [5, "files and folders that were deleted with a reason"],
   "broker/storage/space/repeating-disk.ts": [2, "passes calls on"],
   "broker/storage/tail.ts": [1, "a temporary file"],
   "broker/storage/tiered/chunk-cache.ts": [2, "a cache"],

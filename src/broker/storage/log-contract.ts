@@ -15,7 +15,7 @@ import type { LeaderEpochCache } from "./leader-epoch-cache.js"
 import type { LogHolds } from "./log-holds.js"
 import type { ProducerState } from "./producer-state.js"
 import type { Segment } from "./segment.js"
-import type { DelayedRemovals } from "./space/delayed-removals.js"
+import type { Removals } from "./space/removals.js"
 import type { DiskSpace } from "./space/disk-space.js"
 
 /** What a log needs from its log directory. */
@@ -25,7 +25,7 @@ export interface LogHome {
   readonly hotCache: HotCache
   readonly indexCache: IndexCache
   readonly space: DiskSpace
-  readonly removals: DelayedRemovals
+  readonly removals: Removals
   readonly holds?: LogHolds | undefined
   /** The log has bytes that are not synced. */
   wantsSync(log: SyncedLog): void

@@ -48,8 +48,8 @@ import {
 } from "./life-record.js"
 import { LogFolders } from "./log-folders.js"
 import { isFailedSync, isShortage, whenHandlesAllow } from "./resource-errors.js"
-import { DelayedRemovals } from "./space/delayed-removals.js"
 import { DiskSpace } from "./space/disk-space.js"
+import { Removals, removalLimits, smallRemovalLimits } from "./space/removals.js"
 import { ranks } from "./space/rules.js"
 
 /** Logs that are closed at the same time. */
@@ -80,7 +80,7 @@ export class LogDirectory implements LogHome, JournalHome {
   onFailed: (directory: LogDirectory, reason: string) => void = () => {}
   /** Called about once a second while the disk is full. */
   whileFull: () => void = () => {}
-  readonly removals: DelayedRemovals
+  readonly removals: Removals
 
   readonly #flusher: Flusher
   readonly #folders: LogFolders
@@ -125,7 +125,7 @@ export class LogDirectory implements LogHome, JournalHome {
     const limits = env.buggify?.("small journal", 0.8) ? smallJournalLimits : { ...journalLimits, backlogBytes }
     this.journal = env.disk.isInMemory ? undefined : new Journal(this, limits)
     this.#folders = new LogFolders(env, path, fileSystem, (error) => this.fail(error))
-    this.removals = new DelayedRemovals(env.timers)
+    this.removals = new Removals(this, env.buggify?.("small removal steps", 0.8) ? smallRemovalLimits : removalLimits)
     space.watch({
       unwrittenBytes: () => [...this.logs].reduce((sum, log) => sum + log.unwrittenBytes, 0),
       whileFull: () => {
@@ -474,7 +474,7 @@ export class LogDirectory implements LogHome, JournalHome {
   async #unlock(): Promise<void> {
     this.#closed = true
     this.#flusher.stop()
-    this.removals.cancel()
+    await this.removals.close()
     await this.space.close()
     await this.fileSystem.close()
     await this.lock.release()

@@ -198,7 +198,7 @@ export class LogManager {
       topicNameOf: options.topicNameOf,
       foreignTopics: options.foreignTopics,
       recoveriesPerDirectory: Math.max(recoveriesPerDirectoryMin, options.recoveriesPerDirectory?.() ?? 0),
-      removeFolder: (directory, name) => this.#removeFolderLater(directory, name, 0),
+      removeFolder: (directory, name) => directory.removals.removeFolder(`${directory.path}/${name}`, 0),
       setAside: (log, directory, reason) => this.#setAside(log, directory, reason),
     })
     // The next process must not derive the time from files that this process writes while the wall clock is wrong.
@@ -471,19 +471,7 @@ export class LogManager {
       await directory.checkpoint()
       await directory.checkpointHighWatermarks()
     })
-    this.#removeFolderLater(directory, name, log.config.fileDeleteDelayMs)
-  }
-
-  #removeFolderLater(directory: LogDirectory, name: string, delayMs: number): void {
-    const remove = async (): Promise<void> => {
-      if (directory.failureReason !== undefined) return
-      try {
-        await directory.env.disk.removeDirectory(`${directory.path}/${name}`)
-      } catch (error) {
-        this.env.log.log("warn", "a deleted log could not be removed", { name, error: String(error) })
-      }
-    }
-    directory.removals.after(delayMs, () => this.#work.after(0, remove))
+    directory.removals.removeFolder(`${directory.path}/${name}`, log.config.fileDeleteDelayMs)
   }
 
   /**

@@ -5,7 +5,7 @@
  * exist again, but they are below this offset, so the log has no gap. `retention.ts` decides which segments expire.
  */
 import { allowsDeletion, checkDeletion, type Reason, reasons } from "./deletion-reasons.js"
-import { isMissing, type LogCommon, nothing } from "./log-common.js"
+import { isMissing, type LogCommon } from "./log-common.js"
 import type { LogWriter } from "./log-writer.js"
 import type { ReadPositions } from "./read-positions.js"
 import {
@@ -222,6 +222,8 @@ export class SegmentDeletion {
     const paths: string[] = []
     for (const segment of going) {
       if (order !== undefined && paths.length > 0) await run(() => disk.syncDirectory(this.#common.path))
+      const logPath = `${this.#common.path}/${segment.fileName(segmentSuffixes.log)}`
+      await this.#common.home.removals.makeWayFor(`${logPath}${deletedSuffix}`)
       this.#common.home.indexCache.forget(segment)
       const suffixes = Object.values(segmentSuffixes)
       const names = suffixes.map((suffix) => segment.fileName(suffix))
@@ -238,10 +240,9 @@ export class SegmentDeletion {
       this.#common.home.files.retire(segment)
     }
     await run(() => disk.syncDirectory(this.#common.path))
-    this.#common.home.removals.after(this.#common.config.fileDeleteDelayMs, () => {
+    this.#common.home.removals.removeFiles(paths, this.#common.config.fileDeleteDelayMs, () => {
       // A reader may have opened a file again, and an open file keeps its space.
       for (const segment of going) this.#common.home.files.retire(segment)
-      for (const path of paths) disk.unlink(path).catch(nothing)
     })
   }
 }

@@ -209,6 +209,22 @@ export interface Disk {
    * After an error it may have grown by a part. Undefined: this disk needs no reserve.
    */
   allocate?(path: string, bytes: number): Promise<void>
+  /**
+   * Opens a file to free its space in steps after `unlink`. Undefined if the platform or the file system cannot do this
+   * safely, or if its folder is a symbolic link.
+   */
+  openToShrink?(path: string): Promise<ShrinkableFile | undefined>
+}
+
+/**
+ * A file that was sent to a socket may be shortened only to multiples of this size. The socket can still have its
+ * pages, also after `close`. The system keeps pages in groups, and writes zeros into a group that the new end divides.
+ */
+export const shrinkUnitBytes = 4 << 20
+
+export interface ShrinkableFile extends Pick<File, "size" | "truncate" | "close"> {
+  /** True: the file has no name, and no process has another descriptor of it. False also if that is unknown. */
+  isOnlyReference(): Promise<boolean>
 }
 
 export interface File {

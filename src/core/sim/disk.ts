@@ -136,6 +136,8 @@ export class SimulatedDisk {
   crashNode: ((how: "kill" | "power") => void) | undefined
   operationCount = 0
   openFiles = 0
+  /** The files that are open, without file systems. */
+  readonly descriptors = new Set<{ readonly inode: Inode }>()
   /** Write errors of all files since the machine has power. */
   writeErrors = new WriteErrors()
   /** An upper limit of `usedBytes`. */
@@ -167,6 +169,7 @@ export class SimulatedDisk {
     for (const abandon of abandoned) abandon()
     this.#locks.clear()
     this.openFiles = 0
+    this.descriptors.clear()
   }
 
   /** Without `how`, the chances are drawn, from keeping all pages to dropping all. */

@@ -1,7 +1,7 @@
 /** Implements the open files and file systems of a simulated disk. */
 import { invariant } from "../base/assert.js"
 import { crc32c } from "../base/crc32c.js"
-import { DiskError, type File, type FileSystem } from "../env/env.js"
+import { DiskError, type File, type FileSystem, type ShrinkableFile } from "../env/env.js"
 import type { Attempt, DiskOperationKind, SimulatedDisk } from "./disk.js"
 import type { Inode, SyncSnapshot } from "./inode.js"
 import type { Owner } from "./scheduler.js"
@@ -64,7 +64,7 @@ export class SimulatedFileSystem implements FileSystem {
   }
 }
 
-export class SimulatedFile implements File {
+export class SimulatedFile implements File, ShrinkableFile {
   readonly #errors: ErrorReports
   #closed = false
 
@@ -77,6 +77,7 @@ export class SimulatedFile implements File {
     private readonly onClosed?: () => void,
   ) {
     this.#errors = new ErrorReports(inode.writeErrors)
+    disk.descriptors.add(this)
   }
 
   #attempt<T>(kind: DiskOperationKind, run: () => T, more: Partial<Attempt<T>> = {}): Promise<T> {
@@ -184,12 +185,20 @@ export class SimulatedFile implements File {
     return this.#attempt("stat", () => this.inode.size)
   }
 
+  isOnlyReference(): Promise<boolean> {
+    return this.#attempt("stat", () => {
+      const isShared = [...this.disk.descriptors].some((other) => other !== this && other.inode === this.inode)
+      return !isShared && ![...this.disk.names.inodes()].includes(this.inode)
+    })
+  }
+
   close(): Promise<void> {
     return this.#attempt(
       "close",
       () => {
         this.#closed = true
         this.onClosed?.()
+        this.disk.descriptors.delete(this)
         this.disk.openFiles -= 1
       },
       { abandon: () => {} },

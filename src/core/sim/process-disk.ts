@@ -1,5 +1,13 @@
 /** Implements `Disk` for one process of a simulated node. `disk.ts` has the contents and the faults. */
-import { type Disk, DiskError, type File, type FileStat, type FileSystem } from "../env/env.js"
+import {
+  type Disk,
+  DiskError,
+  type File,
+  type FileStat,
+  type FileSystem,
+  type OpenOptions,
+  type ShrinkableFile,
+} from "../env/env.js"
 import type { Attempt, DiskOperationKind, SimulatedDisk } from "./disk.js"
 import { Inode } from "./inode.js"
 import { Folder, parts, type Place } from "./names.js"
@@ -37,7 +45,15 @@ export class IncarnationDisk implements Disk {
     return place
   }
 
-  open(path: string, options: { create?: boolean; exclusive?: boolean; readOnly?: boolean } = {}): Promise<File> {
+  open(path: string, options: OpenOptions = {}): Promise<File> {
+    return this.#open(path, options)
+  }
+
+  async openToShrink(path: string): Promise<ShrinkableFile | undefined> {
+    return this.isInMemory ? undefined : this.#open(path, {})
+  }
+
+  #open(path: string, options: OpenOptions): Promise<SimulatedFile> {
     return this.#attempt("open", path, () => {
       const { disk } = this
       disk.checkHandles(path)

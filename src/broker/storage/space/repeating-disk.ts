@@ -24,6 +24,7 @@ export const repeatingDisk = (disk: Disk, withRoom: WithRoom): Disk => ({
   readMedium: (path, position, length) => disk.readMedium(path, position, length),
   lock: (path) => disk.lock(path),
   freeBytes: (path) => disk.freeBytes(path),
+  ...(disk.openToShrink && { openToShrink: (path: string) => disk.openToShrink!(path) }),
 })
 
 /** The file of the environment. Its writes do not use the reserve, and the network can send it without a copy. */

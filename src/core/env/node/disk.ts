@@ -15,6 +15,7 @@ import {
   mediumBlockBytes,
   mediumReadBytesMax,
   type OpenOptions,
+  type ShrinkableFile,
 } from "../env.js"
 import { syncFolder } from "../windows/folder-sync.js"
 import { allocate } from "./allocation.js"
@@ -38,6 +39,10 @@ function statOpen(fd: number, path: string): fs.Stats {
 const readsDirectlyFromCache = new Set([0x9123683e, 0x2fc12fc1])
 /** Alignment of memory from malloc. */
 const memoryStepBytes = 16
+/** Ext4 and XFS. Network and overlay file systems do not know all users of a file. */
+const shrinkingFileSystems = new Set([0xef53, 0x58465342])
+/** With larger pages, a group of pages can exceed `shrinkUnitBytes`. */
+const shrinkingPageBytes = 4096
 
 export class NodeDisk implements Disk {
   /** Memory for direct reads with the offset at which it is aligned. It has the largest size that was needed so far. */
@@ -231,6 +236,15 @@ export class NodeDisk implements Disk {
 
   allocate(path: string, bytes: number): Promise<void> {
     return allocate(path, bytes, this.native)
+  }
+
+  async openToShrink(path: string): Promise<ShrinkableFile | undefined> {
+    if (this.native?.pageBytes !== shrinkingPageBytes) return undefined
+    const { type } = await call<fs.StatsFs>("stat", path, (done) => fs.statfs(path, done))
+    const folder = await call<fs.Stats>("stat", path, (done) => fs.lstat(dirname(path), done))
+    if (!shrinkingFileSystems.has(type >>> 0) || folder.isSymbolicLink()) return undefined
+    const fd = await call<number>("open", path, (done) => fs.open(path, fs.constants.O_RDWR, done))
+    return new NodeFile(path, fd, this.native)
   }
 
   async freeBytes(path: string): Promise<{ free: number; total: number }> {

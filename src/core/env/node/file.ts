@@ -6,7 +6,7 @@
  * thread.
  */
 import * as fs from "node:fs"
-import { DiskError, type File } from "../env.js"
+import { DiskError, type File, type ShrinkableFile } from "../env.js"
 import { DirectMemory } from "./direct-writes.js"
 import { cachedReadBytesMax, type Native } from "./native.js"
 
@@ -72,7 +72,7 @@ function writeAll(
   next(0)
 }
 
-export class NodeFile implements File {
+export class NodeFile implements File, ShrinkableFile {
   #users = 0
   #closing: ((error?: DiskError) => void) | undefined
   #closed = false
@@ -146,6 +146,14 @@ export class NodeFile implements File {
 
   size(): Promise<number> {
     return this.#use("stat", (done) => fs.fstat(this.fd, (error, stat) => done(error, error ? 0 : stat.size)))
+  }
+
+  isOnlyReference(): Promise<boolean> {
+    return this.#use("stat", (done) =>
+      fs.fstat(this.fd, (error, stat) =>
+        done(error, !error && stat.nlink === 0 && this.native?.isOpenOnce(this.fd) === true),
+      ),
+    )
   }
 
   close(): Promise<void> {

@@ -54,6 +54,9 @@ export interface Native {
    * Returns false if another process has a lock.
    */
   lockFile(fd: number): boolean
+  /** Whether no process has opened or mapped the file a second time. False also if the system does not tell. */
+  isOpenOnce(fd: number): boolean
+  readonly pageBytes: number
 }
 
 export const errorNumbers = { EINTR: 4, EAGAIN: 11, EACCES: 13, EINVAL: 22, EOVERFLOW: 75, ENOSYS: 38 } as const
@@ -67,6 +70,11 @@ const moreFollows = 0x8000
 const setOpenFileLock = 37
 const writeLock = 1
 const flockBytes = 32
+/** F_SETLEASE, F_UNLCK, F_SETSIG and SIGURG. */
+const setLease = 1024
+const noLock = 2
+const setSignal = 10
+const ignoredSignal = 23
 /** RWF_NOWAIT of preadv2. */
 const withoutWaiting = 8
 /** POSIX_FADV_SEQUENTIAL. */
@@ -114,6 +122,8 @@ function declareFunctions(): Native | undefined {
       syncfs: syncfsReportsErrors(release())
         ? (fd, done) => syncfs.async(fd, (error: unknown, result: unknown) => done(error === null && result === 0))
         : undefined,
+      isOpenOnce: (fd) => getsLease(fcntl, fd),
+      pageBytes: Number(libc.func("int getpagesize()")()),
       lockFile(fd) {
         const flock = Buffer.alloc(flockBytes)
         flock.writeInt16LE(writeLock, 0)
@@ -127,6 +137,15 @@ function declareFunctions(): Native | undefined {
   } catch {
     return undefined
   }
+}
+
+/**
+ * Takes a write lease and returns it at once. Linux grants it only to the sole user of a file. An open in between
+ * sends a signal, and the default one would end this process.
+ */
+function getsLease(fcntl: ForeignFunction, fd: number): boolean {
+  const set = (command: number, value: number): boolean => Number(fcntl(fd, command, "int", value)) === 0
+  return set(setSignal, ignoredSignal) && set(setLease, writeLock) && set(setLease, noLock)
 }
 
 const countOrError = (koffi: Koffi, result: unknown): number => (Number(result) < 0 ? -koffi.errno() : Number(result))
