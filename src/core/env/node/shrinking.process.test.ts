@@ -6,16 +6,21 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { test } from "node:test"
 import { NodeDisk } from "./disk.js"
+import { NodeFile } from "./file.js"
 import { loadNative } from "./native.js"
 
-test("a descriptor is the only reference when the file has no link, and no reader in any process", async (t) => {
+const native = loadNative()
+
+test("a descriptor is the only reference when the file has no link, and no reader in any process", {
+  skip: native === undefined,
+}, async (t) => {
   const root = mkdtempSync(join(tmpdir(), "ottla-shrink-"))
   t.after(() => rmSync(root, { recursive: true, force: true }))
-  const [path, link, disk] = [join(root, "f"), join(root, "link"), new NodeDisk(loadNative())]
+  const [path, link, disk] = [join(root, "f"), join(root, "link"), new NodeDisk(native)]
   writeFileSync(path, "records")
   assert.equal(await new NodeDisk(undefined).openToShrink(path), undefined)
-  const file = await disk.openToShrink(path)
-  if (file === undefined) return t.skip("this system frees files at once")
+  // The temporary folder may be on a file system whose files are freed at once.
+  const file = (await disk.openToShrink(path)) ?? new NodeFile(path, openSync(path, "r+"), native)
   t.after(() => file.close())
   symlinkSync(root, join(root, "folder"))
   assert.equal(await disk.openToShrink(join(root, "folder", "f")), undefined)
