@@ -4,7 +4,6 @@ import { transactionStateTopic } from "../coordinator/transaction/transaction-co
 import type { Pauses } from "../../core/env/waiting.js"
 import { type MetadataImage, topicById } from "../metadata/image.js"
 import { topicMirror } from "../metadata/mirrors.js"
-import { WorkSlices } from "../../core/observe/work-slices.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
 import { copyLogs, cutLogs } from "../../core/protocol/messages/store-backup.js"
 import { problemOf } from "./backup-store.js"
@@ -63,13 +62,12 @@ export class Attempt {
     const timeMs = Math.floor(env.clock.wallMs())
     const answers = await this.#cut()
     const image = this.context.image()
-    const slices = new WorkSlices(env.timers)
     const planned: SavedLog[] = []
     const copying: Promise<void>[] = []
     for (const [brokerId, { cuts }] of answers) {
       const queue: SavedLog[] = []
       for (const cut of cuts) {
-        await slices.next()
+        await env.longWork.step()
         if (topicById(image, cut.topicId)?.partitions[cut.partition]?.leaderEpoch !== cut.leaderEpoch) continue
         const previous = uploaded.get(logKey(cut))
         // A mirror that copies a compacted log again gets other records with the same offsets and epochs.

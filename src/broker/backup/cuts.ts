@@ -9,7 +9,6 @@ import type { Offset, Uuid } from "../../core/base/ids.js"
 import { remoteLogMetadataTopic } from "../coordinator/tiered/segment-records.js"
 import { transactionStateTopic } from "../coordinator/transaction/transaction-coordinator.js"
 import type { Timer } from "../../core/env/env.js"
-import { WorkSlices } from "../../core/observe/work-slices.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../core/protocol/message.js"
 import type { cutLogs } from "../../core/protocol/messages/store-backup.js"
@@ -75,9 +74,8 @@ export class Cuts {
     if (stage !== stages.last) return { cuts: [] }
     const wasHeld = this.#release()
     const cuts: Cut[] = []
-    const slices = new WorkSlices(env.timers)
     for (const end of [...ends.values()]) {
-      await slices.next()
+      await env.longWork.step()
       const cut = this.#describe(end)
       if (cut !== undefined) cuts.push(cut)
     }

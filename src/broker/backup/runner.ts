@@ -137,7 +137,7 @@ export class BackupRunner {
       const exists = ({ topicId }: SavedLog): boolean => result.image.topicNames.has(topicId)
       const older = (previous?.logs ?? []).filter((log) => exists(log) && !saved.has(logKey(log)))
       this.#uploaded = byLog([...this.#uploaded.values()].filter(exists))
-      const metadata = await saveMetadata(env.timers, result.image)
+      const metadata = await saveMetadata(env.longWork, result.image)
       const manifest = {
         generation,
         number,

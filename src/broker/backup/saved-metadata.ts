@@ -1,27 +1,25 @@
 /** Converts the metadata of a cluster to its part of a manifest and back. Passwords and private keys are left out. */
 import { isMirrorSecret } from "../../core/config/mirror-configs.js"
-import type { Timers } from "../../core/env/env.js"
+import type { LongWork } from "../../core/env/long-work.js"
 import { emptyImage, type MetadataImage, resourceTypes } from "../metadata/image.js"
 import { isMirrorSettingRecord } from "../metadata/mirrors.js"
 import { decodeRecord, encodeRecord, type MetadataRecord } from "../metadata/records.js"
 import { replayBatch } from "../metadata/replay.js"
 import { snapshotRecords } from "../metadata/snapshot.js"
-import { WorkSlices } from "../../core/observe/work-slices.js"
 import type { Manifest } from "./manifest.js"
 import { configEntry, withoutListener } from "../../core/config/config-tables.js"
 
 type SavedMetadata = Pick<Manifest, "metadata" | "metadataOffset" | "metadataEpoch" | "omittedSecrets">
 
-export async function saveMetadata(timers: Timers, image: MetadataImage): Promise<SavedMetadata> {
+export async function saveMetadata(longWork: LongWork, image: MetadataImage): Promise<SavedMetadata> {
   const saved: SavedMetadata = {
     metadata: [],
     metadataOffset: image.offset,
     metadataEpoch: image.epoch,
     omittedSecrets: [],
   }
-  const slices = new WorkSlices(timers)
   for (const record of snapshotRecords(image)) {
-    await slices.next()
+    await longWork.step()
     const secret = secretIn(record)
     if (secret === undefined) saved.metadata.push(encodeRecord(record))
     else saved.omittedSecrets.push(secret)

@@ -70,6 +70,10 @@ export interface ShardTimers<R> {
    */
   schedule(key: string, delayMs: number, decide: (now: Now) => ShardOutcome<R>): void
   cancel(key: string): void
+  /** Counts a step of a long decision. True: end it, and pass the rest to `continueLater`. */
+  mustPause(): boolean
+  /** Like `schedule`, but `decide` runs in a later slice of long work. */
+  continueLater(decide: (now: Now) => ShardOutcome<R>): void
 }
 
 export interface ShardState<R> {
@@ -276,13 +280,26 @@ export class Shard<S extends ShardState<R>, R extends ShardRecord> implements Sh
 
   schedule(key: string, delayMs: number, decide: (now: Now) => ShardOutcome<R>): void {
     if (this.#status === "unloaded") return
-    this.#deadlines.schedule(key, delayMs, () => {
-      try {
-        this.submit(decide)
-      } catch (thrown) {
-        this.options.onBroken(thrown)
-      }
+    this.#deadlines.schedule(key, delayMs, () => this.#submitOwn(decide))
+  }
+
+  mustPause(): boolean {
+    return this.options.env.longWork.mustPause()
+  }
+
+  continueLater(decide: (now: Now) => ShardOutcome<R>): void {
+    this.options.env.longWork.later(() => {
+      if (this.#status !== "unloaded") this.#submitOwn(decide)
     })
+  }
+
+  /** Submits a decision that no request waits for. */
+  #submitOwn(decide: (now: Now) => ShardOutcome<R>): void {
+    try {
+      this.submit(decide)
+    } catch (thrown) {
+      this.options.onBroken(thrown)
+    }
   }
 
   cancel(key: string): void {
@@ -397,7 +414,7 @@ export class Shard<S extends ShardState<R>, R extends ShardRecord> implements Sh
       }
       if (read.nextOffset <= next) break
       next = read.nextOffset
-      await new Promise<void>((resolve) => env.timers.soon(resolve))
+      if (next < endOffset) await env.longWork.pause()
     }
     if (unknown > 0)
       env.log.log("warn", "records of an unknown type were ignored", {

@@ -13,7 +13,7 @@ import { Errors, type ErrorCode } from "../../core/protocol/errors.js"
 import type { Partition } from "../replication/partition.js"
 import type { ReplicaManager } from "../replication/replica-manager.js"
 import { coordinatorPartition } from "../../core/base/coordinator-key.js"
-import { listInTurns } from "./list-in-turns.js"
+import { listShards } from "./list-shards.js"
 import { type Now, Shard, type ShardCodec, type ShardOutcome, type ShardRecord, type ShardState } from "./shard.js"
 
 /** Delay before a shard is loaded again after it was unloaded, for example because a write failed. */
@@ -224,10 +224,10 @@ export class Shards<S extends ShardState<R>, R extends ShardRecord> {
     )
   }
 
-  /** Collects items of all shards. Errors: those of `listInTurns`. */
+  /** Collects items of all shards. Errors: those of `listShards`. */
   list<Item>(itemsOf: (state: S, now: Now) => readonly Item[]): Promise<readonly Item[] | ErrorCode> {
-    const { timers } = this.options.env
-    return listInTurns(timers, [...this.#shards.values()], (shard) => itemsOf(shard.state, shard.now()))
+    const { longWork } = this.options.env
+    return listShards(longWork, [...this.#shards.values()], (shard) => itemsOf(shard.state, shard.now()))
   }
 
   /** Answers all waiting requests and unloads all shards. */

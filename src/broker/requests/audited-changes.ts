@@ -8,7 +8,6 @@ import { invariant } from "../../core/base/assert.js"
 import { configEntry } from "../../core/config/config-tables.js"
 import { isMirrorSecret } from "../../core/config/mirror-configs.js"
 import { quotaKey, resourceTypes } from "../metadata/image.js"
-import { WorkSlices } from "../../core/observe/work-slices.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { Api, RequestOf, ResponseInputOf } from "../../core/protocol/message.js"
 import { addRaftVoter } from "../../core/protocol/messages/add-raft-voter.js"
@@ -169,10 +168,9 @@ export async function auditChanges(
   response: ResponseInputOf<Api>,
 ): Promise<void> {
   if (!isDone(response as object) || request.validateOnly === true) return
-  const slices = new WorkSlices(env.timers)
   for (const change of table.get(api)?.(request, response) ?? []) {
     audit.record("changed", identity, { api: api.name, clientId, ...change })
-    await slices.next()
+    await env.longWork.step()
   }
 }
 

@@ -4,7 +4,7 @@
  * A check is divided into steps of some milliseconds, so that the event loop can serve other requests. A few batches
  * are checked at the same time, because each needs a codec's window in memory; others wait.
  */
-import type { Timers } from "../../core/env/env.js"
+import type { LongWork } from "../../core/env/long-work.js"
 
 const checkedMax = 4
 
@@ -12,7 +12,7 @@ export class LargeBatches {
   #checked = 0
   readonly #waiting: (() => void)[] = []
 
-  constructor(private readonly timers: Timers) {}
+  constructor(private readonly longWork: LongWork) {}
 
   /** The memory of the batch must stay valid until this resolves. */
   async check<Result>(batch: { check(): Iterator<unknown, Result> }): Promise<Result> {
@@ -23,7 +23,7 @@ export class LargeBatches {
       for (;;) {
         const step = steps.next()
         if (step.done === true) return step.value
-        await new Promise<void>((resolve) => this.timers.soon(resolve))
+        await this.longWork.pause()
       }
     } finally {
       // The first waiting batch takes the free place.

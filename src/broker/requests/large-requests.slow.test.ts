@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { mock, test } from "node:test"
 import { arrayElementsMax } from "../../core/base/reader.js"
-import { itemsPerTurn } from "../coordinator/list-in-turns.js"
+import { stepsPerSlice } from "../../core/env/long-work.js"
 import { type BrokerWorld, inBrokerWorld, produceRequest } from "../../programs/node/fixtures/broker-world.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { Api } from "../../core/protocol/message.js"
@@ -16,7 +16,7 @@ import { produce } from "../../core/protocol/messages/produce.js"
 import { shareGroupDescribe } from "../../core/protocol/messages/share-group-describe.js"
 import { streamsGroupDescribe } from "../../core/protocol/messages/streams-group-describe.js"
 import type { SimulatedConnection } from "../../core/sim/connection.js"
-import { elementsPerTurn, pausedRequestsMax } from "./large-requests.js"
+import { elementsAtOnceMax, pausedRequestsMax } from "./large-requests.js"
 
 /** A request for the topic "t", followed by topics without partitions. It has this number of array elements. */
 function padded(value: string, elements: number) {
@@ -28,9 +28,10 @@ function padded(value: string, elements: number) {
 
 /** Calls `between` in each pause of the decoding, with a function that ends the pause. */
 function atPauses(t: BrokerWorld, between: (resume: () => void) => void) {
-  const { timers } = t.node.env
-  const soon = timers.soon.bind(timers)
-  timers.soon = (run) => (/large-requests\.[jt]s/.test(new Error().stack!) ? between(() => soon(run)) : soon(run))
+  const { longWork } = t.node.env
+  const pause = longWork.pause.bind(longWork)
+  longWork.pause = (kind) =>
+    /large-requests\.[jt]s/.test(new Error().stack!) ? new Promise<void>(between).then(() => pause(kind)) : pause(kind)
 }
 
 test("other connections are served while a large request is decoded, and its own connection keeps the order", () =>
@@ -38,7 +39,7 @@ test("other connections are served while a large request is decoded, and its own
     await t.createTopic()
     const other = await t.connect()
     atPauses(t, (resume) => t.produce("other", { client: other }).then(resume))
-    const large = t.client.send(produce, 12, padded("large", 3 * elementsPerTurn - 1))
+    const large = t.client.send(produce, 12, padded("large", 2.5 * elementsAtOnceMax))
     await Promise.all([large, t.produce("next")])
     assert.equal((await large).responses[0]!.partitionResponses[0]!.errorCode, Errors.NONE)
     assert.deepEqual(await t.readAll(), ["other", "other", "other", "other", "large", "next"])
@@ -58,9 +59,9 @@ test("a large request does not wait for other large requests", () =>
     const paused: (() => void)[] = []
     atPauses(t, (resume) => paused.push(resume))
     for (let count = 0; count < pausedRequestsMax; count++)
-      (await t.connect()).post(produce, 12, padded("paused", elementsPerTurn + 1))
+      (await t.connect()).post(produce, 12, padded("paused", elementsAtOnceMax + 1))
     await t.passTime(1000)
-    await t.client.send(produce, 12, padded("at once", elementsPerTurn + 1))
+    await t.client.send(produce, 12, padded("at once", elementsAtOnceMax + 1))
     await assert.rejects((await t.connect()).send(produce, 12, padded("refused", arrayElementsMax + 1)))
     assert.deepEqual([paused.length, await t.readAll()], [pausedRequestsMax, ["at once"]])
   }))
@@ -73,7 +74,7 @@ test("the records of a large request are appended although the producer has clos
       ;(producer.connection as SimulatedConnection).reset()
       t.world.sleep(100).then(resume)
     })
-    producer.post(produce, 12, { ...padded("large", 2 * elementsPerTurn), acks: 0 })
+    producer.post(produce, 12, { ...padded("large", 2 * elementsAtOnceMax), acks: 0 })
     await t.passTime(1000)
     assert.deepEqual(await t.readAll(), ["large"])
   }))
@@ -87,7 +88,7 @@ test("a large request that is decoded after the node has stopped changes nothing
       pauses++
       ;(stopped ??= t.broker.stop()).then(resume)
     })
-    await assert.rejects(t.client.send(produce, 12, padded("late", elementsPerTurn + 1)))
+    await assert.rejects(t.client.send(produce, 12, padded("late", elementsAtOnceMax + 1)))
     await t.passTime(1000)
     await t.start()
     assert.deepEqual([pauses, t.fatal, await t.readAll()], [3, [], []])
@@ -104,12 +105,12 @@ test("the pauses of a large request do not count for the quota of its client", (
     ]
     assert.equal((await t.client.send(alterClientQuotas, 1, { entries, validateOnly: false })).entries[0]!.errorCode, 0)
     atPauses(t, (resume) => t.world.sleep(1000).then(resume))
-    assert.equal((await t.client.send(produce, 12, padded("large", elementsPerTurn + 1))).throttleTimeMs, 0)
+    assert.equal((await t.client.send(produce, 12, padded("large", elementsAtOnceMax + 1))).throttleTimeMs, 0)
   }))
 
 test("other work runs while a request for many groups or transactions is answered, in the order of the request", () =>
   inBrokerWorld(async (t) => {
-    const ids = Array.from({ length: 2 * itemsPerTurn + 1 }, (_, index) => `id-${index}`)
+    const ids = Array.from({ length: 2.5 * stepsPerSlice }, (_, index) => `id-${index}`)
     const groupIds = { groupIds: ids, includeAuthorizedOperations: false }
     const requests: [Api, object][] = [
       [describeGroups, { groups: ids, includeAuthorizedOperations: false }],
@@ -120,12 +121,12 @@ test("other work runs while a request for many groups or transactions is answere
       [deleteGroups, { groupsNames: ids }],
       [offsetFetch, { groups: ids.map((groupId) => ({ groupId, topics: null })) }],
     ]
-    const soon = mock.method(t.node.env.timers, "soon")
+    const pause = mock.method(t.node.env.longWork, "pause")
     for (const [api, request] of requests) {
-      soon.mock.resetCalls()
+      pause.mock.resetCalls()
       const response = await t.client.send(api, api.maxVersion, api.request.create(request as never) as never)
       assert.deepEqual(JSON.stringify(response).match(/(?<=")id-\d+/g), ids, api.name)
-      assert.equal(soon.mock.calls.filter(({ stack }) => stack.stack!.includes("mapInTurns")).length, 2, api.name)
+      assert.equal(pause.mock.calls.filter(({ stack }) => stack.stack!.includes("LongWork.map")).length, 2, api.name)
     }
   }))
 

@@ -8,8 +8,10 @@ import type { Fields, ValueOf } from "../../core/protocol/field.js"
 import type { Api } from "../../core/protocol/message.js"
 import { decodeRequestHeader } from "../../core/protocol/request-header.js"
 
-/** Names are the slowest elements. This number of them takes about 15 ms. */
-export const elementsPerTurn = 25_000
+/** A request with more elements is large. Names are the slowest elements: this number of them takes about 15 ms. */
+export const elementsAtOnceMax = 25_000
+/** One element takes less time than a look at the clock. */
+const elementsPerStep = 250
 /**
  * Each paused request can keep 25 MB. Further requests are decoded without a pause: in a queue, clients could make the
  * fetches of replicas wait for seconds.
@@ -25,7 +27,7 @@ export interface Decoded {
 export class LargeRequests {
   #paused = 0
 
-  constructor(private readonly env: Pick<Env, "clock" | "timers">) {}
+  constructor(private readonly env: Pick<Env, "clock" | "longWork">) {}
 
   /** True: `decode` may be called. */
   get hasRoom(): boolean {
@@ -34,7 +36,7 @@ export class LargeRequests {
 
   /** `frame` has header and body. Errors: MalformedError. */
   async decode(api: Api, frame: Buffer): Promise<Decoded> {
-    const { clock, timers } = this.env
+    const { clock, longWork } = this.env
     const reader = new Reader(frame)
     const steps = api.request.readInSteps(reader, decodeRequestHeader(reader).apiVersion)
     let request: ValueOf<Fields> | undefined
@@ -43,12 +45,13 @@ export class LargeRequests {
       for (let pausedMs = 0; ; ) {
         const beganMs = clock.monotonicMs()
         // There is also a pause after the last step, so that the handler has a turn of its own.
-        await new Promise<void>((resolve) => timers.soon(resolve))
+        await longWork.pause()
         pausedMs += clock.monotonicMs() - beganMs
         if (request !== undefined) return { request, pausedMs }
-        for (let left = elementsPerTurn; left > 0 && request === undefined; left--) {
+        for (let count = 1; request === undefined; count++) {
           const step = steps.next()
           if (step.done) request = step.value
+          else if (count % elementsPerStep === 0 && longWork.mustPause()) break
         }
       }
     } finally {

@@ -22,7 +22,7 @@ import {
 import { ClosingLog, requestFields } from "./closing-log.js"
 import { earlierAppends } from "./connection-order.js"
 import { type Ending, Exchange } from "./exchange.js"
-import { type Decoded, elementsPerTurn, LargeRequests } from "./large-requests.js"
+import { type Decoded, elementsAtOnceMax, LargeRequests } from "./large-requests.js"
 import { isExempt } from "./quotas/exemptions.js"
 import { RequestMeter } from "./quotas/request-meter.js"
 import { type ApiCounts, payloadBytes, RequestCounts } from "./request-counts.js"
@@ -99,6 +99,7 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
       return refuse(`the header of the request is malformed: ${error.message}`, connection)
     }
     const { apiKey, apiVersion } = header
+    env.longWork.requestArrived()
     const earlier = apiKey === produce.key || innerId !== undefined ? undefined : earlierAppends(connection)
     if (earlier !== undefined) return handleAfter(earlier, frame, connection)
     const entry = routes.get(apiKey)
@@ -112,7 +113,7 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
     const listenerName = options.listenerName(connection)
     const context = new Exchange(ending, entry.api, header, connection, listenerName, frame, counts, env.clock, innerId)
     const mayPause = largeRequests.hasRoom
-    if (mayPause) reader.elementsLeft = elementsPerTurn
+    if (mayPause) reader.elementsLeft = elementsAtOnceMax
     try {
       // Bytes after the last field are ignored, as in Kafka: librdkafka 2.15 sends some.
       return run(entry, context, entry.api.request.read(reader, apiVersion), 0)

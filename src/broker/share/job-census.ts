@@ -165,7 +165,7 @@ export class JobCensus {
     // The last part can still grow.
     if (end < endMax) this.#parts.set(from, part)
     // A read from memory does not let other requests run.
-    await new Promise<void>((resolve) => this.loaded.env.timers.soon(resolve))
+    await this.loaded.env.longWork.pause()
     return part
   }
 }

@@ -81,7 +81,7 @@ export async function listJobs(
       }
       offset = chunk.last + 1
       // A read from memory does not let other requests run.
-      await new Promise<void>((resolve) => env.timers.soon(resolve))
+      await env.longWork.pause()
     }
   const found = jobs.filter(({ offset }) => offset < end).sort((a, b) => a.offset - b.offset)
   return { jobs: found.slice(0, max), nextOffset: found[max]?.offset ?? (Number.isFinite(end) ? end : -1) }

@@ -9,6 +9,7 @@
 import type { X509Certificate } from "node:crypto"
 import type { Uuid } from "../base/ids.js"
 import type { LoggerLevel } from "./log-levels.js"
+import type { LongWork } from "./long-work.js"
 import type { Objects } from "./objects.js"
 import type { Resources } from "./resources.js"
 import type { Tls, TlsMaterial } from "./tls.js"
@@ -16,6 +17,8 @@ import type { Tls, TlsMaterial } from "./tls.js"
 export interface Env {
   readonly clock: Clock
   readonly timers: Timers
+  /** Schedules all work that can take more than a millisecond of this event loop. */
+  readonly longWork: LongWork
   readonly disk: Disk
   readonly network: Network
   readonly random: Random

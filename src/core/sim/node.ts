@@ -5,6 +5,7 @@
  * new `Env` with the data that survived on the disk.
  */
 import type { Env, LogLevel } from "../env/env.js"
+import { LongWork } from "../env/long-work.js"
 import { windowsDisk } from "../env/windows/windows-disk.js"
 import { type ClockOptions, MachineClock, SimulatedClock, SimulatedTimers } from "./clock.js"
 import { type DiskOptions, SimulatedDisk } from "./disk.js"
@@ -114,9 +115,12 @@ export class SimulatedNode implements Machine {
     const { world, incarnation } = this
     const random = world.random.fork(`${this.name} life ${incarnation.number}`)
     const interleaving = random.fork("interleave")
+    const clock = new SimulatedClock(this.clock)
+    const timers = new SimulatedTimers(this.clock, incarnation)
     const env: Env = {
-      clock: new SimulatedClock(this.clock),
-      timers: new SimulatedTimers(this.clock, incarnation),
+      clock,
+      timers,
+      longWork: new LongWork(clock, timers),
       disk: new IncarnationDisk(this.disk, incarnation),
       network: world.network.of(this, incarnation),
       objects: world.objects.of(incarnation),

@@ -28,7 +28,6 @@ import { alterMirrorPartitions } from "../../core/protocol/messages/alter-mirror
 import { alterPartition } from "../../core/protocol/messages/alter-partition.js"
 import type { Samples } from "../../core/observe/exposition.js"
 import type { Check } from "../../core/observe/health.js"
-import { WorkSlices } from "../../core/observe/work-slices.js"
 import { assignReplicasToDirs } from "../../core/protocol/messages/assign-replicas-to-dirs.js"
 import type { MetadataLog } from "../../broker/raft/metadata-log.js"
 import { topicsToSync } from "../../broker/replication/flush-promises.js"
@@ -296,7 +295,7 @@ export class BrokerRole {
       deadlines: new DeadlineQueue(env.clock, env.timers),
       producerIds: this.#producerIds,
       isCutOff: () => this.#lifecycle.mayBeFenced || this.#lifecycle.withoutMajorityMs > successorFencesAfterMs(config),
-      largeBatches: new LargeBatches(env.timers),
+      largeBatches: new LargeBatches(env.longWork),
       producerEntries: options.producerEntries,
       schemaChecks: this.#schemaChecks,
       facts: options,
@@ -474,9 +473,8 @@ export class BrokerRole {
   async collect(samples: Samples): Promise<void> {
     const { env, nodeId } = this.options.node
     collectMetadata(samples, this.#metadata.image, nodeId)
-    const slices = new WorkSlices(env.timers)
-    await collectPartitions(samples, this.replicas, this.#metadata.image, slices)
-    for (const part of this.#parts) await part.collect(samples, slices)
+    await collectPartitions(samples, this.replicas, this.#metadata.image, env.longWork)
+    for (const part of this.#parts) await part.collect(samples, env.longWork)
   }
 
   /** Whether clients can be served. `committed` is the newest committed metadata that this node knows. */

@@ -3,7 +3,7 @@ import type { MetadataImage } from "../../broker/metadata/image.js"
 import { namedLetterTopics } from "../../broker/metadata/queues.js"
 import { lettersSuffix } from "../../core/config/letter-topics.js"
 import type { Samples } from "../../core/observe/exposition.js"
-import type { WorkSlices } from "../../core/observe/work-slices.js"
+import type { LongWork } from "../../core/env/long-work.js"
 import type { Partition, TopicTraffic } from "../../broker/replication/partition.js"
 import type { ReplicaManager } from "../../broker/replication/replica-manager.js"
 import type { TransactionCoordinator } from "../../broker/coordinator/transaction/transaction-coordinator.js"
@@ -16,7 +16,7 @@ export async function collectPartitions(
   samples: Samples,
   replicas: ReplicaManager,
   image: MetadataImage,
-  slices: WorkSlices,
+  longWork: LongWork,
 ): Promise<void> {
   const topics = new Map<string, TopicTraffic>()
   let count = 0
@@ -25,7 +25,7 @@ export async function collectPartitions(
   let underMinIsr = 0
   let atMinIsr = 0
   for (const partition of [...replicas.partitions()]) {
-    const pause = slices.next()
+    const pause = longWork.step()
     if (pause !== undefined) await pause
     const { topic, partition: index, log } = partition
     const labels = { topic, partition: index }

@@ -25,7 +25,6 @@ import type { Condition } from "../../core/observe/conditions.js"
 import { Samples, type Series } from "../../core/observe/exposition.js"
 import { type Check, stillStarting } from "../../core/observe/health.js"
 import { collectResources, seriesConditions } from "../../core/observe/resource-metrics.js"
-import { WorkSlices } from "../../core/observe/work-slices.js"
 import { FramePool } from "../../core/net/frame-pool.js"
 import { SharedReceiveBuffer } from "../../core/net/frame-reader.js"
 import { Lateness } from "../../core/net/lateness.js"
@@ -36,7 +35,6 @@ import type { HandledRequest, InboundFrame, ServerConnection } from "../../core/
 import { MetadataLog } from "../../broker/raft/metadata-log.js"
 import { PacedEvents } from "../../broker/rsm/paced-events.js"
 import { StateMachine } from "../../broker/rsm/state-machine.js"
-import { TurnPace } from "../../broker/rsm/turn-pace.js"
 import { closingIdleFiles } from "../../broker/storage/closing-idle-files.js"
 import { FilePool } from "../../broker/storage/file-pool.js"
 import type { LogManager } from "../../broker/storage/log-manager.js"
@@ -157,7 +155,7 @@ export class Node {
   ) {
     // Kafka also shows node.id under its old name.
     const values = new Map(config.values).set("broker.id", String(config.nodeId))
-    const { later } = new TurnPace(env)
+    const later = (run: () => void): void => env.longWork.later(run, "cluster")
     this.#metadataEvents = new PacedEvents({ workPerTurn: metadataRecordsPerTurn, later })
     this.#machine = new StateMachine<MetadataImage, MetadataRecord>(
       {
@@ -690,11 +688,10 @@ export class Node {
   }
 
   async #writeSnapshot(image: MetadataImage): Promise<void> {
-    const slices = new WorkSlices(this.env.timers)
     const values: Buffer[] = []
     for (const record of snapshotRecords(image)) {
       values.push(encodeRecord(record))
-      const turn = slices.next()
+      const turn = this.env.longWork.step()
       if (turn !== undefined) await turn
     }
     await this.metadataLog.snapshot(values, { endOffset: image.offset + 1, epoch: image.epoch })

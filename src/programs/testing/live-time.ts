@@ -11,6 +11,7 @@
  */
 import { ClosedError } from "../../client/errors.js"
 import type { Clock, Env, Timer, Timers } from "../../core/env/env.js"
+import { LongWork } from "../../core/env/long-work.js"
 import { drain, drainWorks } from "../../core/sim/drain.js"
 import type { SimulatedNode } from "../../core/sim/node.js"
 import type { Owner, Scheduler } from "../../core/sim/scheduler.js"
@@ -91,7 +92,9 @@ export class LiveTime {
   /** The environment of the node's current process, with timers that run here. */
   envOf(node: SimulatedNode): Env {
     const { env, incarnation } = node
-    return { ...env, clock: this.#clock(env.clock), timers: this.#timersOf(incarnation) }
+    const clock = this.#clock(env.clock)
+    const timers = this.#timersOf(incarnation)
+    return { ...env, clock, timers, longWork: new LongWork(clock, timers) }
   }
 
   get nowMs(): number {

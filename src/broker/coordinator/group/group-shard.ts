@@ -100,8 +100,6 @@ export type DescribedConsumerGroup = Omit<
   "authorizedOperations"
 >
 
-/** Limit for the offsets that one decision checks for expiry. Other requests are handled in between. */
-const expiryOffsetsPerTurnMax = 20_000
 const expiryKey = "expire-offsets"
 
 export interface ListedGroup {
@@ -329,18 +327,16 @@ export class GroupShard implements ShardState<GroupRecord> {
     )
   }
 
-  /** Checks the groups from index `first` on, up to the limit for one decision. */
+  /** Checks the groups from index `first` on, until it must pause. */
   #expireSome(groupIds: readonly string[], first: number, now: Now): GroupOutcome {
     const records: GroupRecord[] = []
     let next = first
-    for (let looked = 0; next < groupIds.length && looked < expiryOffsetsPerTurnMax; next++) {
-      const groupId = groupIds[next]!
-      for (const record of this.offsets.expire(groupId, now)) records.push(record)
-      for (const partitions of this.#offsets.of(groupId).values()) looked += partitions.size
-      looked++
+    while (next < groupIds.length) {
+      for (const record of this.offsets.expire(groupIds[next++]!, now)) records.push(record)
+      if (this.#context.timers.mustPause()) break
     }
     if (next >= groupIds.length) this.#scheduleExpiry()
-    else this.#context.timers.schedule(expiryKey, 0, (later) => this.#expireSome(groupIds, next, later))
+    else this.#context.timers.continueLater((later) => this.#expireSome(groupIds, next, later))
     return { records, mayBeSplit: true }
   }
 

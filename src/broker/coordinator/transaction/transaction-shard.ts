@@ -93,8 +93,6 @@ export const refusedProducer = (errorCode: ErrorCode): ProducerResult => ({
 const nothing: TransactionOutcome = { records: [] }
 const expiryKey = "expire-ids"
 const timeoutKey = (transactionalId: string): string => `timeout/${transactionalId}`
-/** Ids that one decision checks for expiry. Other requests are handled in between. */
-const expiryIdsPerTurnMax = 20_000
 /** Java's largest int as a time limit: a transaction of another system, which is never aborted (KIP-939). */
 const unlimitedMs = 2 ** 31 - 1
 
@@ -375,7 +373,7 @@ export class TransactionShard implements ShardState<TransactionRecord> {
   #expireSome(ids: Iterator<string>): TransactionOutcome {
     const records: TransactionRecord[] = []
     const wallMs = this.context.trustedWallMs()
-    for (let checked = 0; checked < expiryIdsPerTurnMax; checked++) {
+    do {
       const { value: transactionalId, done } = ids.next()
       if (done === true) {
         this.#scheduleExpiry()
@@ -383,8 +381,8 @@ export class TransactionShard implements ShardState<TransactionRecord> {
       }
       if (this.#hasExpired(this.#transactions.get(transactionalId), wallMs))
         records.push({ transactionalId, value: null })
-    }
-    this.context.timers.schedule(expiryKey, 0, () => this.#expireSome(ids))
+    } while (!this.context.timers.mustPause())
+    this.context.timers.continueLater(() => this.#expireSome(ids))
     return { records, mayBeSplit: true }
   }
 

@@ -5,7 +5,7 @@ import type { Failure } from "../../controller/rules/outcome.js"
 import { type Acl, senderKey, type StoredAcl } from "../../metadata/acl-index.js"
 import type { MetadataImage } from "../../metadata/image.js"
 import type { MetadataRecord } from "../../metadata/records.js"
-import type { WorkSlices } from "../../../core/observe/work-slices.js"
+import type { LongWork } from "../../../core/env/long-work.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { ResourceType } from "../../../core/security/acl.js"
 import { anonymous } from "../../../core/security/identity.js"
@@ -27,12 +27,12 @@ export function securityDisabled(
 export async function findAcls(
   services: NodeServices,
   filter: AclFilter,
-  slices: WorkSlices,
+  longWork: LongWork,
   visit: (acl: StoredAcl) => void,
 ): Promise<void> {
   for (const acl of candidates(services, filter)) {
     if (matchesFilter(filter, acl)) visit(acl)
-    const turn = slices.next()
+    const turn = longWork.step()
     if (turn !== undefined) await turn
   }
 }
@@ -68,7 +68,7 @@ export async function changeAcls<A extends Acl>(
     const [result] = await controller.submitEach(1, (image) => ({ records: decide(image, part), results: [] }))
     if (result !== undefined && "failure" in result) return result.failure
     // A part without changes has not waited for the disk.
-    await new Promise<void>((resolve) => env.timers.soon(resolve))
+    await env.longWork.pause()
   }
   return undefined
 }

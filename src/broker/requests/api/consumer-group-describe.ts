@@ -8,7 +8,6 @@ import { Errors, type ErrorCode } from "../../../core/protocol/errors.js"
 import type { ResponseInputOf } from "../../../core/protocol/message.js"
 import { consumerGroupDescribe } from "../../../core/protocol/messages/consumer-group-describe.js"
 import { type Access, accessOf } from "../access/access.js"
-import { mapInTurns } from "../map-in-turns.js"
 import { handler, type Services } from "../services.js"
 
 type Answer = ResponseInputOf<typeof consumerGroupDescribe>["groups"][number]
@@ -16,7 +15,7 @@ type Answer = ResponseInputOf<typeof consumerGroupDescribe>["groups"][number]
 export const consumerGroupDescribeHandler = handler(consumerGroupDescribe, async (services, request, context) => {
   const access = accessOf(services, context)
   return {
-    groups: await mapInTurns(services.env.timers, [...new Set(request.groupIds)], async (groupId): Promise<Answer> => {
+    groups: await services.env.longWork.map([...new Set(request.groupIds)], async (groupId): Promise<Answer> => {
       if (!access.may("describe", "group", groupId))
         return notDescribed(groupId, Errors.GROUP_AUTHORIZATION_FAILED, null)
       if (groupId === "") return notDescribed(groupId, Errors.INVALID_GROUP_ID, null)

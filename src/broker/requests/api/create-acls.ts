@@ -7,7 +7,6 @@
 import { aclProblem, addAcls } from "../../controller/rules/acls.js"
 import type { Failure } from "../../controller/rules/outcome.js"
 import type { Acl } from "../../metadata/acl-index.js"
-import { WorkSlices } from "../../../core/observe/work-slices.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { createAcls } from "../../../core/protocol/messages/create-acls.js"
 import { Permission } from "../../../core/security/acl.js"
@@ -19,7 +18,6 @@ const created = { errorCode: Errors.NONE, errorMessage: "" }
 export const createAclsHandler = controllerHandler(createAcls, async (services, { creations }, context) => {
   const { authorizer, env } = services
   const disabled = securityDisabled(services, context)
-  const slices = new WorkSlices(env.timers)
   const problems: (Failure | undefined)[] = []
   const valid: Acl[] = []
   for (const { resourcePatternType: patternType, ...fields } of creations) {
@@ -27,7 +25,7 @@ export const createAclsHandler = controllerHandler(createAcls, async (services, 
     const problem = disabled ?? aclProblem(acl)
     problems.push(problem)
     if (problem === undefined) valid.push(acl)
-    await slices.next()
+    await env.longWork.step()
   }
   const failure = await changeAcls(services, valid, Permission.deny, (image, part) =>
     addAcls(authorizer.updatedIndex(image), part, () => env.random.uuid()),

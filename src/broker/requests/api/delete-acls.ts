@@ -7,7 +7,6 @@
 import { filterProblem, removeAcls } from "../../controller/rules/acls.js"
 import type { Failure } from "../../controller/rules/outcome.js"
 import type { StoredAcl } from "../../metadata/acl-index.js"
-import { WorkSlices } from "../../../core/observe/work-slices.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { deleteAcls } from "../../../core/protocol/messages/delete-acls.js"
 import { Permission } from "../../../core/security/acl.js"
@@ -30,7 +29,6 @@ export const deleteAclsHandler = controllerHandler(deleteAcls, async (services, 
   // An empty decision waits until all earlier ones are committed, so that the search finds their ACLs.
   const [waited] = await services.controller.submitEach(1, () => ({ records: [], results: [] }))
   if (waited !== undefined && "failure" in waited) return failed(waited.failure)
-  const slices = new WorkSlices(services.env.timers)
   const found = new Map<string, StoredAcl>()
   const filterResults = []
   let matches = 0
@@ -38,14 +36,14 @@ export const deleteAclsHandler = controllerHandler(deleteAcls, async (services, 
     const problem = filterProblem(filter)
     const matchingAcls: (StoredAcl & Failure)[] = []
     if (problem === undefined)
-      await findAcls(services, filter, slices, (acl) => {
+      await findAcls(services, filter, services.env.longWork, (acl) => {
         found.set(acl.id, acl)
         matchingAcls.push({ errorCode: Errors.NONE, errorMessage: null, ...acl })
       })
     matches += matchingAcls.length
     if (matches > deletedAclsMax) return failed(tooMany)
     filterResults.push({ ...(problem ?? deleted), matchingAcls })
-    await slices.next()
+    await services.env.longWork.step()
   }
   const failure = await changeAcls(services, [...found.values()], Permission.allow, removeAcls)
   return failure === undefined ? { filterResults } : failed(failure)

@@ -8,13 +8,12 @@ import { type ErrorCode, Errors } from "../../../core/protocol/errors.js"
 import { deleteGroups } from "../../../core/protocol/messages/delete-groups.js"
 import { accessOf } from "../access/access.js"
 import { withoutQueue } from "../../queues/definition-changes.js"
-import { mapInTurns } from "../map-in-turns.js"
 import { handler, type Services } from "../services.js"
 
 export const deleteGroupsHandler = handler(deleteGroups, async (services, request, context) => {
   const access = accessOf(services, context)
   return {
-    results: await mapInTurns(services.env.timers, [...new Set(request.groupsNames)], async (groupId) => ({
+    results: await services.env.longWork.map([...new Set(request.groupsNames)], async (groupId) => ({
       groupId,
       errorCode: access.may("delete", "group", groupId)
         ? await deleteGroup(services, groupId)

@@ -4,7 +4,6 @@
  * Behaviour: every node responds with the ACLs that it applies.
  */
 import type { Acl } from "../../metadata/acl-index.js"
-import { WorkSlices } from "../../../core/observe/work-slices.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { describeAcls } from "../../../core/protocol/messages/describe-acls.js"
 import { findAcls, securityDisabled } from "../access/acl-requests.js"
@@ -17,7 +16,7 @@ export const describeAclsHandler = nodeHandler(describeAcls, async (services, fi
   if (disabled !== undefined)
     return { ...disabled, errorMessage: "No Authorizer is configured on the broker", resources: [] }
   const resources = new Map<string, Resource>()
-  await findAcls(services, filter, new WorkSlices(services.env.timers), (acl) => {
+  await findAcls(services, filter, services.env.longWork, (acl) => {
     const { resourceType, patternType, resourceName } = acl
     const key = `${resourceType} ${patternType} ${resourceName}`
     const resource = resources.get(key)

@@ -9,7 +9,6 @@ import { Errors, type ErrorCode } from "../../../core/protocol/errors.js"
 import type { ResponseInputOf } from "../../../core/protocol/message.js"
 import { describeGroups } from "../../../core/protocol/messages/describe-groups.js"
 import { accessOf } from "../access/access.js"
-import { mapInTurns } from "../map-in-turns.js"
 import { handler, type Services } from "../services.js"
 
 type Answer = ResponseInputOf<typeof describeGroups>["groups"][number]
@@ -17,7 +16,7 @@ type Answer = ResponseInputOf<typeof describeGroups>["groups"][number]
 export const describeGroupsHandler = handler(describeGroups, async (services, request, context) => {
   const { version } = context
   const access = accessOf(services, context)
-  const groups = await mapInTurns(services.env.timers, [...new Set(request.groups)], (groupId) =>
+  const groups = await services.env.longWork.map([...new Set(request.groups)], (groupId) =>
     access.may("describe", "group", groupId)
       ? describe(services, groupId, version)
       : without(groupId, Errors.GROUP_AUTHORIZATION_FAILED, ""),

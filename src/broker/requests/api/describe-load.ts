@@ -5,7 +5,6 @@
  *            because the console of a node has only this permission.
  */
 import type { ResponseInputOf } from "../../../core/protocol/message.js"
-import { WorkSlices } from "../../../core/observe/work-slices.js"
 import { describeLoad } from "../../../core/protocol/messages/describe-load.js"
 import { produce } from "../../../core/protocol/messages/produce.js"
 import type { Partition } from "../../replication/partition.js"
@@ -53,12 +52,11 @@ export const describeLoadHandler = handler(describeLoad, async (services, { incl
 /** It loads no state, so that samples cost nothing for a group that nobody uses. */
 async function jobsOf({ env, shares }: Services, sees: Sees): Promise<NonNullable<Answer["jobs"]>> {
   const endMs = env.clock.monotonicMs() + examinationMs.all
-  const slices = new WorkSlices(env.timers)
   const sums = new Map<string, NonNullable<Answer["jobs"]>[number]>()
   for (const shared of shares.inUse()) {
     const [{ groupId }, { topic }] = [shared.key, shared.partition]
     if (!sees("group", groupId) || !sees("topic", topic)) continue
-    await slices.next()
+    await env.longWork.step()
     const loaded = await shared.loaded()
     if ("errorCode" in loaded) continue
     const own = await loaded.census.sizes(Math.min(endMs, env.clock.monotonicMs() + examinationMs.partition))

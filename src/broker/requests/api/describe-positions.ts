@@ -4,7 +4,6 @@
  * Behaviour: a partition that this broker does not lead has -1 in all fields. So has that of a new leader which does
  *            not know the high watermark yet. Ages can need the disk, so those that are not read in time are -1.
  */
-import { WorkSlices } from "../../../core/observe/work-slices.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { describePositions } from "../../../core/protocol/messages/describe-positions.js"
 import { type DescribedPosition, lagStepMsMax, type Position, unknownPosition } from "../lag/leaders.js"
@@ -23,10 +22,9 @@ export async function describeLedPositions(
 ): Promise<DescribedPosition[]> {
   const { env, replicas, tiered } = services
   const deadlineMs = env.clock.monotonicMs() + lagStepMsMax / 2
-  const slices = new WorkSlices(env.timers)
   const described: DescribedPosition[] = []
   for (const { topic, partition: index, offset, shareGroupId } of positions) {
-    await slices.next()
+    await env.longWork.step()
     const partition = replicas.partition(topic, index)
     if (partition?.servesAsLeader && partition.offsets.knowsCommitted) {
       const isMeasured = offset >= 0 && env.clock.monotonicMs() < deadlineMs

@@ -3,13 +3,12 @@ import { statusNames } from "../../coordinator/transaction/transaction.js"
 import { Errors, type ErrorCode } from "../../../core/protocol/errors.js"
 import { describeTransactions } from "../../../core/protocol/messages/describe-transactions.js"
 import { type Access, accessOf } from "../access/access.js"
-import { mapInTurns } from "../map-in-turns.js"
 import { handler, type Services } from "../services.js"
 
 export const describeTransactionsHandler = handler(describeTransactions, async (services, request, context) => {
   const access = accessOf(services, context)
   return {
-    transactionStates: await mapInTurns(services.env.timers, request.transactionalIds, (id) =>
+    transactionStates: await services.env.longWork.map(request.transactionalIds, (id) =>
       describe(services, access, id),
     ),
   }

@@ -13,7 +13,6 @@ import { Errors, type ErrorCode } from "../../../core/protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../../core/protocol/message.js"
 import { offsetFetch } from "../../../core/protocol/messages/offset-fetch.js"
 import { type Access, accessOf } from "../access/access.js"
-import { mapInTurns } from "../map-in-turns.js"
 import { handler, type Services } from "../services.js"
 
 type Group = RequestOf<typeof offsetFetch>["groups"][number]
@@ -27,7 +26,7 @@ export const offsetFetchHandler = handler(offsetFetch, async (services, request,
   const { version } = context
   const access = accessOf(services, context)
   if (version >= 8) {
-    const groups = await mapInTurns(services.env.timers, request.groups, (group) =>
+    const groups = await services.env.longWork.map(request.groups, (group) =>
       fetchGroup(services, access, group, version, request.requireStable),
     )
     return { topics: [], groups }

@@ -6,7 +6,6 @@
  */
 import { encodeRecord } from "../../metadata/records.js"
 import { snapshotRecords } from "../../metadata/snapshot.js"
-import { WorkSlices } from "../../../core/observe/work-slices.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { readClusterMetadata } from "../../../core/protocol/messages/read-cluster-metadata.js"
 import { encodeSnapshot } from "../../raft/snapshot-file.js"
@@ -21,7 +20,6 @@ export const readClusterMetadataHandler = handler(
     const captured = image()
     const { offset, epoch } = captured
     const id = { endOffset: offset + 1, epoch }
-    const slices = new WorkSlices(env.timers)
     const values: Buffer[] = []
     let bytes = 0
     for (const record of snapshotRecords(captured)) {
@@ -36,7 +34,7 @@ export const readClusterMetadataHandler = handler(
           ...id,
           snapshot: Buffer.alloc(0),
         }
-      const turn = slices.next()
+      const turn = env.longWork.step()
       if (turn !== undefined) await turn
     }
     return { errorCode: Errors.NONE, clusterId, ...id, snapshot: encodeSnapshot(values, id, nowMs) }

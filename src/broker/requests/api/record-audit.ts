@@ -1,5 +1,4 @@
 /** RecordAudit: writes lines about another principal to the audit log. It needs ClusterAction. */
-import { WorkSlices } from "../../../core/observe/work-slices.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { recordAudit } from "../../../core/protocol/messages/record-audit.js"
 import { auditEvents } from "../../../core/security/audit.js"
@@ -15,13 +14,12 @@ export const recordAuditHandler = handler(recordAudit, async (services, request,
   const event = auditEvents.find((each) => each === request.event)
   if (event === undefined) return { errorCode: Errors.INVALID_REQUEST }
   const { principal, address, lines } = request
-  const slices = new WorkSlices(services.env.timers)
   for (const { details } of lines) {
     const fields = Object.fromEntries(
       details.filter(({ name }) => !ownFields.has(name)).map(({ name, value }) => [name, value]),
     )
     services.audit.record(event, { principal, address }, { ...fields, reportedBy: context.identity.principal })
-    await slices.next()
+    await services.env.longWork.step()
   }
   return { errorCode: Errors.NONE }
 })

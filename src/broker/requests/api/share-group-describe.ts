@@ -8,7 +8,6 @@ import { Errors, type ErrorCode } from "../../../core/protocol/errors.js"
 import type { ResponseInputOf } from "../../../core/protocol/message.js"
 import { shareGroupDescribe } from "../../../core/protocol/messages/share-group-describe.js"
 import { accessOf } from "../access/access.js"
-import { mapInTurns } from "../map-in-turns.js"
 import { handler } from "../services.js"
 import { hiddenTopicMessage, notDescribed, whyNotDescribed } from "./consumer-group-describe.js"
 
@@ -17,7 +16,7 @@ type Answer = ResponseInputOf<typeof shareGroupDescribe>["groups"][number]
 export const shareGroupDescribeHandler = handler(shareGroupDescribe, async (services, request, context) => {
   const access = accessOf(services, context)
   return {
-    groups: await mapInTurns(services.env.timers, [...new Set(request.groupIds)], async (groupId): Promise<Answer> => {
+    groups: await services.env.longWork.map([...new Set(request.groupIds)], async (groupId): Promise<Answer> => {
       const failed = (errorCode: ErrorCode, message: string | null = null) => notDescribed(groupId, errorCode, message)
       if (!access.may("describe", "group", groupId)) return failed(Errors.GROUP_AUTHORIZATION_FAILED)
       const found = await services.groups.share.describe(groupId)

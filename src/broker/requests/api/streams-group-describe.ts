@@ -9,7 +9,6 @@ import { Errors, type ErrorCode } from "../../../core/protocol/errors.js"
 import type { ResponseInputOf } from "../../../core/protocol/message.js"
 import { streamsGroupDescribe } from "../../../core/protocol/messages/streams-group-describe.js"
 import { accessOf } from "../access/access.js"
-import { mapInTurns } from "../map-in-turns.js"
 import { handler } from "../services.js"
 import { whyNotDescribed } from "./consumer-group-describe.js"
 
@@ -18,7 +17,7 @@ type Answer = ResponseInputOf<typeof streamsGroupDescribe>["groups"][number]
 export const streamsGroupDescribeHandler = handler(streamsGroupDescribe, async (services, request, context) => {
   const access = accessOf(services, context)
   return {
-    groups: await mapInTurns(services.env.timers, [...new Set(request.groupIds)], async (groupId): Promise<Answer> => {
+    groups: await services.env.longWork.map([...new Set(request.groupIds)], async (groupId): Promise<Answer> => {
       if (!access.may("describe", "group", groupId)) return failed(groupId, Errors.GROUP_AUTHORIZATION_FAILED, null)
       if (groupId === "") return failed(groupId, Errors.INVALID_GROUP_ID, null)
       const found = await services.groups.describeStreamsGroup(groupId)

@@ -10,7 +10,7 @@ import { named } from "../../coordinator/group/consumer/describe.js"
 import type { GroupOffsets } from "../../coordinator/group/group-shard.js"
 import type { StateSummary } from "../../coordinator/share/contract.js"
 import { resultWithin } from "../../../core/env/waiting.js"
-import { WorkSlices } from "../../../core/observe/work-slices.js"
+import type { LongWork } from "../../../core/env/long-work.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import type { Services } from "../services.js"
 import { lagStepMsMax, type Position } from "./leaders.js"
@@ -64,8 +64,8 @@ export async function groupLags(
   groups: readonly GroupOffsets[],
   listedMax: number,
 ): Promise<GroupLag[]> {
-  const slices = new WorkSlices(services.env.timers)
-  const commits = await commitsOf(services, groups, slices)
+  const { longWork } = services.env
+  const commits = await commitsOf(services, groups, longWork)
   const topics = await topicLags(services, new Set(commits.flatMap((each) => [...each.keys()])))
   const lags: GroupLag[] = []
   let listed = 0
@@ -73,7 +73,7 @@ export async function groupLags(
     const lag: GroupLag = { groupId, partitions: [], count: 0, records: 0, unknown: 0 }
     for (const [name, committed] of commits[index]!) {
       const topic = topics.get(name)
-      if (topic !== undefined) await addTopic(lag, topic, new Map(committed), listedMax - listed, slices)
+      if (topic !== undefined) await addTopic(lag, topic, new Map(committed), listedMax - listed, longWork)
     }
     lag.partitions.sort(largestFirst)
     listed += lag.partitions.length
@@ -88,13 +88,13 @@ async function addTopic(
   topic: TopicLag,
   commits: ReadonlyMap<number, Commit>,
   listedMax: number,
-  slices: WorkSlices,
+  longWork: LongWork,
 ): Promise<void> {
   lag.count += topic.byIndex.length
   lag.records += topic.records
   lag.unknown += topic.unknown
   for (const [partition, commit] of commits) {
-    await slices.next()
+    await longWork.step()
     const whole = topic.byIndex[partition]
     if (whole === undefined) continue
     // Without a start offset, the leader would have to choose one.
@@ -115,7 +115,7 @@ async function addTopic(
 async function commitsOf(
   { env, image, shareState }: Services,
   groups: readonly GroupOffsets[],
-  slices: WorkSlices,
+  longWork: LongWork,
 ): Promise<Commits[]> {
   const calls = new Set<Promise<void>>()
   const all: Commits[] = []
@@ -126,7 +126,7 @@ async function commitsOf(
       const commits = new Map<number, Commit>(partitions.map((partition) => [partition, undefined]))
       topics.set(topicName, commits)
       for (const partition of partitions) {
-        await slices.next()
+        await longWork.step()
         if (calls.size === openSummariesMax) break
         const call: Promise<void> = shareState.summary({ groupId, topicId, partition }).then((summary) => {
           calls.delete(call)

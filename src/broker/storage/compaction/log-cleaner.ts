@@ -9,7 +9,6 @@
  */
 import { MalformedError } from "../../../core/base/reader.js"
 import { DiskError, type Env } from "../../../core/env/env.js"
-import { WorkSlices } from "../../../core/observe/work-slices.js"
 import type { Log } from "../log.js"
 import { isFailedSync, isShortage } from "../resource-errors.js"
 import { UnreadableBatch } from "./batch-reader.js"
@@ -97,9 +96,8 @@ export class LogCleaner {
     for (const log of this.#uncleanable.keys()) if (!logs.includes(log)) this.#uncleanable.delete(log)
     const due: { log: Log; plan: CleaningPlan }[] = []
     let dirtyBytes = 0
-    const slices = new WorkSlices(this.env.timers)
     for (const log of logs) {
-      await slices.next()
+      await this.env.longWork.step()
       const plan = await this.#plan(log)
       if (plan === undefined) continue
       dirtyBytes += plan.dirtyBytes

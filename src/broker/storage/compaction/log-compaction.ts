@@ -22,7 +22,7 @@ import type { AbortedTransaction } from "../transaction-index.js"
 import { BatchCleaner, type LastBatch, markerType } from "./batch-cleaner.js"
 import { BatchReader } from "./batch-reader.js"
 import { type CleaningPlan, firstDirtyOffsetOf, fitsBehind, planCleaning } from "./cleanable.js"
-import { CleaningPace } from "./cleaning-pace.js"
+import { ByteThrottle } from "./byte-throttle.js"
 import { KeyMap } from "./key-map.js"
 import { keysOf } from "./keys-of-batch.js"
 import { CleanedSegment, CleaningStopped, removeCleanedFiles, replaceSegments } from "./segment-replacement.js"
@@ -173,7 +173,7 @@ export class LogCompaction {
 
 class CleaningRun {
   readonly #env: Env
-  readonly #pace: CleaningPace
+  readonly #throttle: ByteThrottle
   #bytesRead = 0
   #isHeldBack = false
 
@@ -185,7 +185,7 @@ class CleaningRun {
     readonly check: () => void,
   ) {
     this.#env = parts.common.home.env
-    this.#pace = new CleaningPace(this.#env, () => settings.bytesPerSecond)
+    this.#throttle = new ByteThrottle(this.#env, () => settings.bytesPerSecond)
   }
 
   async run(): Promise<CleaningResult> {
@@ -267,9 +267,8 @@ class CleaningRun {
         // A truncation may have shortened the file.
         this.check()
         const from = reader.position
-        this.#pace.begin()
         for (let at = 0; at < chunk.length; ) {
-          if (this.#pace.isOver) await this.#pace.rest()
+          if (this.#env.longWork.mustPause()) await this.#env.longWork.pause()
           const end = reader.next(chunk, at)
           if (end < 0) break
           if (!visit(chunk, at, end, reader.position === reader.end)) return
@@ -277,7 +276,7 @@ class CleaningRun {
         }
         this.#bytesRead += reader.position - from
         await chunkRead()
-        await this.#pace.spend(reader.position - from, this.check)
+        await this.#throttle.spend(reader.position - from, this.check)
       }
     })
   }
@@ -381,7 +380,7 @@ class CleaningRun {
           await cleaned.file.sync()
           unsyncedBytes = 0
         }
-        await this.#pace.spend(bytes, this.check)
+        await this.#throttle.spend(bytes, this.check)
       },
     )
     return result ?? joins(0)

@@ -3,7 +3,6 @@ import { partitionLag } from "../../../core/base/lag.js"
 import type { DetailedGroup } from "../group-details.js"
 import type { GroupMember, ListedGroup } from "../groups.js"
 import { nameOf, type Result } from "../routing.js"
-import { WorkTime } from "../../../core/observe/work-time.js"
 import { type Inquirer, perUser, quickAdmin, withoutResult } from "./inquirer.js"
 import type { TopicJobs } from "../topic-jobs.js"
 import { delayedIn } from "./delayed-jobs.js"
@@ -95,7 +94,7 @@ async function jobsOf(clients: Inquirer, all: readonly Offsets[]) {
 
 export async function gather(clients: Inquirer, groups: readonly KnownGroup[], scope: Scope): Promise<GroupFacts[]> {
   const commits = await offsetsOf(clients, groups)
-  const work = new WorkTime(clients.env)
+  const work = clients.env.longWork
   const offsets = commits.map((each) => (each.error === undefined ? each.offsets : []))
   const failures = commits.map(({ error }) => (error?.code === "GROUP_ID_NOT_FOUND" ? undefined : error?.message))
   const topicsOfGroups = await work.map(groups, ({ described }, index) => {

@@ -9,7 +9,6 @@ import { Position } from "../../consumer/position.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { fetch } from "../../../core/protocol/messages/fetch.js"
 import { batchEnd } from "../../../core/protocol/record-batch.js"
-import { WorkTime } from "../../../core/observe/work-time.js"
 import { askBroker, type Inquirer, perUser, withoutResult } from "./inquirer.js"
 import type { Log } from "./logs.js"
 
@@ -48,7 +47,7 @@ export async function nextRecords(clients: Inquirer, wanted: readonly Unread[]):
   const kept = keptOf(clients)
   const nowMs = clients.env.clock.monotonicMs()
   if (kept.size > keptMax) kept.clear()
-  const searches = await new WorkTime(clients.env).map(wanted, ({ log, offset }) => {
+  const searches = await clients.env.longWork.map(wanted, ({ log, offset }) => {
     const key = `${log.topicId} ${log.topic} ${log.partition} ${offset}`
     const old = kept.get(key)
     const fresh = { offset, found: { offset }, hasFailed: false, beganMs: nowMs }

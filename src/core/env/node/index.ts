@@ -2,6 +2,7 @@
 import { pbkdf2 } from "node:crypto"
 import { promisify } from "node:util"
 import type { Env } from "../env.js"
+import { LongWork } from "../long-work.js"
 import { windowsDisk } from "../windows/windows-disk.js"
 import { nodeClock } from "./clock.js"
 import { NodeDisk } from "./disk.js"
@@ -28,6 +29,8 @@ export function createNodeEnv(options: NodeEnvOptions = {}): Env {
   return {
     clock: nodeClock,
     timers: new NodeTimers(options.timersKeepAlive),
+    // Paused work keeps the process alive, because a server that stops may wait for it.
+    longWork: new LongWork(nodeClock, new NodeTimers(true)),
     // A pause between two attempts keeps the process alive, as the call of the system does.
     disk:
       process.platform === "win32"

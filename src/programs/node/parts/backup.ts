@@ -17,7 +17,7 @@ import { BrokerPeers } from "../../../core/net/broker-peers.js"
 import { PeerError } from "../../../core/net/peer.js"
 import type { Condition } from "../../../core/observe/conditions.js"
 import type { Samples } from "../../../core/observe/exposition.js"
-import type { WorkSlices } from "../../../core/observe/work-slices.js"
+import type { LongWork } from "../../../core/env/long-work.js"
 import { Errors, errorName } from "../../../core/protocol/errors.js"
 import type { Tiering } from "../../../broker/replication/tiered/tiering.js"
 import type { BrokerPart, PartContext } from "./part.js"
@@ -153,11 +153,11 @@ class Backups implements BrokerPart<"backup"> {
     return []
   }
 
-  async collect(samples: Samples, slices: WorkSlices): Promise<void> {
+  async collect(samples: Samples, longWork: LongWork): Promise<void> {
     const hasBackups = this.context.intervalMs() > 0
     let oldestMs = 0
     for (const partition of [...this.context.replicas.partitions()].filter(({ isLeader }) => isLeader)) {
-      await slices.next()
+      await longWork.step()
       const ageMs = hasBackups ? this.#ages.sinceBackupMs(partition) : await this.#ages.sinceTimestampMs(partition)
       oldestMs = Math.max(oldestMs, ageMs ?? 0)
     }

@@ -31,7 +31,7 @@ export function groupsPart(context: PartContext, removesReloadedMembers: boolean
   return {
     services: { groups, leaders },
     onServing: (applied) => groups.onMetadata(applied),
-    collect: (samples, slices) => collectLag(samples, services(), slices),
+    collect: (samples, longWork) => collectLag(samples, services(), longWork),
     stop() {
       groups.stop()
       peers.close()

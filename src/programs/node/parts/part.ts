@@ -4,7 +4,7 @@ import type { ServerConfig } from "../../../core/config/server-config.js"
 import type { MetadataImage } from "../../../broker/metadata/image.js"
 import type { ConnectPeer, PeerAddress } from "../../../core/net/peer.js"
 import type { Samples } from "../../../core/observe/exposition.js"
-import type { WorkSlices } from "../../../core/observe/work-slices.js"
+import type { LongWork } from "../../../core/env/long-work.js"
 import type { ReplicaManager } from "../../../broker/replication/replica-manager.js"
 import type { LogManager } from "../../../broker/storage/log-manager.js"
 import type { InternalTopicCreation } from "../../../broker/requests/internal-topic-creation.js"
@@ -37,6 +37,6 @@ export interface BrokerPart<Names extends keyof Services = never> {
   /** The broker serves clients, and its replicas follow this image. */
   onServing?(image: MetadataImage): void
   conditions?(): Condition[]
-  collect(samples: Samples, slices: WorkSlices): void | Promise<void>
+  collect(samples: Samples, longWork: LongWork): void | Promise<void>
   stop(): void | Promise<void>
 }

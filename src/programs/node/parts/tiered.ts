@@ -18,7 +18,7 @@ import { backupIntervalSetting, objectStores } from "../../../broker/metadata/st
 import { BrokerPeers } from "../../../core/net/broker-peers.js"
 import { PeerError } from "../../../core/net/peer.js"
 import type { Samples } from "../../../core/observe/exposition.js"
-import type { WorkSlices } from "../../../core/observe/work-slices.js"
+import type { LongWork } from "../../../core/env/long-work.js"
 import { syncRemoteSegments } from "../../../core/protocol/messages/sync-remote-segments.js"
 import { SegmentLists, type SyncAnswer, type SyncRequest } from "../../../broker/replication/tiered/segment-lists.js"
 import type { Quota } from "../../../broker/replication/tiered/tier-context.js"
@@ -67,7 +67,7 @@ export function tieredPart(context: PartContext, settings: TieredStorageConfig |
     services: { tiered },
     onServing: () => tiered?.onMetadata(),
     conditions: () => tiered?.conditions() ?? [],
-    collect: (samples, slices) => tiered?.collect(samples, slices),
+    collect: (samples, longWork) => tiered?.collect(samples, longWork),
     stop: () => tiered?.stop(),
   }
 }
@@ -242,12 +242,12 @@ class TieredStorage implements TieredServices {
     })
   }
 
-  async collect(samples: Samples, slices: WorkSlices): Promise<void> {
+  async collect(samples: Samples, longWork: LongWork): Promise<void> {
     const topics = new Map<string, { bytes: number; segments: number; lagBytes: number; lagSegments: number }>()
     let { bytes: deleteLagBytes } = this.#cleanup.pending
     let doubted = 0
     for (const replica of [...this.tiering.replicas()]) {
-      await slices.next()
+      await longWork.step()
       doubted += replica.unreadableSegments
       const usage = replica.partition.isLeader ? await this.tiering.usage(replica) : undefined
       if (usage === undefined) continue

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { LongWork } from "../../../core/env/long-work.js"
 import { inThreeNodes } from "../../../client/admin/fixtures/admin-world.js"
 import { ClientCore } from "../../../client/core.js"
 import { Lookup } from "../../../client/lookup.js"
@@ -298,16 +299,12 @@ test("the facts of a list grow with the commits, give the results of the pages, 
     }
     const real = t.clients.env
     let [workMs, pauses] = [0, 0]
-    const changed = <T extends object>(base: T, own: Partial<T>): T => ({ ...base, ...own })
-    const env = changed(real, {
-      clock: changed(real.clock, { monotonicMs: () => real.clock.monotonicMs() + workMs++, wallMs: () => 0 }),
-      timers: changed(real.timers, {
-        soon(run) {
-          pauses++
-          return real.timers.soon(run)
-        },
-      }),
-    })
+    const soon = (run: () => void): void => {
+      pauses++
+      real.timers.soon(run)
+    }
+    const longWork = new LongWork({ monotonicMs: () => workMs++ }, { soon, after: () => assert.fail("no rest") })
+    const env = { ...real, longWork }
     const lookup = new Lookup(real, [{ host: t.node.address, port: 9092 }], 30_000)
     const known = { type: "classic", state: "Empty", protocolType: "", coordinator: 1, described: undefined }
     const groups = ids.map((groupId) => ({ groupId, ...known }))

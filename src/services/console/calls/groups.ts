@@ -2,7 +2,6 @@
 import * as v from "valibot"
 import { quickAdmin } from "../../../client/admin/diagnosis/inquirer.js"
 import type { Handlers, UserClients } from "../handler.js"
-import { WorkTime } from "../../../core/observe/work-time.js"
 import type { GroupCalls, ListedGroup } from "../shared/groups.js"
 import type { WithGaps } from "../shared/topics.js"
 import { describeGroup, findGroup } from "./groups/describe.js"
@@ -30,7 +29,7 @@ export async function listGroups(
     return { ...group, described: found.error === undefined ? found : undefined }
   })
   const gathered = await gather(clients, groups, { topic, fetchedLagMax: markerLagMax, isSummary: true, silent })
-  const rows = await new WorkTime(clients.env).map(gathered, (facts, index) => {
+  const rows = await clients.env.longWork.map(gathered, (facts, index) => {
     const { type, state, members, partitions } = facts
     if (topic !== undefined && partitions.length === 0) return []
     const { title, tone } = findingsOf(facts)[0]!

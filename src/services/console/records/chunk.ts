@@ -6,7 +6,7 @@ import type { FetchedPartition } from "../../../client/lookup.js"
 import { batchBaseOffset, batchLastOffset } from "../../../core/protocol/batch-header.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { batchEnd } from "../../../core/protocol/record-batch.js"
-import type { WorkTime } from "../../../core/observe/work-time.js"
+import type { LongWork } from "../../../core/env/long-work.js"
 
 /** Offsets from `start` up to, but not including, `end`. */
 export interface Range {
@@ -30,7 +30,7 @@ export interface ChunkRules {
   /** If the limits do not allow the whole range, the chunk has its end instead of its start. */
   readonly isBackward: boolean
   readonly recordsMax: number
-  readonly time: WorkTime
+  readonly longWork: LongWork
 }
 
 /** Without compression. A chunk has at least one record of any size. */
@@ -64,7 +64,7 @@ export function extentOf(fetched: FetchedPartition, wanted: Range): (Range & { r
 
 /** `range` is within the extent of the batches. */
 export async function chunkOf(fetched: FetchedPartition, range: Range, rules: ChunkRules): Promise<Chunk> {
-  const { topic, isCommitted, isBackward, recordsMax, time } = rules
+  const { topic, isCommitted, isBackward, recordsMax, longWork } = rules
   const position = new Position(topic, fetched.partitionIndex, { isReadCommitted: isCommitted, checkCrcs: true })
   position.endOffset = range.end
   const readFrom = (offset: number) => {
@@ -95,7 +95,7 @@ export async function chunkOf(fetched: FetchedPartition, range: Range, rules: Ch
       start = Number(records[first]!.offset) + 1
       records[first++] = undefined
     }
-    const pause = time.step()
+    const pause = longWork.step()
     if (pause !== undefined) await pause
   }
   const kept = records.slice(first) as ConsumerRecord[]

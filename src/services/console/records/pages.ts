@@ -17,14 +17,12 @@ import { filterOf } from "./filter/filter.js"
 import { Problems } from "./problems.js"
 import { offsetsOf, partitionsOf, rangesOf } from "./ranges.js"
 import { Scan } from "./scan.js"
-import { WorkTime } from "../../../core/observe/work-time.js"
 
 const tailRecordsMax = 100
 
 /** What the parts of one call share. Errors: Problem for an invalid filter. */
 class Reading {
   readonly problems = new Problems()
-  readonly time: WorkTime
   readonly #decoder: Decoder
   readonly #filter: ReturnType<typeof filterOf>
 
@@ -32,7 +30,6 @@ class Reading {
     private readonly clients: UserClients,
     private readonly query: RecordQuery,
   ) {
-    this.time = new WorkTime(clients.env)
     this.#decoder = new Decoder(clients, query)
     this.#filter = filterOf(query, this.#decoder)
   }
@@ -51,7 +48,7 @@ class Reading {
       const start = Number(record.offset)
       if (reason !== undefined) this.problems.unreadable(record.partition, { start, end: start + 1, reason })
       else records.push(await this.#decoder.shown(record, isComplete ? "export" : "list"))
-      await this.time.step()
+      await this.clients.env.longWork.step()
     }
     return { ...scan.counters, records, problems: this.problems.sentences }
   }
@@ -84,7 +81,8 @@ export async function readTail(
   input: RecordQuery & { readonly cursor: TailCursor | null },
 ): Promise<TailPage> {
   const reading = new Reading(clients, input)
-  const { problems, time } = reading
+  const { problems } = reading
+  const beganMs = clients.env.clock.monotonicMs()
   const partitions = await partitionsOf(clients.lookup, input)
   const ends = await offsetsOf(clients.lookup, input, partitions, latestTimestamp)
   const known = input.cursor ?? []
@@ -107,6 +105,5 @@ export async function readTail(
     if (input.cursor === null || !problems.unavailablePartitions.has(partition)) cursor[partition] = end
   const skipped = input.cursor === null ? 0 : scan.cursor.reduce((sum, [, start, end]) => sum + end - start, 0)
   const findings = await reading.findings(scan)
-  await time.step()
-  return { ...findings, cursor, skipped, workMs: time.usedMs }
+  return { ...findings, cursor, skipped, workMs: clients.env.clock.monotonicMs() - beganMs }
 }

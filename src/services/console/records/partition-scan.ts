@@ -8,7 +8,7 @@ import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import type { Remaining } from "../shared/records.js"
 import { bytesOf, type Chunk, type Range } from "./chunk.js"
 import type { RecordFilter } from "./filter/filter.js"
-import type { WorkTime } from "../../../core/observe/work-time.js"
+import type { Env } from "../../../core/env/env.js"
 
 export class Counters {
   scannedRecords = 0
@@ -92,15 +92,24 @@ export class PartitionScan implements Range {
     this.span = Math.min(this.end, Math.ceil((end - start) * Math.max(1, growth)))
   }
 
-  /** Looks for up to `matchesMax` matches. Returns their size. */
-  async search(chunk: Chunk, filter: RecordFilter | undefined, matchesMax: number, time: WorkTime): Promise<number> {
+  /** Looks for up to `matchesMax` matches, with a filter only until `endMs`. Returns their size. */
+  async search(
+    chunk: Chunk,
+    filter: RecordFilter | undefined,
+    matchesMax: number,
+    { clock, longWork }: Env,
+    endMs: number,
+  ): Promise<number> {
     const matches: Match[] = []
     let { counters } = this
     let matchedBytes = 0
     let last: ConsumerRecord | undefined
     this.#afterMatches = this.isBackward ? chunk.start : chunk.end
     for (const record of this.isBackward ? chunk.records.toReversed() : chunk.records) {
-      if (matches.length >= matchesMax || (filter !== undefined && last !== undefined && time.isOver)) {
+      if (
+        matches.length >= matchesMax ||
+        (filter !== undefined && last !== undefined && clock.monotonicMs() >= endMs)
+      ) {
         this.#afterMatches = this.#before(record)
         break
       }
@@ -118,7 +127,7 @@ export class PartitionScan implements Range {
       }
       counters.scannedRecords++
       counters.scannedBytes += bytes
-      const pause = time.step()
+      const pause = longWork.step()
       if (pause !== undefined) await pause
     }
     this.#matches = matches.reverse()

@@ -14,7 +14,6 @@ import type { RecordFilter } from "./filter/filter.js"
 import { chunkRecordsMax, Counters, PartitionScan } from "./partition-scan.js"
 import type { Problems } from "./problems.js"
 import { attemptsMax, isolationOf, pauseAfterFailure, rangesOf } from "./ranges.js"
-import { WorkTime } from "../../../core/observe/work-time.js"
 
 export interface ScanOptions {
   readonly query: RecordQuery
@@ -42,7 +41,7 @@ interface Round {
   readonly isEmpty: boolean
   readonly matchesMax: number
   readonly partitionBytesMax: number
-  readonly time: WorkTime
+  readonly endMs: number
 }
 
 export class Scan {
@@ -71,13 +70,14 @@ export class Scan {
 
   /** Each call makes progress. Errors: ClientError. */
   async run(): Promise<void> {
-    const time = new WorkTime(this.lookup.env, scanMsMax)
+    const { env } = this.lookup
+    const endMs = env.clock.monotonicMs() + scanMsMax
     while (this.#scans.length > 0 && !this.#isFull) {
       await this.#load()
       this.#sort()
       this.#merge()
-      await time.step()
-      if (time.isOver || this.#usedBytes >= callBytesMax) return
+      await env.longWork.step()
+      if (env.clock.monotonicMs() >= endMs || this.#usedBytes >= callBytesMax) return
     }
   }
 
@@ -134,7 +134,8 @@ export class Scan {
     const wanted = scans.map(({ partition, wanted: { start } }) => ({ partition, offset: start }))
     const limits = { maxBytes: fetchBytesMax, partitionBytesMax, isolation: isolationOf(query) }
     const all = await this.lookup.fetchMany(query.topic, wanted, limits)
-    const time = new WorkTime(this.lookup.env, scanMsMax)
+    const { env } = this.lookup
+    const endMs = env.clock.monotonicMs() + scanMsMax
     const matchesMax = Math.min(missing, Math.ceil(chunkRecordsMax / scans.length))
     const failed: PartitionScan[] = []
     const isEmpty = ![...all.values()].some(hasBytes)
@@ -146,10 +147,14 @@ export class Scan {
         continue
       }
       scan.failedFetches = 0
-      const bytes = await this.#read(scan, fetched, { isEmpty, matchesMax, partitionBytesMax, time })
+      const bytes = await this.#read(scan, fetched, { isEmpty, matchesMax, partitionBytesMax, endMs })
       if (bytes === undefined) withoutBatch++
       usefulBytes += bytes ?? 0
-      if (usefulBytes > 0 && ((filter !== undefined && time.isOver) || this.#usedBytes >= callBytesMax)) break
+      if (
+        usefulBytes > 0 &&
+        ((filter !== undefined && env.clock.monotonicMs() >= endMs) || this.#usedBytes >= callBytesMax)
+      )
+        break
     }
     if (withoutBatch > 0 && usefulBytes < fetchBytesMax / 2)
       this.#partitionBytesMin = Math.min(fetchBytesMax, partitionBytesMax * 4)
@@ -159,7 +164,7 @@ export class Scan {
   /** Returns the size of the batches that were needed. Undefined: no batch has fitted into the response. */
   async #read(scan: PartitionScan, fetched: FetchedPartition, round: Round): Promise<number | undefined> {
     const { query, isBackward, filter, problems } = this.options
-    const { time } = round
+    const { env } = this.lookup
     const { wanted } = scan
     // An empty response is not caused by the size of batches: the offsets have none.
     const extent = extentOf(fetched, wanted) ?? (round.isEmpty ? { ...wanted, bytes: 0 } : undefined)
@@ -168,10 +173,10 @@ export class Scan {
     this.#usedBytes += extent.bytes
     if (range === undefined) return extent.bytes
     const recordsMax = filter === undefined ? round.matchesMax : chunkRecordsMax
-    const chunk = await chunkOf(fetched, range, { ...query, isBackward, recordsMax, time })
+    const chunk = await chunkOf(fetched, range, { ...query, isBackward, recordsMax, longWork: env.longWork })
     for (const each of chunk.unreadable) problems.unreadable(scan.partition, each)
     if (isBackward) scan.adaptSpan(chunk, round.partitionBytesMax / extent.bytes)
-    const matchedBytes = await scan.search(chunk, filter, round.matchesMax, time)
+    const matchedBytes = await scan.search(chunk, filter, round.matchesMax, env, round.endMs)
     this.#usedBytes += Math.max(0, matchedBytes - extent.bytes)
     return extent.bytes
   }

@@ -6,7 +6,6 @@
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import { ClientError } from "../../../client/errors.js"
 import { earliestTimestamp, latestTimestamp, type Lookup } from "../../../client/lookup.js"
-import { pause } from "../../../core/env/waiting.js"
 import {
   type Binary,
   binaryOfBytes,
@@ -29,7 +28,6 @@ export interface CopiedTopic {
 
 /** Other requests wait while a response is applied. */
 const readBytes = 256 << 10
-const purgedPerTurn = 10_000
 /** After a longer time without an update, compaction may have removed tombstones that the copy has not read. */
 const gapMsMax = 60_000
 /** Where the parts of an entry start. The value follows the headers. */
@@ -166,11 +164,10 @@ export class TopicCopy {
 
   /** Removes what retention has removed from the topic. */
   async #purge(starts: readonly number[]): Promise<void> {
-    let count = 0
+    const { longWork } = this.lookup.env
     for (const [id, entry] of this.#store.range("\0", undefined)) {
       if (int64At(entry, at.offset) < starts[int32At(entry, at.partition)]!) this.#store.delete(id)
-      count++
-      if (count % purgedPerTurn === 0) await pause(this.lookup.env.timers, 0)
+      if (longWork.mustPause()) await longWork.pause()
     }
     for (const [partition, position] of this.#positions.entries()) position.start = starts[partition]!
   }

@@ -1,18 +1,11 @@
-/**
- * Divides a compaction run into short steps, and limits its reads and writes per second.
- *
- * The event loop serves other requests after each step, so a request waits for one step at most.
- */
+/** Limits the bytes that a compaction run reads and writes per second. */
 import type { Env } from "../../../core/env/env.js"
 import { pause } from "../../../core/env/waiting.js"
 
-/** Duration of a step. A single batch can take longer. */
-export const stepMsMax = 0.25
 /** A run that waits for its byte limit checks this often whether it must stop. */
 export const waitMsMax = 100
 
-export class CleaningPace {
-  #beganMs: number
+export class ByteThrottle {
   /** Monotonic time at which all bytes so far are within the limit. */
   #paidMs = 0
 
@@ -20,25 +13,7 @@ export class CleaningPace {
     private readonly env: Pick<Env, "clock" | "timers">,
     /** `log.cleaner.io.max.bytes.per.second` */
     private readonly bytesPerSecond: () => number,
-  ) {
-    this.#beganMs = env.clock.monotonicMs()
-  }
-
-  /** Whether the current step has taken its time. Then the caller waits for `rest`. */
-  get isOver(): boolean {
-    return this.env.clock.monotonicMs() - this.#beganMs >= stepMsMax
-  }
-
-  /** Ends the step. Resolves when other work has run. */
-  async rest(): Promise<void> {
-    await new Promise<void>((resolve) => this.env.timers.soon(resolve))
-    this.begin()
-  }
-
-  /** A step begins, such as after a read from the disk. */
-  begin(): void {
-    this.#beganMs = this.env.clock.monotonicMs()
-  }
+  ) {}
 
   /** Counts bytes that were read or written. Resolves when the limit allows more. `check` throws to end the wait. */
   async spend(bytes: number, check: () => void): Promise<void> {
@@ -51,6 +26,5 @@ export class CleaningPace {
       await pause(timers, Math.min(leftMs, waitMsMax))
       check()
     }
-    this.begin()
   }
 }
