@@ -72,13 +72,14 @@ test("paused work continues in turn", async () => {
   assert.equal(loop.names, "aabcabcbc")
 })
 
-test("the cluster has every second place, and many handshakes hold up no other kind", async () => {
+test("the cluster comes before each other kind, and many handshakes hold up no other kind", async () => {
   const loop = new Loop()
   for (let count = 0; count < 7; count++) void loop.work("h", 1, sliceMs, "handshakes")
   void loop.work("o", 2, sliceMs)
   void loop.work("c", 4, sliceMs, "cluster")
+  void loop.work("b", 2, sliceMs, "brokers")
   await loop.run()
-  assert.equal(loop.names, "hcochccohhhhh")
+  assert.equal(loop.names, "hcbocbhccohhhhh")
 })
 
 test("without requests, each turn has a slice and there is no rest", async () => {

@@ -21,8 +21,21 @@ export const stepsPerSlice = 100
 const restShare = 1 / 2
 export const restMsMax = 50
 
-/** The order in which the queues continue. The cluster's own work has every second place. */
-const order = ["cluster", "other", "cluster", "handshakes", "cluster", "logins"] as const
+/**
+ * The order in which the queues continue. "cluster" is for metadata and new connections to a controller, and "brokers"
+ * for those between brokers. Both come before each of the others.
+ */
+const order = [
+  "cluster",
+  "brokers",
+  "other",
+  "cluster",
+  "brokers",
+  "handshakes",
+  "cluster",
+  "brokers",
+  "logins",
+] as const
 export type WorkKind = (typeof order)[number]
 
 interface Waiting {
@@ -32,7 +45,7 @@ interface Waiting {
 }
 
 export class LongWork {
-  readonly #queues: Record<WorkKind, Waiting[]> = { cluster: [], other: [], handshakes: [], logins: [] }
+  readonly #queues: Record<WorkKind, Waiting[]> = { cluster: [], brokers: [], other: [], handshakes: [], logins: [] }
   #waiting = 0
   /** Index in `order`. */
   #place = 0

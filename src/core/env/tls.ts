@@ -64,7 +64,15 @@ export interface SecureConnection extends Connection {
  * connection if they fail. They have no time limit: `destroy` of the given connection rejects them.
  */
 export interface TlsContext {
-  accept(connection: Connection, clientAuth: ClientAuth): Promise<SecureConnection>
+  /**
+   * Calls `turn` when the first message of the client is complete, and computes the response after the returned
+   * promise. Only the TCP connections of Node.js do that.
+   */
+  accept(
+    connection: Connection,
+    clientAuth: ClientAuth,
+    turn?: () => Promise<void> | undefined,
+  ): Promise<SecureConnection>
   connect(connection: Connection, check: ServerCheck): Promise<SecureConnection>
 }
 

@@ -4,6 +4,7 @@
  * It also closes connections that do not authenticate in time, and those whose credential is revoked.
  */
 import { type Connection, type Env, NetworkError, type Timer } from "../../../core/env/env.js"
+import type { WorkKind } from "../../../core/env/long-work.js"
 import { type ClientAuth, type SecureConnection, type TlsContext, tlsErrorCode } from "../../../core/env/tls.js"
 import type { HandledRequest, InboundFrame, ServerConnection } from "../../../core/net/server-connection.js"
 import type { Audit } from "../../../core/security/audit.js"
@@ -20,6 +21,7 @@ export interface TlsListener {
 
 export interface ListenerRules {
   readonly isForControllers: boolean
+  readonly handshakeKind: WorkKind
   readonly tls: TlsListener | undefined
   readonly sasl: SaslListener | undefined
 }
@@ -52,19 +54,36 @@ export class Authenticator {
     connection: Connection,
     listenerName: string,
   ): Promise<SecureConnection | undefined> | undefined => {
-    const { tls } = this.listeners.get(listenerName)!
+    const { tls, handshakeKind } = this.listeners.get(listenerName)!
     if (tls === undefined) return undefined
-    const timer = this.env.timers.after(handshakeTimeoutMs, () => connection.destroy())
+    const { clock, timers, longWork } = this.env
+    const endMs = clock.monotonicMs() + handshakeTimeoutMs
+    const close = (): void => connection.destroy()
+    let timer = timers.after(handshakeTimeoutMs, close)
+    let hasEnded = false
+    // The time limit stops during the wait. Otherwise each client of a long queue would be closed just after its turn.
+    const turn = (): Promise<void> | undefined => {
+      if (!longWork.mustPause()) return undefined
+      const leftMs = endMs - clock.monotonicMs()
+      timer.cancel()
+      // Node.js computes the response in a later tick, which `pause` would not count.
+      return new Promise<void>((resolve) => longWork.later(resolve, handshakeKind)).then(() => {
+        if (!hasEnded) timer = timers.after(leftMs, close)
+      })
+    }
     return tls
       .context()
-      .accept(connection, tls.clientAuth)
+      .accept(connection, tls.clientAuth, turn)
       .catch((error: Error) => {
         if (!(error instanceof NetworkError) || error.code === tlsErrorCode)
           this.#refused(connection.remoteAddress, listenerName, error.message)
         else this.#leftEarly(connection.remoteAddress, listenerName)
         return undefined
       })
-      .finally(() => timer.cancel())
+      .finally(() => {
+        hasEnded = true
+        timer.cancel()
+      })
   }
 
   /** See `ServerHooks`. */

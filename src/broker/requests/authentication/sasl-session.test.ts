@@ -224,3 +224,20 @@ test("repeated logins on one connection are slowed down", () =>
     for (let count = 0; count < 5; count++) assert.equal((await logIn(t, t.client, plain("admin"))).errorCode, 0)
     assert.ok(t.world.nowMs - beganMs >= 4 * loginIntervalMsMin)
   }))
+
+test("a first login waits for its turn without a time limit, and a repeated one does not wait", ({ mock }) =>
+  inSecuredWorld(async (t) => {
+    const { longWork } = t.node.env
+    const pause = longWork.pause.bind(longWork)
+    let waits = 0
+    mock.method(longWork, "mustPause", () => true)
+    longWork.pause = (kind) => {
+      if (kind !== "logins") return pause(kind)
+      waits++
+      return t.world.sleep(2 * loginTimeoutMs)
+    }
+    const client = await t.connect()
+    await logIn(t, client, plain("admin"))
+    await logIn(t, client, plain("admin"))
+    assert.deepEqual([waits, await isServed(client)], [1, true])
+  }))

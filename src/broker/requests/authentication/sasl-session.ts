@@ -6,6 +6,7 @@
  */
 import { MalformedError, Reader } from "../../../core/base/reader.js"
 import type { Env } from "../../../core/env/env.js"
+import type { WorkKind } from "../../../core/env/long-work.js"
 import { pause } from "../../../core/env/waiting.js"
 import type { HandledRequest, InboundFrame, Reply, ServerConnection } from "../../../core/net/server-connection.js"
 import { Errors } from "../../../core/protocol/errors.js"
@@ -35,6 +36,7 @@ export interface SaslMechanism {
 export interface SaslListener {
   readonly env: Env
   readonly name: string
+  readonly loginKind: WorkKind
   readonly mechanisms: ReadonlyMap<string, SaslMechanism>
   /** `sasl.server.max.receive.size` */
   readonly frameBytesMax: number
@@ -69,13 +71,14 @@ export class SaslSession {
   #hasEnded = false
   #versionRequests = 0
   #nextLoginMs = 0
-  readonly #openedMs: number
+  /** Monotonic time limit of the first login. */
+  #loginEndMs: number
 
   constructor(
     private readonly listener: SaslListener,
     private readonly connection: ServerConnection,
   ) {
-    this.#openedMs = listener.env.clock.monotonicMs()
+    this.#loginEndMs = listener.env.clock.monotonicMs() + loginTimeoutMs
     connection.limitFrames(1, listener.frameBytesMax)
   }
 
@@ -100,7 +103,7 @@ export class SaslSession {
   /** Called regularly. Ends a login that takes too long, and a session whose credential is revoked. */
   check(): void {
     if (this.#login === undefined) {
-      if (this.listener.env.clock.monotonicMs() - this.#openedMs <= loginTimeoutMs) return
+      if (this.listener.env.clock.monotonicMs() <= this.#loginEndMs) return
       // Health checks open connections and send nothing.
       const hasBegun = this.#versionRequests > 0 || this.#exchange !== undefined
       if (hasBegun && !this.#hasEnded) this.#record(`no login within ${loginTimeoutMs} ms`)
@@ -160,9 +163,18 @@ export class SaslSession {
   }
 
   async #authenticate(exchange: Exchange, message: Buffer, header: RequestHeader | undefined): Promise<Reply> {
-    const { failedLogins, frameBytesMax } = this.listener
+    const { env, failedLogins, frameBytesMax, loginKind } = this.listener
     if (exchange.failure !== undefined) return this.#fail(failureReply(header, exchange.failure))
     if (message.length > frameBytesMax) return this.#refuse("the SASL message is too large", "close")
+    // A repeated login does not wait behind new clients, because the requests of its connection wait for it.
+    if (this.#login === undefined && env.longWork.mustPause()) {
+      // The wait does not count for the time limit.
+      const leftMs = this.#loginEndMs - env.clock.monotonicMs()
+      this.#loginEndMs = Infinity
+      await env.longWork.pause(loginKind)
+      this.#loginEndMs = env.clock.monotonicMs() + leftMs
+      if (this.connection.isClosed) return "close"
+    }
     const step = this.#checked(await exchange.server(message))
     if (step.kind === "challenge") return messageReply(header, step.bytes)
     const waitMs = failedLogins.delayMs(this.connection.identity.address, step.user ?? "", step.kind === "accepted")

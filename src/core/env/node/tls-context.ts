@@ -16,6 +16,7 @@ import {
   type TlsMaterial,
   tlsErrorCode,
 } from "../tls.js"
+import { NodeConnection } from "./connection.js"
 import { isNode } from "./internals.js"
 import { alerts, plainAlert, prepareAlert, type Side } from "./tls-alerts.js"
 import { errorEvents, TlsConnection } from "./tls-connection.js"
@@ -29,6 +30,7 @@ import {
   type Refusal,
   tlsError,
 } from "./tls-errors.js"
+import { awaitHello } from "./tls-hello.js"
 import { secureContextOptions } from "./tls-options.js"
 import { transportOf } from "./tls-transport.js"
 
@@ -54,7 +56,13 @@ export class NodeTlsContext implements TlsContext {
     this.#hasAuthorities = material.ca !== undefined && material.ca.length > 0
   }
 
-  accept(connection: Connection, clientAuth: ClientAuth): Promise<SecureConnection> {
+  async accept(
+    connection: Connection,
+    clientAuth: ClientAuth,
+    turn?: () => Promise<void> | undefined,
+  ): Promise<SecureConnection> {
+    if (turn !== undefined && isNode && connection instanceof NodeConnection)
+      await awaitHello(connection.parts.socket, turn)
     const options = {
       isServer: true,
       secureContext: this.#context,

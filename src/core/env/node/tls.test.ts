@@ -122,7 +122,7 @@ for (const kind of ["socket", "adapter"]) {
     const [accepted, opened] = await plainPair(t)
     const serverContext = await nodeTls.context({ ca, ...good, ...server })
     const clientContext = await nodeTls.context({ ca, ...client })
-    return [serverContext.accept(accepted, auth), clientContext.connect(opened, check)] as const
+    return [serverContext.accept(accepted, auth, () => nextTurn()), clientContext.connect(opened, check)] as const
   }
 
   for (const maxVersion of ["TLSv1.2", "TLSv1.3"] as const)

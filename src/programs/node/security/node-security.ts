@@ -17,6 +17,7 @@ import { hasSasl, hasTls, type ListenerSecurity, listenerSetting } from "../../.
 import type { ServerConfig } from "../../../core/config/server-config.js"
 import type { TokenRules } from "../../../broker/controller/rules/delegation-tokens.js"
 import type { Env } from "../../../core/env/env.js"
+import type { WorkKind } from "../../../core/env/long-work.js"
 import { configOverrides, emptyImage, type MetadataImage, resourceTypes } from "../../../broker/metadata/image.js"
 import type { MetadataRecord } from "../../../broker/metadata/records.js"
 import { replayBatch } from "../../../broker/metadata/replay.js"
@@ -90,6 +91,7 @@ export class NodeSecurity {
       const isBetweenNodes = isForControllers || listener.name === listeners.interBrokerListenerName
       this.#listeners.set(listener.name, {
         isForControllers,
+        handshakeKind: this.#kindOfNodes(listener.name) ?? "handshakes",
         tls: hasTls(listener.protocol) ? await this.#tls(listener, isBetweenNodes) : undefined,
         sasl: hasSasl(listener.protocol) ? await this.#sasl(listener, isForControllers) : undefined,
       })
@@ -150,6 +152,14 @@ export class NodeSecurity {
     }
   }
 
+  /** The queue for new connections to a listener of nodes. Undefined: clients use the listener. */
+  #kindOfNodes(listenerName: string): WorkKind | undefined {
+    const { listeners, controllerListenerNames, interBrokerListenerName } = this.config.listeners
+    if (controllerListenerNames.includes(listenerName)) return "cluster"
+    const hasOther = listeners.some(({ name }) => name !== listenerName && !controllerListenerNames.includes(name))
+    return listenerName === interBrokerListenerName && hasOther ? "brokers" : undefined
+  }
+
   async #sasl(listener: ListenerSecurity, isForControllers: boolean): Promise<SaslListener> {
     const { name } = listener
     const { settingsOf } = this.config.security
@@ -169,6 +179,7 @@ export class NodeSecurity {
     return {
       env: this.env,
       name,
+      loginKind: this.#kindOfNodes(name) ?? "logins",
       mechanisms,
       frameBytesMax: loginBytesMax === -1 ? this.config.int("socket.request.max.bytes") : loginBytesMax,
       failureDelayMs: this.config.int("connection.failed.authentication.delay.ms"),
