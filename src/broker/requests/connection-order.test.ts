@@ -4,6 +4,7 @@ import type { RecordThreads } from "../../core/env/env.js"
 import { batchOf, inBrokerWorld } from "../../programs/node/fixtures/broker-world.js"
 import { maxTimestampIfValid } from "../../core/protocol/batch-validator.js"
 import { Errors } from "../../core/protocol/errors.js"
+import { longBatchRecordsMin } from "./produce/record-checks.js"
 
 test("requests keep their order when other threads finish their checks in the opposite one", () =>
   inBrokerWorld(async (t) => {
@@ -20,4 +21,20 @@ test("requests keep their order when other threads finish their checks in the op
     assert.equal((await t.offsetAt(-1)).offset, 3)
     assert.equal((await answers)[2]!.errorCode, Errors.INVALID_TIMESTAMP)
     assert.deepEqual([await t.readAll(), delaysMs], [["a", "b", "c"], []])
+  }))
+
+test("a large compressed batch waits for its turn: other connections pass it, and its own keeps the order", ({
+  mock,
+}) =>
+  inBrokerWorld(async (t) => {
+    await t.createTopic()
+    const other = await t.connect()
+    mock.method(t.node.env.longWork, "mustPause", () => true)
+    mock.method(t.node.env.longWork, "pause", () => t.world.sleep(1000))
+    const values = new Array<string>(longBatchRecordsMin).fill("large")
+    const answers = Promise.all([t.produce(batchOf(values, { compression: "lz4" })), t.produce("next")])
+    await t.passTime(100)
+    await t.produce(batchOf(["other"], { compression: "lz4" }), { client: other })
+    await answers
+    assert.deepEqual(await t.readAll(), ["other", ...values, "next"])
   }))

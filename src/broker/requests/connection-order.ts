@@ -1,4 +1,4 @@
-/** Keeps the order of a connection's requests while Produce requests wait for checks on other threads. */
+/** Keeps the order of a connection's requests while Produce requests wait for the checks of their records. */
 import type { RequestConnection } from "./services.js"
 
 /** Resolves when the waiting requests have appended their records. Undefined: there are none. */

@@ -99,7 +99,8 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
       return refuse(`the header of the request is malformed: ${error.message}`, connection)
     }
     const { apiKey, apiVersion } = header
-    env.longWork.requestArrived()
+    // A Produce request can be long work itself, so its handler decides.
+    if (apiKey !== produce.key) env.longWork.requestArrived()
     const earlier = apiKey === produce.key || innerId !== undefined ? undefined : earlierAppends(connection)
     if (earlier !== undefined) return handleAfter(earlier, frame, connection)
     const entry = routes.get(apiKey)

@@ -13,7 +13,7 @@ import type { Partition } from "../../replication/partition.js"
 import type { Confirmation } from "../../replication/partition-transactions.js"
 import { earlierAppends, inOrder } from "../connection-order.js"
 import type { ProduceContext, ProduceRequest } from "../produce/answers.js"
-import { checkOnThreads, type ThreadResults } from "../produce/record-checks.js"
+import { checkOnThreads, hasLongCheck, type ThreadResults } from "../produce/record-checks.js"
 import { ProduceRound } from "../produce/round.js"
 import { confirmPartitions } from "../produce/transactions.js"
 import { acceptedForLater, handler, type Later, respondsLater, type Services } from "../services.js"
@@ -21,16 +21,20 @@ import { acceptedForLater, handler, type Later, respondsLater, type Services } f
 /**
  * Appends the records in one `ProduceRound`, after these waits. The usual request has none, and gets no promise here.
  *
- * 1. Other threads check its compressed batches, and the connection's earlier requests append their records.
+ * 1. Other threads check its compressed batches, and the connection's earlier requests append their records. A long
+ *    check on this thread then waits for its turn, unless there are quotas: they count only the time of this call.
  * 2. A partition moves to another directory. The request waits instead of being refused, so that the order stays.
  * 3. The coordinator confirms the partitions that are new in the transaction. A move may begin meanwhile, so 2 follows.
  */
 export const produceHandler = handler(produce, (services, request, context) => {
   const checks = checkOnThreads(services, request, context)
-  if (checks === undefined && earlierAppends(context.connection) === undefined)
+  const hasLong = hasLongCheck(request)
+  if (!hasLong) services.env.longWork.requestArrived()
+  const isLongWork = hasLong && checks === undefined && services.quotas.isEmpty
+  if (!isLongWork && checks === undefined && earlierAppends(context.connection) === undefined)
     return produceNow(services, request, context)
   const appended = inOrder(context.connection, checks?.running ?? [], () =>
-    append(services, request, context, checks?.results),
+    isLongWork ? appendAsLongWork(services, request, context) : append(services, request, context, checks?.results),
   )
   appended.catch((error: unknown) => context.fail(error))
   return acceptedForLater
@@ -42,6 +46,15 @@ export function produceNow(services: Services, request: ProduceRequest, context:
   if (appended === undefined) return acceptedForLater
   appended.catch((error: unknown) => context.fail(error))
   return respondsLater
+}
+
+async function appendAsLongWork(services: Services, request: ProduceRequest, context: ProduceContext): Promise<void> {
+  const { longWork } = services.env
+  if (longWork.mustPause()) await longWork.pause()
+  const appended = append(services, request, context, undefined)
+  // Marks the end of the step, so that the rest of the turn does not count as long work.
+  longWork.mustPause()
+  await appended
 }
 
 /** Returns a promise if the order of the records is not decided yet. The round responds. */

@@ -1,5 +1,5 @@
 /** Checks the records of a Produce request against the rules of their topic, on this thread or on others. */
-import { batchCompression, batchHeaderBytes } from "../../../core/protocol/batch-header.js"
+import { batchCompression, batchHeaderBytes, batchRecordCount } from "../../../core/protocol/batch-header.js"
 import {
   type BatchRules,
   recordRulesOf,
@@ -26,6 +26,20 @@ export type ThreadResults = ReadonlyMap<PartitionData, ThreadResult>
 interface ThreadChecks {
   readonly running: Promise<void>[]
   readonly results: Map<PartitionData, ThreadResult>
+}
+
+/** From this size on, the check of a compressed batch takes a large part of a slice. */
+const longBatchBytesMin = 64 * 1024
+/** A highly compressed batch is small, but usually has many records. */
+export const longBatchRecordsMin = 500
+
+export function hasLongCheck(request: ProduceRequest): boolean {
+  for (const { partitionData } of request.topicData)
+    for (const { records } of partitionData) {
+      if (records === null || records.length < batchHeaderBytes || batchCompression(records) === 0) continue
+      if (records.length >= longBatchBytesMin || batchRecordCount(records) >= longBatchRecordsMin) return true
+    }
+  return false
 }
 
 /** Gives compressed batches to other threads, as far as these take them. Quotas count only this thread's time. */
