@@ -68,7 +68,9 @@ export class ReplicaHosting {
   /** Creates the missing replicas. If the disk is full, it tries again later. */
   async start(missing: readonly MissingReplica[]): Promise<void> {
     const failed: MissingReplica[] = []
+    const { longWork } = this.parts.env
     const host = async (each: MissingReplica) => {
+      if (longWork.mustPause()) await longWork.pause()
       if (!(await this.#host(each.topic, each.index))) failed.push(each)
     }
     await inParallel(missing, host, concurrentLogsMadeMax)
