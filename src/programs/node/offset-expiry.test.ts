@@ -65,3 +65,15 @@ for (const protocol of groupProtocols) {
   test(`${protocol}: a group with members keeps the offsets of a topic whose reader is away`, () =>
     withOldOffset("other", async (t) => assert.equal(await offsetAfter(t, 0), 10)))
 }
+
+test("an expiry that pauses after each group reaches all groups", ({ mock }) =>
+  inBrokerWorld(
+    async (t) => {
+      await t.createTopic()
+      await findGroup(t.client)
+      for (const group of ["a", "b", "g"]) assert.equal(await commitOffset(t.client, group, 10), Errors.NONE)
+      mock.method(t.node.env.longWork, "mustPause", () => true)
+      assert.equal(await offsetAfter(t, 64_000), -1)
+    },
+    { settings },
+  ))
