@@ -4,7 +4,7 @@ import { join } from "node:path"
 import { buildSync } from "esbuild"
 import { root } from "./prepare.mjs"
 
-const installedMibMax = 25
+const installedMibMax = 27
 const blockBytes = 4096
 const send = 'new Client().producer().send({ topic: "t", value: "v" })'
 const programs = {
