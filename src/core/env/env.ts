@@ -17,7 +17,10 @@ import type { Tls, TlsMaterial } from "./tls.js"
 export interface Env {
   readonly clock: Clock
   readonly timers: Timers
-  /** Schedules all work that can take more than a millisecond of this event loop. */
+  /**
+   * Schedules all work that can take more than a millisecond of this event loop.
+   * @internal
+   */
   readonly longWork: LongWork
   readonly disk: Disk
   readonly network: Network
