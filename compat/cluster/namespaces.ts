@@ -95,13 +95,18 @@ export class NamespaceNetwork implements ClusterNetwork {
     await runOk("ip", [...namespace, ...neighbour])
   }
 
-  /** Gives the node an address that no node has had. Nothing responds at its old one. */
-  async renumber(node: number): Promise<void> {
-    const change = (verb: string): Promise<string> =>
-      runOk("ip", ["-n", this.#name(node), "addr", verb, `${this.#host(node)}/24`, "dev", "eth0"])
-    await change("del")
+  /** Gives the node an address that no node has had. After `meanwhile`, nothing responds at its old one. */
+  async renumber(node: number, meanwhile: () => Promise<void>): Promise<void> {
+    const change = (verb: string, host: string): Promise<string> =>
+      runOk("ip", ["-n", this.#name(node), "addr", verb, `${host}/24`, "dev", "eth0"])
+    const old = this.#host(node)
     this.#numbers.set(node, Math.max(this.nodes, ...this.#numbers.values()) + 1)
-    await change("add")
+    // Otherwise the new address would be removed with the old one.
+    const promote = "echo 1 >/proc/sys/net/ipv4/conf/eth0/promote_secondaries"
+    await runOk("ip", ["netns", "exec", this.#name(node), "sh", "-c", promote])
+    await change("add", this.#host(node))
+    await meanwhile()
+    await change("del", old)
   }
 
   async delay(): Promise<void> {

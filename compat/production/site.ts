@@ -9,6 +9,7 @@ import { get } from "node:https"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { text } from "node:stream/consumers"
+import { setTimeout as sleep } from "node:timers/promises"
 import type * as library from "../../src/client/index.js"
 import { BrokerProcess, readyLine } from "../../verify/harness/broker-process.js"
 import { importFrom } from "../../verify/promises/releases.js"
@@ -43,6 +44,8 @@ const machinesMax = 6
 const clientPort = 9092
 const diskSize = "256M"
 const hostsFileBytes = 1024
+/** How long a client may still connect to an address that it has just looked up. */
+const lookUpMsMax = 500
 
 /** The only settings beside those of `ottla security init`. They suit shared cores, small disks and a short run. */
 const scaledSettings = [
@@ -192,10 +195,12 @@ export class Site {
     this.#publishNames()
   }
 
-  /** Gives the machine a new IP address under the same name. */
-  async renumber(machine: Machine): Promise<void> {
-    await this.network.renumber(machine.id)
-    this.#publishNames()
+  /** Gives the machine a new IP address. Its name changes first, because a name without an address is a cut link. */
+  renumber(machine: Machine): Promise<void> {
+    return this.network.renumber(machine.id, () => {
+      this.#publishNames()
+      return sleep(lookUpMsMax)
+    })
   }
 
   /** Stops all nodes, and starts them with other names and addresses than those in their metadata. */

@@ -136,7 +136,11 @@ export class Connections {
     this.#open.delete(connection)
     this.#checked.delete(name)
     if (this.#isClosed) return
-    if (isThere) return this.#replaceForgotten(name, beganMs)
+    if (isThere) {
+      // These attempts may have gone to an earlier IP address of the broker.
+      for (const each of this.#to(name)) if (each.isUnacceptedSince(beganMs - acceptMsMax / 2)) each.giveUp()
+      return this.#replaceForgotten(name, beganMs)
+    }
     // A transfer can fill a slow link, so that the check does not get through.
     if (this.#progressMs(name) > progressMs) return
     this.#silent.add(name)

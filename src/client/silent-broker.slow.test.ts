@@ -98,3 +98,17 @@ test("requests to a slow broker are not sent again", async () => {
     assert.ok(broker.clock.nowMs - beganMs >= 12_000, "it was tried again on another connection")
   })
 })
+
+test("an attempt to connect that gets no response is repeated when the broker accepts a later one", () =>
+  inClusterWorld([1], async (t) => {
+    await t.startAll({ "controller.quorum.bootstrap.servers": t.servers([1]) })
+    const { env } = t.clients
+    let attempts = 0
+    // The first one goes to the address that the broker has had before.
+    const connect: typeof env.network.connect = (to) => (attempts++ ? env.network.connect(to) : new Promise(() => {}))
+    const network = Object.assign(Object.create(env.network), { connect })
+    await using client = new ClientCore({ ...env, network }, { bootstrap: `${t.addressOf(1)}:${clientPort}` })
+    const beganMs = t.world.nowMs
+    await client.producer().send({ topic: "t", value: "a" })
+    assert.ok(t.world.nowMs - beganMs < 4_000, `${t.world.nowMs - beganMs} ms`)
+  }))

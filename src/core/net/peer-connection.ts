@@ -22,6 +22,7 @@ export class PeerConnection implements Peer {
   readonly #connecting = new Set<(code: "closed" | "timed out") => void>()
   #isAccepted = false
   #isClosed = false
+  #openingSinceMs = 0
   /** The last request that waits for the connection. Later requests are sent after it. */
   #queued: Promise<unknown> | undefined
 
@@ -175,6 +176,11 @@ export class PeerConnection implements Peer {
     return this.isOpen && (this.#open!.unconfirmedSinceMs ?? Number.POSITIVE_INFINITY) <= timeMs
   }
 
+  /** Whether an attempt to connect that began at this monotonic time or earlier is still not accepted. */
+  isUnacceptedSince(timeMs: number): boolean {
+    return this.#opening !== undefined && !this.#isAccepted && this.#openingSinceMs <= timeMs
+  }
+
   get #name(): string {
     return `${this.address.host}:${this.address.port}`
   }
@@ -196,6 +202,7 @@ export class PeerConnection implements Peer {
 
   async #connect(timeoutMs: number, isWanted: () => boolean): Promise<OpenConnection> {
     this.#isAccepted = false
+    this.#openingSinceMs = this.options.env.clock.monotonicMs()
     const open = await OpenConnection.open(this.address, this.options)
     this.#isAccepted = true
     if (this.#isClosed || !isWanted()) open.close()
