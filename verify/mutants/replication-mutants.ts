@@ -16,14 +16,14 @@ export const replicationMutants: readonly Mutant[] = [
   one(
     "replication: the high watermark waits for no follower",
     "broker/replication/leader-state.js",
-    "if (counts) offset = follower.safeOffset;",
-    "",
+    "this.waitsFor(follower, logEndOffset, brokers)",
+    "false",
   ),
   one(
     "replication: a follower that has not fetched in this leadership does not count",
     "broker/replication/leader-state.js",
-    "if (follower.safeOffset >= offset) continue;",
-    "if (follower.safeOffset < 0 || follower.safeOffset >= offset) continue;",
+    "if (follower.safeOffset < offset &&",
+    "if (follower.safeOffset >= 0 && follower.safeOffset < offset &&",
   ),
   one(
     "replication: positions of the last leadership count",

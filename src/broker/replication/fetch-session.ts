@@ -156,7 +156,7 @@ export class FetchSession {
       }
       state.isQueued = false
       if (!this.states.has(state) || !state.isReady(nowMs) || (state.isInSession && !state.hasChanges)) continue
-      if (this.options.isThrottled(state.partition)) {
+      if (!state.isAwaited && this.options.isThrottled(state.partition)) {
         this.takeOut(state)
         this.onThrottled(state)
         continue

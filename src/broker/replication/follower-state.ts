@@ -87,6 +87,11 @@ export class FollowerState {
     )
   }
 
+  /** Whether producers may be waiting for this replica. */
+  get isAwaited(): boolean {
+    return this.isMember || this.hasCaughtUp
+  }
+
   /** The safe records of this replica reach the high watermark of the leader's last response. */
   get isAtEnd(): boolean {
     const { isTruncating, leaderHighWatermark, partition } = this

@@ -215,15 +215,16 @@ export class LeaderState {
    */
   committableOffset(ownSafeOffset: Offset, logEndOffset: Offset, brokers: ReplicaBrokers): Offset {
     let offset = ownSafeOffset
-    for (const follower of this.#followers) {
-      if (follower.safeOffset >= offset) continue
-      const lagMsMax = follower.refusals > 0 ? refusedLagMsMax : Math.min(joiningLagMsMax, brokers.lagTimeMaxMs)
-      const counts =
-        this.#isInMaximalIsr(follower.brokerId) ||
-        (follower.isCaughtUp(logEndOffset, brokers.nowMs(), lagMsMax) && this.#isEligible(follower, brokers))
-      if (counts) offset = follower.safeOffset
-    }
+    for (const follower of this.#followers)
+      if (follower.safeOffset < offset && this.waitsFor(follower, logEndOffset, brokers)) offset = follower.safeOffset
     return offset
+  }
+
+  /** Whether commits wait for the follower, because it is in sync or about to join. */
+  waitsFor(follower: Follower, logEndOffset: Offset, brokers: ReplicaBrokers): boolean {
+    if (this.#isInMaximalIsr(follower.brokerId)) return true
+    const lagMsMax = follower.refusals > 0 ? refusedLagMsMax : Math.min(joiningLagMsMax, brokers.lagTimeMaxMs)
+    return follower.isCaughtUp(logEndOffset, brokers.nowMs(), lagMsMax) && this.#isEligible(follower, brokers)
   }
 
   #isEligible(follower: Follower, brokers: ReplicaBrokers): boolean {

@@ -41,7 +41,7 @@ export class ReplicaFetchers implements FetcherOwner {
       state.leaderHighWatermark = -1
     }
     state.isMember = isMember
-    const isInSync = isMember || state.hasCaughtUp
+    const isInSync = state.isAwaited
     const fetchers = isInSync ? this.#inSync : this.#behind
     if (state.leaderEpoch === leaderEpoch) {
       const fetcher = state.fetcher as ReplicaFetcher | undefined

@@ -166,8 +166,7 @@ export class ReplicaManager implements PartitionHome {
       isCreatedByMirror: ({ topicId }) => creationOf(this.#image, topicId) !== zeroUuid,
       directoryIdOf: (log) => logs.directoryOf(log).directoryId,
       checkpointLogStart: (partition) => this.checkpointLogStartOffset(partition),
-      isThrottled: (partition) =>
-        quota.budgetFor(partition, nodeId)?.isSpent === true && !partition.state.isr.includes(nodeId),
+      isThrottled: (partition) => quota.budgetFor(partition, nodeId)?.isSpent === true,
       fetched: (partition, bytes) => quota.budgetFor(partition, nodeId)?.spend(bytes),
       onBroken,
     })
@@ -433,12 +432,14 @@ export class ReplicaManager implements PartitionHome {
   }
 
   /**
-   * Whether a follower may not get records of this partition now: it is out of sync, and the replication quota is used
-   * up.
+   * Whether a follower may not get records of this partition now: the replication quota is used up, and no commit waits
+   * for the follower.
    */
   isThrottled(partition: Partition, replicaId: BrokerId): boolean {
-    const budget = this.#leaderQuota?.budgetFor(partition, replicaId)
-    return budget !== undefined && partition.leadership?.isInSync(replicaId) === false && budget.isSpent
+    if (this.#leaderQuota?.budgetFor(partition, replicaId)?.isSpent !== true) return false
+    const { leadership, log } = partition
+    const follower = leadership?.follower(replicaId)
+    return follower !== undefined && !leadership!.waitsFor(follower, log.writtenOffset, this)
   }
 
   /** Counts bytes that were sent to a follower for the replication quota. */

@@ -63,4 +63,21 @@ for (const side of ["leader", "follower"] as const) {
       { throttledRate: 5000, cluster: { fetchMaxBytes: 2000, responseMaxBytes: 2000 } },
     )
   })
+
+  test(`the rate of the ${side} delays no write that waits for a joining follower`, async () => {
+    await inReplicationWorld(
+      async (t) => {
+        await t.createTopic("t", { configs: { [`${side}.replication.throttled.replicas`]: "*" } })
+        t.crash(2)
+        await t.produceAll(1)
+        t.controller.isReachable = false
+        await t.start(2)
+        await t.until("it is proposed", () => t.replica(0).leadership?.proposedIsr !== undefined)
+        const sentMs = t.world.nowMs
+        await t.produceAll(10, "x".repeat(900))
+        assert.ok(t.world.nowMs - sentMs < 200, `${t.world.nowMs - sentMs} ms`)
+      },
+      { throttledRate: 1000 },
+    )
+  })
 }

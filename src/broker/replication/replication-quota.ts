@@ -3,8 +3,8 @@
  *
  * Kafka's rates apply to the replicas that the topic settings name as throttled. The rate of the balancer applies to
  * all other replicas that a reassignment adds, so it needs no settings of topics that a crash could leave behind. A
- * broker has one quota for its leaders and one for its followers. In-sync replicas are never limited, because a
- * throttle must not remove them from the in-sync set.
+ * broker has one quota for its leaders and one for its followers. Replicas that are in sync or about to join are never
+ * limited, because producers wait for them.
  */
 import { ByteBudget } from "../../core/base/byte-budget.js"
 import type { BrokerId } from "../../core/base/ids.js"
