@@ -34,6 +34,8 @@ if (needsBundles(selected, builtFile)) buildBundles()
 const passed = (await import("../build/verify/harness/passed.js")).Passed.ofThisStep()
 const files = selected.filter((file) => !passed.has(file))
 if (options.includes("--long")) process.env.OTTLA_TEST_LONG = "1"
+// Real nodes then overwrite each buffer that returns to their pool, as simulated ones do.
+process.env.OTTLA_TEST_OVERWRITE = "1"
 const nodeOptions = options.filter((option) => !ownOptions.includes(option))
 const isStrict = process.env.OTTLA_SKIPS === "fail"
 if (nodeOptions.length > 0) {

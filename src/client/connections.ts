@@ -10,7 +10,7 @@
  */
 import type { Env } from "../core/env/env.js"
 import { pause } from "../core/env/waiting.js"
-import { FramePool } from "../core/net/frame-pool.js"
+import { BufferPool } from "../core/base/buffer-pool.js"
 import { SharedReceiveBuffer } from "../core/net/frame-reader.js"
 import type { PeerAddress, PeerError } from "../core/net/peer.js"
 import type { ConnectionOptions } from "../core/net/open-connection.js"
@@ -55,7 +55,8 @@ export class Connections {
     private readonly unreachable: UnreachableAddresses,
     security?: ConnectionSecurity,
   ) {
-    this.#options = { env, clientId, security, shared: new SharedReceiveBuffer(), pool: new FramePool(pooledBytesMax) }
+    const pool = new BufferPool(pooledBytesMax, env.buffers?.overwrites)
+    this.#options = { env, clientId, security, shared: new SharedReceiveBuffer(), pool }
   }
 
   /** Returns the connection of this name. Opens a new one if the address has changed. */

@@ -8,7 +8,7 @@ import { gunzipSync } from "node:zlib"
 import { MalformedError, Reader } from "../../src/core/base/reader.js"
 import { loadServerConfig } from "../../src/core/config/server-config.js"
 import { decodeGroupRecord, encodeGroupRecord } from "../../src/broker/coordinator/group/group-records.js"
-import { FramePool } from "../../src/core/net/frame-pool.js"
+import { BufferPool } from "../../src/core/base/buffer-pool.js"
 import { FrameReader, SharedReceiveBuffer } from "../../src/core/net/frame-reader.js"
 import { type CompressionType, compressionTypes } from "../../src/core/protocol/batch-header.js"
 import { type RefusedBatch, type ValidBatch, validateBatches } from "../../src/core/protocol/batch-validator.js"
@@ -137,7 +137,7 @@ const frameReader: FuzzTarget = {
     if (isDamaged) for (let i = 0; i < 3; i++) stream[nextInt(stream.length)] = nextInt(256)
     const got: Buffer[] = []
     let invalid = false
-    const reader = new FrameReader(new SharedReceiveBuffer(), new FramePool(0), frameBytesMax, {
+    const reader = new FrameReader(new SharedReceiveBuffer(), new BufferPool(0), frameBytesMax, {
       frame: (_memory, frame) => got.push(Buffer.from(frame)),
       invalid: () => {
         invalid = true

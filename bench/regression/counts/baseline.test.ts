@@ -22,5 +22,5 @@ test("the stored counts are rounded, and have no instructions", () => {
 
 test("the table shows the stored counts, and says which counts the machine does not give", () => {
   const [, line] = countLines({ Produce: { bytes: 9000, closures: 3 } }, { Produce: { bytes: 9500 } })
-  assert.match(line!, /^Produce +9000 \(9500\) +3\.0 +not available/)
+  assert.match(line!, /^Produce +9000 \(9500\) +not available +3\.0 +not available/)
 })

@@ -10,6 +10,7 @@ const tolerance = 0.05
  */
 const slacks: Readonly<Partial<Record<Column, number>>> = {
   bytes: 500,
+  "buffer bytes": 100,
   closures: 0.5,
   promises: 0.5,
   timers: 0.5,

@@ -1,6 +1,14 @@
 /** Declares what is counted, and calculates with counts. */
 
-export const columns = ["bytes", "closures", "promises", "timers", "system calls", "instructions"] as const
+export const columns = [
+  "bytes",
+  "buffer bytes",
+  "closures",
+  "promises",
+  "timers",
+  "system calls",
+  "instructions",
+] as const
 export type Column = (typeof columns)[number]
 
 /** A column is absent if it was not counted. */

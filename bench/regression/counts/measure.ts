@@ -11,12 +11,13 @@
  * percentile is used. It leaves out work that is rarer than once in a window, such as a checkpoint.
  *
  * - Bytes: allocated in the JavaScript heap of the main thread. The contents of buffers are outside of it.
+ * - Buffer bytes: requested with `Buffer.alloc` and its two variants. The cache of records is small, so that it is full.
  * - Closures: see `closures.ts`.
  * - Promises: as `async_hooks` reports them. Each `await` counts as one.
  * - Timers: the objects of `setTimeout`, `setInterval` and `setImmediate`.
  * - System calls and instructions: of all kinds and in all threads, if `perf stat` can count them.
  *
- * Closures, promises and timers are counted in a second run, because their counters change the other counts.
+ * Buffers, closures, promises and timers are counted in a second run, because their counters change the other counts.
  */
 import { join } from "node:path"
 import { copyWithClosureCounter } from "./closures.js"

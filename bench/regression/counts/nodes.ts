@@ -60,7 +60,7 @@ async function startNode({ build, directory, counts }: Run, port: number, settin
 /** The leader is also the only controller, so the background work of each node is the same in each run. */
 export async function startNodes(run: Run): Promise<readonly [leader: ProbedNode, follower: ProbedNode]> {
   const voter = { nodeId: leaderId, port: await freePort(), controllerPort: await freePort() }
-  const settings = { ...voterSettings(voter, [voter]), ...quiet }
+  const settings = { ...voterSettings(voter, [voter]), ...quiet, "ottla.hot.cache.bytes": "65536" }
   const port = await freePort()
   const listeners = `PLAINTEXT://127.0.0.1:${port}`
   const own = { "process.roles": "broker", "node.id": String(followerId), listeners, "advertised.listeners": listeners }

@@ -26,9 +26,22 @@ const countBytes: Counter = () => {
   }
 }
 
+let bufferBytes = 0
+
+function watchBuffers(): void {
+  for (const name of ["alloc", "allocUnsafe", "allocUnsafeSlow"] as const) {
+    const allocate = Buffer[name] as (size: number, ...rest: unknown[]) => Buffer<ArrayBuffer>
+    Buffer[name] = (size: number, ...rest: unknown[]): Buffer<ArrayBuffer> => {
+      bufferBytes += size
+      return allocate(size, ...rest)
+    }
+  }
+}
+
 const countObjects: Counter = () => {
   // The code from `closures.ts` increments this variable.
   const global = Object.assign(globalThis, { createdClosures: 0 })
+  bufferBytes = 0
   let [promises, timers] = [0, 0]
   const hook = createHook({
     init(_id, type) {
@@ -38,7 +51,7 @@ const countObjects: Counter = () => {
   }).enable()
   return () => {
     hook.disable()
-    return { closures: global.createdClosures, promises, timers }
+    return { "buffer bytes": bufferBytes, closures: global.createdClosures, promises, timers }
   }
 }
 
@@ -46,6 +59,7 @@ if (isMainThread) {
   const { searchParams } = new URL(import.meta.url)
   const file = searchParams.get("file")!
   const start = searchParams.get("counts") === "bytes" ? countBytes : countObjects
+  if (start === countObjects) watchBuffers()
   let stop = start()
   process.on("SIGUSR2", () => {
     writeFileSync(`${file}.partial`, JSON.stringify(stop()))

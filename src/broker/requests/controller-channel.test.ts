@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { Reader } from "../../core/base/reader.js"
-import { FramePool } from "../../core/net/frame-pool.js"
+import { BufferPool } from "../../core/base/buffer-pool.js"
 import { SharedReceiveBuffer } from "../../core/net/frame-reader.js"
 import { PeerConnection } from "../../core/net/peer-connection.js"
 import { RequestMemory } from "../../core/net/request-memory.js"
@@ -25,7 +25,7 @@ const limits = {
 
 /** A controller that accepts DescribeCluster, and responds or stays silent. */
 async function control(node: SimulatedNode, answers: boolean): Promise<void> {
-  const server = new Server(node.env, new FramePool(0), new RequestMemory(1 << 20), limits, ({ bytes }) => {
+  const server = new Server(node.env, new BufferPool(0), new RequestMemory(1 << 20), limits, ({ bytes }) => {
     const { apiKey, apiVersion, correlationId } = decodeRequestHeader(new Reader(bytes))
     if (apiKey === apiVersions.key) {
       const apiKeys = [{ apiKey: describeCluster.key, minVersion: 0, maxVersion: 0 }]
@@ -47,7 +47,7 @@ test("a request to a controller that lost power is repeated when it leads again 
       env,
       nodeId: 2,
       connect: (address) =>
-        new PeerConnection(address, { env, clientId: "2", shared: new SharedReceiveBuffer(), pool: new FramePool(0) }),
+        new PeerConnection(address, { env, clientId: "2", shared: new SharedReceiveBuffer(), pool: new BufferPool(0) }),
       local: undefined,
     })
     const address = { host: controller.address, port: 9093 }

@@ -5,9 +5,10 @@
  * An error closes only the connection of the request. There is one exception: if an invariant is violated, the node
  * stops. Source: Kafka's SocketServer and KafkaApis; KIP-511 for ApiVersions.
  */
+import { BufferLease } from "../../core/base/buffer-pool.js"
 import type { Uuid } from "../../core/base/ids.js"
 import { arrayElementsMax, MalformedError, Reader } from "../../core/base/reader.js"
-import type { HandledRequest, InboundFrame, Reply } from "../../core/net/server-connection.js"
+import { type HandledRequest, type InboundFrame, type Reply, releaseReply } from "../../core/net/server-connection.js"
 import { apiVersions } from "../../core/protocol/messages/api-versions.js"
 import { produce } from "../../core/protocol/messages/produce.js"
 import { TooManyElementsError } from "../../core/protocol/codec.js"
@@ -191,14 +192,16 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
     }
     try {
       const encodingMs = meter === undefined ? 0 : env.clock.monotonicMs()
-      let payloads = encodeResponse(api, version, correlationId, response)
+      const memory = new BufferLease(env.buffers)
+      let payloads = encodeResponse(api, version, correlationId, response, memory)
       meter?.worked(encodingMs)
       const throttleTimeMs = meter?.end(payloadBytes(payloads)) ?? 0
       // The wait depends on the size of the response.
-      if (throttleTimeMs > 0) payloads = encodeResponse(api, version, correlationId, { ...response, throttleTimeMs })
+      if (throttleTimeMs > 0)
+        payloads = encodeResponse(api, version, correlationId, { ...response, throttleTimeMs }, memory)
       count(counts, requestBytes, payloadBytes(payloads), beganMs)
       counts?.countErrorsIn(response, version)
-      return { payloads, sent: context.sent }
+      return { payloads, memory, sent: context.sent }
     } catch (error) {
       context.sent?.()
       return fail(error, context.connection, context.header)
@@ -254,7 +257,7 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
     })
     if (reply === "none" || reply === "close") return undefined
     const bytes = Buffer.concat(reply.payloads as readonly Uint8Array[])
-    reply.sent?.()
+    releaseReply(reply)
     return bytes.subarray(4)
   }
 

@@ -7,7 +7,7 @@
  * No closure of a cached buffer may keep its request: the cache would need many times its limit.
  */
 import { invariant } from "../../core/base/assert.js"
-import { FramePool } from "../../core/net/frame-pool.js"
+import { BufferPool } from "../../core/base/buffer-pool.js"
 
 /**
  * Memory that a buffer needs in addition to its bytes: its objects and list entries. Without it, a cache of small
@@ -60,11 +60,7 @@ export class HotBuffer {
   }
 }
 
-/** Memory of removed blocks that is kept for new ones. */
-const freeBlockBytesMax = 4 * 1024 * 1024
-
 export class HotCache {
-  readonly blocks = new FramePool(freeBlockBytesMax)
   /**
    * Written buffers, the oldest first, in a linked list. A Set would be slow here: to find its first entry it passes
    * over the places of all deleted ones, which took longer than the rest of an append if the cache had many small
@@ -75,7 +71,10 @@ export class HotCache {
   #bytes = 0
   #buffers = 0
 
-  constructor(readonly budgetBytes: number) {}
+  constructor(
+    readonly budgetBytes: number,
+    readonly blocks: BufferPool = new BufferPool(0),
+  ) {}
 
   get bytes(): number {
     return this.#bytes

@@ -159,7 +159,7 @@ export class LogManager {
       directories: options.directories.length * (env.resources?.nodes ?? 1),
       files: options.files ?? new FilePool(options.openFilesMax),
       backlogBytes: options.backlogBytes,
-      hotCache: new HotCache(options.hotCacheBytes),
+      hotCache: new HotCache(options.hotCacheBytes, env.buffers),
       indexCache: new IndexCache(options.indexCacheBytes),
       holds: new LogHolds(options.queuesOf),
     }

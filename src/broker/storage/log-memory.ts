@@ -24,8 +24,6 @@ const blockBytesMin = 512
 const blockBytesMax = 32 * 1024
 /** Blocks of a backlog take larger appends. */
 const backlogBlockBytesMax = 128 * 1024
-/** The memory of such blocks is used again. New memory costs page faults and collections of the whole heap. */
-const pooledBlockBytesMin = 8 * 1024
 /** Distance of the marks in a block. A read searches its first batch from the mark before it. */
 const markEveryBytes = 2048
 
@@ -86,8 +84,7 @@ export class LogMemory implements HotBufferOwner {
     if (block === undefined || block.used + length > block.memory.length) {
       const expected = block === undefined ? this.#backlogBlockBytes : 2 * block.memory.length
       const bytes = Math.max(blockBytesMin, length, Math.min(backlogBlockBytesMax, expected))
-      const isPooled = bytes >= pooledBlockBytesMin
-      block = this.#newBlock(append, isPooled ? 2 ** Math.ceil(Math.log2(bytes)) : bytes, isPooled)
+      block = this.#newBlock(append, bytes)
       this.#buffers.push(block.buffer)
     }
     copyInto(block, append)
@@ -191,11 +188,11 @@ export class LogMemory implements HotBufferOwner {
     return block.buffer
   }
 
-  #newBlock({ baseOffset, isCold }: HotBuffer, bytes: number, isPooled = false): Block {
+  #newBlock({ baseOffset, isCold }: HotBuffer, bytes: number): Block {
     this.showBlock()
     const { blocks } = this.#cache
-    const memory = isPooled ? blocks.take(bytes) : Buffer.allocUnsafeSlow(bytes)
-    const release = isPooled ? () => blocks.give(memory) : undefined
+    const memory = blocks.take(2 ** Math.ceil(Math.log2(bytes)))
+    const release = (): void => blocks.give(memory)
     const retainedBytes = memory.length + bufferOverheadBytes
     const buffer = new HotBuffer(this, noBytes, baseOffset, baseOffset, retainedBytes, release, isCold)
     return (this.#block = { buffer, memory, used: 0 })

@@ -4,6 +4,7 @@
  * It finds where a read starts and ends, and reports damaged indexes and logs. The bytes themselves go directly from
  * the file to the socket. Every start and end position was verified by reading a header there.
  */
+import type { BufferPool } from "../../core/base/buffer-pool.js"
 import { invariant } from "../../core/base/assert.js"
 import { DiskError } from "../../core/env/env.js"
 import { batchBaseOffset, batchLastOffset } from "../../core/protocol/batch-header.js"
@@ -139,7 +140,7 @@ export class LogReader {
     }
     this.#positions.remember(generation, segment, run.nextOffset, run.position)
     const bytes = run.position - position
-    if (pooled.pool.isCrowded) return copiedRead(pooled, position, bytes, run.nextOffset)
+    if (pooled.pool.isCrowded) return copiedRead(this.#common.home.env.buffers, pooled, position, bytes, run.nextOffset)
     return {
       ok: true,
       payloads: [{ file: plainFile(pooled.file), position, length: bytes }],
@@ -167,16 +168,18 @@ export class LogReader {
 
 /** Releases the file unless it rejects. A region would keep it open until the client has read the response. */
 async function copiedRead(
+  buffers: BufferPool,
   pooled: PooledFile,
   position: number,
   bytes: number,
   nextOffset: number,
 ): Promise<ReadResult> {
-  const copy = Buffer.allocUnsafe(bytes)
+  const memory = buffers.take(bytes)
+  const copy = memory.subarray(0, bytes)
   const count = await pooled.file.read(copy, 0, bytes, position)
   pooled.release()
   if (count < bytes) return storageError("the log was truncated meanwhile")
-  return { ok: true, payloads: [copy], bytes, nextOffset, fromMemory: false, release: nothing }
+  return { ok: true, payloads: [copy], bytes, nextOffset, fromMemory: false, release: once(() => buffers.give(memory)) }
 }
 
 export const storageError = (message: string): ReadResult => ({ ok: false, error: Errors.KAFKA_STORAGE_ERROR, message })

@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { Reader } from "../../core/base/reader.js"
 import type { Env } from "../../core/env/env.js"
-import { FramePool } from "../../core/net/frame-pool.js"
+import { BufferPool } from "../../core/base/buffer-pool.js"
 import { RequestMemory } from "../../core/net/request-memory.js"
 import { Server } from "../../core/net/server.js"
 import { apiVersions } from "../../core/protocol/messages/api-versions.js"
@@ -44,7 +44,7 @@ async function listenAsApacheKafka(env: Env, address: { readonly host: string; r
     idleMs: 60_000,
     frameMs: 60_000,
   }
-  const server = new Server(env, new FramePool(0), new RequestMemory(1 << 20), limits, ({ bytes }) => {
+  const server = new Server(env, new BufferPool(0), new RequestMemory(1 << 20), limits, ({ bytes }) => {
     const { apiKey, apiVersion, correlationId } = decodeRequestHeader(new Reader(bytes))
     if (apiKey === apiVersions.key) {
       const apiKeys = [{ apiKey: metadata.key, minVersion: 12, maxVersion: 12 }]

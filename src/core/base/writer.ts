@@ -5,6 +5,7 @@
  * the records of a response. Only `finishBuffer` copies them into one buffer.
  */
 import { invariant } from "./assert.js"
+import { type BufferSource, newBuffers } from "./buffer-pool.js"
 import type { Uuid } from "./ids.js"
 
 const two32 = 4294967296
@@ -60,8 +61,11 @@ export class Writer<A extends Attachment = never> {
   #done: (Buffer | A)[] = []
   #doneBytes = 0
 
-  constructor(initialBytes = 256) {
-    this.#bytes = Buffer.allocUnsafe(initialBytes)
+  constructor(
+    initialBytes = 256,
+    private readonly memory: BufferSource = newBuffers,
+  ) {
+    this.#bytes = memory.take(initialBytes)
   }
 
   /** Number of bytes written and attached so far. */
@@ -79,7 +83,7 @@ export class Writer<A extends Attachment = never> {
 
   #grow(count: number): void {
     const kept = this.#position - this.#start
-    const grown = Buffer.allocUnsafe(Math.max(this.#bytes.length * 2, kept + count, 256))
+    const grown = this.memory.take(Math.max(this.#bytes.length * 2, kept + count, 256))
     this.#bytes.copy(grown, 0, this.#start, this.#position)
     this.#bytes = grown
     this.#start = 0
@@ -255,25 +259,13 @@ export class Writer<A extends Attachment = never> {
     else setInt32At(this.#done[0] as Buffer, position, value)
   }
 
-  /**
-   * Begins another message in the rest of the memory, and leaves the parts of earlier ones as they are. Returns false
-   * if the memory has grown beyond `bytesMax`, or if fewer than `freeBytesMin` are left.
-   */
-  beginNext(freeBytesMin: number, bytesMax: number): boolean {
-    this.#start = this.#position
-    return this.#bytes.length <= bytesMax && this.#bytes.length - this.#position >= freeBytesMin
-  }
-
-  /** Returns the parts of the message in order. Only `beginNext` may follow. */
+  /** Returns the parts of the message in order. Nothing may be written afterwards. */
   finish(): (Buffer | A)[] {
     // An array that grows by `push` reserves 17 elements.
     if (this.#done.length === 0 && this.#position > this.#start)
       return [this.#bytes.subarray(this.#start, this.#position)]
     this.#endChunk()
-    const parts = this.#done
-    this.#done = []
-    this.#doneBytes = 0
-    return parts
+    return this.#done
   }
 
   /** Returns the message as one buffer. This copies attachments. */

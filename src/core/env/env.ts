@@ -9,6 +9,7 @@
 import type { X509Certificate } from "node:crypto"
 import type { Uuid } from "../base/ids.js"
 import type { LoggerLevel } from "./log-levels.js"
+import type { BufferPool } from "../base/buffer-pool.js"
 import type { LongWork } from "./long-work.js"
 import type { Objects } from "./objects.js"
 import type { Resources } from "./resources.js"
@@ -22,6 +23,11 @@ export interface Env {
    * @internal
    */
   readonly longWork: LongWork
+  /**
+   * The memory of requests, responses, cached records and compaction.
+   * @internal
+   */
+  readonly buffers: BufferPool
   readonly disk: Disk
   readonly network: Network
   readonly random: Random
@@ -257,6 +263,11 @@ export interface File {
    * written again to the same place (ext4). Only a new file is certain to store them.
    */
   sync(): Promise<void>
+  /**
+   * A hint: the written data should go to the disk soon, so that the next sync is short.
+   * @internal
+   */
+  beginWriteBack?(): void
   truncate(size: number): Promise<void>
   size(): Promise<number>
   close(): Promise<void>

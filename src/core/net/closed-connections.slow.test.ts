@@ -19,7 +19,7 @@ import {
   type Transport,
   transports,
 } from "./fixtures/real-sockets.js"
-import { FramePool } from "./frame-pool.js"
+import { BufferPool } from "../base/buffer-pool.js"
 import { SharedReceiveBuffer } from "./frame-reader.js"
 import { OpenConnection } from "./open-connection.js"
 import { RequestMemory } from "./request-memory.js"
@@ -55,7 +55,7 @@ async function served(t: TestContext, transport: Transport, handle: () => Handle
     ...{ pipelinedRequestsMax: 10, inFlightBytesMax: 1 << 20, queuedReplyBytesMax: 1 << 20 },
   }
   const encrypt: ServerHooks["encrypt"] = (plain) => (transport === "TLS" ? context.accept(plain, "none") : undefined)
-  const pool = new FramePool(1 << 20)
+  const pool = new BufferPool(1 << 20)
   const server = new Server(env, pool, memory, limits, handle, { encrypt, ...hooks }, errors.internalErrors)
   const { port } = await server.listen({ host, port: 0 })
   t.after(() => server.close())
@@ -120,7 +120,7 @@ async function negotiated(t: TestContext, transport: Transport) {
   t.after(() => server.close())
   const context = await nodeTls.context({ ca }, false)
   const options = {
-    ...{ env, clientId: "test", shared: new SharedReceiveBuffer(), pool: new FramePool(1 << 20) },
+    ...{ env, clientId: "test", shared: new SharedReceiveBuffer(), pool: new BufferPool(1 << 20) },
     internalErrors: errors.internalErrors,
     security: transport === "TLS" ? { encrypt: (plain) => context.connect(plain, { host, verify: "host" }) } : {},
   } as const satisfies Parameters<typeof OpenConnection.open>[1]

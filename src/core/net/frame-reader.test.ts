@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import fc from "fast-check"
-import { FramePool } from "./frame-pool.js"
+import { BufferPool } from "../base/buffer-pool.js"
 import { FrameReader, receiveBufferBytes, SharedReceiveBuffer } from "./frame-reader.js"
 
 class Collector {
@@ -45,7 +45,7 @@ test("frames are complete and in order, however the bytes are divided", () => {
       (lengths, cuts) => {
         const bodies = lengths.map((length, index) => Buffer.alloc(length, index + 1))
         const collector = new Collector()
-        const reader = new FrameReader(new SharedReceiveBuffer(), new FramePool(1 << 24), 1 << 20, collector)
+        const reader = new FrameReader(new SharedReceiveBuffer(), new BufferPool(1 << 24), 1 << 20, collector)
         let next = 0
         // Reading a large frame byte by byte would take minutes, so the parts become larger.
         deliver(reader, Buffer.concat(bodies.map(framed)), () => cuts[next++ % cuts.length]! * (next > 200 ? 1000 : 1))
@@ -60,7 +60,7 @@ test("frames are complete and in order, however the bytes are divided", () => {
 test("a length that is negative, shorter than a header or above the limit ends the connection", () => {
   for (const length of [-1, 0, 7, 1025, 0x7fffffff]) {
     const collector = new Collector()
-    const reader = new FrameReader(new SharedReceiveBuffer(), new FramePool(0), 1024, collector)
+    const reader = new FrameReader(new SharedReceiveBuffer(), new BufferPool(0), 1024, collector)
     const bytes = Buffer.alloc(64)
     bytes.writeInt32BE(length)
     deliver(reader, bytes, () => 3)
@@ -70,7 +70,7 @@ test("a length that is negative, shorter than a header or above the limit ends t
 })
 
 test("the memory for a peer depends on the bytes that it has sent, not on the announced length", () => {
-  const reader = new FrameReader(new SharedReceiveBuffer(), new FramePool(0), 100 << 20, new Collector())
+  const reader = new FrameReader(new SharedReceiveBuffer(), new BufferPool(0), 100 << 20, new Collector())
   const bytes = Buffer.alloc(16000)
   bytes.writeInt32BE(100 << 20)
   deliver(reader, bytes, () => 1000)
@@ -80,7 +80,7 @@ test("the memory for a peer depends on the bytes that it has sent, not on the an
 test("a frame gets all its memory at once if the peer has sent one of half its size, and no more than that", () => {
   const mebibyte = 1 << 20
   const heldAfterStart = (earlierBytes: number, announcedBytes: number): number => {
-    const reader = new FrameReader(new SharedReceiveBuffer(), new FramePool(0), 100 * mebibyte, new Collector())
+    const reader = new FrameReader(new SharedReceiveBuffer(), new BufferPool(0), 100 * mebibyte, new Collector())
     const start = Buffer.alloc(20_000)
     start.writeInt32BE(announcedBytes)
     deliver(reader, Buffer.concat([framed(Buffer.alloc(earlierBytes)), framed(Buffer.alloc(8)), start]), () => mebibyte)

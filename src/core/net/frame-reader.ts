@@ -6,13 +6,14 @@
  * consumer wants it. Invariant: an announced length alone reserves no memory. The own memory has at most 4 MiB at
  * first, or twice the size of an earlier frame of the connection, and later at most 8 times the received bytes.
  */
-import type { FramePool } from "./frame-pool.js"
+import type { BufferPool } from "../base/buffer-pool.js"
 
 /** Size of the shared receive buffer, and so the largest read of small frames. */
 export const receiveBufferBytes = 65536
 const directAfterBytes = 16384
 /** First size of a larger frame's own memory. Usual produce requests fit, so their bytes are not moved again. */
 const ownBufferBytes = 4 * 1024 * 1024
+const firstBytes = 256
 const growthFactor = 8
 export const headerBytesMin = 8
 
@@ -46,14 +47,14 @@ export class FrameReader {
    */
   #have = 0
   #need = 0
-  #pooled = false
+  #hasOwn = false
   #stopped = false
   /** Grows with the frames, so that those of a follower or consumer of many partitions are not moved either. */
   #firstBytesMax = ownBufferBytes
 
   constructor(
     private readonly shared: SharedReceiveBuffer,
-    private readonly pool: FramePool,
+    private readonly pool: BufferPool,
     public frameBytesMax: number,
     private readonly consumer: FrameConsumer,
   ) {}
@@ -74,7 +75,7 @@ export class FrameReader {
   }
 
   get #isDirect(): boolean {
-    return this.#pooled && this.#have < this.#need
+    return this.#hasOwn && this.#have < this.#need
   }
 
   buffer(): Uint8Array {
@@ -104,7 +105,7 @@ export class FrameReader {
         continue
       }
       // The bytes are copied because the next read of any connection overwrites the shared buffer.
-      const pooled = length >= headerBytesMin && this.consumer.wantsPooled?.(bytes, at + 4) === true
+      const pooled = this.#isWanted(bytes, at + 4, length)
       const memory = pooled ? this.pool.take(length) : Buffer.allocUnsafe(length)
       memory.set(new Uint8Array(this.shared.memory, at + 4, length))
       at = end
@@ -115,7 +116,7 @@ export class FrameReader {
   /** Discards the incomplete frame and all later bytes. A socket that is half closed still delivers some. */
   stop(): void {
     this.#stopped = true
-    this.#pooled = false
+    this.#hasOwn = false
     this.#partial = undefined
   }
 
@@ -129,7 +130,7 @@ export class FrameReader {
   /** Adds bytes to the incomplete frame. Returns the number of bytes that were used. */
   #append(bytes: Buffer, from: number, to: number): number {
     let at = from
-    this.#partial ??= Buffer.allocUnsafe(256)
+    this.#partial ??= this.pool.take(firstBytes)
     if (this.#need === 0) {
       while (this.#have < 4 && at < to) this.#partial[this.#have++] = bytes[at++]!
       if (this.#have < 4) return at - from
@@ -154,29 +155,30 @@ export class FrameReader {
   }
 
   #grow(size: number): void {
-    const grown = Buffer.allocUnsafe(size)
-    this.#partial!.copy(grown, 0, 0, this.#have)
-    this.#partial = grown
+    const previous = this.#partial!
+    this.#partial = this.pool.take(size)
+    previous.copy(this.#partial, 0, 0, this.#have)
+    this.pool.give(previous)
   }
 
   #own(size: number): void {
-    const previous = this.#partial!
-    const own = this.pool.take(size)
-    previous.copy(own, 0, 0, this.#have)
-    if (this.#pooled) this.pool.give(previous)
-    this.#partial = own
-    this.#pooled = true
+    this.#grow(size)
+    this.#hasOwn = true
+  }
+
+  #isWanted(bytes: Buffer, at: number, length: number): boolean {
+    return length >= headerBytesMin && this.consumer.wantsPooled?.(bytes, at) === true
   }
 
   #complete(): void {
     const memory = this.#partial!
     const frame = memory.subarray(4, this.#need)
-    const pooled = this.#pooled
+    const pooled = this.#hasOwn || this.#isWanted(memory, 4, frame.length)
     this.#firstBytesMax = Math.max(this.#firstBytesMax, 2 * this.#need)
     this.#partial = undefined
     this.#have = 0
     this.#need = 0
-    this.#pooled = false
+    this.#hasOwn = false
     this.consumer.frame(memory, frame, pooled)
   }
 }

@@ -15,9 +15,10 @@ import { EncodeError } from "../protocol/codec.js"
 import { Errors, errorName } from "../protocol/errors.js"
 import type { Api, RequestInputOf } from "../protocol/message.js"
 import { apiVersions } from "../protocol/messages/api-versions.js"
+import { fetch } from "../protocol/messages/fetch.js"
 import { encodeRequest, responseBody } from "../protocol/request-header.js"
 import { waitsAfterAnswer } from "../protocol/throttling.js"
-import type { FramePool } from "./frame-pool.js"
+import { BufferLease, type BufferPool } from "../base/buffer-pool.js"
 import { type FrameConsumer, FrameReader, type SharedReceiveBuffer } from "./frame-reader.js"
 import { isTransfer, LinkProgress } from "./link-progress.js"
 import { checkNoLoginIsNeeded, type LoginChannel, logIn, relayTo } from "./login.js"
@@ -46,7 +47,9 @@ export interface ConnectionOptions {
   readonly env: Env
   readonly clientId: string
   readonly shared: SharedReceiveBuffer
-  readonly pool: FramePool
+  readonly pool: BufferPool
+  /** Small responses to Fetch use the pool too, because the callers release them. */
+  readonly poolsFetches?: boolean
   /** Time limits are those of whole calls, so progress does not extend them. */
   readonly ignoresProgress?: boolean
   /** Absent: no TLS and no login. */
@@ -260,7 +263,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
     reject: (error: PeerError) => void,
     watched: WatchedRequest | undefined = this.options.watcher?.created(this.name, api),
   ): void {
-    const { version, correlationId, frame } = this.#encoded(api, request)
+    const { version, correlationId, frame, memory } = this.#encoded(api, request)
     watched?.sent(version, correlationId)
     // A request behind a transfer must wait for it, and its time-out would end the transfer too.
     const countsProgress =
@@ -271,7 +274,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
     })
     const sentBefore = this.progress.sentBytes
     this.#waiting.push({ api, version, correlationId, countsProgress, sentBefore, timer, watched, resolve, reject })
-    this.#send(frame)
+    this.#send(frame, () => memory.release())
   }
 
   #take({ api, version, timer, watched, resolve }: Waiting, bytes: Buffer, release: () => void): void {
@@ -338,7 +341,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
     return this.connection.undeliveredBytes?.() ?? 0
   }
 
-  #send(frame: readonly Payload[], sent?: () => void): void {
+  #send(frame: readonly Payload[], sent: () => void): void {
     for (const { length } of frame) this.progress.sentBytes += length
     this.connection.send(frame, sent)
   }
@@ -352,7 +355,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
 
   #post<A extends Api>(api: A, request: PeerRequest<A>, timeoutMs: number, ended: () => void): Promise<void> {
     return new Promise((resolve, reject) => {
-      const { frame } = this.#encoded(api, request)
+      const { frame, memory } = this.#encoded(api, request)
       const { timers } = this.options.env
       const timer = this.progress.deadline(timeoutMs, true, (limitMs) =>
         this.end("timed out", `did not accept ${api.name} within ${Math.round(limitMs)} ms`),
@@ -360,6 +363,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
       this.#posting++
       this.#postsEnded = ended
       this.#send(frame, () => {
+        memory.release()
         timer.cancel()
         this.#posting--
         // A closed connection first drops its queued requests and then reports that it is closed.
@@ -392,14 +396,15 @@ export class OpenConnection implements Receiver, FrameConsumer {
       throw new PeerError("timed out", `${peerRequestsMax} requests to ${this.name} are in flight`)
     const correlationId = this.#nextCorrelationId
     const body = typeof request === "function" ? request(version) : request
-    const frame = this.#frame(api, version, correlationId, body)
+    const memory = new BufferLease(this.options.pool)
+    const frame = this.#frame(api, version, correlationId, body, memory)
     this.#nextCorrelationId = (correlationId + 1) & 0x7fffffff
-    return { version, correlationId, frame: frame as readonly Payload[] }
+    return { version, correlationId, frame: frame as readonly Payload[], memory }
   }
 
-  #frame<A extends Api>(api: A, version: number, correlationId: number, body: RequestInputOf<A>) {
+  #frame<A extends Api>(api: A, version: number, correlationId: number, body: RequestInputOf<A>, memory: BufferLease) {
     try {
-      return encodeRequest(api, version, correlationId, this.options.clientId, body as never)
+      return encodeRequest(api, version, correlationId, this.options.clientId, body as never, memory)
     } catch (error) {
       if (!(error instanceof EncodeError) || version === api.maxVersion) throw error
       throw new PeerError("unsupported", `${this.name} offers ${api.name} up to version ${version}: ${error.message}`)
@@ -473,6 +478,10 @@ export class OpenConnection implements Receiver, FrameConsumer {
     else this.#gone(new PeerError("closed", `${this.name} ${error?.message ?? "closed the connection"}`))
   }
 
+  wantsPooled(): boolean {
+    return this.options.poolsFetches === true && this.#waiting[0]?.api.key === fetch.key
+  }
+
   frame(memory: Buffer, frame: Buffer, pooled: boolean): void {
     const release = pooled ? givingBack(this.options.pool, memory) : nothing
     const waiting = this.#waiting.shift()
@@ -535,7 +544,7 @@ function fail({ timer, watched, reject }: Waiting, error: PeerError): void {
 const nothing = (): void => {}
 
 /** Only its first call counts. Otherwise another response would be written into memory that is still read. */
-function givingBack(pool: FramePool, memory: Buffer): () => void {
+function givingBack(pool: BufferPool, memory: Buffer): () => void {
   let isGiven = false
   return () => {
     if (!isGiven) pool.give(memory)

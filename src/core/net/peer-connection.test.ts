@@ -9,7 +9,7 @@ import { produce } from "../protocol/messages/produce.js"
 import { decodeRequestHeader, encodeResponse } from "../protocol/request-header.js"
 import type { SimulatedNode } from "../sim/node.js"
 import { simulate, type World } from "../sim/world.js"
-import { FramePool } from "./frame-pool.js"
+import { BufferPool } from "../base/buffer-pool.js"
 import { SharedReceiveBuffer } from "./frame-reader.js"
 import { PeerConnection } from "./peer-connection.js"
 import type { PeerError } from "./peer.js"
@@ -41,7 +41,7 @@ async function scene(world: World, env = world.addNode("asker").env): Promise<Sc
     answer: { clusterId: "one" },
     peer: new PeerConnection(
       { host: server.address, port: 9093 },
-      { env, clientId: "asker", shared: new SharedReceiveBuffer(), pool: new FramePool(0) },
+      { env, clientId: "asker", shared: new SharedReceiveBuffer(), pool: new BufferPool(0) },
     ),
   }
   const handle = (frame: InboundFrame) => {
@@ -76,7 +76,7 @@ async function listen(node: SimulatedNode, handle: ConstructorParameters<typeof 
     idleMs: 60_000,
     frameMs: 60_000,
   }
-  const server = new Server(node.env, new FramePool(0), new RequestMemory(1 << 20), limits, handle)
+  const server = new Server(node.env, new BufferPool(0), new RequestMemory(1 << 20), limits, handle)
   await server.listen({ host: node.address, port: 9093 })
 }
 
@@ -249,7 +249,12 @@ test("if the peer throttles the connection (KIP-219), nothing is sent until then
     })
     const peer = new PeerConnection(
       { host: server.address, port: 9093 },
-      { env: world.addNode("asker").env, clientId: "asker", shared: new SharedReceiveBuffer(), pool: new FramePool(0) },
+      {
+        env: world.addNode("asker").env,
+        clientId: "asker",
+        shared: new SharedReceiveBuffer(),
+        pool: new BufferPool(0),
+      },
     )
     const beganMs = world.nowMs
     const ask = () => peer.request(describeCluster, anything, { timeoutMs }).then(() => (isOver = true))

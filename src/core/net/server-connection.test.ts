@@ -1,7 +1,8 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import type { Connection, Payload, Receiver } from "../env/env.js"
-import { FramePool } from "./frame-pool.js"
+import { TurnShares } from "./turn-shares.js"
+import { BufferPool } from "../base/buffer-pool.js"
 import { SharedReceiveBuffer } from "./frame-reader.js"
 import { RequestMemory } from "./request-memory.js"
 import {
@@ -83,8 +84,9 @@ function connected(
   const connection = new ServerConnection(
     wire,
     new SharedReceiveBuffer(),
-    new FramePool(1 << 20),
+    new BufferPool(1 << 20),
     memory,
+    new TurnShares({ soon() {} }),
     {
       frameBytesMax: 1000,
       pipelinedRequestsMax: limits.pipelinedRequestsMax ?? 100,
@@ -236,4 +238,19 @@ test("a connection is read again when its waiting requests have started", async 
   wire.request("slow", ...Array(waitingBytesMax / 8).fill("A"))
   await answer("slow")
   assert.ok(!wire.isPaused)
+})
+
+test("Produce requests that wait for their turn start before the connection ends", () => {
+  const { wire, started, connection } = connected()
+  wire.request(...Array.from({ length: 90 }, (_, index) => `\0\0${index}`))
+  assert.ok(started.length < 90)
+  connection.ended()
+  assert.equal(started.length, 90)
+})
+
+test("the memory of a request is used again only if its handler cannot keep bytes of it", () => {
+  const { wire, frames } = connected()
+  const [fetch, syncGroup] = ["\0\x01A", "\0\x0eA"]
+  wire.request(fetch, syncGroup)
+  assert.deepEqual([frames.get(fetch)!.isReusable, frames.get(syncGroup)!.isReusable], [true, false])
 })

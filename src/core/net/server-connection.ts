@@ -9,17 +9,24 @@ import type { Connection, Env, NetworkError, Payload, Receiver, Timer } from "..
 import type { BudgetClient } from "../observe/budget.js"
 import type { InternalErrors } from "../observe/internal-errors.js"
 import { ArrivingFrame } from "./arriving-frame.js"
-import type { FramePool } from "./frame-pool.js"
+import type { BufferLease, BufferPool } from "../base/buffer-pool.js"
 import { type FrameConsumer, FrameReader, headerBytesMin, type SharedReceiveBuffer } from "./frame-reader.js"
 import type { RequestMemory } from "./request-memory.js"
+import { isReusableRequest } from "./reusable-requests.js"
+import type { Share, TurnShares } from "./turn-shares.js"
 import { produce } from "../protocol/messages/produce.js"
 import { anonymous, type Identity } from "../security/identity.js"
 
 /** The reply to a request: bytes, no reply (acks=0), or closing the connection, with `isLast` after the bytes. */
-export type Reply =
-  | { readonly payloads: readonly Payload[]; readonly sent?: (() => void) | undefined; readonly isLast?: boolean }
-  | "none"
-  | "close"
+export type Reply = Response | "none" | "close"
+
+interface Response {
+  readonly payloads: readonly Payload[]
+  /** Has the bytes of the payloads. The connection releases it. */
+  readonly memory?: BufferLease
+  readonly sent?: (() => void) | undefined
+  readonly isLast?: boolean
+}
 
 export interface HandledRequest {
   /** "later": the handler calls `answer` of the frame, after it has returned. */
@@ -124,13 +131,15 @@ export class ServerConnection implements Receiver, FrameConsumer {
   #paused = false
   #isClosed = false
   #endWhenAnswered = false
+  readonly #share: Share = { round: 0, usedBytes: 0, isWaiting: false, resume: () => this.#guarded(this.#continue) }
   readonly #onClosed = new Bag<() => void>()
 
   constructor(
     connection: Connection,
     shared: SharedReceiveBuffer,
-    private readonly pool: FramePool,
+    private readonly pool: BufferPool,
     private memory: RequestMemory,
+    private readonly shares: TurnShares,
     private readonly limits: ConnectionLimits,
     private readonly env: Pick<Env, "clock" | "timers">,
     private readonly internalErrors: InternalErrors,
@@ -195,10 +204,7 @@ export class ServerConnection implements Receiver, FrameConsumer {
       this.#muted = undefined
       // The client could not send in this time, so its time limits start again.
       this.lastActiveMs = clock.monotonicMs()
-      this.#guarded(() => {
-        this.#advance()
-        this.#regulate()
-      })
+      this.#guarded(this.#continue)
     })
     this.#muted = { untilMs, timer }
     this.#regulate()
@@ -271,7 +277,7 @@ export class ServerConnection implements Receiver, FrameConsumer {
     this.#arriving = undefined
     this.clientId ??= clientIdIn(frame)
     this.#waitingBytes += frame.length
-    this.#frames.push(new Request(this.#owner, memory, frame, pooled))
+    this.#frames.push(new Request(this.#owner, memory, frame, pooled && this.wantsPooled(frame, 0)))
     try {
       this.identify?.(this)
       this.#advance()
@@ -281,9 +287,8 @@ export class ServerConnection implements Receiver, FrameConsumer {
     }
   }
 
-  /** Most received bytes are in Produce requests, and the log soon releases them. */
   wantsPooled(bytes: Buffer, at: number): boolean {
-    return bytes.readInt16BE(at) === produce.key
+    return isReusableRequest(bytes.readInt16BE(at))
   }
 
   invalid(length: number): void {
@@ -293,7 +298,10 @@ export class ServerConnection implements Receiver, FrameConsumer {
 
   ended(): void {
     if (this.pendingRequests === 0) this.#connection.end()
-    else this.#endWhenAnswered = true
+    else {
+      this.#endWhenAnswered = true
+      this.#advance()
+    }
   }
 
   closed(_error?: NetworkError): void {
@@ -307,7 +315,7 @@ export class ServerConnection implements Receiver, FrameConsumer {
     this.#inFlightBytes = 0
     this.#reader.stop()
     this.#frames.length = 0
-    for (const { reply } of this.#replies.splice(0)) if (reply !== undefined) this.#guarded(() => discard(reply))
+    for (const { reply } of this.#replies.splice(0)) if (reply !== undefined) this.#guarded(() => releaseReply(reply))
     this.#guarded(() => this.gone(this))
     this.#onClosed.each((run) => this.#guarded(run))
     this.#onClosed.clear()
@@ -321,6 +329,7 @@ export class ServerConnection implements Receiver, FrameConsumer {
   /** Starts waiting requests in order, as far as the requests before them allow it. */
   #advance(): void {
     while (this.#blocking === undefined && this.#muted === undefined && !this.#isClosed && this.#frames.length > 0) {
+      if (!this.#hasTurn(this.#frames[0]!.bytes)) return
       const slot = this.#frames.shift()!
       const { length } = slot.bytes
       this.#waitingBytes -= length
@@ -339,6 +348,17 @@ export class ServerConnection implements Receiver, FrameConsumer {
     }
   }
 
+  /** The last requests of a connection do not wait: with acks=0, it would close before their records are stored. */
+  #hasTurn(frame: Buffer): boolean {
+    const isProduce = frame.length >= headerBytesMin && frame.readInt16BE(0) === produce.key
+    return !isProduce || this.#endWhenAnswered || this.shares.admit(this.#share, frame.length)
+  }
+
+  readonly #continue = (): void => {
+    this.#advance()
+    this.#regulate()
+  }
+
   #await(slot: Request, reply: Promise<Reply | "later">): void {
     reply.then(
       (ready) => ready === "later" || slot.answer(ready),
@@ -350,7 +370,7 @@ export class ServerConnection implements Receiver, FrameConsumer {
     try {
       slot.reply = reply
       if (this.#isClosed) {
-        discard(reply)
+        releaseReply(reply)
         return
       }
       const wasBlocking = this.#blocking === slot
@@ -387,7 +407,7 @@ export class ServerConnection implements Receiver, FrameConsumer {
       const slot = this.#replies.shift()!
       const { reply } = slot
       this.#uncount(slot)
-      if (typeof reply === "object") this.#connection.send(reply.payloads, this.#whenSent(reply.sent))
+      if (typeof reply === "object") this.#connection.send(reply.payloads, this.#whenSent(reply))
       if (reply === "close" || (typeof reply === "object" && reply.isLast === true)) {
         this.#connection.end()
         this.closed()
@@ -399,10 +419,9 @@ export class ServerConnection implements Receiver, FrameConsumer {
     else this.#regulate()
   }
 
-  #whenSent(sent: (() => void) | undefined): () => void {
-    if (sent === undefined) return this.#regulateAgain
+  #whenSent(reply: Response): () => void {
     return () => {
-      sent()
+      releaseReply(reply)
       this.#regulate()
     }
   }
@@ -444,7 +463,9 @@ function clientIdIn(frame: Buffer): string {
   return frame.toString("utf8", start, start + Math.min(frame.readInt16BE(headerBytesMin), clientIdBytesMax))
 }
 
-/** Releases the resources of a reply that cannot be sent. */
-function discard(reply: Reply): void {
-  if (typeof reply === "object") reply.sent?.()
+/** Releases the resources of a reply that was sent, or cannot be sent. */
+export function releaseReply(reply: Reply): void {
+  if (typeof reply !== "object") return
+  reply.memory?.release()
+  reply.sent?.()
 }

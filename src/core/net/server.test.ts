@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import type { Connection, Env, Receiver } from "../env/env.js"
-import { FramePool } from "./frame-pool.js"
+import { BufferPool } from "../base/buffer-pool.js"
 import { RequestMemory } from "./request-memory.js"
 import { Server } from "./server.js"
 
@@ -43,7 +43,7 @@ test("a connection has the name of its listener, also if an IPv4 and an IPv6 lis
     ...{ connectionsMax: 10, idleMs: 1000, frameMs: 1000 },
     ...{ frameBytesMax: 100, pipelinedRequestsMax: 10, inFlightBytesMax: 1000, queuedReplyBytesMax: 1000 },
   }
-  const server = new Server(env, new FramePool(0), new RequestMemory(1000), limits, (_frame, { listenerName }) => {
+  const server = new Server(env, new BufferPool(0), new RequestMemory(1000), limits, (_frame, { listenerName }) => {
     seen.push(listenerName)
     return { reply: "none" }
   })

@@ -7,7 +7,8 @@ import type { Connection, Env, Listener, Timer } from "../env/env.js"
 import type { BudgetClient } from "../observe/budget.js"
 import { InternalErrors } from "../observe/internal-errors.js"
 import { RareWarning } from "../observe/rare-warning.js"
-import type { FramePool } from "./frame-pool.js"
+import { TurnShares } from "./turn-shares.js"
+import type { BufferPool } from "../base/buffer-pool.js"
 import { SharedReceiveBuffer } from "./frame-reader.js"
 import type { RequestMemory } from "./request-memory.js"
 import { type ConnectionLimits, type HandledRequest, type InboundFrame, ServerConnection } from "./server-connection.js"
@@ -52,6 +53,7 @@ export class Server {
   readonly #countsByListener = new Map<string, number>()
   readonly #shared = new SharedReceiveBuffer()
   readonly #listeners: Listener[] = []
+  readonly #shares: TurnShares
   readonly #stalled: RareWarning
   readonly #invalid: RareWarning
   #sweep: Timer | undefined
@@ -59,13 +61,14 @@ export class Server {
 
   constructor(
     private readonly env: Env,
-    private readonly pool: FramePool,
+    private readonly pool: BufferPool,
     private readonly memory: RequestMemory,
     private readonly limits: ServerLimits,
     private readonly handle: (frame: InboundFrame, connection: ServerConnection) => HandledRequest,
     private readonly hooks: ServerHooks = {},
     private readonly internalErrors: InternalErrors = new InternalErrors(env),
   ) {
+    this.#shares = new TurnShares(env.timers)
     this.#stalled = new RareWarning(env, "a connection was closed because its request made no progress")
     this.#invalid = new RareWarning(
       env,
@@ -149,6 +152,7 @@ export class Server {
       this.#shared,
       pool,
       memory,
+      this.#shares,
       limits,
       env,
       this.internalErrors,

@@ -3,6 +3,7 @@
  *
  * The version of the header depends on the version of the API. `net/` divides a stream into frames.
  */
+import type { BufferSource } from "../base/buffer-pool.js"
 import { arrayElementsMax, MalformedError, Reader } from "../base/reader.js"
 import { Writer } from "../base/writer.js"
 import type { FileRegion } from "../env/env.js"
@@ -66,8 +67,9 @@ export function encodeRequest<Q extends Fields, S extends Fields>(
   correlationId: number,
   clientId: string | null,
   request: InputOf<Q>,
+  memory?: BufferSource,
 ): (Buffer | FileRegion)[] {
-  const writer = beginFrame()
+  const writer = beginFrame(memory)
   const header = { requestApiKey: api.key, requestApiVersion: version, correlationId, clientId }
   requestHeader.encode(writer, header, api.requestHeaderVersion(version))
   api.request.encode(writer, request, version)
@@ -83,30 +85,24 @@ export function encodeResponse<Q extends Fields, S extends Fields>(
   version: number,
   correlationId: number,
   response: InputOf<S>,
+  memory?: BufferSource,
 ): (Buffer | FileRegion)[] {
-  const writer = beginFrame()
+  const writer = beginFrame(memory)
   responseHeader.encode(writer, { correlationId }, api.responseHeaderVersion(version))
   api.response.encode(writer, response, version)
   return finishFrame(writer)
 }
 
-/** Frames share memory of this size, so that a small one allocates none. A frame that waits keeps all of it. */
-const sharedBytes = 16 * 1024
-const freeBytesMin = 2048
+/** Most frames fit into their first buffer. */
+const firstBytes = 2048
 
-/** The writer of the last frame, if it has room for another one. */
-let idleWriter: Writer<FileRegion> | undefined
-
-function beginFrame(): Writer<FileRegion> {
-  const writer = idleWriter ?? new Writer<FileRegion>(sharedBytes)
-  idleWriter = undefined
+function beginFrame(memory: BufferSource | undefined): Writer<FileRegion> {
+  const writer = new Writer<FileRegion>(firstBytes, memory)
   writer.int32(0)
   return writer
 }
 
 function finishFrame(writer: Writer<FileRegion>): (Buffer | FileRegion)[] {
   writer.patchInt32(0, writer.length - 4)
-  const parts = writer.finish()
-  if (writer.beginNext(freeBytesMin, sharedBytes)) idleWriter = writer
-  return parts
+  return writer.finish()
 }

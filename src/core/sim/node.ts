@@ -5,6 +5,7 @@
  * new `Env` with the data that survived on the disk.
  */
 import type { Env, LogLevel } from "../env/env.js"
+import { BufferPool, freeBytesDefault } from "../base/buffer-pool.js"
 import { LongWork } from "../env/long-work.js"
 import { windowsDisk } from "../env/windows/windows-disk.js"
 import { type ClockOptions, MachineClock, SimulatedClock, SimulatedTimers } from "./clock.js"
@@ -121,6 +122,7 @@ export class SimulatedNode implements Machine {
       clock,
       timers,
       longWork: new LongWork(clock, timers),
+      buffers: new BufferPool(freeBytesDefault, true),
       disk: new IncarnationDisk(this.disk, incarnation),
       network: world.network.of(this, incarnation),
       objects: world.objects.of(incarnation),

@@ -7,7 +7,7 @@ import type { NodeServices } from "../../broker/requests/services.js"
 import type { BudgetSizes } from "../../core/config/budget-sizes.js"
 import type { ListenerEndpoint } from "../../core/config/listeners.js"
 import type { ServerConfig } from "../../core/config/server-config.js"
-import type { FramePool } from "../../core/net/frame-pool.js"
+import type { BufferPool } from "../../core/base/buffer-pool.js"
 import { RequestMemory } from "../../core/net/request-memory.js"
 import type { HandledRequest, InboundFrame, ServerConnection } from "../../core/net/server-connection.js"
 import { Server, type ServerHooks, type ServerLimits } from "../../core/net/server.js"
@@ -44,7 +44,7 @@ export class NodeServer {
     private readonly node: NodeServices,
     private readonly config: ServerConfig,
     sizes: BudgetSizes,
-    pool: FramePool,
+    pool: BufferPool,
     handle: (frame: InboundFrame, connection: ServerConnection) => HandledRequest,
   ) {
     const { env, authenticator } = node

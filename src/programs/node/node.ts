@@ -25,7 +25,6 @@ import type { Condition } from "../../core/observe/conditions.js"
 import { Samples, type Series } from "../../core/observe/exposition.js"
 import { type Check, stillStarting } from "../../core/observe/health.js"
 import { collectResources, seriesConditions } from "../../core/observe/resource-metrics.js"
-import { FramePool } from "../../core/net/frame-pool.js"
 import { SharedReceiveBuffer } from "../../core/net/frame-reader.js"
 import { Lateness } from "../../core/net/lateness.js"
 import { InternalErrors } from "../../core/observe/internal-errors.js"
@@ -149,7 +148,6 @@ export class Node {
     private readonly internalErrors: InternalErrors,
     private readonly security: NodeSecurity,
     peers: Pick<BrokerRoleOptions, "connect" | "connectController" | "connectSource" | "brokerSecurity">,
-    framePool: FramePool,
     sizes: BudgetSizes,
     bootstrapRecords: readonly MetadataRecord[] | undefined,
   ) {
@@ -199,7 +197,7 @@ export class Node {
       conditions: () => this.conditions(),
       quotas: this.#quotas,
     }
-    this.#sockets = new NodeServer(node, config, sizes, framePool, (frame, from) => this.#handle(frame, from))
+    this.#sockets = new NodeServer(node, config, sizes, node.env.buffers, (frame, from) => this.#handle(frame, from))
     this.#server = this.#sockets.server
     this.#budgets = new NodeBudgets(env, sizes, logs, [...this.#sockets.budgets, ...(options.budgets ?? [])])
     const listenerName = (connection: RequestConnection): string =>
@@ -280,7 +278,7 @@ export class Node {
     const sizes = budgetSizes(given.resources, config)
     const files = new FilePool(sizes.openFiles, sizes.filesInUse)
     const env = closingIdleFiles(given, files)
-    const framePool = new FramePool(sizes.framePoolBytes)
+    env.buffers.freeBytesMax = sizes.framePoolBytes
     const shared = new SharedReceiveBuffer()
     const clientId = `node-${config.nodeId}`
     const lateness = new Lateness(env)
@@ -292,7 +290,15 @@ export class Node {
       security = new NodeSecurity(env, config)
       const links = await security.open()
       const peersOf = (role: "broker" | "controller") =>
-        peersWith({ env, clientId, shared, pool: framePool, internalErrors, security: links[role] })
+        peersWith({
+          env,
+          clientId,
+          shared,
+          pool: env.buffers,
+          poolsFetches: true,
+          internalErrors,
+          security: links[role],
+        })
       const connect = peersOf("controller")
       const formation = { env, config, hostname: options.hostname ?? "localhost", connect, security }
       const metadataDirectory = await findMetadataDirectory(env, config)
@@ -347,7 +353,15 @@ export class Node {
       })
       const bootstrapRecords = (await metadataLog.bootstrapValues(home.path))?.map(decodeRecord)
       const connectSource: BrokerRoleOptions["connectSource"] = (security) =>
-        peersWith({ env, clientId: `mirror-${clientId}`, shared, pool: framePool, internalErrors, security })
+        peersWith({
+          env,
+          clientId: `mirror-${clientId}`,
+          shared,
+          pool: env.buffers,
+          poolsFetches: true,
+          internalErrors,
+          security,
+        })
       const peers = {
         connect: peersOf("broker"),
         connectController: connect,
@@ -364,7 +378,6 @@ export class Node {
         internalErrors,
         security,
         peers,
-        framePool,
         sizes,
         bootstrapRecords,
       )

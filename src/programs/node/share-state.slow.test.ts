@@ -10,7 +10,7 @@ import {
   type StateBatch,
 } from "../../broker/coordinator/share/contract.js"
 import { recordsBetweenPrunesMin } from "../../broker/coordinator/share/state-cleanup.js"
-import { FramePool } from "../../core/net/frame-pool.js"
+import { BufferPool } from "../../core/base/buffer-pool.js"
 import { SharedReceiveBuffer } from "../../core/net/frame-reader.js"
 import type { Peer } from "../../core/net/peer.js"
 import { PeerConnection } from "../../core/net/peer-connection.js"
@@ -63,7 +63,7 @@ class Site {
           env,
           clientId: "test",
           shared: new SharedReceiveBuffer(),
-          pool: new FramePool(0),
+          pool: new BufferPool(0),
         })
         const request: Peer["request"] = (...given) => {
           this.requests++

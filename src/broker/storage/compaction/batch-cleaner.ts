@@ -31,6 +31,7 @@ import {
 } from "../../../core/protocol/batch-header.js"
 import { compress } from "../../../core/protocol/compression/compression.js"
 import { buildBatch, controlRecordType, recordsOf, sealBatch } from "../../../core/protocol/record-batch.js"
+import { BufferLease, BufferPool, type BufferSource } from "../../../core/base/buffer-pool.js"
 import { varintBytes, Writer } from "../../../core/base/writer.js"
 import { type KeyMap, keysAtOnceMax } from "./key-map.js"
 import { withPayload, PayloadRecords } from "./payload-records.js"
@@ -81,8 +82,18 @@ export class BatchCleaner {
   expiredEnd = 0
   /** A tombstone or a marker waits for a replica. */
   isHeldBack = false
+  /** Has the batches that `clean` has built. The caller releases it when they are written. */
+  readonly results: BufferLease
+  /** Has the kept records of one batch until they are compressed. */
+  readonly #plain: BufferLease
 
-  constructor(readonly rules: CleaningRules) {}
+  constructor(
+    readonly rules: CleaningRules,
+    buffers: BufferPool = new BufferPool(0),
+  ) {
+    this.results = new BufferLease(buffers)
+    this.#plain = new BufferLease(buffers)
+  }
 
   /**
    * Returns the batch that replaces the one at `[at, end)`: the same bytes if nothing changes, undefined if nothing is
@@ -198,13 +209,16 @@ export class BatchCleaner {
     const maxTimestamp = hasAppendTime(batch) ? batchMaxTimestamp(batch) : batchBaseTimestamp(batch) + largestDelta
     const plain = startsHorizon
       ? this.#withBaseTimestamp(payload, runs, batchBaseTimestamp(batch) - newBase)
-      : joined(payload, runs)
-    return rebuilt(batch, plain, kept, newBase, maxTimestamp, startsHorizon)
+      : joined(payload, runs, this.#plain)
+    const codec = compressionTypes[batchCompression(batch)] ?? "none"
+    const compressed = compress(codec, plain, undefined, batchHeaderBytes, this.results)
+    this.#plain.release()
+    return withHeader(batch, compressed, kept, newBase, maxTimestamp, startsHorizon)
   }
 
   /** The records of `runs` with timestamps relative to another base timestamp. */
   #withBaseTimestamp(payload: Buffer, runs: readonly number[], change: number): Buffer {
-    const writer = new Writer(payload.length + 64)
+    const writer = new Writer(payload.length + 64, this.#plain)
     const records = this.#records
     for (let run = 0; run < runs.length; run += 2) {
       records.open(payload)
@@ -260,26 +274,25 @@ export function markerType(batch: Buffer): number | undefined {
 /** A control record that belongs to no transaction. */
 const noMarker = -1
 
-function joined(payload: Buffer, runs: readonly number[]): Buffer {
+function joined(payload: Buffer, runs: readonly number[], memory: BufferSource): Buffer {
   if (runs.length === 2) return payload.subarray(runs[0], runs[1])
   let length = 0
   for (let run = 0; run < runs.length; run += 2) length += runs[run + 1]! - runs[run]!
-  const bytes = Buffer.allocUnsafe(length)
+  const bytes = memory.take(length).subarray(0, length)
   let at = 0
   for (let run = 0; run < runs.length; run += 2) at += payload.copy(bytes, at, runs[run], runs[run + 1])
   return bytes
 }
 
-/** The batch with other records. `hasNewHorizon`: `baseTimestamp` is its delete horizon from now on. */
-function rebuilt(
+/** Writes the header of a batch with other records. `hasNewHorizon`: `baseTimestamp` is its delete horizon from now on. */
+function withHeader(
   original: Buffer,
-  records: Buffer,
+  batch: Buffer,
   count: number,
   baseTimestamp: number,
   maxTimestamp: number,
   hasNewHorizon: boolean,
 ): Buffer {
-  const batch = compress(compressionTypes[batchCompression(original)] ?? "none", records, undefined, batchHeaderBytes)
   original.copy(batch, 0, 0, batchHeaderBytes)
   setInt32(batch, 8, batch.length - batchLogOverheadBytes)
   if (hasNewHorizon) batch[22] = batch[22]! | attributeBits.deleteHorizon

@@ -3,6 +3,7 @@
  *
  * Compaction writes new checksums, which would otherwise hide damaged records for ever.
  */
+import type { BufferSource } from "../../../core/base/buffer-pool.js"
 import type { File } from "../../../core/env/env.js"
 import { batchBytes, batchHeaderBytes, batchLastOffset, magicEndBytes } from "../../../core/protocol/batch-header.js"
 import { hasValidChecksum } from "../../../core/protocol/record-batch.js"
@@ -23,11 +24,13 @@ export class BatchReader {
     readonly file: File,
     range: { readonly from: number; readonly end: number; readonly fromOffset: number },
     chunkBytes: number,
+    private readonly memory: BufferSource,
   ) {
     this.position = range.from
     this.end = range.end
     this.#nextOffset = range.fromOffset
-    this.#chunk = Buffer.allocUnsafe(Math.max(batchHeaderBytes, Math.min(chunkBytes, range.end - range.from)))
+    const bytes = Math.max(batchHeaderBytes, Math.min(chunkBytes, range.end - range.from))
+    this.#chunk = memory.take(bytes).subarray(0, bytes)
   }
 
   /**
@@ -39,7 +42,7 @@ export class BatchReader {
     let count = await this.#fill()
     const first = count < magicEndBytes ? 0 : batchBytes(this.#chunk)
     if (first > count && first <= this.end - this.position) {
-      this.#chunk = Buffer.allocUnsafe(first)
+      this.#chunk = this.memory.take(first)
       count = await this.#fill()
     }
     return this.#chunk.subarray(0, count)

@@ -6,6 +6,7 @@
  * the log. After an interruption each segment is either as it was or compacted, and the next run begins at the same
  * first dirty offset.
  */
+import { BufferLease } from "../../../core/base/buffer-pool.js"
 import type { Env } from "../../../core/env/env.js"
 import {
   batchLastOffset,
@@ -257,9 +258,10 @@ class CleaningRun {
     chunkRead: () => Promise<void> = async () => {},
   ): Promise<void> {
     const { common } = this.parts
+    const memory = new BufferLease(this.#env.buffers)
     await common.withFile(segment, async (file) => {
       const range = { from: 0, end: segment.writtenBytes, fromOffset: segment.baseOffset }
-      const reader = new BatchReader(file, range, this.settings.chunkBytes)
+      const reader = new BatchReader(file, range, this.settings.chunkBytes, memory)
       for (;;) {
         this.check()
         const chunk = await reader.chunk()
@@ -279,6 +281,7 @@ class CleaningRun {
         await this.#throttle.spend(reader.position - from, this.check)
       }
     })
+    memory.release()
   }
 
   /** Writes the segments again, and returns their new size. Small neighbours become one segment. */
@@ -291,16 +294,19 @@ class CleaningRun {
     )
     let bytesAfter = 0
     for (let next = 0; next < sources.length; ) {
-      const batches = new BatchCleaner({
-        keys,
-        mappedEnd,
-        transactions,
-        lastBatches: this.#lastBatches(),
-        nowMs: this.#env.clock.wallMs(),
-        deleteRetentionMs: config.deleteRetentionMs,
-        replicatedOffset: this.#replicatedOffset,
-        epochAt: (offset) => common.epochs.epochAt(offset),
-      })
+      const batches = new BatchCleaner(
+        {
+          keys,
+          mappedEnd,
+          transactions,
+          lastBatches: this.#lastBatches(),
+          nowMs: this.#env.clock.wallMs(),
+          deleteRetentionMs: config.deleteRetentionMs,
+          replicatedOffset: this.#replicatedOffset,
+          epochAt: (offset) => common.epochs.epochAt(offset),
+        },
+        this.#env.buffers,
+      )
       const cleaned = await CleanedSegment.create(common, sources[next]!)
       const group: Segment[] = []
       let isReplaced = false
@@ -374,6 +380,7 @@ class CleaningRun {
         const written = pieces
         pieces = []
         await cleaned.write(written)
+        batches.results.release()
         const bytes = written.reduce((total, { length }) => total + length, 0)
         unsyncedBytes += bytes
         if (unsyncedBytes >= syncedBytesMax) {

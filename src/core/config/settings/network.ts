@@ -85,7 +85,7 @@ export const networkSettings = [
     updateMode: "cluster-wide",
   }),
   restart("ottla.frame.buffer.pool.bytes", "long", "67108864", {
-    text: "Memory that is reused for large requests. With little memory the default is lower.",
+    text: "Unused memory that is kept for later requests, responses and compaction. With little memory the default is lower.",
     valid: "[0,...]",
   }),
   none("producer.purgatory.purge.interval.requests", "int", "1000", {

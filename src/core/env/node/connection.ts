@@ -27,8 +27,6 @@ const bytesPerCallMax = 1 << 20
 const sendfileCostShare = 1 / 4
 /** A system call takes at least as long as sending this number of bytes. */
 const callCostBytes = 32 * 1024
-/** Size of a piece of a region without `sendfile` if all `RegionBuffers` are in use. */
-const sparePieceBytes = 64 * 1024
 /** Size of a normal write when the socket is full. Its completion shows that there is space again. */
 const fullSocketPieceBytes = 16 * 1024
 /** How long the peer has to close its side after `end`. */
@@ -243,7 +241,9 @@ export class NodeConnection implements Connection, Deferred {
     try {
       if (head === undefined) {
         this.#turnBytes = 0
-        if (this.#ending && !this.#endSent) this.#sendEnd()
+        if (!this.#ending || this.#endSent) return
+        this.#endSent = true
+        this.sendEnd()
       } else if (isFileRegion(head.payload)) this.#sendRegion(head, head.payload)
       else this.#sendBytes()
     } catch (error) {
@@ -264,8 +264,7 @@ export class NodeConnection implements Connection, Deferred {
     this.#receiver.failed(error)
   }
 
-  #sendEnd(): void {
-    this.#endSent = true
+  protected sendEnd(): void {
     const socket = this.#socket
     // If the peer has already closed its side, the socket closes by itself.
     if (socket.readableEnded) socket.end()
@@ -396,11 +395,8 @@ export class NodeConnection implements Connection, Deferred {
   }
 
   #readAndWrite(head: Queued, region: FileRegion, count: number): void {
-    const shared = count > fullSocketPieceBytes ? this.#regions.take() : undefined
-    const bytes = shared ?? Buffer.allocUnsafe(Math.min(count, sparePieceBytes))
-    const giveBack = () => {
-      if (shared !== undefined) this.#regions.give(shared)
-    }
+    const bytes = this.#regions.take(count)
+    const giveBack = (): void => this.#regions.give(bytes)
     region.file.read(bytes, 0, Math.min(count, bytes.length), region.position + head.done).then(
       (read) => {
         if (this.#closed || this.#socket.destroyed) {

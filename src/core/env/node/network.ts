@@ -11,6 +11,7 @@ import { descriptorOf } from "./internals.js"
 import { tcpKeepAlive } from "./keep-alive.js"
 import { listenAtEach } from "./listen-addresses.js"
 import type { Native } from "./native.js"
+import type { BufferPool } from "../../base/buffer-pool.js"
 import { RegionBuffers } from "./region-buffers.js"
 
 /** Number of connections that the kernel accepts before the program does. The kernel has its own limit. */
@@ -19,12 +20,15 @@ const defaultBacklog = 4096
 const complaintIntervalMs = 1000
 
 export class NodeNetwork implements Network {
-  readonly #regions = new RegionBuffers()
+  readonly #regions: RegionBuffers
 
   constructor(
     readonly native: Native | undefined,
     readonly log: Logger,
-  ) {}
+    buffers?: BufferPool,
+  ) {
+    this.#regions = new RegionBuffers(buffers)
+  }
 
   async listen(
     { host, port, backlog = defaultBacklog }: { host: string; port: number; backlog?: number },

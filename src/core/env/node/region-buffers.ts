@@ -1,27 +1,25 @@
-/**
- * Buffers for regions of files that are sent without `sendfile`.
- *
- * Their number is limited, and they are reused: new memory costs a page fault per 4 KiB, which is more than copying the
- * data.
- */
+/** Limits the memory for regions of files that are sent without `sendfile`. */
+import { BufferPool } from "../../base/buffer-pool.js"
+
 export const regionBufferBytes = 1 << 20
-/** Number of buffers for all connections together. */
-export const regionBuffersMax = 16
+/** While all connections together have this much, each further one gets only a small buffer. */
+const takenBytesMax = 16 * regionBufferBytes
+const smallBufferBytes = 64 * 1024
 
 export class RegionBuffers {
-  readonly #free: Buffer[] = []
-  #made = 0
+  #takenBytes = 0
 
-  /** Undefined: all buffers are in use. */
-  take(): Buffer | undefined {
-    const buffer = this.#free.pop()
-    if (buffer !== undefined) return buffer
-    if (this.#made === regionBuffersMax) return undefined
-    this.#made += 1
-    return Buffer.allocUnsafeSlow(regionBufferBytes)
+  constructor(private readonly pool: BufferPool = new BufferPool(takenBytesMax)) {}
+
+  /** The buffer can be smaller or larger than `bytes`. */
+  take(bytes: number): Buffer {
+    const buffer = this.pool.take(this.#takenBytes < takenBytesMax ? bytes : Math.min(bytes, smallBufferBytes))
+    this.#takenBytes += buffer.length
+    return buffer
   }
 
   give(buffer: Buffer): void {
-    this.#free.push(buffer)
+    this.#takenBytes -= buffer.length
+    this.pool.give(buffer)
   }
 }

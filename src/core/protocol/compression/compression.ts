@@ -5,6 +5,7 @@
  * all other results are copies. The functions are synchronous, because waiting for a thread pool could not be simulated
  * exactly.
  */
+import { type BufferSource, newBuffers } from "../../base/buffer-pool.js"
 import type { CompressionType } from "../batch-header.js"
 import { DecompressError } from "./decompress-error.js"
 import type { Format, ReadLimits, ReadRules } from "./format.js"
@@ -17,10 +18,11 @@ export { DecompressError, type ReadLimits, type ReadRules }
 
 const formats: Readonly<Record<Exclude<CompressionType, "none">, Format>> = { gzip, snappy, lz4, zstd }
 
-function copyOf(bytes: Buffer, headerBytes = 0): Buffer {
-  const copy = Buffer.allocUnsafe(headerBytes + bytes.length)
+function copyOf(bytes: Buffer, headerBytes = 0, memory: BufferSource = newBuffers): Buffer {
+  const length = headerBytes + bytes.length
+  const copy = memory.take(length)
   copy.set(bytes, headerBytes)
-  return copy
+  return copy.length === length ? copy : copy.subarray(0, length)
 }
 
 /**
@@ -29,11 +31,17 @@ function copyOf(bytes: Buffer, headerBytes = 0): Buffer {
  * Shape: snappy in Java's framing, lz4 as a frame. The result starts with `headerBytes` that the caller must write.
  * Units: `level` as in `compression.<type>.level`. Ignored for snappy and lz4.
  */
-export function compress(type: CompressionType, bytes: Buffer, level?: number, headerBytes = 0): Buffer {
-  if (type === "none") return copyOf(bytes, headerBytes)
+export function compress(
+  type: CompressionType,
+  bytes: Buffer,
+  level?: number,
+  headerBytes = 0,
+  memory?: BufferSource,
+): Buffer {
+  if (type === "none") return copyOf(bytes, headerBytes, memory)
   const format = formats[type]
   const encoder = format.encoders.take()
-  const compressed = copyOf(format.compress(encoder, bytes, level), headerBytes)
+  const compressed = copyOf(format.compress(encoder, bytes, level), headerBytes, memory)
   format.encoders.giveBack(encoder)
   return compressed
 }

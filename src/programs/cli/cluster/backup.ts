@@ -11,7 +11,7 @@ import { DiskError } from "../../../core/env/env.js"
 import { createNodeEnv } from "../../../core/env/node/index.js"
 import { withObjects } from "../../../core/env/node/objects/index.js"
 import { allowDeletions } from "../../../broker/metadata/restored.js"
-import { FramePool } from "../../../core/net/frame-pool.js"
+import { BufferPool } from "../../../core/base/buffer-pool.js"
 import { SharedReceiveBuffer } from "../../../core/net/frame-reader.js"
 import { PeerConnection } from "../../../core/net/peer-connection.js"
 import type { PeerAddress } from "../../../core/net/peer.js"
@@ -107,7 +107,7 @@ async function restoreHere(io: Io, { from, logs, ...settings }: RestoreFlags): P
   // The command is short, so it does not look for new certificates.
   close()
   const shared = new SharedReceiveBuffer()
-  const pool = new FramePool(0)
+  const pool = new BufferPool(0)
   const connect = (address: PeerAddress) =>
     new PeerConnection(address, { env, clientId: "ottla-cli", shared, pool, security })
   const home = await findMetadataDirectory(env, config, { isRestore: true })

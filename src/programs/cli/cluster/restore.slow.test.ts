@@ -9,7 +9,7 @@ import { ClientCore } from "../../../client/core.js"
 import { loadServerConfig } from "../../../core/config/server-config.js"
 import type { PeerAddress } from "../../../core/net/peer.js"
 import { PeerConnection } from "../../../core/net/peer-connection.js"
-import { FramePool } from "../../../core/net/frame-pool.js"
+import { BufferPool } from "../../../core/base/buffer-pool.js"
 import { SharedReceiveBuffer } from "../../../core/net/frame-reader.js"
 import { recover } from "./recover.js"
 
@@ -62,7 +62,7 @@ async function onStopped<T>(t: ClusterWorld, id: number, command: (options: Rest
     },
   })
   const shared = new SharedReceiveBuffer()
-  const pool = new FramePool(0)
+  const pool = new BufferPool(0)
   const connect = (address: PeerAddress) => new PeerConnection(address, { env, clientId: "restore", shared, pool })
   const result = await command({ env, config: config!, hostname: machine.name, connect, home: "/data" })
   machine.crash("power", { keep: 0, keepNames: 0 })

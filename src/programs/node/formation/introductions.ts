@@ -10,7 +10,7 @@ import { controllerRules } from "../../../broker/requests/access/request-rules.j
 import type { ServerConfig } from "../../../core/config/server-config.js"
 import type { Env } from "../../../core/env/env.js"
 import { emptyImage } from "../../../broker/metadata/image.js"
-import { FramePool } from "../../../core/net/frame-pool.js"
+import { BufferPool } from "../../../core/base/buffer-pool.js"
 import { RequestMemory } from "../../../core/net/request-memory.js"
 import { InternalErrors } from "../../../core/observe/internal-errors.js"
 import { Server } from "../../../core/net/server.js"
@@ -71,7 +71,7 @@ export async function serveIntroductions(
   })
   const server = new Server(
     env,
-    new FramePool(0),
+    new BufferPool(0),
     new RequestMemory(requestBytesMax),
     limits,
     (frame, connection) => authenticator.handle(frame, connection) ?? dispatch.handle(frame, connection),

@@ -5,7 +5,7 @@ import { join } from "node:path"
 import { test } from "node:test"
 import { loadServerConfig } from "../../../core/config/server-config.js"
 import { createNodeEnv } from "../../../core/env/node/index.js"
-import { FramePool } from "../../../core/net/frame-pool.js"
+import { BufferPool } from "../../../core/base/buffer-pool.js"
 import { SharedReceiveBuffer } from "../../../core/net/frame-reader.js"
 import { PeerConnection } from "../../../core/net/peer-connection.js"
 import { incrementalAlterConfigs } from "../../../core/protocol/messages/incremental-alter-configs.js"
@@ -43,7 +43,7 @@ test("a changed store is checked before it is accepted, and applies from the fir
   const set = async (authority: typeof old, user: string, name: string, value: string) => {
     const tls = await env.tls!.context({ ...(await issue(authority, user)), ca: old.cert })
     const peer = new PeerConnection(node.endpoints[0]!, {
-      ...{ env, clientId: "test", shared: new SharedReceiveBuffer(), pool: new FramePool(0) },
+      ...{ env, clientId: "test", shared: new SharedReceiveBuffer(), pool: new BufferPool(0) },
       security: { encrypt: (connection, host) => tls.connect(connection, { host, verify: "host" }) },
     })
     const resources = [{ resourceType: 4, resourceName: "1", configs: [{ name, value, configOperation: 0 }] }]

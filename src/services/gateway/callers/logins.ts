@@ -7,7 +7,7 @@
 import { ConnectionError } from "../../../client/errors.js"
 import type { Env } from "../../../core/env/env.js"
 import { tooMany } from "../../../core/http/problem.js"
-import { FramePool } from "../../../core/net/frame-pool.js"
+import { BufferPool } from "../../../core/base/buffer-pool.js"
 import { SharedReceiveBuffer } from "../../../core/net/frame-reader.js"
 import type { ConnectionOptions } from "../../../core/net/open-connection.js"
 import type { SaslLogin } from "../../../core/security/connection-security.js"
@@ -57,7 +57,7 @@ export class Logins {
     private readonly access: GatewayAccess,
     private readonly audit: AuditReports,
   ) {
-    this.#connecting = { env, clientId: "ottla-gateway", shared: new SharedReceiveBuffer(), pool: new FramePool(0) }
+    this.#connecting = { env, clientId: "ottla-gateway", shared: new SharedReceiveBuffer(), pool: new BufferPool(0) }
   }
 
   /** Undefined: the credentials are refused. Errors: Problem 429, ConnectionError. */

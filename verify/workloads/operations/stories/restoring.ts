@@ -9,7 +9,7 @@ import {
   type RestoreOptions,
   restoreMetadata,
 } from "../../../../src/programs/node/restore/restore-metadata.js"
-import { FramePool } from "../../../../src/core/net/frame-pool.js"
+import { BufferPool } from "../../../../src/core/base/buffer-pool.js"
 import { SharedReceiveBuffer } from "../../../../src/core/net/frame-reader.js"
 import { PeerConnection } from "../../../../src/core/net/peer-connection.js"
 import { metadataFolder } from "../copies.js"
@@ -30,7 +30,7 @@ async function onStopped(
   const { machine } = node
   const env = machine.restart()
   const shared = new SharedReceiveBuffer()
-  const pool = new FramePool(0)
+  const pool = new BufferPool(0)
   await command({
     env,
     config: node.config(),
