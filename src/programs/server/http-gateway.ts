@@ -147,7 +147,7 @@ export class HttpGateway {
       warnedMs = env.clock.monotonicMs()
       env.log.log("warn", "a TLS handshake of the HTTP API has failed", { address, reason })
     }
-    return { store: this.#certificate, failed }
+    return { store: this.#certificate, longWork: env.longWork, failed }
   }
 
   /** Undefined: no listener has TLS. */

@@ -57,7 +57,7 @@ export class Authenticator {
     const { tls, handshakeKind } = this.listeners.get(listenerName)!
     if (tls === undefined) return undefined
     const { clock, timers, longWork } = this.env
-    const endMs = clock.monotonicMs() + handshakeTimeoutMs
+    let endMs = clock.monotonicMs() + handshakeTimeoutMs
     const close = (): void => connection.destroy()
     let timer = timers.after(handshakeTimeoutMs, close)
     let hasEnded = false
@@ -68,6 +68,7 @@ export class Authenticator {
       timer.cancel()
       // Node.js computes the response in a later tick, which `pause` would not count.
       return new Promise<void>((resolve) => longWork.later(resolve, handshakeKind)).then(() => {
+        endMs = clock.monotonicMs() + leftMs
         if (!hasEnded) timer = timers.after(leftMs, close)
       })
     }

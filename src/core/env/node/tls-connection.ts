@@ -10,6 +10,7 @@ import { NodeConnection, networkError } from "./connection.js"
 import { handleOf } from "./internals.js"
 import type { RegionBuffers } from "./region-buffers.js"
 import type { Side } from "./tls-alerts.js"
+import type { Turn } from "./tls-bursts.js"
 import { tlsError } from "./tls-errors.js"
 
 /** Has the size of the largest TLS record. All connections share it. */
@@ -30,6 +31,7 @@ export class TlsConnection extends NodeConnection implements SecureConnection {
     regions: RegionBuffers,
     side: Side,
     readonly peerCertificate: Buffer | undefined,
+    private readonly turn?: Turn,
   ) {
     super(socket, undefined, regions, plain)
     this.#socket = socket
@@ -45,6 +47,13 @@ export class TlsConnection extends NodeConnection implements SecureConnection {
 
   override undeliveredBytes(): number {
     return this.queuedBytes + (this.plain.undeliveredBytes?.() ?? 0)
+  }
+
+  /** Closing is long work too, if many clients leave at once. */
+  protected override sendEnd(): void {
+    const wait = this.turn?.()
+    if (wait === undefined) super.sendEnd()
+    else void wait.then(() => super.sendEnd())
   }
 
   protected override write(buffers: readonly Uint8Array[], written: () => void): void {

@@ -19,6 +19,7 @@ import {
 import { NodeConnection } from "./connection.js"
 import { isNode } from "./internals.js"
 import { alerts, plainAlert, prepareAlert, type Side } from "./tls-alerts.js"
+import { HandshakeBursts, type Turn } from "./tls-bursts.js"
 import { errorEvents, TlsConnection } from "./tls-connection.js"
 import {
   chainRefusal,
@@ -45,6 +46,7 @@ const noCertificate: Refusal = { alert: alerts.certificateRequired, message: "th
 export class NodeTlsContext implements TlsContext {
   readonly #context: SecureContext
   readonly #hasAuthorities: boolean
+  readonly #bursts = new HandshakeBursts()
 
   constructor(material: TlsMaterial) {
     try {
@@ -56,13 +58,9 @@ export class NodeTlsContext implements TlsContext {
     this.#hasAuthorities = material.ca !== undefined && material.ca.length > 0
   }
 
-  async accept(
-    connection: Connection,
-    clientAuth: ClientAuth,
-    turn?: () => Promise<void> | undefined,
-  ): Promise<SecureConnection> {
-    if (turn !== undefined && isNode && connection instanceof NodeConnection)
-      await awaitHello(connection.parts.socket, turn)
+  async accept(connection: Connection, clientAuth: ClientAuth, turn?: Turn): Promise<SecureConnection> {
+    const takesTurns = turn !== undefined && isNode && connection instanceof NodeConnection
+    if (takesTurns) await awaitHello(connection.parts.socket, turn)
     const options = {
       isServer: true,
       secureContext: this.#context,
@@ -78,8 +76,12 @@ export class NodeTlsContext implements TlsContext {
     return handshake(
       connection,
       "server",
-      (socket) => new TLSSocket(socket, options),
+      (plain) => {
+        const socket = new TLSSocket(plain, options)
+        return takesTurns ? this.#bursts.add(socket, turn) : socket
+      },
       options.requestCert ? verify : undefined,
+      turn,
     )
   }
 
@@ -139,6 +141,7 @@ function handshake(
   side: Side,
   start: (socket: Socket) => TLSSocket,
   verify: Verify | undefined,
+  turn?: Turn,
 ): Promise<SecureConnection> {
   const transport = transportOf(connection)
   if (transport.stream.destroyed) return Promise.reject(closedInHandshake(side))
@@ -170,7 +173,7 @@ function handshake(
         const refusal = verify?.(certificate, chainProblem(socket, side))
         if (refusal !== undefined) fail(new NetworkError(tlsErrorCode, refusal.message), alertOf?.(refusal.alert))
         // OpenSSL is still running. Node.js would crash if the caller destroyed both connections now.
-        else inNextTurn(resolve, new TlsConnection(socket, connection, transport.regions, side, certificate?.raw))
+        else inNextTurn(resolve, new TlsConnection(socket, connection, transport.regions, side, certificate?.raw, turn))
         isSettled = true
       } catch (error) {
         fail(new NetworkError(tlsErrorCode, `cannot verify the certificate: ${(error as Error).message}`))

@@ -13,6 +13,7 @@ import type { Connection, NetworkError } from "../env.js"
 import { type ClientAuth, cipherSuites, type ServerCheck, type TlsMaterial } from "../tls.js"
 import { createNodeEnv } from "./index.js"
 import { nodeTls } from "./tls.js"
+import { stepsPerTurnMax } from "./tls-bursts.js"
 
 const { network, disk } = createNodeEnv()
 const host = "127.0.0.1"
@@ -236,4 +237,27 @@ test("material that cannot work is refused with the cause", async () => {
   await assert.rejects(nodeTls.context({ cert: good.cert }), /together/)
   await assert.rejects(nodeTls.context({ ca: "ca.pem" }), /content of a PEM file/)
   await assert.rejects(nodeTls.context({ ...good, cert: good.cert.slice(0, 200) }), /cannot use/)
+})
+
+test("handshakes whose last steps arrive together wait for their turns, and then complete", async (t) => {
+  const count = 4 * stepsPerTurnMax
+  const context = await nodeTls.context(good)
+  const turns: (() => void)[] = []
+  const open: Connection[] = []
+  const turn = () => new Promise<void>((resolve) => turns.push(resolve))
+  const listener = await network.listen({ host, port: 0 }, async (plain) => {
+    open.push(await context.accept(plain, "none", turn))
+  })
+  const clients = Array.from({ length: count }, () => connect({ host, port: listener.port, ca }).on("error", () => {}))
+  t.after(() => {
+    for (const each of [...clients, ...open]) each.destroy()
+    return listener.close()
+  })
+  const secured = Promise.all(clients.map((client) => once(client, "secureConnect")))
+  while (turns.length < count) await nextTurn()
+  for (const proceed of turns.splice(0)) proceed()
+  await secured
+  while (open.length + turns.length < count) await nextTurn()
+  assert.ok(open.length <= stepsPerTurnMax, `${open.length} have completed`)
+  for (; open.length < count; await nextTurn()) turns.shift()?.()
 })

@@ -2,22 +2,30 @@
 import type { RequestListener, Server, ServerOptions } from "node:http"
 import { createServer } from "node:https"
 import type { Socket } from "node:net"
+import type { LongWork } from "../../env/long-work.js"
+import { isNode } from "../../env/node/internals.js"
 import { tlsError } from "../../env/node/tls-errors.js"
+import { awaitHello } from "../../env/node/tls-hello.js"
 import { secureContextOptions } from "../../env/node/tls-options.js"
 import type { CertificateStore } from "../../security/tls/certificate-store.js"
 import { asBytes, needsTls } from "./refusals.js"
 
 export interface HttpTls {
   readonly store: Pick<CertificateStore, "material" | "onChange">
+  readonly longWork: LongWork
   /** A handshake has failed. */
   failed(reason: string, address: string | undefined): void
 }
 
-/** For the first byte, and again for the handshake. */
+/** For the first record, and again for the handshake. */
 const handshakeTimeoutMs = 10_000
 const handshakeRecordType = 0x16
 
-export function createTlsServer({ store, failed }: HttpTls, options: ServerOptions, listener: RequestListener): Server {
+export function createTlsServer(
+  { store, longWork, failed }: HttpTls,
+  options: ServerOptions,
+  listener: RequestListener,
+): Server {
   const server = createServer(
     { ...options, ...secureContextOptions(store.material), handshakeTimeout: handshakeTimeoutMs },
     listener,
@@ -33,11 +41,16 @@ export function createTlsServer({ store, failed }: HttpTls, options: ServerOptio
   server.removeAllListeners("connection").on("connection", (socket: Socket) => {
     const timer = setTimeout(() => socket.destroy(), handshakeTimeoutMs).unref()
     socket.on("error", () => socket.destroy()).once("close", () => clearTimeout(timer))
-    socket.once("data", (bytes: Buffer) => {
+    socket.once("data", async (bytes: Buffer) => {
       if (bytes[0] === handshakeRecordType) {
-        clearTimeout(timer)
         socket.pause().unshift(bytes)
-        startHandshake!.call(server, socket)
+        if (isNode)
+          await awaitHello(socket, () => {
+            clearTimeout(timer)
+            return longWork.mustPause() ? new Promise((resolve) => longWork.later(resolve, "handshakes")) : undefined
+          })
+        clearTimeout(timer)
+        if (!socket.destroyed) startHandshake!.call(server, socket)
       } else {
         failed("the client does not use TLS, but this port does", socket.remoteAddress)
         socket.end(asBytes(needsTls))
