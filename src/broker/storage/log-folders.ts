@@ -5,6 +5,7 @@
  * whole, ten thousand logs need no more syncs than a few.
  */
 import type { Uuid } from "../../core/base/ids.js"
+import { Slots } from "../../core/base/slots.js"
 import { DiskError, type Env, type File } from "../../core/env/env.js"
 import {
   decodePartitionMetadata,
@@ -21,6 +22,9 @@ import { folderOf } from "./log-common.js"
 import { isShortage } from "./resource-errors.js"
 import { durableUpTo, syncEarlierWrites, writeAgain } from "./tail.js"
 
+/** Folders that are written at the same time. Each occupies a thread and a core that the journal needs too. */
+const writtenFoldersMax = 4
+
 interface MadeFolder {
   readonly path: string
   /** The topic id in the folder is on the disk. */
@@ -31,6 +35,7 @@ interface MadeFolder {
 export class LogFolders {
   #made: MadeFolder[] = []
   #running = false
+  readonly #writing = new Slots(writtenFoldersMax)
 
   constructor(
     private readonly env: Env,
@@ -47,6 +52,18 @@ export class LogFolders {
    * without a topic id, which shows that its creation was interrupted. Rejects with `DiskError`.
    */
   async make(path: string, topicId: Uuid, neverInSync = false): Promise<readonly string[] | undefined> {
+    const { isNew, isSynced } = await this.#writing.run(() => this.#write(path, topicId, neverInSync))
+    await new Promise<void>((resolve, reject) => {
+      this.#made.push({ path, isSynced, settle: (error) => (error === undefined ? resolve() : reject(error)) })
+      if (this.#running) return
+      this.#running = true
+      // Folders that are created in the same turn of the event loop share this round.
+      this.env.timers.soon(() => void this.#rounds())
+    })
+    return isNew ? [partitionMetadataFile] : undefined
+  }
+
+  async #write(path: string, topicId: Uuid, neverInSync: boolean): Promise<{ isNew: boolean; isSynced: boolean }> {
     const { disk } = this.env
     await this.#setAsideLeftover(path, topicId)
     await disk.makeDirectory(path)
@@ -62,14 +79,7 @@ export class LogFolders {
     } finally {
       await file.close()
     }
-    await new Promise<void>((resolve, reject) => {
-      this.#made.push({ path, isSynced, settle: (error) => (error === undefined ? resolve() : reject(error)) })
-      if (this.#running) return
-      this.#running = true
-      // Folders that are created in the same turn of the event loop share this round.
-      this.env.timers.soon(() => void this.#rounds())
-    })
-    return isNew ? [partitionMetadataFile] : undefined
+    return { isNew, isSynced }
   }
 
   /**

@@ -247,6 +247,7 @@ export class LogWriter implements JournaledLog {
     }
     segment.writtenBytes += bytes
     this.#unsyncedBytes += bytes
+    if (isBacklog && bytes >= bulkBytesMin) plainFile(pooled.file).beginWriteBack?.()
     if (isBacklog) this.#backlogWritten(count)
     else {
       const done = this.#pending.splice(0, count)

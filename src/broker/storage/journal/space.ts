@@ -10,6 +10,8 @@ import type { JournalFiles } from "./files.js"
 
 /** Logs that a checkpoint syncs at once while it is behind. The flusher can sync so many with one call. */
 const hurriedLogsMax = 128
+/** It syncs fewer if they have more than this size together, because rounds wait for these bytes. */
+const hurriedBytesMax = 8 * 1024 * 1024
 /**
  * The journal is not used if less than both of these is free. Accepted records cannot be refused any more, so their
  * segments must have room.
@@ -150,10 +152,11 @@ export class JournalSpace {
     const { files, limits } = this
     const due = [...this.folders.values()].map((folder) => ({ folder, offset: folder.log?.journaledOffset ?? 0 }))
     const bytesBefore = files.fullBytes + limits.fileBytesMax
+    const hurried = Math.min(hurriedLogsMax, Math.ceil((hurriedBytesMax * due.length) / bytesBefore))
     for (let done = 0; done < due.length; ) {
       const isBehind = (files.fullBytes - bytesBefore) / limits.checkpointBytesMax > done / due.length
       const isCramped = !files.hasSpare && files.growthBytes === 0
-      const step = due.slice(done, done + (isBehind || isCramped ? hurriedLogsMax : 1))
+      const step = due.slice(done, done + (isCramped ? hurriedLogsMax : isBehind ? hurried : 1))
       const results = await Promise.all(step.map(({ folder, offset }) => folder.log?.syncJournaled(offset)))
       if (results.includes(false)) return false
       done += step.length

@@ -9,6 +9,7 @@ import * as fs from "node:fs"
 import { DiskError, type File, type ShrinkableFile } from "../env.js"
 import { DirectMemory } from "./direct-writes.js"
 import { cachedReadBytesMax, type Native } from "./native.js"
+import { beginWriteBack } from "./write-back.js"
 
 /** Largest number of buffers per system call (IOV_MAX of Linux). */
 const buffersPerWriteMax = 1024
@@ -138,6 +139,10 @@ export class NodeFile implements File, ShrinkableFile {
 
   sync(): Promise<void> {
     return this.#use("sync", (done) => fs.fdatasync(this.fd, (error) => done(error, undefined)))
+  }
+
+  beginWriteBack(): void {
+    if (this.native !== undefined) beginWriteBack(this.native, this)
   }
 
   truncate(size: number): Promise<void> {

@@ -42,6 +42,8 @@ export interface Native {
   load(fd: number, position: number, count: number, done: () => void): void
   /** Asks for blocks for the first `bytes` of the file. The size and the blocks of the file show the result. */
   fallocate(fd: number, bytes: number): Promise<void>
+  /** Passes the dirty pages of the file to the disk. It does not wait for them, and leaves errors to the next sync. */
+  beginWriteBack(fd: number): Promise<void>
   /** Selects Reno, the congestion control that every kernel has. If the system forbids this, nothing changes. */
   useReno(socketFd: number): void
   /**
@@ -77,6 +79,8 @@ const setSignal = 10
 const ignoredSignal = 23
 /** RWF_NOWAIT of preadv2. */
 const withoutWaiting = 8
+/** SYNC_FILE_RANGE_WRITE. */
+const onlyBegin = 2
 /** POSIX_FADV_SEQUENTIAL. */
 const sequentialAdvice = 2
 /** IPPROTO_TCP and TCP_CONGESTION. */
@@ -104,6 +108,7 @@ function declareFunctions(): Native | undefined {
     const fcntl = libc.func("int fcntl(int fd, int command, ...)")
     const syncfs = libc.func("int syncfs(int fd)")
     const fallocate = libc.func("int fallocate(int fd, int mode, int64_t offset, int64_t length)")
+    const syncRange = libc.func("int sync_file_range(int fd, int64_t offset, int64_t length, uint32_t flags)")
     const send = libc.func("int64_t send(int fd, void *bytes, size_t count, int flags)")
     const preadv2 = libc.func("int64_t preadv2(int fd, uintptr_t vector, int count, int64_t offset, int flags)")
     const setsockopt = libc.func("int setsockopt(int fd, int level, int option, void *value, uint32_t length)")
@@ -112,6 +117,7 @@ function declareFunctions(): Native | undefined {
     return {
       load: loadWith(sendfile, fadvise),
       fallocate: (fd, bytes) => new Promise((resolve) => fallocate.async(fd, 0, 0, bytes, () => resolve())),
+      beginWriteBack: (fd) => new Promise((resolve) => syncRange.async(fd, 0, 0, onlyBegin, () => resolve())),
       useReno: (fd) => void setsockopt(fd, tcpLevel, congestionOption, reno, reno.length),
       sendfile(socketFd, fileFd, position, count) {
         offset[0] = BigInt(position)
