@@ -20,7 +20,7 @@ import { topic, untilFreed } from "./other-topic.js"
 import type { Pauses } from "./probe.js"
 
 export const light = { topic: "light", partitions: 30, rate: 500 } as const
-const warmUp = { rate: 2000, seconds: 15 } as const
+const warmUp = { rate: 2000, seconds: 6 } as const
 const settleSeconds = 1
 
 export interface Candidate {

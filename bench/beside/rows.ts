@@ -28,6 +28,8 @@ import {
 } from "./other-topic.js"
 
 const segmentBytesMin = 1 << 20
+/** Linux reports freed memory to the host of a virtual machine after 2 s, which can stop the disk for 100 ms. */
+const freedMemoryMs = 2000
 const scrapeEveryMs = 1000
 
 const rateOf = (outcome: Outcome): number => (outcome.records * recordBytes) / 1e6 / outcome.seconds
@@ -52,13 +54,18 @@ const importWith =
     await beside(async () => rateOf(await send(server.port, { records: scaled(suite, records) })))
   }
 
+/** Removes only the segments from the page cache, and needs no root. */
+async function uncache(site: Site): Promise<void> {
+  settleDisk(site.logDirectories)
+  for (const name of segmentsOf(site))
+    await site.suite.processes.run("dd", [`if=${name}`, "iflag=nocache", "count=0"], { cwd: folderOf(site) })
+  await sleep(freedMemoryMs)
+}
+
 async function replay(site: Site, beside: Beside): Promise<void> {
   const { processes } = site.suite
   const load = { port: site.server.port, topic, partitions: 1, records: await fill(site), recordBytes }
-  settleDisk(site.logDirectories)
-  // Removes only these files from the page cache, and needs no root.
-  for (const name of segmentsOf(site))
-    await processes.run("dd", [`if=${name}`, "iflag=nocache", "count=0"], { cwd: folderOf(site) })
+  await uncache(site)
   await beside(async () => rateOf({ ...load, ...(await drain(processes, load)) }))
 }
 
@@ -88,6 +95,7 @@ async function deletion(site: Site, beside: Beside): Promise<void> {
 
 async function retention(site: Site, beside: Beside): Promise<void> {
   await fill(site, segmentSize(site, 265e6))
+  await uncache(site)
   await beside(() =>
     timedRate(activeOffset(site), async () => {
       await configure(site, "retention.bytes", "1")
@@ -178,7 +186,12 @@ export const rows: Readonly<Record<string, Row>> = {
     run: compaction,
   },
   deletion: { text: "a topic of 800 MB is deleted", unit: "MB/s", run: deletion },
-  retention: { text: "800 MB expire", unit: "MB/s", ...setting("log.retention.check.interval.ms=200"), run: retention },
+  retention: {
+    text: "800 MB expire that are not in the page cache",
+    unit: "MB/s",
+    ...setting("log.retention.check.interval.ms=200"),
+    run: retention,
+  },
   creation: { text: "1,000 partitions are created", unit: "ms", run: creation },
   storm: { text: "1,000 TLS clients connect at once", unit: "ms", extras: tlsListener, run: storm },
   scrape: { text: "one scrape each second, with 3,000 partitions", unit: "ms", isOttlaOnly: true, run: scrape },
