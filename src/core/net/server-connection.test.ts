@@ -240,13 +240,15 @@ test("a connection is read again when its waiting requests have started", async 
   assert.ok(!wire.isPaused)
 })
 
-test("Produce requests that wait for their turn start before the connection ends", () => {
-  const { wire, started, connection } = connected()
-  wire.request(...Array.from({ length: 90 }, (_, index) => `\0\0${index}`))
-  assert.ok(started.length < 90)
-  connection.ended()
-  assert.equal(started.length, 90)
-})
+for (const how of ["ended", "reset"])
+  test(`Produce requests that wait for their turn start before a connection is ${how}`, () => {
+    const { wire, started, connection } = connected()
+    wire.request(...Array.from({ length: 90 }, (_, index) => `\0\0${index}`))
+    assert.ok(started.length < 90)
+    if (how === "ended") connection.ended()
+    else connection.closed(new Error("ECONNRESET") as never)
+    assert.equal(started.length, 90)
+  })
 
 test("the memory of a request is used again only if its handler cannot keep bytes of it", () => {
   const { wire, frames } = connected()

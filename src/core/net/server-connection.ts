@@ -304,7 +304,11 @@ export class ServerConnection implements Receiver, FrameConsumer {
     }
   }
 
-  closed(_error?: NetworkError): void {
+  closed(error?: NetworkError): void {
+    if (error !== undefined && this.#share.isWaiting) {
+      this.#endWhenAnswered = true
+      this.#guarded(this.#continue)
+    }
     if (this.#isClosed) return
     this.#isClosed = true
     this.#muted?.timer.cancel()

@@ -42,3 +42,15 @@ test("a single connection gets the whole turn", () => {
   nextTurn()
   assert.deepEqual(started, [turnBytesMax / shareBytes])
 })
+
+test("requests that are larger than a share start one in each turn", () => {
+  const turns: (() => void)[] = []
+  const shares = new TurnShares({ soon: (run) => void turns.push(run) })
+  let started = 0
+  for (let connection = 0; connection < 5; connection++) {
+    const resume = () => void (started += Number(shares.admit(share, 1 << 20)))
+    const share = { round: 0, usedBytes: 0, isWaiting: false, resume }
+    resume()
+  }
+  for (let count = 1; count <= 5; count++, turns.shift()!()) assert.equal(started, count)
+})

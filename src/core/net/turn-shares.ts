@@ -26,6 +26,8 @@ export class TurnShares {
   readonly #waiting: Share[] = []
   #round = 0
   #leftInRound = 0
+  /** It has waited, so its request may be larger than a share. */
+  #resumed: Share | undefined
   /** Counts across turns until it reaches its limit, so that a quiet server needs no timer for each turn. */
   #turnBytes = 0
 
@@ -36,7 +38,8 @@ export class TurnShares {
     if (share.isWaiting) return false
     if (share.round !== this.#round) this.#renew(share)
     const hasRoom = this.#turnBytes < turnBytesMax
-    if (share.usedBytes >= shareBytes && (!hasRoom || this.#waiting.length > 0)) {
+    const isBeyond = share.usedBytes >= shareBytes || (bytes > shareBytes && share !== this.#resumed)
+    if (isBeyond && (!hasRoom || this.#waiting.length > 0)) {
       share.isWaiting = true
       this.#waiting.push(share)
       return false
@@ -64,7 +67,9 @@ export class TurnShares {
       const share = this.#waiting.shift()!
       share.isWaiting = false
       this.#renew(share)
+      this.#resumed = share
       share.resume()
+      this.#resumed = undefined
     }
   }
 }
