@@ -147,3 +147,18 @@ test("map keeps the order, reports an error from before a pause, and does not de
   await Promise.all([loop.run(), failed])
   assert.deepEqual(await mapped, items)
 })
+
+test("work that was given up takes no slice from the work behind it", () => {
+  const turns: (() => void)[] = []
+  const timers = { soon: (run: () => void) => void turns.push(run), after: () => assert.fail("no rest") }
+  const longWork = new LongWork({ monotonicMs: () => 0 }, timers)
+  let ended = 0
+  for (let client = 0; client < 100; client++)
+    longWork.later(
+      () => ended++,
+      "handshakes",
+      () => client < 90,
+    )
+  turns.shift()!()
+  assert.equal(ended, 91)
+})

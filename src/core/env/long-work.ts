@@ -42,6 +42,7 @@ interface Waiting {
   readonly run: () => void
   /** It comes from `pause`. */
   readonly isAwaited: boolean
+  readonly isGivenUp?: (() => boolean) | undefined
 }
 
 export class LongWork {
@@ -90,9 +91,12 @@ export class LongWork {
     return new Promise((run) => this.#add({ run, isAwaited: true }, kind))
   }
 
-  /** Calls `run` in a later slice, which no other waiting work shares. So `run` may also only start its step. */
-  later(run: () => void, kind: WorkKind = "other"): void {
-    this.#add({ run, isAwaited: false }, kind)
+  /**
+   * Calls `run` in a later slice, which no other waiting work shares. So `run` may also only start its step. Work that
+   * `isGivenUp` by then needs no slice: clients that time out and try again would otherwise fill the queue.
+   */
+  later(run: () => void, kind: WorkKind = "other", isGivenUp?: () => boolean): void {
+    this.#add({ run, isAwaited: false, isGivenUp }, kind)
   }
 
   #add(waiting: Waiting, kind: WorkKind): void {
@@ -146,6 +150,7 @@ export class LongWork {
   #continue(dueMs: number): void {
     this.#open(Math.min(Math.max(sliceMs, (this.clock.monotonicMs() - dueMs) * busyShare), sliceMsMax))
     const queue = this.#nextQueue()
+    while (queue.length > 1 && queue[0]!.isGivenUp?.()) this.#runFirst(queue)
     if (queue[0]!.isAwaited) void this.#resume(queue)
     else {
       this.#runFirst(queue)

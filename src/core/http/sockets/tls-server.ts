@@ -47,7 +47,9 @@ export function createTlsServer(
         if (isNode)
           await awaitHello(socket, () => {
             clearTimeout(timer)
-            return longWork.mustPause() ? new Promise((resolve) => longWork.later(resolve, "handshakes")) : undefined
+            return longWork.mustPause()
+              ? new Promise((resolve) => longWork.later(resolve, "handshakes", () => socket.destroyed))
+              : undefined
           })
         clearTimeout(timer)
         if (!socket.destroyed) startHandshake!.call(server, socket)
