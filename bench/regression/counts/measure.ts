@@ -11,7 +11,7 @@
  * percentile is used. It leaves out work that is rarer than once in a window, such as a checkpoint.
  *
  * - Bytes: allocated in the JavaScript heap of the main thread. The contents of buffers are outside of it.
- * - Buffer bytes: requested with `Buffer.alloc` and its two variants. The cache of records is small, so that it is full.
+ * - Buffer bytes: requested with `Buffer.alloc` and its two variants. The cache of records is small and full.
  * - Closures: see `closures.ts`.
  * - Promises: as `async_hooks` reports them. Each `await` counts as one.
  * - Timers: the objects of `setTimeout`, `setInterval` and `setImmediate`.

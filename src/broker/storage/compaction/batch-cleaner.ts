@@ -284,7 +284,7 @@ function joined(payload: Buffer, runs: readonly number[], memory: BufferSource):
   return bytes
 }
 
-/** Writes the header of a batch with other records. `hasNewHorizon`: `baseTimestamp` is its delete horizon from now on. */
+/** Writes the header of a new batch. `hasNewHorizon`: `baseTimestamp` is its delete horizon from now on. */
 function withHeader(
   original: Buffer,
   batch: Buffer,
