@@ -63,9 +63,9 @@ export class Authenticator {
     let hasEnded = false
     // The time limit stops during the wait. Otherwise each client of a long queue would be closed just after its turn.
     const turn = (): Promise<void> | undefined => {
-      // The connection is being closed, which must not delay the handshakes of others.
-      if (hasEnded) return longWork.step()
       if (!longWork.mustPause()) return undefined
+      // The connection is being closed, which must not delay the handshakes of others.
+      if (hasEnded) return new Promise<void>((resolve) => longWork.later(resolve))
       const leftMs = endMs - clock.monotonicMs()
       timer.cancel()
       // Node.js computes the response in a later tick, which `pause` would not count.
