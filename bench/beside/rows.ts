@@ -28,8 +28,8 @@ import {
 } from "./other-topic.js"
 
 const segmentBytesMin = 1 << 20
-/** Linux reports freed memory to the host of a virtual machine after 2 s, which can stop the disk for 100 ms. */
-const freedMemoryMs = 2000
+/** Linux reports freed memory to the host of a virtual machine every 2 s, which can stop the disk for 100 ms. */
+const freedMemoryMs = 5000
 const scrapeEveryMs = 1000
 
 const rateOf = (outcome: Outcome): number => (outcome.records * recordBytes) / 1e6 / outcome.seconds

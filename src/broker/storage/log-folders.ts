@@ -130,6 +130,8 @@ export class LogFolders {
 
   async #rounds(): Promise<void> {
     while (this.#made.length > 0) {
+      // The folders that wait to be written share this round too.
+      if (!this.#writing.hasFree) await this.#writing.run(async () => {})
       const round = this.#made
       this.#made = []
       let problem: unknown
