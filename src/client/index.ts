@@ -140,6 +140,8 @@ export type { DeadLetter, DeadLetterOptions, DeadLetters, Redriven, RedriveOptio
 export type { Delivery } from "./queue/delivery.js"
 export { LockLostError } from "./queue/lock.js"
 export type {
+  JobContext,
+  JobHandler,
   QueueConfig,
   QueueContext,
   QueueHandler,

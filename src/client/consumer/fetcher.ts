@@ -119,6 +119,10 @@ export class Fetcher {
     cluster.interest.add(this.#neededTopics)
   }
 
+  get isReadCommitted(): boolean {
+    return this.#rules.isReadCommitted
+  }
+
   /** Reads committed records from now on, unless the program has chosen the level. Drops what was read ahead. */
   preferCommitted(): void {
     if (this.#rules.isReadCommitted || this.options.hasDefaultIsolation !== true) return

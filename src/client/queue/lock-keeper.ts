@@ -108,8 +108,8 @@ export class LockKeeper {
   }
 
   /** The broker of a queue stores the delay. Otherwise the member holds the record, for at most `holdMsMax`. */
-  releaseAfter(lock: Lock, delayMs: number, listeners?: readonly AckListener[]): void {
-    const release = (): void => lock.acknowledge(Ack.release, listeners)
+  releaseAfter(lock: Lock, delayMs: number, listeners?: readonly AckListener[], type: Ack = Ack.release): void {
+    const release = (): void => lock.acknowledge(type, listeners)
     if (lock.partition.isQueue) {
       lock.delayMs = Math.min(delayMs, Number.MAX_SAFE_INTEGER)
       this.#delayedUntilMs = Math.max(this.#delayedUntilMs, this.host.env.clock.monotonicMs() + delayMs)

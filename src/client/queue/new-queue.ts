@@ -3,7 +3,7 @@ import type { Admin } from "../admin/admin.js"
 import { isNotFound } from "../admin/routing.js"
 import type { Cluster } from "../cluster.js"
 import { ClientError } from "../errors.js"
-import { ensureGroupSettings } from "./group-settings.js"
+import { ensureGroupSettings, readGroupSettings } from "./group-settings.js"
 import type { CheckedQueueConfig } from "./options.js"
 import { existingRecords, warningStepMs } from "../skipped-records.js"
 
@@ -28,6 +28,22 @@ export async function readCommittedIfNew(
     if (!(failure instanceof ClientError) || failure.retriable) throw failure
     const line = `a new queue gets the records of aborted transactions, unless its ${isolationSetting} is read_committed`
     cluster.env.log.log("warn", line, { groupId: group, error: failure.code })
+  }
+}
+
+/** False also if the setting may not be read. Errors: retriable ones of the admin client. */
+export async function readsCommitted(
+  admin: Admin,
+  { group, settings }: CheckedQueueConfig,
+  signal: AbortSignal,
+): Promise<boolean> {
+  try {
+    const known =
+      isolationSetting in settings ? settings : await readGroupSettings(admin, group, [isolationSetting], signal)
+    return known[isolationSetting] === "read_committed"
+  } catch (error) {
+    if (error instanceof ClientError && !error.retriable) return false
+    throw error
   }
 }
 

@@ -48,6 +48,16 @@ export interface QueueContext {
   readonly attempt: number
 }
 
+export interface JobContext extends QueueContext {
+  /**
+   * Ends the handler by throwing. The job frees its place, returns after the delay, and uses up no attempt. It needs
+   * Ottla's brokers. Errors: ConfigError.
+   */
+  readonly later: (delay: Duration) => never
+}
+
+export type JobHandler<R = ConsumerRecord> = (record: R, context: JobContext) => unknown
+/** A handler that does not use `later`. */
 export type QueueHandler<R = ConsumerRecord> = (record: R, context: QueueContext) => unknown
 
 export interface QueueRunOptions extends ReleasedQueueRunOptions {

@@ -15,6 +15,9 @@ import type { Admin } from "../admin/admin.js"
 import { goodbyeMs } from "../consumer/group/commits.js"
 import { FailedRecords, isTooLarge } from "../consumer/group/failed-records.js"
 import { ClientError, ConfigError, TimeoutError } from "../errors.js"
+import type { ConsumerRecord } from "../consumer/record.js"
+import { excusedLine, excusedPauseMs, type HandlerCall, topicIdOf } from "../handler-call.js"
+import { thrownText } from "../thrown-text.js"
 import { checkedOptions } from "../option-names.js"
 import { limitOption, numberOption } from "../options.js"
 import type { Producer } from "../producer/producer.js"
@@ -27,11 +30,12 @@ import type { QueueDefiner } from "./define-queue.js"
 import type { LockedRecord } from "./delivery.js"
 import { FetchAhead } from "./fetch-ahead.js"
 import { ensureDeadLetterTopic } from "./letter-topic.js"
-import { Ack, type LockLostError } from "./lock.js"
-import type { CheckedQueueConfig, QueueHandler, QueueRunOptions } from "./options.js"
+import { Ack, type Lock, type LockLostError } from "./lock.js"
+import type { CheckedQueueConfig, JobHandler, QueueRunOptions } from "./options.js"
+import { readsCommitted } from "./new-queue.js"
 import { patiently } from "./patiently.js"
 import { Attempts, attemptsDefault } from "./run-setup.js"
-import { Job, JobContext, RunningJobs } from "./running-jobs.js"
+import { Job, ContextOfJob, RunningJobs } from "./running-jobs.js"
 import type { ShareMember, Taker } from "./share-member.js"
 import { StartGate } from "./start-gate.js"
 import { storeLetter } from "./store-letter.js"
@@ -65,7 +69,7 @@ export function attemptsUsedUp(deliveryCount: number): ClientError {
 export class QueueRun implements Taker {
   readonly untilMs = Number.POSITIVE_INFINITY
   readonly stuck: StuckRecords
-  readonly #handler: QueueHandler<unknown>
+  readonly #handler: JobHandler<unknown>
   readonly #turn: LoopTurn
   readonly #concurrency: number
   readonly #stopTimeoutMs: number
@@ -74,17 +78,20 @@ export class QueueRun implements Taker {
   readonly #attempts: Attempts
   readonly #timeoutMs: number | undefined
   readonly #jobs = new RunningJobs()
+  /** Since when and why a job waits after excused failures. */
+  readonly #excused = new WeakMap<Lock, { readonly sinceMs: number; readonly error: string }>()
   readonly #gate: StartGate
   readonly #ahead: FetchAhead
   readonly #stopping = new AbortController()
   /** Aborts when the time for the last handlers is over. */
   readonly #ended = new AbortController()
+  #readsCommitted = false
   #failure: { readonly error: unknown } | undefined
 
   /** Errors: ConfigError. */
   constructor(
     private readonly parts: RunParts,
-    handler: QueueHandler<unknown>,
+    handler: JobHandler<unknown>,
     private readonly options: QueueRunOptions,
   ) {
     if (typeof handler !== "function") throw new ConfigError("run: the handler is not a function")
@@ -102,7 +109,11 @@ export class QueueRun implements Taker {
     this.#handler = runHandler(env.timers, handler, this.#timeoutMs)
     this.#turn = new LoopTurn(env)
     this.stuck = new StuckRecords(env, groupId, () =>
-      Array.from(this.#jobs.all, ({ first, startedMs }) => ({ sinceMs: startedMs, ...first.record })),
+      Array.from(this.#jobs.all, ({ first, startedMs }) => ({
+        sinceMs: startedMs,
+        ...first.record,
+        ...this.#excused.get(first.lock),
+      })),
     )
     this.#ahead = new FetchAhead(this.#concurrency)
     this.#gate = new StartGate({
@@ -240,8 +251,31 @@ export class QueueRun implements Taker {
         await pause(this.parts.env.timers, registryPauseMs, signal)
       }
     } while (!signal.aborted && job.delivery.lock.lost === undefined)
-    if (!job.delivery.lock.isSettled) job.delivery.lock.acknowledge(Ack.giveBack)
+    this.#giveBack(job)
+  }
+
+  /** In a queue this costs no attempt. */
+  #giveBack(job: Job, delayMs = 0): void {
+    const { lock } = job.delivery
+    if (!lock.isSettled && delayMs > 0) this.parts.member.keeper.releaseAfter(lock, delayMs, undefined, Ack.giveBack)
+    else if (!lock.isSettled) lock.acknowledge(Ack.giveBack)
     this.#free(job)
+  }
+
+  /** Keeps the job and its place, because the next job would fail in the same way. */
+  async #callAgain(job: Job, error: unknown): Promise<void> {
+    const { first, startedMs } = job
+    this.#excused.set(first.lock, {
+      sinceMs: this.#excused.get(first.lock)?.sinceMs ?? startedMs,
+      error: thrownText(error),
+    })
+    this.#failures.warn(excusedLine, first.record, error, {})
+    await pause(this.parts.env.timers, excusedPauseMs)
+    const { delivery } = job
+    if (this.isStopping || delivery.lock.isSettled || delivery.lock.lost !== undefined) return this.#giveBack(job)
+    this.#free(job)
+    // The copy has a new signal.
+    this.take([delivery.with(delivery.record)])
   }
 
   #call(job: Job, record: unknown): void {
@@ -257,7 +291,7 @@ export class QueueRun implements Taker {
     let result: unknown
     try {
       this.#trace(job)
-      const context = new JobContext(job)
+      const context = new ContextOfJob(job, this.#describe)
       result = job.operation?.call(this.#handler, record, context) ?? this.#handler(record, context)
     } catch (thrown) {
       this.#failed(job, thrown)
@@ -271,6 +305,17 @@ export class QueueRun implements Taker {
       )
   }
 
+  readonly #describe = (record: ConsumerRecord): HandlerCall => {
+    const { admin, config, member } = this.parts
+    return {
+      group: config.group,
+      record,
+      topicId: topicIdOf(member.cluster, record.topic),
+      readsCommitted: async () => (this.#readsCommitted ||= await readsCommitted(admin, config, this.#ended.signal)),
+      endRun: (error) => this.fail(error),
+    }
+  }
+
   #trace(job: Job): void {
     const { tracing, config } = this.parts
     if (tracing?.look()) job.operation ??= tracing.begin([job.first.record], config.group)
@@ -278,6 +323,7 @@ export class QueueRun implements Taker {
 
   #succeeded(job: Job): void {
     if (job.hasResult) return
+    if (job.laterMs !== undefined) return void this.#giveBack(job, job.laterMs)
     this.#jobs.finish(job, Ack.accept)
     this.#free(job)
   }
@@ -309,6 +355,8 @@ export class QueueRun implements Taker {
   }
 
   async #handleFailure(job: Job, error: unknown): Promise<void> {
+    if (job.laterMs !== undefined) return this.#giveBack(job, job.laterMs)
+    if (job.call?.isExcused !== undefined && (await job.call.isExcused(error))) return this.#callAgain(job, error)
     const { lock, record, deliveryCount } = job.delivery
     const isUsedUp = deliveryCount > this.#attempts.count
     try {

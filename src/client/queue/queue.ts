@@ -21,7 +21,7 @@ import { QueueDefiner } from "./define-queue.js"
 import type { Delivery } from "./delivery.js"
 import { ensureGroupSettings } from "./group-settings.js"
 import { readCommittedIfNew, warnOfSkippedRecords } from "./new-queue.js"
-import type { CheckedQueueConfig, QueueHandler, QueueRunOptions, ReceiveOptions } from "./options.js"
+import type { CheckedQueueConfig, JobHandler, QueueRunOptions, ReceiveOptions } from "./options.js"
 import { patiently } from "./patiently.js"
 import { QueueRun, recordsMax } from "./queue-run.js"
 import { receiveFrom } from "./receive.js"
@@ -195,14 +195,14 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
    * Ends when `signal` aborts or the queue is closed. Errors: those of `receive`; ClientError if the dead-letter topic
    * refuses a record.
    */
-  async run(handler: QueueHandler<R>, options: QueueRunOptions = {}): Promise<void> {
+  async run(handler: JobHandler<R>, options: QueueRunOptions = {}): Promise<void> {
     if (this.#closing !== undefined) throw new ClosedError("the queue")
     if (this.#run !== undefined) throw new ConfigError("run: this queue already has a running handler")
     const { producer, tracing } = this.owner
     const parts = { env: this.env, member: this.#member, admin: this.#admin, producer, tracing }
     const run = new QueueRun(
       { ...parts, definer: this.definer, retryTopicOf: this.retryTopicOf, config: this.options },
-      handler as QueueHandler<unknown>,
+      handler as JobHandler<unknown>,
       options,
     )
     const ended = run.run(

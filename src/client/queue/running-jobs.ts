@@ -5,9 +5,13 @@
  * twice.
  */
 import type { Timer } from "../../core/env/env.js"
+import type { ConsumerRecord } from "../consumer/record.js"
+import { durationMs } from "../duration.js"
+import { ConfigError } from "../errors.js"
+import { type HandlerCall, handlerCall } from "../handler-call.js"
 import type { LockedRecord } from "./delivery.js"
 import type { Ack } from "./lock.js"
-import type { QueueContext } from "./options.js"
+import type { JobContext } from "./options.js"
 import type { Operation } from "../tracing/operation.js"
 
 /** Results that no broker has confirmed. The oldest one is forgotten first. */
@@ -27,6 +31,9 @@ export class Job {
   /** The handler has ended, or its time is over. */
   hasResult = false
   timer: Timer | undefined
+  call: HandlerCall | undefined
+  /** The delay that the handler has given to `later`. */
+  laterMs: number | undefined
   readonly key: string
 
   constructor(
@@ -39,11 +46,30 @@ export class Job {
 }
 
 /** Creates the signal only for handlers that use it. */
-export class JobContext implements QueueContext {
+export class ContextOfJob implements JobContext {
   readonly #job: Job
+  readonly #describe: (record: ConsumerRecord) => HandlerCall
 
-  constructor(job: Job) {
+  constructor(job: Job, describe: (record: ConsumerRecord) => HandlerCall) {
     this.#job = job
+    this.#describe = describe
+  }
+
+  get [handlerCall](): HandlerCall {
+    return (this.#job.call ??= this.#describe(this.#job.first.record))
+  }
+
+  get later(): JobContext["later"] {
+    return (delay) => {
+      const job = this.#job
+      if (!job.delivery.lock.partition.isQueue)
+        throw new ConfigError("later: it needs a queue of Ottla's brokers. Send the job again with a delay instead")
+      job.laterMs = durationMs(delay)
+      this[handlerCall].isPutOff = true
+      // The span of the job has no error.
+      job.operation?.end()
+      throw new Error("the job has called later(), and returns after its delay")
+    }
   }
 
   get signal(): AbortSignal {

@@ -31,7 +31,7 @@ export interface JobOrder {
   /** As in ShareFetch, with the uncounted deliveries. */
   readonly deliveryCount: number
   readonly action: JobAction
-  /** Only for `release`. */
+  /** Only for `release` and `giveBack`. */
   readonly delayMs?: number
 }
 

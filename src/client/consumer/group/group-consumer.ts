@@ -11,6 +11,7 @@ import { deferred, resultWithin, within } from "../../../core/env/waiting.js"
 import { type Abortable, unlessAborted } from "../../abort.js"
 import { isInAwaitedCall, runHandler } from "../../awaited-calls.js"
 import type { Cluster } from "../../cluster.js"
+import { type HandlerCall, needsCommitted, topicIdOf } from "../../handler-call.js"
 import { inBackground } from "../../background.js"
 import { ClientError, ClosedError, ConfigError, UnreadableError } from "../../errors.js"
 import type { Producer } from "../../producer/producer.js"
@@ -615,8 +616,22 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     const own = limited(timers, timeoutMs, runHandler(timers, handler as RecordHandler<unknown>, timeoutMs))
     const typed = decoding(timers, turn, typedTopics, failures, own)
     const traced = tracing?.around(typed, groupId) ?? typed
-    const work = new RecordWork(this.env, traced, { concurrency, order, failures, turn }, settled, () =>
-      this.fetcher.stir(),
+    if (needsCommitted in Object(handler)) this.fetcher.preferCommitted()
+    const readsCommitted = (): boolean => this.fetcher.isReadCommitted
+    const endRun = (error: Error): void => {
+      work.failure ??= { error }
+      end()
+    }
+    const describe = (record: ConsumerRecord): HandlerCall => {
+      const topicId = topicIdOf(this.cluster, record.topic)
+      return { group: groupId, record, topicId, readsCommitted, endRun }
+    }
+    const work: RecordWork = new RecordWork(
+      this.env,
+      traced,
+      { concurrency, order, failures, turn, describe },
+      settled,
+      () => this.fetcher.stir(),
     )
     if (signal?.aborted === true) end()
     signal?.addEventListener("abort", end, { once: true })

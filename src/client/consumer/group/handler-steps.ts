@@ -2,6 +2,7 @@
 import type { Timers } from "../../../core/env/env.js"
 import { pause } from "../../../core/env/waiting.js"
 import { TimeoutError } from "../../errors.js"
+import { callOf, handlerCall } from "../../handler-call.js"
 import type { LoopTurn } from "../../progress/loop-turn.js"
 import type { ReadTopics } from "../../read-topics.js"
 import { isRegistryAway, registryPauseMs } from "../../schema/errors.js"
@@ -43,8 +44,9 @@ export function decoding(
 /** After this time the handler's signal aborts, and the attempt has failed, whatever the handler does later. */
 export function limited<R>(timers: Timers, timeoutMs: number | undefined, handler: RecordHandler<R>): RecordHandler<R> {
   if (timeoutMs === undefined) return handler
-  return (record, { signal, attempt }) =>
+  return (record, context) =>
     new Promise((resolve, reject) => {
+      const { signal, attempt } = context
       const own = new AbortController()
       if (signal.aborted) own.abort(signal.reason)
       else signal.addEventListener("abort", () => own.abort(signal.reason), { once: true })
@@ -53,7 +55,8 @@ export function limited<R>(timers: Timers, timeoutMs: number | undefined, handle
         reject(error)
         own.abort(error)
       })
-      new Promise((called) => called(handler(record, { signal: own.signal, attempt })))
+      const limitedContext = { signal: own.signal, attempt, [handlerCall]: callOf(context) }
+      new Promise((called) => called(handler(record, limitedContext)))
         .finally(() => timer.cancel())
         .then(resolve, reject)
     })

@@ -8,6 +8,7 @@
 import type { Clock, Env, Timer } from "../../../core/env/env.js"
 import { type Deferred, deferred, within } from "../../../core/env/waiting.js"
 import { inBackground } from "../../background.js"
+import { excusedLine, excusedPauseMs, type HandlerCall, handlerCall } from "../../handler-call.js"
 import type { LoopTurn } from "../../progress/loop-turn.js"
 import type { RecordInWork } from "../../progress/stuck-records.js"
 import { thrownText } from "../../thrown-text.js"
@@ -32,6 +33,7 @@ export interface RecordWorkOptions {
   readonly order: "partition" | "key"
   readonly failures: FailedRecords
   readonly turn: LoopTurn
+  readonly describe: (record: ConsumerRecord) => HandlerCall
 }
 
 /** A partition is held at this number of unfinished records, until half of them are finished. */
@@ -109,13 +111,24 @@ class LazyContext implements HandlerContext {
   }
   declare readonly signal: AbortSignal
   readonly #signal: () => AbortSignal
+  readonly #record: ConsumerRecord
+  readonly #describe: RecordWorkOptions["describe"]
+  #call: HandlerCall | undefined
 
   constructor(
     readonly attempt: number,
+    record: ConsumerRecord,
+    describe: RecordWorkOptions["describe"],
     signal: () => AbortSignal,
   ) {
+    this.#record = record
+    this.#describe = describe
     this.#signal = signal
     Object.defineProperty(this, "signal", LazyContext.#property)
+  }
+
+  get [handlerCall](): HandlerCall {
+    return (this.#call ??= this.#describe(this.#record))
   }
 }
 
@@ -330,7 +343,7 @@ export class RecordWork {
     partition.active++
     lane.offset = entry.offset
     let own: AbortController | undefined
-    const context = new LazyContext(++entry.attempts, () => {
+    const context = new LazyContext(++entry.attempts, entry.record, this.options.describe, () => {
       if (own === undefined) {
         own = new AbortController()
         if (partition.isAborted) own.abort()
@@ -369,10 +382,17 @@ export class RecordWork {
     }
     Promise.resolve(result).then(
       () => ended(true),
-      (error) => {
-        if (partition.isAborted || !failures.handlesErrors) return failed(error)
+      async (error) => {
+        const { isExcused } = context[handlerCall]
+        const waits = isExcused !== undefined && (await isExcused(error))
+        if (partition.isAborted || !(waits || failures.handlesErrors)) return failed(error)
         const sinceMs = entry.failure?.sinceMs ?? this.clock.monotonicMs()
         entry.failure = { sinceMs, error: thrownText(error).slice(0, errorLengthMax) }
+        if (waits) {
+          entry.attempts--
+          failures.warn(excusedLine, entry.record, error, {})
+          return ended(false, excusedPauseMs)
+        }
         return failures
           .failed(entry.record, error, entry.attempts, context)
           .then((delayMs) => ended(delayMs === undefined, delayMs), failed)

@@ -27,7 +27,7 @@ export const settleJobs = api({
     partitions: array({
       topicId: uuid(),
       partition: int32(),
-      // deliveryCount: as in ShareFetch, with the uncounted deliveries; delayMs: only for a release
+      // deliveryCount: as in ShareFetch, with the uncounted deliveries; delayMs: for release and giveBack
       jobs: array({ offset: int64(), deliveryCount: int16(), action: int8(), delayMs: int64({ default: 0 }) }),
     }),
   },
