@@ -162,7 +162,9 @@ export function buildModules() {
 export function buildBundles() {
   buildLoaders()
   buildConsoleAssets()
-  const product = sourceFiles("", ["src"]).filter((path) => !/\.(test\.ts|md)$|[\\/](fixtures|testdata)[\\/]/.test(path))
+  const product = sourceFiles("", ["src"]).filter(
+    (path) => !/\.(test\.ts|md)$|[\\/](fixtures|testdata)[\\/]/.test(path),
+  )
   runStep("bundles", join(dist, "package.json"), product, writeBundles)
 }
 
@@ -209,6 +211,7 @@ function writeBundles() {
       "record-worker": join(root, "src/programs/server/record-threads/record-worker.ts"),
       client: join(root, "src/client/index.ts"),
       kafkajs: join(root, "src/client/kafkajs/index.ts"),
+      postgres: join(root, "src/client/postgres/index.ts"),
       streams: join(root, "src/streams/index.ts"),
       testing: join(root, "src/programs/testing/index.ts"),
     },

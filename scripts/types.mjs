@@ -13,7 +13,13 @@ const done = join(dist, "types", "package.json")
 if (existsSync(done)) process.exit(0)
 
 // Node can require ES modules, but Jest cannot before Node 24. All entries are in one file, so each class exists once.
-const folders = { client: "client", kafkajs: "client/kafkajs", streams: "streams", testing: "programs/testing" }
+const folders = {
+  client: "client",
+  kafkajs: "client/kafkajs",
+  postgres: "client/postgres",
+  streams: "streams",
+  testing: "programs/testing",
+}
 const entries = Object.keys(folders)
 esbuild().buildSync({
   stdin: {

@@ -22,7 +22,7 @@ export const areas: Readonly<Record<string, Area>> = {
     rows: [["gateway"], ["console"], ["mirror", "query"], ["registry"]],
   },
   streams: { uses: ["client", "core"], rows: [["."]] },
-  client: { uses: ["core"], rows: [["kafkajs"], ["."]] },
+  client: { uses: ["core"], rows: [["kafkajs", "postgres"], ["."]] },
   broker: {
     uses: ["core"],
     rows: [

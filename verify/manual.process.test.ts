@@ -24,6 +24,7 @@ const pagesWithPrograms = [
   "build/typed-topics",
   "build/admin",
   "build/queues",
+  "build/database",
   "build/kafkajs",
   "build/testing",
   "build/schema-registry",
@@ -81,6 +82,7 @@ test("every program of the manual compiles, runs, and prints the lines in its co
   const paths = Object.fromEntries(
     Object.entries({
       client: "client",
+      postgres: "client/postgres",
       streams: "streams",
       testing: "programs/testing",
       "compat/kafkajs": "client/kafkajs",
@@ -106,8 +108,11 @@ test("every page that contains a program is tested", () => {
     .filter((name) => name.endsWith(".md"))
     .map((name) => name.replace(/\.md$/, ""))
   const withPrograms = names.filter((name) => blocksOf("ts", page(name)).length > 0)
-  // `npm run compat -- shop` runs the programs of the tutorial.
-  assert.deepEqual(withPrograms.sort(), [...pagesWithPrograms, ...pagesThatAreCompiled, "tutorial"].sort())
+  // `npm run compat -- shop postgres-drivers` runs the programs of the last two.
+  assert.deepEqual(
+    withPrograms.sort(),
+    [...pagesWithPrograms, ...pagesThatAreCompiled, "tutorial", "reference/postgres"].sort(),
+  )
 })
 
 test("the client's page describes every option", () => {

@@ -86,6 +86,7 @@ export class ClientCore implements AsyncDisposable {
   readonly #metadataMaxAgeMs: number
   readonly #retryBackoffMaxMs: number
   readonly #open = new Set<{ close(): Promise<void> }>()
+  readonly #otherMembers = new Set<{ close(): Promise<void> }>()
   #acceptsMembers = true
   #isClosed = false
   #closing: Promise<void> | undefined
@@ -328,8 +329,19 @@ export class ClientCore implements AsyncDisposable {
     })
   }
 
-  get #members(): (GroupConsumer<unknown> | Queue<unknown>)[] {
-    return [...this.#open].filter((each) => each instanceof GroupConsumer || each instanceof Queue)
+  /**
+   * Closes a part before the producers, as it does with consumers. The result removes the part.
+   * @internal
+   */
+  closeWithMembers(part: { close(): Promise<void> }): () => void {
+    if (!this.#acceptsMembers) throw new ClosedError("the client")
+    this.#otherMembers.add(part)
+    return () => void this.#otherMembers.delete(part)
+  }
+
+  get #members(): { close(): Promise<void> }[] {
+    const readers = [...this.#open].filter((each) => each instanceof GroupConsumer || each instanceof Queue)
+    return [...readers, ...this.#otherMembers]
   }
 
   /**
