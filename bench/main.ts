@@ -11,6 +11,7 @@ const suites: Readonly<Record<string, () => Promise<unknown>>> = {
   console: () => import("./console/main.js"),
   http: () => import("./http/main.js"),
   mirror: () => import("./mirror/main.js"),
+  postgres: () => import("./postgres/main.js"),
   queries: () => import("./queries/main.js"),
   queues: () => import("./queues/main.js"),
   registry: () => import("./registry/main.js"),

@@ -25,6 +25,8 @@ import { dashboardBrowser } from "./clients/dashboard-browser.js"
 import { dataDirectoryChecks } from "./clients/data-directory.js"
 import { dataDirectoryTransactionChecks } from "./clients/data-directory-transactions.js"
 import { examples, examplesOfReleases } from "./clients/examples.js"
+import { postgresDrivers } from "./postgres/drivers.js"
+import { postgresKills } from "./postgres/kills.js"
 import { shop } from "./clients/shop.js"
 import { franzGo } from "./clients/franz-go.js"
 import { gatewayKeys } from "./clients/gateway-keys.js"
@@ -118,6 +120,8 @@ const checks: readonly Check[] = [
   examples,
   examplesOfReleases,
   shop,
+  postgresKills,
+  postgresDrivers,
   ...platformChecks,
   kcat,
   ottlaClient,

@@ -37,6 +37,10 @@ export class RestartableBroker {
     return this.#broker.bootstrap
   }
 
+  signal(signal: NodeJS.Signals): void {
+    process.kill(this.#broker.pid, signal)
+  }
+
   /** Resolves when the next process responds. Errors: throws if the broker has ended by itself. */
   async killAndStart(): Promise<void> {
     this.#broker.expectAlive()

@@ -42,6 +42,8 @@ export const releaseChecks: readonly string[] = [
   "streams-word-count",
   "mirror-from-kafka",
   "tiered-storage-minio",
+  "postgres-kills",
+  "postgres-drivers",
   // The package and its promises.
   "examples",
   "examples-of-releases",

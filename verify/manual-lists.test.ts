@@ -18,7 +18,7 @@ test("the index links to every page", () => {
 
 test("the programs of the tutorial are the files of the shop", () => {
   const programs = [...read("docs/tutorial.md").matchAll(/Write `(src\/[\w.]+)`.*\n\n```ts\n([\s\S]*?)```/g)]
-  assert.equal(programs.length, 6)
+  assert.equal(programs.length, 7)
   for (const [, file, program] of programs) assert.equal(program, read(`examples/shop/${file}`), file)
 })
 

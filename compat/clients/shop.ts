@@ -7,6 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises"
 import { RunningTool } from "../../verify/harness/running-tool.js"
 import { eventually, until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
+import { PostgresServer } from "../postgres/server.js"
 import { RestartableBroker } from "../restartable-broker.js"
 import { expect, expectEqual, freePort, run, start, tail, temporaryDirectory } from "../work.js"
 import { installPacked } from "./packed.js"
@@ -46,11 +47,17 @@ class Deployment {
   constructor(
     private readonly project: string,
     private readonly bootstrap: string,
+    private readonly databaseUrl: string,
   ) {}
 
   async add(): Promise<void> {
     const port = await freePort()
-    const env = { BOOTSTRAP: this.bootstrap, PORT: `${port}`, REMINDER_DELAY: `${reminderDelayMs}ms` }
+    const env = {
+      BOOTSTRAP: this.bootstrap,
+      DATABASE_URL: this.databaseUrl,
+      PORT: `${port}`,
+      REMINDER_DELAY: `${reminderDelayMs}ms`,
+    }
     const child = start(process.execPath, ["build/main.js"], { cwd: this.project, env })
     const tool = new RunningTool(`instance ${this.#started.length + 1}`, child)
     this.#started.push(tool)
@@ -129,8 +136,11 @@ async function deploy(deployment: Deployment): Promise<string> {
   const idsOf = (matches: (order: Order) => boolean) => orders.flatMap((order, id) => (matches(order) ? [id] : []))
   await Promise.all([deployment.add(), deployment.add()])
   // A new group waits for further members before it assigns partitions, and each replacement would extend that wait.
+  // The first part is the relay, which works in only one instance.
   for (const { url, tool } of serving)
-    await tool.until("it works", async () => (await readinessOf(url)).parts.every(({ state }) => state === "working"))
+    await tool.until("it works", async () =>
+      (await readinessOf(url)).parts.slice(1).every(({ state }) => state === "working"),
+    )
   await replaceUnderLoad(deployment)
 
   const lacking = () => idsOf(({ confirmedMs, remindedMs }) => confirmedMs.length === 0 || remindedMs.length === 0)
@@ -166,7 +176,8 @@ export const shop: Check = {
       expect(code === 0, `npm run ${script}: exit code ${code}\n${tail(stdout + stderr, 80)}`)
     }
     const broker = await RestartableBroker.start({ against, brokerSettings: {} })
-    const deployment = new Deployment(project, broker.bootstrap)
-    return broker.during(() => deploy(deployment).finally(() => deployment.kill()))
+    await using database = await PostgresServer.start()
+    const deployment = new Deployment(project, broker.bootstrap, database.url)
+    return await broker.during(() => deploy(deployment).finally(() => deployment.kill()))
   },
 }

@@ -10,12 +10,13 @@ import { mkdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { buildRelease, releases } from "../../verify/promises/releases.js"
 import { pythonWith } from "../clients/kafka-python.js"
-import { installPackage } from "../clients/packed.js"
+import { installPacked } from "../clients/packed.js"
 import { namespacesArePossible } from "../cluster/namespaces.js"
 import { positive } from "../options.js"
+import { installPostgres } from "../postgres/server.js"
 import { SeededRandom } from "../random.js"
 import { runner } from "../upgrade/checks.js"
-import { pathOf, repository, Skip, start, temporaryDirectory, workDirectory } from "../work.js"
+import { pathOf, repository, runOk, Skip, start, temporaryDirectory, workDirectory } from "../work.js"
 import type { Programs } from "./site.js"
 import { namedSteps, orderedSteps, type StepName } from "./steps.js"
 
@@ -44,15 +45,18 @@ export async function production(options: Readonly<Record<string, string>>): Pro
   const obstacle = namespacesArePossible()
   if (obstacle !== undefined) throw new Skip(`no network namespaces: ${obstacle}`)
   for (const program of ["nginx", "haproxy"]) await pathOf(program, `/usr/sbin/${program}`)
-  const [current, release, python] = await Promise.all([
-    installPackage(temporaryDirectory("package")),
+  const shop = temporaryDirectory("shop")
+  const current = join(shop, "node_modules", "ottla")
+  const [release, python] = await Promise.all([
     steps.includes("upgrade") ? buildRelease(runner, releases.at(-1)!) : undefined,
     pythonWith("confluent_kafka", "confluent-kafka==2.16.1"),
+    installPacked("examples/shop", shop).then(() => runOk("npm", ["run", "build"], { cwd: shop })),
+    installPostgres(),
   ])
   const logFile = join(workDirectory, `production-${seed}.log`)
   mkdirSync(workDirectory, { recursive: true })
   rmSync(logFile, { force: true })
-  const plan: Plan = { seed, steps, logFile, programs: { current, first: release ?? current, python } }
+  const plan: Plan = { seed, steps, logFile, programs: { current, first: release ?? current, shop, python } }
   const program = [process.execPath, ...process.execArgv, join(repository, "build/compat/production/rehearsal.js")]
   const child = start("unshare", [...isolation, "sh", "-ec", enter, "sh", ...program, JSON.stringify(plan)], {
     env: { ...process.env, TMPDIR: temporaryDirectory("production") },

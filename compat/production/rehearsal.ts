@@ -13,6 +13,7 @@ import { httpWorkers } from "./works/http-workers.js"
 import { orders } from "./works/orders.js"
 import { queue } from "./works/queue.js"
 import { retention } from "./works/retention.js"
+import { shop } from "./works/shop.js"
 import { transactions } from "./works/transactions.js"
 
 /** They start in this order. `backlog` is last, because it fills the disks. */
@@ -23,6 +24,7 @@ const works: Readonly<Record<string, Work>> = {
   transactions,
   queue,
   http: httpWorkers,
+  shop,
   backlog,
 }
 

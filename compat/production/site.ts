@@ -24,6 +24,8 @@ export interface Programs {
   readonly current: string
   /** The root of the version with which the cluster begins. */
   readonly first: string
+  /** The built example shop, which has the installed package. */
+  readonly shop: string
   /** A Python with confluent-kafka. */
   readonly python: string
 }

@@ -14,7 +14,7 @@ import { repository } from "../../work.js"
 import type { Login, Site } from "../site.js"
 import { byPartition, numbersBelow, patience, repeat, tickMs, type Work, type WorkContext } from "../work.js"
 
-const topic = "orders"
+const topic = "purchases"
 const partitions = 4
 const readers = ["ottla-reader", "librdkafka-reader"] as const
 

@@ -2,6 +2,7 @@
 import { Client, closeOnSignal } from "ottla/client"
 import { Streams } from "ottla/streams"
 import { pino } from "pino"
+import { openDatabase } from "./database.js"
 import { createServer } from "./server.js"
 import { statistics } from "./statistics.js"
 import { createTopics } from "./topics.js"
@@ -11,6 +12,7 @@ const {
   BOOTSTRAP = "127.0.0.1:9092",
   HOST = "127.0.0.1",
   PORT = "3000",
+  DATABASE_URL,
   PEER_TOKEN,
   REMINDER_DELAY = "1h",
 } = process.env
@@ -18,8 +20,9 @@ const {
 const logger = pino()
 const client = new Client({ bootstrap: BOOTSTRAP, logger })
 await createTopics(client)
+const { store, close } = await openDatabase(client, DATABASE_URL ?? `database-${PORT}`)
 
-const { consumer, queue, run } = createWorkers(client, {
+const { parts, run } = createWorkers(client, store, {
   // A real shop calls its mail service here.
   sendMail: async (mail) => logger.info(mail, "mail"),
   reminderDelay: REMINDER_DELAY,
@@ -31,8 +34,8 @@ const streams = new Streams(statistics, {
   // The counts are in one of the instances. The others read them through this port.
   http: { host: HOST, port: 0, token: PEER_TOKEN },
 })
-const server = createServer({ logger, producer: client.producer(), consumer, queue, streams })
+const server = createServer({ logger, store, parts, streams })
 
 await server.listen({ host: HOST, port: Number(PORT) })
-closeOnSignal(server, streams, client)
+closeOnSignal(server, streams, client, close)
 await Promise.all([run(), streams.run()])

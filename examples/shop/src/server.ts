@@ -1,27 +1,27 @@
 /** Takes orders, serves their counts, and reports readiness over HTTP. */
 import Fastify, { type FastifyBaseLogger } from "fastify"
-import { type GroupConsumer, type Producer, type Queue, readiness } from "ottla/client"
+import { readiness, type Status } from "ottla/client"
 import type { Streams } from "ottla/streams"
 import { z } from "zod"
+import { placeOrder, type Store } from "./database.js"
 import { ordersPerMinute } from "./statistics.js"
-import { Order, orders } from "./topics.js"
+import { Order } from "./topics.js"
 
 export interface ServerParts {
   logger: FastifyBaseLogger
-  producer: Producer
-  consumer: Pick<GroupConsumer, "status">
-  queue: Pick<Queue, "status">
+  store: Store
+  parts: { status: Status }[]
   streams: Pick<Streams, "status" | "query">
 }
 
-export function createServer({ logger, producer, consumer, queue, streams }: ServerParts) {
+export function createServer({ logger, store, parts, streams }: ServerParts) {
   const server = Fastify({ loggerInstance: logger })
 
   server.post("/orders", async (request, reply) => {
-    const { data: order, error } = Order.safeParse(request.body)
+    const { data: order, error } = Order.omit({ placedAt: true }).safeParse(request.body)
     if (error !== undefined) return reply.code(400).send({ error: z.prettifyError(error) })
     // The response follows only when the order is stored.
-    await orders.send(producer, { key: order.email, value: order })
+    await placeOrder(store, { ...order, placedAt: new Date() })
     return reply.code(202).send({ id: order.id })
   })
 
@@ -32,7 +32,7 @@ export function createServer({ logger, producer, consumer, queue, streams }: Ser
     return minutes
   })
 
-  server.get("/ready", { logLevel: "warn" }, () => readiness(consumer, queue, streams))
+  server.get("/ready", { logLevel: "warn" }, () => readiness(...parts, streams))
 
   return server
 }

@@ -6,7 +6,9 @@ export const Order = z.object({
   id: z.string().min(1),
   email: z.email(),
   item: z.string().min(1),
+  placedAt: z.date(),
 })
+export type Order = z.infer<typeof Order>
 
 export const orders = topic("orders", { key: string, value: json(Order) })
 export const reminders = topic("reminders", { key: string, value: json(Order) })

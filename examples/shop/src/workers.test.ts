@@ -1,18 +1,20 @@
 import { createBroker } from "ottla/testing"
 import { expect, test, vi } from "vitest"
-import { createTopics, orders } from "./topics.js"
+import { openDatabase, placeOrder } from "./database.js"
+import { createTopics } from "./topics.js"
 import { createWorkers } from "./workers.js"
 
-const order = { id: "7", email: "ann@example.com", item: "tea" }
+const order = { id: "7", email: "ann@example.com", item: "tea", placedAt: new Date() }
 
 test("an order is confirmed at once, and its reminder follows after the delay", async () => {
   await using broker = await createBroker({ clock: "manual" })
   const client = broker.client()
   await createTopics(client)
+  const { store } = await openDatabase(client)
   const sendMail = vi.fn(async () => {})
-  void createWorkers(client, { sendMail, reminderDelay: "1h" }).run()
+  void createWorkers(client, store, { sendMail, reminderDelay: "1h" }).run()
 
-  await orders.send(client.producer(), { value: order })
+  await placeOrder(store, order)
   await broker.until.groupLag("confirmations")
   await broker.clock.advance("59m")
   expect(sendMail).toHaveBeenCalledExactlyOnceWith({ to: order.email, subject: "We have your order 7" })
@@ -27,10 +29,11 @@ test("an order that cannot be confirmed becomes a dead letter", async () => {
   await using broker = await createBroker({ clock: "manual" })
   const client = broker.client()
   await createTopics(client)
+  const { store } = await openDatabase(client)
   const sendMail = vi.fn().mockRejectedValue(new Error("no such mailbox"))
-  void createWorkers(client, { sendMail, reminderDelay: "1h" }).run()
+  void createWorkers(client, store, { sendMail, reminderDelay: "1h" }).run()
 
-  await orders.send(client.producer(), { value: order })
+  await placeOrder(store, order)
   await broker.until.groupLag("confirmations", 0, { timeout: "1m" })
   const letters = await client.deadLetters({ group: "confirmations" }).peek()
   expect(letters).toMatchObject([{ deliveryCount: 4, message: "Error: no such mailbox" }])

@@ -1,5 +1,6 @@
 /** Confirms each order with a consumer, and reminds its customer later with a queue. */
 import type { Client, Duration } from "ottla/client"
+import type { Store } from "./database.js"
 import { orders, reminders } from "./topics.js"
 
 export interface WorkerOptions {
@@ -7,27 +8,34 @@ export interface WorkerOptions {
   reminderDelay: Duration
 }
 
-export function createWorkers(client: Client, { sendMail, reminderDelay }: WorkerOptions) {
-  const producer = client.producer()
+export function createWorkers(client: Client, store: Store, { sendMail, reminderDelay }: WorkerOptions) {
+  const relay = store.relay()
   const consumer = client.consumer({ group: "confirmations", topics: [orders], from: "earliest" })
   const queue = client.queue({ group: "reminders", topics: [reminders], from: "earliest" })
 
   const confirm = () =>
     consumer.run(
-      async ({ key, value: order }) => {
+      store.once(async ({ key, value: order }, tx) => {
         if (order === null) return
+        const count =
+          "INSERT INTO customers VALUES ($1, 1, 0) ON CONFLICT (email) DO UPDATE SET orders = customers.orders + 1"
+        await tx.query(count, [order.email])
         await sendMail({ to: order.email, subject: `We have your order ${order.id}` })
-        await reminders.send(producer, { key, value: order, delay: reminderDelay })
-      },
-      // One mail does not depend on another. Work that must stay in order needs endless retries instead.
+        await reminders.send(store.outbox(tx), { key, value: order, delay: reminderDelay })
+      }),
+      // One order does not depend on another. Work that must stay in order needs endless retries instead.
       { retry: { attempts: 4, delay: "1s" }, deadLetterTopic: "confirmations.dead-letters" },
     )
 
   // A queue has retries and dead letters by default.
   const remind = () =>
-    queue.run(async ({ value: order }) => {
-      if (order !== null) await sendMail({ to: order.email, subject: `Please rate your order ${order.id}` })
-    })
+    queue.run(
+      store.once(async ({ value: order }, tx) => {
+        if (order === null) return
+        await tx.query("UPDATE customers SET reminders = reminders + 1 WHERE email = $1", [order.email])
+        await sendMail({ to: order.email, subject: `Please rate your order ${order.id}` })
+      }),
+    )
 
-  return { consumer, queue, run: () => Promise.all([confirm(), remind()]) }
+  return { parts: [relay, consumer, queue], run: () => Promise.all([relay.run(), confirm(), remind()]) }
 }

@@ -1,0 +1,130 @@
+/**
+ * Compiles the lines that the manual gives for each driver, and runs them through PgBouncer.
+ *
+ * Each driver gets a rollback, a failing handler, and a connection that ends inside a handler.
+ */
+import { readFileSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import type { Check } from "../check.js"
+import { installPackage } from "../clients/packed.js"
+import { condaNode } from "../platforms/conda-node.js"
+import { expect, expectEqual, repository, run, runOk, tail, temporaryDirectory } from "../work.js"
+import { PostgresServer } from "./server.js"
+
+const packages = `pg@8 @types/pg@8 postgres@4.4.0 drizzle-orm@0.45.4 kysely@0.29.10
+  prisma@7 @prisma/client@7 @prisma/adapter-pg@7`.split(/\s+/)
+
+const prismaSchema = `generator client {
+  provider = "prisma-client"
+  output = "generated"
+  moduleFormat = "esm"
+  importFileExtension = "js"
+}
+datasource db {
+  provider = "postgresql"
+}
+model effects {
+  id Int @id @default(autoincrement())
+  name String
+}`
+
+/** For each heading of the manual: the lines that a project has, and an insert with the driver's own methods. */
+const drivers: Readonly<Record<string, readonly [setup: string, insert: string]>> = {
+  "postgres.js": [
+    `import connect from "postgres"
+    const sql = connect(url, { prepare: false })`,
+    'tx.unsafe("INSERT INTO effects (name) VALUES ($1)", [name])',
+  ],
+  Drizzle: [
+    `import { drizzle } from "drizzle-orm/node-postgres"
+    import { pgTable, text } from "drizzle-orm/pg-core"
+    const db = drizzle(pool)`,
+    'tx.insert(pgTable("effects", { name: text() })).values({ name })',
+  ],
+  Kysely: [
+    `import { Kysely, PostgresDialect } from "kysely"
+    type Tables = { effects: { name: string } }
+    const db = new Kysely<Tables>({ dialect: new PostgresDialect({ pool }) })`,
+    'tx.insertInto("effects").values({ name }).execute()',
+  ],
+  Prisma: [
+    `import { PrismaPg } from "@prisma/adapter-pg"
+    import { type Prisma, PrismaClient } from "./generated/client.js"
+    const prisma = new PrismaClient({ adapter: new PrismaPg(pool) })`,
+    "tx.effects.create({ data: { name } })",
+  ],
+}
+
+const programOf = (lines: string, insert: string): string => `
+import { setTimeout as sleep } from "node:timers/promises"
+import { Client } from "ottla/client"
+import { postgres } from "ottla/postgres"
+import pg from "pg"
+const [bootstrap, url, topic] = process.argv.slice(2)
+const client = new Client({ bootstrap })
+const pool = new pg.Pool({ connectionString: url })
+${lines}
+await store.createTables()
+await store.transaction((tx) => store.outbox(tx).send({ topic, value: "undone" }).then(() => Promise.reject(0))).catch(() => {})
+await store.transaction((tx) => Promise.all(["fails", "cut", "last"].map((value) => store.outbox(tx).send({ topic, value }))))
+void store.relay().run()
+let isCut = false
+void client.consumer({ group: topic, topics: [topic], from: "earliest" }).run(
+  store.once(async ({ value }, tx, { attempt }) => {
+    let name = value + " " + attempt
+    await ${insert}
+    if (name === "fails 1") name = "\\0"
+    else if (name !== "cut 1" || isCut) return
+    else {
+      isCut = true
+      await pool.query("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE state = 'idle in transaction'")
+      await sleep(1500)
+    }
+    await ${insert}
+  }),
+  { retry: { delay: 10 } },
+)
+while ((await pool.query("SELECT 1 FROM effects WHERE name LIKE 'last%'")).rowCount === 0) await sleep(100)
+await sleep(1000)
+await client.close()
+process.exit()
+`
+
+function linesOf(heading: string): string {
+  const page = readFileSync(join(repository, "docs/reference/postgres.md"), "utf8")
+  return page.split(`# ${heading}\n`)[1]!.split(/```(?:ts)?\n/)[1]!
+}
+
+export const postgresDrivers: Check = {
+  name: "postgres-drivers",
+  about: Object.keys(drivers).join(", "),
+  async run({ bootstrap, topic }) {
+    const cwd = temporaryDirectory("drivers")
+    // Some of these libraries need a newer Node than Ottla does.
+    const node = await condaNode("node-26", "bin/node", "nodejs=26")
+    await installPackage(cwd)
+    await runOk("npm", ["pkg", "set", "type=module"], { cwd })
+    await runOk("npm", ["install", "--ignore-scripts", "--no-audit", "--no-fund", ...packages], { cwd })
+    writeFileSync(join(cwd, "schema.prisma"), prismaSchema)
+    // Prisma would download the program for migrations, which this check does not use.
+    const env = { PRISMA_SCHEMA_ENGINE_BINARY: "/bin/true", CHECKPOINT_DISABLE: "1" }
+    await runOk(node, ["node_modules/.bin/prisma", "generate"], { cwd, env })
+    const files = Object.entries(drivers).map(([name, [setup, insert]], index) => {
+      writeFileSync(join(cwd, `${index}.ts`), programOf(`${linesOf("Drivers")}\n${setup}\n${linesOf(name)}`, insert))
+      return `${index}.ts`
+    })
+    const flags = ["--strict", "--skipLibCheck", "--module", "nodenext"]
+    const compiled = await run(node, [join(repository, "node_modules/typescript/bin/tsc"), ...flags, ...files], { cwd })
+    expect(compiled.code === 0, tail(compiled.stdout, 40))
+    await using server = await PostgresServer.start()
+    const url = await server.startBouncer()
+    for (const [index, name] of Object.keys(drivers).entries()) {
+      await server.rows(`DROP TABLE IF EXISTS effects, ottla_outbox, ottla_relay, ottla_handled;
+        CREATE TABLE effects (id serial PRIMARY KEY, name text)`)
+      await runOk(node, [`${index}.js`, bootstrap, url, topic(`driver-${index}`)], { cwd, timeoutMs: 60_000 })
+      const effects = (await server.rows("SELECT name FROM effects ORDER BY id")).map((row) => row.name)
+      expectEqual(effects, ["fails 2", "cut 1", "last 1"], `the effects and their attempts with ${name}`)
+    }
+    return undefined
+  },
+}

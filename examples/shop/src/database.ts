@@ -1,0 +1,33 @@
+/** Opens the database of the shop, and stores an order together with its event. */
+import { PGlite } from "@electric-sql/pglite"
+import type { Client } from "ottla/client"
+import { type PostgresStore, postgres, type Queryable } from "ottla/postgres"
+import pg from "pg"
+import { type Order, orders } from "./topics.js"
+
+export type Store = PostgresStore<Queryable>
+
+/** `place` is the URL of a PostgreSQL server, or a folder for PGlite. Without it, the data is in memory. */
+export async function openDatabase(client: Client, place?: string) {
+  const db = place?.startsWith("postgres") ? new pg.Pool({ connectionString: place, max: 20 }) : new PGlite(place)
+  const store: Store = db instanceof PGlite ? postgres(client, db) : postgres(client, db)
+  await store.createTables()
+  await store.transaction(async (tx) => {
+    // Several instances may start at the same time.
+    await tx.query("SELECT pg_advisory_xact_lock(1)")
+    await tx.query(
+      "CREATE TABLE IF NOT EXISTS orders (id text PRIMARY KEY, email text, item text, placed_at timestamptz)",
+    )
+    await tx.query("CREATE TABLE IF NOT EXISTS customers (email text PRIMARY KEY, orders int, reminders int)")
+  })
+  const close = () => (db instanceof PGlite ? db.close() : db.end())
+  return { store, close }
+}
+
+/** An order that is placed again changes nothing, so a caller can repeat its request. */
+export const placeOrder = (store: Store, order: Order): Promise<void> =>
+  store.transaction(async (tx) => {
+    const insert = "INSERT INTO orders VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING RETURNING id"
+    const { rows } = await tx.query(insert, [order.id, order.email, order.item, order.placedAt.toISOString()])
+    if (rows.length > 0) await orders.send(store.outbox(tx), { key: order.email, value: order })
+  })
