@@ -44,7 +44,8 @@ export const steps: Readonly<Record<StepName, Step>> = {
   kill: { run: kill, isFault: true },
   "cut-link": { run: cutLink, isFault: true },
   "new-address": { run: newAddress },
-  "new-node": { run: newNode },
+  // In release 0.3, the throttle of a move can delay writes for seconds.
+  "new-node": { run: newNode, after: ["upgrade"] },
   "late-return": { run: lateReturn, after: ["upgrade"] },
   drain: { run: drain, after: ["upgrade", "new-node"] },
   "lost-node": { run: lostNode, isFault: true, after: ["upgrade"] },

@@ -5,7 +5,7 @@
  * marker that has its name, and the rows are deleted. After an error with an unknown result, the session ends. The next
  * one first fences all earlier producers, and then deletes the noted rows only if it finds their marker.
  *
- * Invariant: a batch is committed only by a producer that existed when the database accepted its note. So whoever gets
+ * Invariant: a batch is committed only by a producer that existed when the database accepted its note. So a relay with
  * a later lease fences that producer. The time of a lease matters only for progress.
  */
 import type { Env } from "../../core/env/env.js"
