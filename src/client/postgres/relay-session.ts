@@ -108,8 +108,8 @@ export class RelaySession {
       transaction.send(record).catch((error: TransactionError) => failures.push({ topic: record.topic, error })),
     )
     // The commit reports its error.
-    void this.#mark(transaction, "batch", batch)
-    const [isNoted] = await Promise.all([this.tables.note(this.lease, batch, rows), Promise.all(sends)])
+    const marked = Promise.allSettled([this.#mark(transaction, "batch", batch)])
+    const [isNoted] = await Promise.all([this.tables.note(this.lease, batch, rows), Promise.all(sends), marked])
     if (!isNoted) throw new ClientError("PRODUCER_FENCED", "another relay has taken over", true)
     const failure = failures.find(({ error }) => !error.retriable) ?? failures[0]
     if (failure === undefined) {
