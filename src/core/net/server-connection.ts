@@ -277,8 +277,8 @@ export class ServerConnection implements Receiver, FrameConsumer {
     this.#arriving = undefined
     this.clientId ??= clientIdIn(frame)
     this.#waitingBytes += frame.length
-    this.#frames.push(new Request(this.#owner, memory, frame, pooled && this.wantsPooled(frame, 0)))
     try {
+      this.#frames.push(new Request(this.#owner, memory, frame, pooled && this.wantsPooled(frame, 0)))
       this.identify?.(this)
       this.#advance()
     } finally {
