@@ -39,6 +39,18 @@ export async function use(messages: Message[]): Promise<void> {
 }
 `
 
+programs.postgres = `
+import assert from "node:assert/strict"
+import { Client } from "ottla/client"
+import { postgres, tablesSql } from "ottla/postgres"
+await using client = new Client()
+const store = postgres<{ name: string }>(client, { transaction: (work) => work({ name: "tx" }), rows: async () => [] })
+await assert.rejects(store.transaction((tx) => store.outbox(tx).send({ topic: "a b", value: tx.name })), /not a valid name/)
+assert.match(tablesSql, /CREATE TABLE ottla_outbox/)
+export const run = (): Promise<void> =>
+  client.queue({ group: "g", topics: ["t"] }).run(store.once((job, tx, { later }) => job.topic === tx.name && later("1s")))
+`
+
 programs.streams = `
 import assert from "node:assert/strict"
 import { topic } from "ottla/client"
