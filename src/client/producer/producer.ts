@@ -468,6 +468,8 @@ export class Producer implements AsyncDisposable {
       this.#awaitsMetadata = false
       this.#goOn()
     })
+    // A failed request is repeated only while something waits for it.
+    if (this.cluster.failure !== undefined) this.cluster.refresh()
   }
 
   /** Adds as many waiting records to batches as possible. */
