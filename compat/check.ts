@@ -22,9 +22,7 @@ export interface CheckContext {
 }
 
 export interface Check {
-  /**
-   * The name that selects the check: `npm run compat -- name`. A part of the name is enough, except with `byNameOnly`.
-   */
+  /** The name that selects the check: `npm run compat -- name`. */
   readonly name: string
   /** Client and version, for the summary. */
   readonly about: string
@@ -37,8 +35,6 @@ export interface Check {
    * this check, but no node is killed.
    */
   readonly needsAllBrokers?: boolean
-  /** True: the check runs only if its full name is given. */
-  readonly byNameOnly?: boolean
   run(context: CheckContext): Promise<string | undefined>
 }
 

@@ -13,192 +13,28 @@ import { join } from "node:path"
 import { inspect } from "node:util"
 import { unlistedSkip } from "../verify/skips.js"
 import type { Check, CheckContext } from "./check.js"
-import { answers, answersWithAcls } from "./answers/check.js"
 import { BrokerProcess } from "../verify/harness/broker-process.js"
 import { Passed } from "../verify/harness/passed.js"
 import { parseAddress } from "../verify/harness/wire-client.js"
-import { connectStandalone } from "./clients/connect.js"
-import { compactionChecks } from "./clients/compaction.js"
-import { compactionComparedChecks } from "./clients/compaction-compared.js"
-import { consoleKafka } from "./clients/console-kafka.js"
-import { dashboardBrowser } from "./clients/dashboard-browser.js"
-import { dataDirectoryChecks } from "./clients/data-directory.js"
-import { dataDirectoryTransactionChecks } from "./clients/data-directory-transactions.js"
-import { examples, examplesOfReleases } from "./clients/examples.js"
-import { postgresDrivers } from "./postgres/drivers.js"
-import { postgresKills } from "./postgres/kills.js"
-import { shop } from "./clients/shop.js"
-import { franzGo } from "./clients/franz-go.js"
-import { gatewayKeys } from "./clients/gateway-keys.js"
-import { groupToolChecks } from "./clients/group-tools.js"
-import { kafkaPython } from "./clients/kafka-python.js"
-import { kafkaToolChecks } from "./clients/kafka-tools.js"
-import { ownToolChecks } from "./clients/own-tools.js"
-import { kafkajs } from "./clients/kafkajs.js"
-import { kcat } from "./clients/kcat.js"
-import { kafkajsAttached } from "./clients/kafkajs-attached.js"
-import { kafkajsFacade } from "./clients/kafkajs-facade.js"
-import { kafkajsGroups } from "./clients/kafkajs-groups.js"
-import { nodeRdkafka } from "./clients/node-rdkafka.js"
-import { openapi, schemathesis } from "./clients/openapi.js"
-import { openapiClients } from "./clients/openapi-clients.js"
-import { ottlaClient } from "./clients/ottla-client.js"
-import { ottlaClientUnderFaults } from "./clients/ottla-client-under-faults.js"
-import { ottlaQueue } from "./clients/ottla-queue.js"
-import { platformaticKafka } from "./clients/platformatic-kafka.js"
-import { readmeChecks } from "./clients/manual-clients.js"
-import { streamsWordCount } from "./clients/streams.js"
-import { streamsHandover } from "./clients/streams-handover.js"
-import { streamsVersions } from "./clients/streams-versions.js"
-import { streamsKafka } from "./clients/streams-kafka.js"
-import { shareToolsCompared } from "./clients/share-tools-compared.js"
-import { toolsCompared } from "./clients/tools-compared.js"
-import { tap } from "./clients/tap.js"
-import { unknownOutcomes } from "./clients/unknown-outcomes.js"
-import { wire } from "./clients/wire.js"
-import { deployChecks } from "./deploy/checks.js"
-import { groupChecks } from "./groups/checks.js"
 import { startKafka } from "./kafka.js"
-import { busyCluster } from "./cluster/busy.js"
 import { clusterKillLoop } from "./cluster/kill-loop.js"
 import { clusterPowerCut } from "./cluster/power-cut.js"
 import { clusterTools } from "./cluster/tools.js"
-import { manualRecovery } from "./cluster/manual.js"
-import { unreachableBroker } from "./cluster/unreachable.js"
-import { oneFullDisk } from "./resources/one-full-disk.js"
-import { upgradeChecks } from "./upgrade/checks.js"
 import { MovingCluster } from "./cluster/moving-cluster.js"
 import { killLoop, powerCut } from "./crashes/loop.js"
 import { kafkaSuite } from "./kafka-suite/suite.js"
 import { librdkafkaSuite } from "./librdkafka/suite.js"
-import { exactMirrorChecks } from "./mirror/exact.js"
-import { failBackAfterChanges } from "./mirror/fail-back.js"
-import { platformChecks } from "./platforms/checks.js"
-import { migration } from "./mirror/migration.js"
-import { promotion } from "./mirror/promotion.js"
-import { mirrorMaker } from "./mirror/mirror-maker.js"
-import { copiedSettings } from "./mirror/copied-settings.js"
-import { mirrorRate } from "./mirror/rate.js"
-import { mirroredDirectory } from "./mirror/in-kafka.js"
-import { debezium } from "./neighbours/debezium.js"
-import { flink } from "./neighbours/flink.js"
 import { parseOptions, positive } from "./options.js"
 import { production } from "./production/command.js"
-import { folderChecks } from "./resources/folders.js"
-import { linkChecks } from "./resources/links.js"
-import { registryClients } from "./registry/clients.js"
-import { exactValues } from "./registry/exact-values.js"
-import { registryKarapace } from "./registry/karapace.js"
-import { registryKillLoop } from "./registry/kill-loop.js"
-import { budgetChecks } from "./resources/budgets.js"
-import { securityQuotas } from "./security/quotas.js"
-import { renewalUnderLoad } from "./security/renewal.js"
-import { tlsScan } from "./security/tls-scan.js"
-import { securityDataDirectory } from "./security/data-directory.js"
-import { securityMatrixChecks } from "./security/matrix.js"
-import { ownClientChecks } from "./security/own-clients/check.js"
-import { shareChecks } from "./share/checks.js"
-import { queryServiceChecks } from "./query-service.js"
 import { streamsKillLoop } from "./streams-kill-loop.js"
-import { tieredKillLoopCommand, tieredStorageChecks } from "./tiered/checks.js"
-import { ciChecks, releaseChecks, timedChecks } from "./tiers.js"
-import { transactionChecks } from "./transactions/checks.js"
+import { tieredKillLoopCommand } from "./tiered/checks.js"
+import { checks } from "./checks.js"
+import { checksOfTier, timedChecks } from "./tiers.js"
 import { copierKillLoop } from "./transactions/copier.js"
-import { streamsJavaChecks } from "./transactions/streams-java.js"
 import { javaStreamsKillLoop } from "./transactions/streams.js"
-import { otherClientChecks } from "./security/other-clients/checks.js"
-import { httpBalanced } from "./cluster/http-balanced.js"
-import { alerts } from "./resources/alerts.js"
 import { churn } from "./resources/churn.js"
 import { smallDisk } from "./power-cut/small-disk.js"
-import { fullDiskChecks } from "./resources/full-disk.js"
 import { endEverything, freePort, Skip, temporaryDirectory } from "./work.js"
-
-const checks: readonly Check[] = [
-  wire,
-  ...readmeChecks,
-  examples,
-  examplesOfReleases,
-  shop,
-  postgresKills,
-  postgresDrivers,
-  ...platformChecks,
-  kcat,
-  ottlaClient,
-  unknownOutcomes,
-  ottlaClientUnderFaults,
-  ottlaQueue,
-  openapi,
-  openapiClients,
-  schemathesis,
-  dashboardBrowser,
-  consoleKafka,
-  gatewayKeys,
-  kafkajs,
-  kafkajsFacade,
-  kafkajsAttached,
-  platformaticKafka,
-  nodeRdkafka,
-  kafkaPython,
-  franzGo,
-  ...kafkaToolChecks,
-  ...compactionChecks,
-  ...compactionComparedChecks,
-  ...dataDirectoryChecks,
-  ...dataDirectoryTransactionChecks,
-  ...groupChecks,
-  kafkajsGroups,
-  ...transactionChecks,
-  ...shareChecks,
-  ...groupToolChecks,
-  ...ownToolChecks,
-  toolsCompared,
-  shareToolsCompared,
-  ...ownClientChecks,
-  tap,
-  answers,
-  answersWithAcls,
-  ...securityMatrixChecks,
-  securityDataDirectory,
-  ...otherClientChecks,
-  registryClients,
-  exactValues,
-  registryKarapace,
-  registryKillLoop,
-  ...folderChecks,
-  ...linkChecks,
-  connectStandalone,
-  debezium,
-  flink,
-  streamsWordCount,
-  ...streamsJavaChecks,
-  streamsKafka,
-  streamsHandover,
-  ...queryServiceChecks,
-  ...streamsVersions,
-  ...exactMirrorChecks,
-  failBackAfterChanges,
-  mirrorMaker,
-  migration,
-  promotion,
-  mirroredDirectory,
-  mirrorRate,
-  copiedSettings,
-  renewalUnderLoad,
-  tlsScan,
-  securityQuotas,
-  alerts,
-  httpBalanced,
-  ...tieredStorageChecks,
-  ...fullDiskChecks,
-  oneFullDisk,
-  unreachableBroker,
-  ...budgetChecks,
-  busyCluster,
-  manualRecovery,
-  ...deployChecks,
-  ...upgradeChecks,
-]
 
 /** Longer tests with options of their own. */
 const commands: Readonly<Record<string, (options: Readonly<Record<string, string>>) => Promise<boolean>>> = {
@@ -232,7 +68,7 @@ const brokerSettings = {
   "group.share.min.record.lock.duration.ms": "1000",
 }
 
-const usage = `npm run compat [-- names... | --tier ci|release|soak] [--list] [--jobs N] [--cluster | --against kafka | --bootstrap HOST:PORT [--data-directory DIR]]
+const usage = `npm run compat [-- names... | --tier ci|release|clients|operations] [--list] [--jobs N] [--cluster | --against kafka | --bootstrap HOST:PORT [--data-directory DIR]]
 npm run compat -- kill-loop [--rounds N] [--seed N] [--nodes 1|3] [--partitions N] [--load-ms MS] [--settings NAME=VALUE,...] [--data-directory DIR]
 npm run compat -- copier-kill-loop [--kills N] [--seed N] [--against kafka]
 npm run compat -- java-streams-kill-loop [--kills N] [--seed N] [--against kafka]
@@ -245,8 +81,8 @@ npm run compat -- cluster-power-cut [--cuts N] [--seconds S] [--seed N] [--clien
 npm run compat -- production [--seed N] [--steps upgrade,kill,...]
 npm run compat -- churn [--minutes N]
 npm run compat -- cluster-tools [--only WORDS]
-npm run compat -- kafka-suite [--against kafka] [--groups quick,share] [--classes TransactionsTest] [--methods REGEX] [--continue] [--once] [--jobs N] [--list] [--logs DIR]
-npm run compat -- librdkafka-suite [--against kafka] [--groups core,admin,cluster] [--tests 0001,0002] [--list] [--update] [--logs DIR] [--seconds S]
+npm run compat -- kafka-suite [--against kafka] [--groups quick,share | --except quick] [--classes TransactionsTest] [--methods REGEX] [--continue] [--once] [--jobs N] [--list] [--logs DIR]
+npm run compat -- librdkafka-suite [--against kafka] [--groups core,admin,cluster | --except core] [--tests 0001,0002] [--list] [--update] [--logs DIR] [--seconds S]
 
 checks: ${checks.map(({ name }) => name).join(", ")}
 `
@@ -281,18 +117,12 @@ async function startBroker(kind: Kind, dataDirectory: string, port?: number): Pr
   return BrokerProcess.start({ port: port ?? (await freePort()), dataDirectory, settings: brokerSettings })
 }
 
+/** A word selects the check of that name, or else those whose names contain it. */
 function chosenChecks(): readonly Check[] {
-  if (options.tier === undefined)
-    return checks.filter(({ name, byNameOnly }) =>
-      byNameOnly ? words.includes(name) : words.length === 0 || words.some((word) => name.includes(word)),
-    )
-  const named = [...ciChecks, ...releaseChecks]
-  const missing = named.filter((wanted) => !checks.some(({ name }) => name === wanted))
-  if (missing.length > 0) throw new Error(`compat/tiers.ts names checks that do not exist: ${missing.join(", ")}`)
-  const tierOf = (name: string): string => (ciChecks.includes(name) ? "ci" : named.includes(name) ? "release" : "soak")
-  const ofTier = checks.filter(({ name }) => tierOf(name) === options.tier)
-  if (ofTier.length === 0) throw new Error(`--tier ${options.tier}: use ci, release or soak`)
-  return ofTier.filter(({ name }) => words.length === 0 || words.includes(name))
+  const selects = (word: string, name: string): boolean =>
+    checks.some((check) => check.name === word) ? name === word : name.includes(word)
+  const ofTier = options.tier === undefined ? checks : checksOfTier(options.tier)
+  return ofTier.filter(({ name }) => words.length === 0 || words.some((word) => selects(word, name)))
 }
 
 /** Undefined: this skip is no failure. */
@@ -384,14 +214,14 @@ async function runChecks(): Promise<boolean> {
       broker = await startBroker(kind, dataDirectory!, broker.port)
     }
     counts[verdict] += 1
-    if (verdict !== "FAIL") passed.add(check.name)
+    if (verdict !== "FAIL") passed.add(check.name, Date.now() - startedMs)
     const seconds = ((Date.now() - startedMs) / 1000).toFixed(1)
     const suffix = note === undefined ? "" : `  ${note.replaceAll("\n", "\n      ")}`
     process.stdout.write(`${verdict} ${check.name} (${check.about}) ${seconds} s${suffix}\n`)
   })
   if (broker?.isAlive) await broker.stop()
   process.stdout.write(`${counts.PASS} passed, ${counts.FAIL} failed, ${counts.SKIP} skipped\n`)
-  return counts.FAIL === 0 && (counts.PASS > 0 || options.tier !== undefined)
+  return counts.FAIL === 0 && (counts.PASS > 0 || wanted.length < chosen.length)
 }
 
 let isPassed = false

@@ -1,10 +1,12 @@
 /**
  * Lists the checks that CI runs, those that the release check adds, and those that must have the machine for
- * themselves. `npm run soak` runs all others in turn.
+ * themselves. `npm run check -- full` runs all others, as the tiers `clients` and `operations`.
  */
+import type { Check } from "./check.js"
+import { checks, clientChecks, operationChecks } from "./checks.js"
 
 /** The main clients, the package on another Node, and the newest upgrade. */
-export const ciChecks: readonly string[] = [
+const ciChecks: readonly string[] = [
   "wire",
   "kcat",
   "ottla-client",
@@ -16,14 +18,14 @@ export const ciChecks: readonly string[] = [
 ]
 
 /** One check for each other client and feature. */
-export const releaseChecks: readonly string[] = [
+const releaseChecks: readonly string[] = [
   // Clients.
   "readme-kcat",
   "readme-kafkajs",
   "readme-kafka-console",
   "platformatic-kafka",
   "kafka-python",
-  "group-java-consumer",
+  "group-java",
   "group-franz-go-classic-cooperative",
   "group-kafka-go",
   "transactions-sarama",
@@ -79,3 +81,15 @@ export const timedChecks: readonly string[] = [
   "deploy-chart-secured",
   "deploy-chart-open",
 ]
+
+/** Each check is in exactly one tier. */
+export function checksOfTier(tier: string): readonly Check[] {
+  const named = [...ciChecks, ...releaseChecks]
+  const missing = [...named, ...timedChecks].filter((wanted) => !checks.some(({ name }) => name === wanted))
+  if (missing.length > 0) throw new Error(`compat/tiers.ts names checks that do not exist: ${missing.join(", ")}`)
+  if (tier === "ci") return checks.filter(({ name }) => ciChecks.includes(name))
+  if (tier === "release") return checks.filter(({ name }) => releaseChecks.includes(name))
+  if (tier === "clients") return clientChecks.filter(({ name }) => !named.includes(name))
+  if (tier === "operations") return operationChecks.filter(({ name }) => !named.includes(name))
+  throw new Error(`--tier ${tier}: use ci, release, clients or operations`)
+}

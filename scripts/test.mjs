@@ -1,7 +1,7 @@
 // `npm test [-- words]`: builds, then runs the quick tests, or the test files whose path contains all the words.
 // `--quick`, `--slow`, `--process` and `--browser` select kinds of files, and `--all` every kind. `--long` runs the
-// long series of seeds. With an option of Node, such as --test-name-pattern, Node's own runner starts a process for
-// each file.
+// long series of seeds, and alone it selects the files that have one. With an option of Node, such as
+// --test-name-pattern, Node's own runner starts a process for each file.
 import { spawnSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
@@ -23,7 +23,9 @@ const wantedKinds = Object.keys(kinds).filter((kind) => options.includes(`--${ki
 const { exclude } = JSON.parse(readFileSync(join(root, "tsconfig.json"), "utf8"))
 const needsPackages = (file) => exclude.includes(file.replace(/test\.ts$/, "*")) || file.startsWith("examples/shop/")
 const all = sourceFiles(".test.ts").map((file) => relative(root, file).replaceAll("\\", "/"))
-const selected = select(all, words, wantedKinds).filter((file) => !needsPackages(file))
+const hasSeries = (file) => /byTier\(|workload\.conformance\.js/.test(readFileSync(join(root, file), "utf8"))
+const wanted = process.argv.slice(2).join() === "--long" ? all.filter(hasSeries) : select(all, words, wantedKinds)
+const selected = wanted.filter((file) => !needsPackages(file))
 if (selected.length === 0) {
   process.stderr.write(`ottla: no test file matches ${process.argv.slice(2).join(" ")}\n`)
   process.exit(1)
@@ -63,18 +65,19 @@ function fileEnded(result) {
     } else if (skip !== undefined) skips.push(`skipped: ${file}: ${name} (${reason})`)
   }
   const verdict = failures.length > failuresBefore ? "FAILED" : "ok"
-  if (verdict === "ok") passed.add(file)
+  if (verdict === "ok") passed.add(file, ms)
   say(`[${results.push(result)}/${files.length}] ${verdict} ${file} (${tests.length} tests, ${seconds(ms)})`)
 }
 
-const groups = groupsOf(files)
+const groups = options.includes("--long") ? files.map((file) => [file]) : groupsOf(files)
 await Promise.all(
   Array.from({ length: Math.min(processesMax, availableParallelism() + 1) }, async () => {
     while (groups.length > 0) await runGroup(groups.shift(), fileEnded)
   }),
 )
 const tooSlow = results.filter(({ file, ms }) => ms > kinds[kindOf(file)].msMax)
-if (tooSlow.length > 0) say(`\nabove the time limit of their kind: ${tooSlow.map(({ file }) => file).join(" ")}`)
+if (tooSlow.length > 0 && !options.includes("--long"))
+  say(`\nabove the time limit of their kind: ${tooSlow.map(({ file }) => file).join(" ")}`)
 const parts = results.map(({ file, ms }) => ({ name: file, ms }))
 say(`\n${timeReport(parts, process.argv.length === 2 ? budgetMinutes.test : undefined)}`)
 for (const text of [...skips, ...failures]) say(text)

@@ -165,7 +165,11 @@ const exceptions: readonly { path: string; names: readonly string[]; reason: str
   },
   { path: "../verify/simulate/worker.ts", names: ["process"], reason: "it receives seeds from the main process" },
   { path: "../verify/simulate/jobs.ts", names: ["node: modules"], reason: "it starts the worker processes" },
-  { path: "../verify/simulate/mutants.ts", names: ["node: modules"], reason: "it builds and runs changed programs" },
+  {
+    path: "../verify/simulate/mutants.ts",
+    names: ["node: modules", "performance.now"],
+    reason: "it builds and runs changed programs, and stores how long they took",
+  },
   { path: "../verify/mutants/mutated-code.ts", names: ["node: modules"], reason: "it reads the built program" },
   { path: "../verify/mutants/replace-modules.ts", names: ["node: modules"], reason: "it loads the changed modules" },
   {
@@ -184,7 +188,6 @@ const exceptions: readonly { path: string; names: readonly string[]; reason: str
     names: ["node: modules", "new Date()", "performance.now", "process", "timers"],
     reason: "the program runs other programs for a time, and stores their results",
   },
-  { path: "../verify/soak/jobs.ts", names: ["node: modules"], reason: "it looks for long series in the test files" },
   {
     path: "../verify/golden/main.ts",
     names: ["node: modules", "performance.now", "process"],

@@ -1,5 +1,5 @@
 /**
- * Lists the tests and checks that may be skipped in CI and in the release check. Any other skip is a failure there.
+ * Lists the tests and checks that may be skipped in CI, `release` and `full`. Any other skip is a failure there.
  *
  * A missing program is no reason: `.ci/run` installs it.
  */
@@ -33,8 +33,6 @@ const allowedSkips: readonly AllowedSkip[] = [
     says: /other tests have created topics|it starts (its own|a second) broker|has no (exact mirrors|query service)/,
     because: "these tests do not apply when the check console-kafka runs them with Apache Kafka",
   },
-  { name: /^folders-letter-case$/, says: /ntfs-3g|cannot be mounted/, because: "it needs root, FUSE and ntfs-3g" },
-  { name: /^registry-karapace$/, says: /OTTLA_COMPAT_KARAPACE/, because: "Karapace must be installed by hand" },
 ]
 
 /** Returns the text of the failure, or undefined if the skip is listed. */

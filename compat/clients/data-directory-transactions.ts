@@ -328,11 +328,4 @@ export const dataDirectoryTransactionChecks: readonly Check[] = [
     // Apache Kafka 4.3.1 is not the second one: while a partition has no leader, it ends transactions without markers.
     run: () => both([kafka, ottla, ottla], "kill"),
   },
-  {
-    name: "data-directory-transactions-kafka-alone",
-    about: "the check itself, with Apache Kafka on both sides",
-    byNameOnly: true,
-    needsBroker: false,
-    run: () => both([kafka, kafka]),
-  },
 ]

@@ -199,11 +199,4 @@ export const dataDirectoryChecks: readonly Check[] = [
     needsBroker: false,
     run: oldFormats,
   },
-  {
-    name: "data-directory-kafka-alone",
-    about: "the check itself, with Apache Kafka on both sides",
-    byNameOnly: true,
-    needsBroker: false,
-    run: () => bothWays(kafka, kafka),
-  },
 ]

@@ -8,7 +8,7 @@
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import type { Check } from "../check.js"
-import { expect, expectEqual, npmPackages, onPath, runOk, Skip } from "../work.js"
+import { expect, expectEqual, installer, npmPackages, onPath, runOk, Skip } from "../work.js"
 
 const recordsPerCodec = 200
 const codecs = ["none", "gzip", "snappy", "lz4", "zstd"] as const
@@ -85,7 +85,7 @@ interface Answer {
 }
 
 /** Returns the folder where node-rdkafka is installed and compiled. Errors: `Skip`. */
-export async function nodeRdkafkaAddon(): Promise<string> {
+export const nodeRdkafkaAddon = installer(async (): Promise<string> => {
   const directory = await npmPackages("node-rdkafka", ["node-rdkafka@3.6.1"])
   const home = join(directory, "node_modules/node-rdkafka")
   if (existsSync(join(home, "build/Release/node-librdkafka.node"))) return directory
@@ -95,7 +95,7 @@ export async function nodeRdkafkaAddon(): Promise<string> {
   await runOk("sh", ["-c", "cd deps/librdkafka && chmod +x configure lds-gen.py *.sh tests/*.sh"], { cwd: home })
   await runOk("npx", ["--yes", "node-gyp", "rebuild"], { cwd: home, timeoutMs: 1_800_000 })
   return directory
-}
+})
 
 export const nodeRdkafka: Check = {
   name: "node-rdkafka",

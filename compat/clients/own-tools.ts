@@ -1,7 +1,5 @@
 /**
- * Runs the checks for Kafka's own tools with Ottla's scripts of the same names. Their output must pass the same checks.
- *
- * These checks need no Java.
+ * Lists the checks of Kafka's tools, and runs them with Ottla's scripts of the same names, which need no Java.
  */
 import type { Check } from "../check.js"
 import { withOwnTools } from "../kafka.js"
@@ -11,7 +9,14 @@ import { kafkaToolChecks } from "./kafka-tools.js"
 /** Kafka tools for which Ottla has no script. */
 const missing = ["kafka-dump-log", "kafka-e2e-latency"]
 
-export const ownToolChecks: readonly Check[] = [...kafkaToolChecks, ...groupToolChecks]
+/** Kafka's other tools have classes in `kafka-suite`. */
+const withJava = /^kafka-(topics|console|verifiable-.*|producer-perf-test|transactions|dump-log|e2e-latency)$/
+
+const all = [...kafkaToolChecks, ...groupToolChecks]
+
+export const javaToolChecks: readonly Check[] = all.filter(({ name }) => withJava.test(name))
+
+export const ownToolChecks: readonly Check[] = all
   .filter(({ name }) => !missing.includes(name))
   .map((check) => ({
     ...check,

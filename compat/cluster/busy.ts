@@ -27,7 +27,6 @@ export const busyCluster: Check = {
   name: "busy-cluster",
   about: "1,000 new topics at once, on busy processors",
   needsBroker: false,
-  byNameOnly: true,
   async run() {
     const home = temporaryDirectory("busy-cluster")
     const directories = Array.from({ length: nodeCount }, (_, index) => join(home, `node-${index + 1}`))

@@ -66,7 +66,6 @@ export const manualRecovery: Check = {
   name: "manual-recovery",
   about: "the commands of docs/operate/recovery.md",
   needsBroker: false,
-  byNameOnly: true,
   async run() {
     const machines = await Machines.prepare()
     machines.configure(1, [

@@ -10,10 +10,9 @@ import { goClients } from "./go.js"
 import { java } from "./java.js"
 import { javascriptClients } from "./javascript.js"
 import { pythonClients } from "./python.js"
-import { rust } from "./rust.js"
 import { type GroupClient, runBrokerScenario, runMembersScenario } from "./scenarios.js"
 
-const clients: readonly GroupClient[] = [...javascriptClients, java, ...goClients, ...pythonClients, rust]
+const clients: readonly GroupClient[] = [...javascriptClients, java, ...goClients, ...pythonClients]
 
 type Protocol = GroupClient["protocols"][number]
 
@@ -22,7 +21,12 @@ const forEachProtocol = (client: GroupClient, make: (suffix: string, protocol: P
     make(`${client.name}${client.protocols.length > 1 ? `-${protocol.replace(" ", "-")}` : ""}`, protocol),
   )
 
-const memberChecks = clients.flatMap((client) =>
+/** Apache Kafka's own tests cover the classic protocols of its client. */
+const withMembers = clients.map(
+  (client): GroupClient => (client === java ? { ...java, protocols: ["consumer"] } : client),
+)
+
+const memberChecks = withMembers.flatMap((client) =>
   forEachProtocol(client, (suffix, protocol) => ({
     name: `group-${suffix}`,
     about: `${client.about}, ${protocol} protocol`,

@@ -6,7 +6,6 @@
  */
 import { existsSync } from "node:fs"
 import { join } from "node:path"
-import { nodeRdkafkaAddon } from "../clients/node-rdkafka.js"
 import { installer, npmPackages, onPath, repository, run, Skip, tail } from "../work.js"
 import type { GroupClient } from "./scenarios.js"
 
@@ -56,12 +55,6 @@ export const javascriptClients: readonly GroupClient[] = [
     deliversLate: true,
     needsCalm: "it decodes tagged fields wrongly in a fetch response from a leader with a newer epoch",
     prepare: async () => node("platformatic.mjs", await purePackages()),
-  },
-  {
-    name: "node-rdkafka",
-    about: "node-rdkafka 3.6.1",
-    protocols: ["classic", "classic cooperative", "consumer"],
-    prepare: async () => node("node-rdkafka.mjs", await nodeRdkafkaAddon()),
   },
   {
     name: "confluent-kafka-javascript",

@@ -94,7 +94,7 @@ export const groups: Readonly<Record<string, readonly string[]>> = {
     ...inPackage(
       server,
       `BootstrapControllersIntegration UncleanLeaderElection EligibleLeaderReplicasIntegration KRaftCluster
-      ReconfigurableQuorumIntegration`,
+      ReconfigurableQuorumIntegration CordonedLogDirsIntegration`,
     ),
     ...inPackage(`${server}.config`, "DynamicConfig"),
     ...inPackage(clients, "MetadataVersionIntegration"),

@@ -6,6 +6,7 @@
  */
 import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { Passed } from "../../verify/harness/passed.js"
 import { positive } from "../options.js"
 import { expect, repository, workDirectory } from "../work.js"
 import { type CaseResult, classPathFor, runClass } from "./class-run.js"
@@ -50,7 +51,7 @@ function readExplained(): Map<string, Explanation> {
 }
 
 function chosenClasses(options: Options): string[] {
-  const wanted = options.groups?.split(",") ?? Object.keys(groups)
+  const wanted = options.groups?.split(",") ?? Object.keys(groups).filter((group) => group !== options.except)
   for (const group of wanted) expect(Object.hasOwn(groups, group), `--groups: use ${Object.keys(groups).join(", ")}`)
   const names = options.classes?.split(",")
   const classes = wanted.flatMap((group) => groups[group]!)
@@ -70,7 +71,8 @@ export async function kafkaSuite(options: Options): Promise<boolean> {
   }
   const { against = "ottla" } = options
   expect(against === "ottla" || against === "kafka", `--against ${against}: use ottla or kafka`)
-  const waiting = chosenClasses(options)
+  const earlier = Passed.ofThisStep()
+  const waiting = chosenClasses(options).filter((name) => !earlier.has(shortName(name)))
   const explained = against === "ottla" ? readExplained() : new Map<string, Explanation>()
   const classPath = await classPathFor(against === "ottla")
   const folder = options.logs ?? join(workDirectory, "kafka-suite", against)
@@ -122,6 +124,7 @@ export async function kafkaSuite(options: Options): Promise<boolean> {
     print(
       `${shortName(name)}: ${passed.length} of ${all.length} passed, ${Math.round((Date.now() - startedMs) / 1000)} s`,
     )
+    if (failed().length === 0) earlier.add(shortName(name), Date.now() - startedMs)
     for (const one of again) if (results[one.name]?.verdict === "passed") print(`  ${one.name} passed when repeated`)
     for (const one of passed)
       if (reasonOf(name, one) !== undefined) print(`  ${one.name} passed, although explained.txt lists it`)

@@ -11,6 +11,7 @@ import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileS
 import { join } from "node:path"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import type { KafkaProcess } from "../../verify/harness/kafka-process.js"
+import { Passed } from "../../verify/harness/passed.js"
 import { MovingCluster } from "../cluster/moving-cluster.js"
 import { parseAddress, WireClient } from "../../verify/harness/wire-client.js"
 import { kafkaScripts, kafkaVersion, startKafka } from "../kafka.js"
@@ -321,9 +322,13 @@ export async function librdkafkaSuite(options: Readonly<Record<string, string>>)
   const logs = options.logs ?? join(workDirectory, "librdkafka-logs")
   mkdirSync(logs, { recursive: true })
   const counts: Record<Verdict, number> = { passed: 0, failed: 0, "skipped itself": 0 }
+  const earlier = Passed.ofThisStep()
+  let chosen = 0
   const [regressed, fresh]: [string[], string[]] = [[], []]
-  for (const group of everyGroup.filter(({ name }) => only?.includes(name) ?? true)) {
-    const selected = group.tests.filter((test) => wanted?.includes(test) ?? true)
+  for (const group of everyGroup.filter(({ name }) => only?.includes(name) ?? name !== options.except)) {
+    const ofGroup = group.tests.filter((test) => wanted?.includes(test) ?? true)
+    const selected = ofGroup.filter((test) => !earlier.has(idOf(group, test)))
+    chosen += ofGroup.length
     if (selected.length === 0) continue
     if (group.login !== undefined && options.bootstrap !== undefined) continue
     const secured = group.login && (await startSecured(isOttla ? "ottla" : "kafka", group.login, brokerSettings))
@@ -339,6 +344,7 @@ export async function librdkafkaSuite(options: Readonly<Record<string, string>>)
       })
       counts[verdict] += 1
       if (verdict !== "passed" && passing.has(id)) regressed.push(id)
+      else earlier.add(id, Date.now() - startedMs)
       if (verdict === "passed" && !passing.has(id)) fresh.push(id)
       const reason = explained.get(id)
       const listed = passing.has(id)
@@ -364,5 +370,5 @@ export async function librdkafkaSuite(options: Readonly<Record<string, string>>)
   process.stdout.write(
     `${counts.passed} passed, ${counts.failed} failed (${regressed.length} of them listed as passing${regressed.length > 0 ? `: ${regressed.join(" ")}` : ""}), ${counts["skipped itself"]} skipped themselves\n`,
   )
-  return regressed.length === 0 && counts.passed + counts.failed > 0
+  return regressed.length === 0 && chosen > counts["skipped itself"]
 }

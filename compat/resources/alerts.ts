@@ -217,7 +217,6 @@ export const alerts: Check = {
   name: "alerts",
   about: "Prometheus with the shipped rules",
   needsBroker: false,
-  byNameOnly: true,
   async run() {
     const shipped = read("dashboards/alerts.yml")
     expectEqual(

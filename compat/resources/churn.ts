@@ -81,7 +81,7 @@ function isFlat(samples: readonly Sample[][], figure: Figure): boolean {
 }
 
 export async function churn(options: Readonly<Record<string, string>>): Promise<boolean> {
-  const sampleMs = (positive(options, "minutes", 60) * 60_000) / samplesPerRun
+  const sampleMs = (positive(options, "minutes", 50) * 60_000) / samplesPerRun
   const probes = temporaryDirectory("heaps")
   writeFileSync(join(probes, "probe.cjs"), heapProbe(sampleMs))
   const cluster = new Cluster({

@@ -147,7 +147,6 @@ const check = (name: string, about: string, run: (kind: FileSystemKind) => Promi
   name,
   about,
   needsBroker: false,
-  byNameOnly: true,
   run: async () => `tmpfs: ${await run("tmpfs")}; ext4: ${await run("ext4")}`,
 })
 

@@ -89,7 +89,6 @@ export const oneFullDisk: Check = {
   name: "one-full-disk",
   about: "one of three nodes has a disk that stays full",
   needsBroker: false,
-  byNameOnly: true,
   run: async () =>
     [
       `active controller: ${await inCluster(true, {})}`,

@@ -35,8 +35,6 @@ const missing: Resources = {
   transactionalId: "payments-missing",
 }
 const users = Object.keys(matrixUsers)
-/** They send every version also in the short form of the check. */
-const thoroughUsers = ["nobody", "everything", "no-topics", "only-describe-topic"]
 
 /** ACLs have no effect on them, and they can end the connection. */
 const loginApis: readonly Api[] = [saslHandshake, saslAuthenticate]
@@ -48,10 +46,7 @@ export class MatrixSide {
   readonly #requests = new Map<string, RequestInputOf<Api>[]>()
   #existing: Resources = { topic: "orders", topicId: zeroUuid, group: "billing", transactionalId: "payments" }
 
-  constructor(
-    private readonly broker: AclBroker,
-    private readonly isFull: boolean,
-  ) {}
+  constructor(private readonly broker: AclBroker) {}
 
   async run(): Promise<void> {
     await this.#prepare()
@@ -116,11 +111,7 @@ export class MatrixSide {
   #versions(api: Api, user: string): number[] {
     const all = versionsOf(api)
     if (loginApis.includes(api)) return user === users[0] ? all : []
-    return this.#isThorough(user) ? all : [all[users.indexOf(user) % all.length]!]
-  }
-
-  #isThorough(user: string): boolean {
-    return this.isFull || thoroughUsers.includes(user)
+    return all
   }
 
   #requestsOf(api: Api, version: number, resources: Resources, listener: Listener): RequestInputOf<Api>[] {
@@ -131,7 +122,7 @@ export class MatrixSide {
 
   async #askAll(api: Api, listener: Listener, user: string): Promise<void> {
     for (const version of this.#versions(api, user))
-      for (const state of this.#isThorough(user) ? ["existing", "missing"] : ["existing"])
+      for (const state of ["existing", "missing"])
         for (let form = 0; ; form++) {
           const request = this.#requestsOf(api, version, state === "missing" ? missing : this.#existing, listener)[form]
           if (request === undefined) break

@@ -1,6 +1,6 @@
 /**
  * The check `security-matrix`: users with different ACLs send every declared API to Ottla and to Apache Kafka, and must
- * get the same responses. In `security-matrix-full` every user sends every version.
+ * get the same responses. Every user sends every version.
  */
 import { join } from "node:path"
 import type { Check } from "../check.js"
@@ -24,16 +24,16 @@ const settings = {
 
 const shownCharactersMax = 500
 
-async function answersOf(product: Product, isFull: boolean): Promise<ReadonlyMap<string, string>> {
+async function answersOf(product: Product): Promise<ReadonlyMap<string, string>> {
   const directory = join(temporaryDirectory("security-matrix"), product)
   const broker = await AclBroker.start(product, directory, Object.keys(matrixUsers), settings)
-  const side = new MatrixSide(broker, isFull)
+  const side = new MatrixSide(broker)
   await side.run().finally(() => broker.kill())
   return side.answers
 }
 
-async function compare(isFull: boolean): Promise<string> {
-  const sides = [answersOf("ottla", isFull), answersOf("kafka", isFull)] as const
+async function compare(): Promise<string> {
+  const sides = [answersOf("ottla"), answersOf("kafka")] as const
   // Both brokers must have ended before an error is reported.
   await Promise.allSettled(sides)
   const [own, other] = await Promise.all(sides)
@@ -59,9 +59,9 @@ async function compare(isFull: boolean): Promise<string> {
   return `${other.size} responses of ${apis.length} APIs to ${Object.keys(matrixUsers).length} users compared, ${explained.size} known kinds of difference`
 }
 
-const about = `Apache Kafka ${kafkaVersion}: the same ACLs must have the same effect`
-
-export const securityMatrixChecks: readonly Check[] = [
-  { name: "security-matrix", about, needsBroker: false, run: () => compare(false) },
-  { name: "security-matrix-full", about, needsBroker: false, byNameOnly: true, run: () => compare(true) },
-]
+export const securityMatrix: Check = {
+  name: "security-matrix",
+  about: `Apache Kafka ${kafkaVersion}: the same ACLs must have the same effect`,
+  needsBroker: false,
+  run: compare,
+}

@@ -21,7 +21,6 @@ export const tlsScan: Check = {
   name: "security-tls-scan",
   about: "testssl.sh",
   needsBroker: false,
-  byNameOnly: true,
   async run() {
     const program = ["testssl", "testssl.sh"].find(onPath)
     if (program === undefined) throw new Skip("testssl.sh is missing")

@@ -6,11 +6,10 @@ import { clientChecks } from "./clients.js"
 import { dataDirectoryChecks } from "./data-directory.js"
 import { killUnderLoad } from "./kills.js"
 
-const killCheck = (name: string, nodes: number, kills: number, byNameOnly = false): Check => ({
+const killCheck = (name: string, nodes: number, kills: number): Check => ({
   name,
   about: `workers of a queue while ${nodes === 1 ? "the broker is" : "brokers of a cluster are"} killed`,
   needsBroker: false,
-  byNameOnly,
   async run({ against }) {
     if (against === "kafka") throw new Skip("Apache Kafka forgets the deliveries that are in flight")
     const { deliveries, gapsMs } = await killUnderLoad(nodes, kills)
@@ -24,6 +23,5 @@ export const shareChecks: readonly Check[] = [
   ...dataDirectoryChecks,
   ...clientChecks,
   killCheck("share-kills", 1, 2),
-  killCheck("share-kills-cluster", 3, 2),
-  killCheck("share-kills-long", 3, 30, true),
+  killCheck("share-kills-cluster", 3, 30),
 ]

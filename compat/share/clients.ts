@@ -104,7 +104,6 @@ const franzTests = ["TestShareGroup", "TestShareGroupAckOnClose", "TestShareGrou
 const franzGo: Check = {
   name: "share-franz-go",
   about: `the share group tests of franz-go ${modules[franzModule]}`,
-  byNameOnly: true,
   async run({ bootstrap }) {
     if (!onPath("go")) throw new Skip("go is missing")
     const options = { cwd: temporaryDirectory("franz-go"), timeoutMs: 900_000 }

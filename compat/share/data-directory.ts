@@ -85,15 +85,14 @@ async function inTurns(sides: readonly Side[]): Promise<void> {
   }
 }
 
-const check = (name: string, sides: readonly Side[], byNameOnly = false): Check => ({
+const check = (name: string, sides: readonly Side[]): Check => ({
   name,
   about: `Apache Kafka ${kafkaVersion}: a share group continues on ${sides.join(", ")}`,
   needsBroker: false,
-  byNameOnly,
   run: () => inTurns(sides).then(() => undefined),
 })
 
 export const dataDirectoryChecks: readonly Check[] = [
   check("share-data-directory", ["ottla", "kafka", "ottla"]),
-  check("share-data-directory-of-kafka", ["kafka", "ottla", "kafka"], true),
+  check("share-data-directory-of-kafka", ["kafka", "ottla", "kafka"]),
 ]

@@ -23,7 +23,7 @@ export const tieredStorageChecks: readonly Check[] = [
   manualRestore,
   restoreSegments,
   // Its first build takes minutes.
-  { ...withServer("versitygw", 4), byNameOnly: true },
+  withServer("versitygw", 4),
   {
     name: "tiered-s3-options",
     about: "proxies and other services in front of MinIO",

@@ -1,30 +1,56 @@
 /**
- * Remembers which parts of a check have passed, so that its next run repeats only the others.
+ * Remembers which tests and checks have passed, so that the next run repeats only the others.
  *
- * The release check keeps one such file for its steps, and gives each step one in the variable `OTTLA_PASSED`.
+ * `npm run check` names the file in the variable `OTTLA_PASSED`, and the commit in `OTTLA_COMMIT`. Each line of the
+ * file has a name, the commit and the seconds, separated by tabs.
  */
-import { appendFileSync, existsSync, readFileSync } from "node:fs"
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs"
+
+export interface Pass {
+  readonly name: string
+  readonly commit: string
+  readonly seconds: number
+}
+
+const lineOf = ({ name, commit, seconds }: Pass): string => `${name}\t${commit}\t${seconds}\n`
+
+export function readPasses(file: string): Pass[] {
+  const lines = existsSync(file) ? readFileSync(file, "utf8").split(/\r?\n/) : []
+  return lines
+    .filter((line) => line !== "")
+    .map((line) => {
+      const [name = "", commit = "", seconds] = line.split("\t")
+      return { name, commit, seconds: Number(seconds) }
+    })
+}
+
+export const writePasses = (file: string, passes: readonly Pass[]): void =>
+  writeFileSync(file, passes.map(lineOf).join(""))
 
 export class Passed {
   readonly #names: Set<string>
 
   /** Without a file, nothing is remembered. */
-  constructor(private readonly file: string | undefined) {
-    this.#names = new Set(file !== undefined && existsSync(file) ? readFileSync(file, "utf8").split("\n") : [])
+  constructor(
+    private readonly file: string | undefined,
+    private readonly commit = "",
+  ) {
+    this.#names = new Set(file === undefined ? [] : readPasses(file).map(({ name }) => name))
   }
 
   /** Removes the variable, so that the programs that this one starts do not use the same file. */
   static ofThisStep(): Passed {
     const file = process.env.OTTLA_PASSED
     delete process.env.OTTLA_PASSED
-    return new Passed(file)
+    return new Passed(file, process.env.OTTLA_COMMIT)
   }
 
   has(name: string): boolean {
     return this.#names.has(name)
   }
 
-  add(name: string): void {
-    if (this.file !== undefined) appendFileSync(this.file, `${name}\n`)
+  add(name: string, ms: number): void {
+    const line = lineOf({ name, commit: this.commit, seconds: Math.round(ms / 1000) })
+    if (this.file !== undefined) appendFileSync(this.file, line)
   }
 }

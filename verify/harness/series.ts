@@ -1,4 +1,4 @@
 /** Chooses the length of a series of seeds or cases in a test. */
 
-/** `npm test` uses the first value. `npm test -- --long`, a part of `npm run soak`, uses the second. */
+/** `npm test` uses the first value. `npm test -- --long`, a part of `npm run check -- full`, uses the second. */
 export const byTier = <T>(usual: T, long: T): T => (process.env.OTTLA_TEST_LONG === "1" ? long : usual)

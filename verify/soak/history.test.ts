@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { type Entry, lineOf, nextTurn, openFailures, parseHistory } from "./history.js"
+import { type Entry, lineOf, nextTurn, notPassed, openFailures, parseHistory } from "./history.js"
 
 const entry = (job: string, result: Entry["result"], seed = 1, commit = "old"): Entry => ({
   time: "t",
@@ -31,6 +31,14 @@ test("a failure is repeated with its seed once on each later commit", () => {
   assert.deepEqual(nextTurn(jobs, history, "old"), { job: "a", seed: undefined })
   assert.deepEqual(nextTurn(jobs, history, "new"), { job: "b", seed: 7 })
   assert.equal(nextTurn(jobs, [...history, entry("b", "failed", 7, "new")], "new").job, "a")
+})
+
+test("a job is due until it has passed on a commit after the last release", () => {
+  const history = [entry("a", "passed"), entry("b", "unfinished", 1, "new"), entry("c", "passed", 1, "new")]
+  assert.deepEqual(
+    notPassed(jobs, history, (commit) => commit === "new"),
+    ["a", "b"],
+  )
 })
 
 test("the results are read as they were written, also with the line ends of Windows, and a damaged line is refused", () => {

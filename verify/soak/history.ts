@@ -40,6 +40,16 @@ export function openFailures(history: readonly Entry[]): Entry[] {
   return [...open.values()]
 }
 
+/** Returns the jobs that have not passed on a commit that counts. */
+export const notPassed = (
+  jobs: readonly string[],
+  history: readonly Entry[],
+  counts: (commit: string) => boolean,
+): string[] =>
+  jobs.filter(
+    (name) => !history.some(({ job, result, commit }) => job === name && result === "passed" && counts(commit)),
+  )
+
 /** Returns a failure that was not tried on this commit yet, or else the job that has waited longest. */
 export function nextTurn(jobs: readonly string[], history: readonly Entry[], commit: string): Turn {
   const failure = openFailures(history).find((entry) => entry.commit !== commit && jobs.includes(entry.job))

@@ -1,8 +1,9 @@
 /**
- * `npm run soak -- --minutes N`: runs open searches and long checks for this time, and appends their results to
- * verify/soak/results.tsv. It begins with the job that has waited longest, so a second call continues with others.
+ * `npm run soak -- --minutes N`: runs searches with new seeds for this time, and appends their results to
+ * verify/results/soak.tsv. It begins with the job that has waited longest, so a second call continues with others.
  *
- * Words select the jobs whose names contain them. `--report` runs nothing, and fails if a failure is open.
+ * Words select the jobs whose names contain them. `--report` runs nothing. It fails if a failure is open, or if a job
+ * has not passed since the last release.
  */
 import { randomInt } from "node:crypto"
 import { once } from "node:events"
@@ -10,10 +11,11 @@ import { appendFileSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { parseArgs } from "node:util"
 import { repository, runOk, start } from "../harness/processes.js"
-import { type Entry, lineOf, nextTurn, openFailures, parseHistory } from "./history.js"
-import { soakJobs } from "./jobs.js"
+import { sinceLastRelease } from "../harness/since-release.js"
+import { type Entry, lineOf, nextTurn, notPassed, openFailures, parseHistory } from "./history.js"
+import { searches } from "./jobs.js"
 
-const resultsFile = join(repository, "verify/soak/results.tsv")
+const resultsFile = join(repository, "verify/results/soak.tsv")
 const seedMax = 1_000_000_000
 /** Time for a job to stop its programs and to unmount its disks. */
 const stopMsMax = 30_000
@@ -36,25 +38,26 @@ async function runJob(args: readonly string[], stop: AbortSignal): Promise<Entry
   return stop.aborted ? "unfinished" : code === 0 ? "passed" : "failed"
 }
 
-/** Prints the state of all jobs. Returns false if a failure is open. */
-function report(jobs: readonly string[]): boolean {
+/** Prints the open failures and the jobs that have not passed since the last release, and returns their numbers. */
+function report(jobs: readonly string[]): { readonly open: number; readonly due: number } {
   const history = readHistory()
   const failures = openFailures(history).filter(({ job }) => jobs.includes(job))
   for (const { job, seed, commit } of failures) say(`OPEN FAILURE: ${job} with seed ${seed}, last tried on ${commit}`)
-  const passed = new Set(history.filter(({ result }) => result === "passed").map(({ job }) => job))
-  say(
-    `${jobs.filter((job) => passed.has(job)).length} of ${jobs.length} jobs have passed, ${failures.length} failures are open`,
-  )
-  return failures.length === 0
+  const due = notPassed(jobs, history, sinceLastRelease())
+  if (due.length > 0) say(`NOT PASSED since the last release: ${due.join(", ")}`)
+  say(`${jobs.length - due.length} of ${jobs.length} searches have passed, ${failures.length} failures are open`)
+  return { open: failures.length, due: due.length }
 }
 
 async function main(): Promise<number> {
   const options = { minutes: { type: "string" }, report: { type: "boolean" } } as const
   const { values, positionals: words } = parseArgs({ options, allowPositionals: true })
   Object.assign(process.env, { OTTLA_SKIPS: "fail", OTTLA_COMPAT_FULL: "1" })
-  const jobs = await soakJobs()
-  const names = [...jobs.keys()].filter((name) => words.every((word) => name.includes(word)))
-  if (values.report) return report(names) ? 0 : 1
+  const names = Object.keys(searches).filter((name) => words.every((word) => name.includes(word)))
+  if (values.report) {
+    const { open, due } = report(names)
+    return open + due === 0 ? 0 : 1
+  }
   const minutes = Number(values.minutes)
   if (!(minutes > 0 && minutes <= 24 * 60) || names.length === 0) {
     say(names.length === 0 ? `no job has the words ${words.join(" ")}` : "give --minutes N, at most for one day")
@@ -67,7 +70,7 @@ async function main(): Promise<number> {
   const summary: string[] = []
   while (!stop.signal.aborted) {
     const { job, seed = randomInt(1, seedMax) } = nextTurn(names, readHistory(), commit)
-    const args = jobs.get(job)!(String(seed))
+    const args = searches[job]!(String(seed))
     say(`${job}: node ${args.join(" ")}`)
     const [time, startedMs] = [new Date().toISOString(), performance.now()]
     const result = await runJob(args, stop.signal)
@@ -76,7 +79,7 @@ async function main(): Promise<number> {
   }
   for (const line of summary) say(line)
   say(`time: ${(performance.now() / 60_000).toFixed(1)} minutes, with a budget of ${minutes}`)
-  return report(names) ? 0 : 1
+  return report(names).open === 0 ? 0 : 1
 }
 
 process.exit(await main())

@@ -12,7 +12,6 @@ export const franzGoSuite: Check = {
   name: "security-franz-go",
   about: `the tests of franz-go ${version}`,
   needsBroker: false,
-  byNameOnly: true,
   async run({ against }) {
     if (!onPath("go")) throw new Skip("go is missing")
     const cwd = join(workDirectory, "franz-go-suite")

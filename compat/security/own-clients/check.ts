@@ -31,7 +31,6 @@ export const ownClientChecks: readonly Check[] = [
     name: "security-own-scripts",
     about: "all steps of Ottla's security scripts beside the Java tools",
     needsBroker: false,
-    byNameOnly: true,
     run: () => withKafka((kafka) => compareTools(kafka, true)),
   },
 ]

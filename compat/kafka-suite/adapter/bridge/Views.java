@@ -1,10 +1,15 @@
 package bridge;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
+import static org.apache.kafka.common.requests.ListOffsetsRequest.CONSUMER_REPLICA_ID;
+import static org.apache.kafka.common.requests.ListOffsetsRequest.DEBUGGING_REPLICA_ID;
+import static org.apache.kafka.common.requests.ListOffsetsRequest.EARLIEST_TIMESTAMP;
+import static org.apache.kafka.common.requests.ListOffsetsRequest.LATEST_TIMESTAMP;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.File;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
@@ -18,9 +23,12 @@ import kafka.raft.KafkaRaftManager;
 import kafka.server.KafkaConfig;
 import kafka.server.ReplicaManager;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.AlterConfigOp;
+import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.acl.AclBinding;
 import org.apache.kafka.common.acl.AclBindingFilter;
+import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.internals.Plugin;
 import org.apache.kafka.common.message.ListOffsetsRequestData.ListOffsetsPartition;
 import org.apache.kafka.common.message.ListOffsetsRequestData.ListOffsetsTopic;
@@ -48,6 +56,7 @@ import org.apache.kafka.server.authorizer.AclDeleteResult;
 import org.apache.kafka.server.authorizer.Authorizer;
 import org.apache.kafka.server.common.ApiMessageAndVersion;
 import org.apache.kafka.server.common.KRaftVersion;
+import org.apache.kafka.storage.internals.log.LogCleaner;
 import org.apache.kafka.storage.internals.log.UnifiedLog;
 import org.apache.kafka.test.TestUtils;
 import scala.Option;
@@ -172,6 +181,9 @@ public final class Views {
         var directories = config.logDirs().stream().map(File::new).toList();
         return new View<>(LogManager.class)
             .with("liveLogDirs", args -> CollectionConverters.asScala(directories))
+            .with("cleaner", args -> new View<>(LogCleaner.class)
+                .with("awaitCleaned", call -> awaitCleaned((TopicPartition) call[0], (long) call[1], (long) call[2]))
+                .get())
             .with("getLog", args -> {
                 if (args.length > 1 && (boolean) args[1]) throw new NeedsInternals("the future log of a move");
                 return logOf((TopicPartition) args[0]);
@@ -206,17 +218,53 @@ public final class Views {
             .map(directory -> new File(directory, partition.toString()).getAbsoluteFile()).filter(File::exists).findAny();
         return Option.apply(folder.map(found -> new View<>(UnifiedLog.class)
             .with("dir", args -> found)
-            .with("logStartOffset", args -> offsetOf(partition, ListOffsetsRequest.EARLIEST_TIMESTAMP))
-            .with("logEndOffset", args -> offsetOf(partition, ListOffsetsRequest.LATEST_TIMESTAMP))
+            .with("logStartOffset", args -> offsetOf(partition, EARLIEST_TIMESTAMP, DEBUGGING_REPLICA_ID))
+            .with("logEndOffset", args -> offsetOf(partition, LATEST_TIMESTAMP, DEBUGGING_REPLICA_ID))
+            .with("highWatermark", args -> highWatermarkOf(partition, found))
+            .with("roll", args -> roll(partition, found))
             .with("parentDir", args -> found.getParent())
             .get()).orElse(null));
     }
 
+    /** Only a leader answers with its high watermark. A follower has it in its checkpoint file. */
+    private long highWatermarkOf(TopicPartition partition, File folder) throws IOException {
+        long answer = offsetOf(partition, LATEST_TIMESTAMP, CONSUMER_REPLICA_ID);
+        return answer >= 0 ? answer : checkpointOf(partition, folder.getParent(), "replication-offset-checkpoint");
+    }
+
+    /** Sets the topic's segment.ms low until a new segment begins at the end of the log. */
+    private Object roll(TopicPartition partition, File folder) throws Exception {
+        var next = new File(folder, "%020d.log".formatted(offsetOf(partition, LATEST_TIMESTAMP, DEBUGGING_REPLICA_ID)));
+        var topic = new ConfigResource(ConfigResource.Type.TOPIC, partition.topic());
+        var entry = new ConfigEntry("segment.ms", "1");
+        try (var admin = controllerAdmin()) {
+            admin.incrementalAlterConfigs(Map.of(topic, List.of(new AlterConfigOp(entry, AlterConfigOp.OpType.SET)))).all().get();
+            TestUtils.waitForCondition(next::exists, 60_000, "the log has no new segment");
+            admin.incrementalAlterConfigs(Map.of(topic, List.of(new AlterConfigOp(entry, AlterConfigOp.OpType.DELETE)))).all().get();
+        }
+        return null;
+    }
+
+    private boolean awaitCleaned(TopicPartition partition, long offset, long waitMs) throws InterruptedException {
+        var directory = logOf(partition).get().parentDir();
+        TestUtils.waitForCondition(
+            () -> checkpointOf(partition, directory, "cleaner-offset-checkpoint") >= offset, waitMs, "the log is not cleaned");
+        return true;
+    }
+
+    /** The result is -1 if the file does not have the partition. */
+    private static long checkpointOf(TopicPartition partition, String directory, String name) throws IOException {
+        var file = Path.of(directory, name);
+        var prefix = partition.topic() + " " + partition.partition() + " ";
+        return !Files.exists(file) ? -1 : Files.readAllLines(file).stream().filter(line -> line.startsWith(prefix))
+            .mapToLong(line -> Long.parseLong(line.substring(prefix.length()))).findAny().orElse(-1);
+    }
+
     /** Asks the node about its own replica. The result is -1 while the replica is not open. */
-    private long offsetOf(TopicPartition partition, long timestamp) throws IOException {
+    private long offsetOf(TopicPartition partition, long timestamp, int replica) throws IOException {
         if (config.interBrokerSecurityProtocol() != SecurityProtocol.PLAINTEXT) throw new NeedsInternals("the offsets of a replica");
         var wanted = new ListOffsetsPartition().setPartitionIndex(partition.partition()).setTimestamp(timestamp);
-        var request = ListOffsetsRequest.Builder.forReplica(ApiKeys.LIST_OFFSETS.latestVersion(false), ListOffsetsRequest.DEBUGGING_REPLICA_ID)
+        var request = ListOffsetsRequest.Builder.forReplica(ApiKeys.LIST_OFFSETS.latestVersion(false), replica)
             .setTargetTimes(List.of(new ListOffsetsTopic().setName(partition.topic()).setPartitions(List.of(wanted)))).build();
         ListOffsetsResponse response = IntegrationTestUtils.connectAndReceive(request, node.port(config.interBrokerListenerName().value()));
         return response.topics().get(0).partitions().get(0).offset();

@@ -1,0 +1,28 @@
+// Reads the results of the parts of `npm run check -- full`. They are committed, in verify/results.
+import { join } from "node:path"
+import { readPasses, writePasses } from "../build/verify/harness/passed.js"
+import { sinceLastRelease } from "../build/verify/harness/since-release.js"
+import { root } from "./prepare.mjs"
+import { fullParts } from "./steps.mjs"
+
+/** `counts(commit)` tells whether a result of that commit counts. */
+export function storedParts(folder = join(root, "verify/results"), counts = sinceLastRelease()) {
+  return Object.entries(fullParts).map(([number, lanes]) => {
+    const file = join(folder, `full-${number}.tsv`)
+    const passes = () => readPasses(file).filter(({ commit }) => counts(commit))
+    const missing = () => lanes.flat().filter((step) => !passes().some(({ name }) => name === `step ${step}`))
+    const hasPassed = () => missing().length === 0
+    return {
+      number,
+      lanes,
+      file,
+      hasPassed,
+      /** A part that has passed begins again. Another one continues, so that a fix does not cost its whole time. */
+      begin: () => writePasses(file, hasPassed() ? [] : passes()),
+      describe: () =>
+        hasPassed()
+          ? `full ${number} has passed on ${[...new Set(passes().map(({ commit }) => commit))].join(", ")}`
+          : `full ${number} has NOT PASSED since the last release: ${missing().join(", ")}`,
+    }
+  })
+}

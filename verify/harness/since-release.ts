@@ -1,0 +1,11 @@
+/** Tells whether a stored result counts for the next release. */
+import { execFileSync } from "node:child_process"
+import { checkout, releases } from "../promises/releases.js"
+
+const hashLengthMin = 7
+
+/** Returns a test for the commits of this branch that are newer than the last release. Their hashes may be short. */
+export function sinceLastRelease(folder = checkout, release = releases.at(-1)): (commit: string) => boolean {
+  const hashes = execFileSync("git", ["rev-list", `${release}..HEAD`], { cwd: folder, encoding: "utf8" }).split("\n")
+  return (commit) => commit.length >= hashLengthMin && hashes.some((hash) => hash.startsWith(commit))
+}
