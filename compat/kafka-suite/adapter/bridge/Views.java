@@ -25,6 +25,7 @@ import kafka.server.ReplicaManager;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.ConfigEntry;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.acl.AclBinding;
 import org.apache.kafka.common.acl.AclBindingFilter;
@@ -232,14 +233,18 @@ public final class Views {
         return answer >= 0 ? answer : checkpointOf(partition, folder.getParent(), "replication-offset-checkpoint");
     }
 
-    /** Sets the topic's segment.ms low until a new segment begins at the end of the log. */
+    /** Begins a new segment of __consumer_offsets: another group commits offsets while segment.ms is low. */
     private Object roll(TopicPartition partition, File folder) throws Exception {
-        var next = new File(folder, "%020d.log".formatted(offsetOf(partition, LATEST_TIMESTAMP, DEBUGGING_REPLICA_ID)));
+        if (!partition.topic().equals("__consumer_offsets")) throw new NeedsInternals("UnifiedLog.roll");
+        var next = "%020d.log".formatted(offsetOf(partition, LATEST_TIMESTAMP, DEBUGGING_REPLICA_ID));
         var topic = new ConfigResource(ConfigResource.Type.TOPIC, partition.topic());
         var entry = new ConfigEntry("segment.ms", "1");
-        try (var admin = controllerAdmin()) {
+        try (var admin = Admin.create(Map.of("bootstrap.servers", "localhost:" + node.port(config.interBrokerListenerName().value())))) {
             admin.incrementalAlterConfigs(Map.of(topic, List.of(new AlterConfigOp(entry, AlterConfigOp.OpType.SET)))).all().get();
-            TestUtils.waitForCondition(next::exists, 60_000, "the log has no new segment");
+            TestUtils.waitForCondition(() -> {
+                admin.alterConsumerGroupOffsets("roll", Map.of(partition, new OffsetAndMetadata(0))).all().get();
+                return folder.list((parent, name) -> name.endsWith(".log") && name.compareTo(next) >= 0).length > 0;
+            }, 60_000, "the log has no new segment");
             admin.incrementalAlterConfigs(Map.of(topic, List.of(new AlterConfigOp(entry, AlterConfigOp.OpType.DELETE)))).all().get();
         }
         return null;
