@@ -4,7 +4,8 @@ ARG NODE_IMAGE=node:26-slim
 FROM ${NODE_IMAGE} AS build
 WORKDIR /source
 COPY . .
-RUN node scripts/prepare.mjs && npm ci --omit=dev --omit=peer --ignore-scripts
+# npm keeps TypeScript, because valibot names it as an optional peer.
+RUN node scripts/prepare.mjs && npm ci --omit=dev --omit=peer --ignore-scripts && rm -rf node_modules/typescript
 RUN npm ci --prefix deploy/image --ignore-scripts
 
 FROM ${NODE_IMAGE}

@@ -10,7 +10,7 @@ const types = {
   ".css": "text/css; charset=utf-8",
   ".svg": "image/svg+xml",
 }
-const bundledPackages = ["preact", "uplot"]
+export const consolePackages = ["preact", "uplot"]
 
 /**
  * Returns the text of a CommonJS module with the files, compressed with gzip and encoded in base64, and the paths of
@@ -45,7 +45,7 @@ export function buildConsole(buildSync, root) {
     page = page.replace(`asset${extension}`, name)
   }
   add("/", ".html", page)
-  const licences = bundledPackages.map(
+  const licences = consolePackages.map(
     (name) => `/*! ${name}\n${readFileSync(join(root, "node_modules", name, "LICENSE"), "utf8")}*/\n`,
   )
   return {

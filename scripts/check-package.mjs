@@ -1,5 +1,5 @@
 // Tests the npm package: packs and unpacks it, and compiles and runs a TypeScript program for each of its entries.
-import { execFileSync } from "node:child_process"
+import { execFileSync, spawnSync } from "node:child_process"
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -199,6 +199,27 @@ await broker.close()
   run(join(project, "node_modules", ".bin", "ottla"), ["--version"], project)
 }
 
+/** The packages that may be copied into the package. None of them reads input from the network or handles keys. */
+const builtInPackages = ["@stricli/core", "preact", "uplot"]
+
+function checkBuiltIn(dependencies) {
+  const { components } = JSON.parse(readFileSync(join(folder, "package/dist/ottla.cdx.json"), "utf8"))
+  const copied = components.filter(({ purl }) => purl.startsWith("pkg:npm/")).map(({ name }) => name)
+  if (copied.join() !== builtInPackages.join()) problems.push(`${copied} are built in, and not ${builtInPackages}`)
+  for (const [name, range] of Object.entries(dependencies))
+    if (!/^[~^]/.test(range)) problems.push(`${name} has no range, so users cannot take its fixes`)
+}
+
+/** Node prints the line at which an uncaught error was thrown. */
+function checkReadable() {
+  for (const load of ['import("ottla/testing")', 'Promise.resolve(require("./package/dist/testing.cjs"))']) {
+    const program = `${load}.then(({ createBroker }) => createBroker({ listen: true }))`
+    const { stderr } = spawnSync(process.execPath, ["-e", program], { cwd: folder, encoding: "utf8" })
+    if (!/^ +.*new ConfigError\(/.test(stderr.split("\n")[1]))
+      problems.push(`an error shows no source line:\n${stderr}`)
+  }
+}
+
 const run = (command, args, cwd) =>
   execFileSync(command, args, { cwd, encoding: "utf8", stdio: ["ignore", "pipe", "inherit"] })
 const problems = []
@@ -239,12 +260,17 @@ try {
     else writeFileSync(join(folder, `${entry.slice(2).replaceAll("/", "-")}.ts`), program)
   }
   for (const { path } of files)
-    if (/\.test\.|testing\/|node_modules/.test(path) && !/^(dist\/types\/programs\/testing\/|examples\/(shop\/src\/)?[^/]+$)/.test(path))
+    if (
+      /\.test\.|testing\/|node_modules/.test(path) &&
+      !/^(dist\/types\/programs\/testing\/|examples\/(shop\/src\/)?[^/]+$)/.test(path)
+    )
       problems.push(`${path} does not belong in the package`)
   const pages = files.map(({ path }) => path).filter((path) => path.endsWith(".md"))
   // The package has no screenshots, because of their size.
   problems.push(...brokenLinks(join(folder, "package"), pages).filter((line) => !/\.png leads/.test(line)))
   problems.push(...checkSizes(folder))
+  checkBuiltIn(dependencies)
+  checkReadable()
   if (problems.length === 0) {
     run(process.execPath, [join(root, "node_modules/typescript/bin/tsc"), "-p", folder], root)
     for (const entry of Object.keys(programs)) run(process.execPath, [`${entry.replaceAll("/", "-")}.js`], folder)

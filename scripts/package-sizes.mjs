@@ -4,13 +4,13 @@ import { join } from "node:path"
 import { buildSync } from "esbuild"
 import { root } from "./prepare.mjs"
 
-const installedMibMax = 27
+const installedMibMax = 50
 const blockBytes = 4096
 const send = 'new Client().producer().send({ topic: "t", value: "v" })'
 const programs = {
-  import: { kilobytesMax: 700, contents: `import { Client } from "ottla/client"\n${send}` },
+  import: { kilobytesMax: 740, contents: `import { Client } from "ottla/client"\n${send}` },
   // esbuild keeps all exports of a module that is required, and so the three schema languages.
-  require: { kilobytesMax: 1270, contents: `const { Client } = require("ottla/client")\n${send}` },
+  require: { kilobytesMax: 1340, contents: `const { Client } = require("ottla/client")\n${send}` },
 }
 
 /** Counts whole blocks, as `du` does on the usual file systems. */
@@ -31,7 +31,10 @@ function dependencyFolders() {
 
 /** Prints the sizes, and returns the problems. `folder` has the unpacked `package`, and can import it. */
 export function checkSizes(folder) {
-  const installedBytes = [join(folder, "package"), ...dependencyFolders()].reduce((sum, path) => sum + diskBytes(path), 0)
+  const installedBytes = [join(folder, "package"), ...dependencyFolders()].reduce(
+    (sum, path) => sum + diskBytes(path),
+    0,
+  )
   const sizes = [{ name: "the installation", size: installedBytes / 2 ** 20, max: installedMibMax, unit: "MiB" }]
   for (const [kind, { kilobytesMax, contents }] of Object.entries(programs)) {
     const options = { bundle: true, minify: true, platform: "node", write: false, logLevel: "error" }

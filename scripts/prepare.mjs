@@ -16,8 +16,8 @@ import { createRequire } from "node:module"
 import { basename, dirname, join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { brotliCompressSync } from "node:zlib"
-import { buildConsole } from "./build-console.mjs"
-import { shrink } from "./shrink.mjs"
+import { buildConsole, consolePackages } from "./build-console.mjs"
+import { builtInFiles, codecFolder, codecs } from "./built-in.mjs"
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)))
 const buildDir = join(root, "build")
@@ -85,7 +85,7 @@ function buildSync(options) {
 }
 
 /** Everything is built again when one of these changes. */
-const recipe = ["package-lock.json", "scripts/prepare.mjs", "scripts/build-console.mjs", "scripts/shrink.mjs"].map(
+const recipe = ["package-lock.json", "scripts/prepare.mjs", "scripts/build-console.mjs", "scripts/built-in.mjs"].map(
   (name) => join(root, name),
 )
 
@@ -125,10 +125,7 @@ function runStep(step, output, inputs, make) {
 }
 
 /** The CommonJS modules that load packages. Each stays a file of its own in dist/. */
-const loaders = ["base/required-packages", "base/required-re2js", "schema/json/required-ajv"].map(
-  (path) => `src/core/${path}`,
-)
-const codecs = ["gzip", "lz4", "snappy", "zstd"]
+const loaders = ["src/core/base/required-packages", "src/core/base/required-re2js"]
 const builtCodec = (name) => join(buildDir, `src/core/base/wasm-${name}.cjs`)
 const consoleAssets = join(buildDir, "src/services/console/console-assets.cjs")
 
@@ -170,7 +167,7 @@ export function buildBundles() {
 
 /**
  * What stays outside the bundles: the packages that npm installs with Ottla, and the modules that are loaded on first
- * use. Other packages are copied into the bundles, because Ottla uses a small part of their megabytes.
+ * use. A package that reads input from the network or handles keys must be a dependency, so that users can update it.
  */
 export function externalModules() {
   const { dependencies, optionalDependencies, peerDependencies } = JSON.parse(
@@ -185,6 +182,7 @@ function writeBundles() {
   rmSync(dist, { recursive: true, force: true })
   const bundled = {
     ...common,
+    absWorkingDir: root,
     outdir: dist,
     outExtension: { ".js": ".mjs" },
     bundle: true,
@@ -194,13 +192,12 @@ function writeBundles() {
     sourcemap: false,
   }
   mkdirSync(dist)
-  const copied = new Set()
-  /** `headerOf` returns the lines that stay at the top of a file. */
-  const bundle = (options, headerOf = () => []) => {
+  const copied = new Set(consolePackages)
+  const bundle = (options) => {
     const { outputFiles } = buildSync({ ...bundled, ...options, write: false })
     for (const { path, text } of outputFiles) {
       for (const [, name] of text.matchAll(/^\/\/ .*node_modules\/((?:@[^/]+\/)?[^/]+)\//gm)) copied.add(name)
-      writeFileSync(path, [...headerOf(text), asAscii(shrink(esbuild(), text))].join("\n"))
+      writeFileSync(path, asAscii(text))
     }
   }
   bundle({
@@ -219,16 +216,12 @@ function writeBundles() {
   })
   // A server has its own bundle. esbuild writes a file for each set of entry points that share code. Here all of them
   // import the code of the start, so that code is one file and not dozens.
-  bundle(
-    {
-      entryPoints: ["cli/server-main", "server/server-worker"].map((name) => join(root, `src/programs/${name}.ts`)),
-      inject: ["server-globals", "server-start"].map((name) => join(root, `src/programs/server/${name}.ts`)),
-      entryNames: "[name]",
-      chunkNames: "server-[hash]",
-    },
-    // A test reads from these lines which modules a start loads.
-    (text) => new Set(text.match(/^\/\/ src\/.*/gm)),
-  )
+  bundle({
+    entryPoints: ["cli/server-main", "server/server-worker"].map((name) => join(root, `src/programs/${name}.ts`)),
+    inject: ["server-globals", "server-start"].map((name) => join(root, `src/programs/server/${name}.ts`)),
+    entryNames: "[name]",
+    chunkNames: "server-[hash]",
+  })
   bundle({
     entryPoints: loaders.map((path) => join(root, `${path}.cts`)),
     entryNames: "[name]",
@@ -244,16 +237,9 @@ function writeBundles() {
     outdir: dist,
   })
   for (const path of codecs.map(builtCodec)) copyFileSync(path, join(dist, basename(path)))
-  writeFileSync(join(dist, "THIRD-PARTY-LICENSES"), [...copied].sort().map(licenceOf).join("\n"))
+  for (const [name, text] of Object.entries(builtInFiles(root, [...copied]))) writeFileSync(join(dist, name), text)
   copyFileSync(consoleAssets, join(dist, "console-assets.cjs"))
   writeFileSync(join(dist, "package.json"), '{ "type": "commonjs" }\n')
-}
-
-function licenceOf(name) {
-  const folder = join(root, "node_modules", name)
-  const { version, license } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"))
-  const file = readdirSync(folder).find((each) => /^licen[cs]e/i.test(each))
-  return `# ${name} ${version}\n\n${file === undefined ? license : readFileSync(join(folder, file), "utf8")}\n`
 }
 
 /** esbuild keeps other characters in comments and patterns. With one of them, Node decodes the whole file slowly. */
@@ -263,12 +249,11 @@ const asAscii = (code) =>
 /** Writes the modules that load packages on first use, and the code and licence of each codec. */
 function buildLoaders() {
   const entryPoints = loaders.map((path) => join(root, `${path}.cts`))
-  const wasm = "src/core/protocol/compression/wasm"
-  runStep("codecs", builtCodec("zstd"), [...entryPoints, ...sourceFiles("", [wasm])], () => {
+  runStep("codecs", builtCodec("zstd"), [...entryPoints, ...sourceFiles("", [codecFolder])], () => {
     const output = { outdir: buildDir, outbase: root, outExtension: { ".js": ".cjs" } }
     buildSync({ ...common, ...output, entryPoints, format: "cjs" })
     for (const name of codecs) {
-      const from = join(root, wasm, name)
+      const from = join(root, codecFolder, name)
       const code = brotliCompressSync(readFileSync(`${from}.wasm`)).toString("base64")
       const licence = `/*! ${name}.wasm\n${readFileSync(`${from}.LICENSE`, "utf8")}*/`
       writeFileSync(builtCodec(name), `${licence}\nmodule.exports = "${code}"\n`)

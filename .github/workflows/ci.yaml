@@ -31,6 +31,7 @@ jobs:
       - run: npm run check -- types lint format comments docs
       - run: npm test
       - run: npm test -- --slow --process --browser
+      - run: npm audit --omit=dev --audit-level=high
 
   platforms:
     strategy:

@@ -28,7 +28,8 @@ export const patternsOf = (list = ""): string[] =>
  */
 function compile(pattern: string): Pick<CompiledRegex, "matches"> | string {
   try {
-    return compileBounded(unbundledRequire()("./required-re2js.cjs") as () => Re2js, pattern)
+    const re2js = unbundledRequire()("re2js") as Re2js
+    return compileBounded(() => re2js, pattern)
   } catch (error) {
     if ((error as { code?: string }).code !== "MODULE_NOT_FOUND") throw error
   }
@@ -36,7 +37,7 @@ function compile(pattern: string): Pick<CompiledRegex, "matches"> | string {
     const whole = new RegExp(`^(?:${new RegExp(pattern, "u").source})$`, "u")
     return { matches: (name) => whole.test(name) }
   } catch (error) {
-    return `${(error as Error).message}. For the syntax of RE2, copy ottla/dist/required-re2js.cjs beside the bundle`
+    return `${(error as Error).message}. For the syntax of RE2, install re2js beside the bundle`
   }
 }
 

@@ -1,5 +1,6 @@
 /** Checks values against a bundled schema with ajv, with exact decimals and with a limit on the work. */
-import type { ErrorObject, FuncKeywordDefinition, ValidateFunction } from "ajv/dist/2020.js"
+import { Ajv2020, type ErrorObject, type FuncKeywordDefinition, type ValidateFunction } from "ajv/dist/2020.js"
+import { fullFormats } from "ajv-formats/dist/formats.js"
 import { InvalidSchemaError, SchemaValueError } from "../format.js"
 import { Decimal } from "../typed/decimal.js"
 import type { Bundle, BundledObject } from "./bundle.js"
@@ -7,7 +8,6 @@ import { isMultiple } from "./decimal.js"
 import { shortened } from "./documents.js"
 import { pointerSegment } from "./exact-json.js"
 import { compilePattern, isPattern, type Pattern, patternSize } from "./patterns.js"
-import required from "./required-ajv.cjs"
 
 /** References that one check may follow, and one more per character. Nested unions can make it exponential. */
 export const followedReferencesMax = 1_000_000
@@ -22,7 +22,7 @@ const formatNames = [
   ...(["uri-template", "json-pointer", "relative-json-pointer"] as const),
 ]
 const formats = {
-  ...Object.fromEntries(formatNames.map((name) => [name, required.fullFormats[name]])),
+  ...Object.fromEntries(formatNames.map((name) => [name, fullFormats[name]])),
   regex: isPattern,
 }
 
@@ -95,7 +95,7 @@ export class Validator {
   /** Changes the schemas of the bundle. Errors: InvalidSchemaError. */
   constructor({ definitions, objects }: Bundle, checksFormats = true) {
     const references = objects.filter((each) => each.$ref !== undefined).length
-    const ajv = new required.Ajv2020({
+    const ajv = new Ajv2020({
       strict: false,
       meta: false,
       validateSchema: false,
