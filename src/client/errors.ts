@@ -30,6 +30,11 @@ export class ClientError extends Error {
    * @internal
    */
   declare option?: string
+  /**
+   * The last sentence of the message, if it tells a program what to do. Commands and servers have other advice.
+   * @internal
+   */
+  declare advice?: string
   constructor(
     /** Kafka's name of the error if a broker returned one. */
     readonly code: string,
@@ -76,6 +81,11 @@ export function withSecurityAdvice(code: string, message: string): string {
 /** A broker refused the request. */
 export class BrokerError extends ClientError {
   override name = "BrokerError"
+  /**
+   * The message without the item that the client puts before it.
+   * @internal
+   */
+  declare readonly brokerText?: string
   constructor(
     readonly errorCode: number,
     what: string,
@@ -90,6 +100,7 @@ export class BrokerError extends ClientError {
       detail && namesItem(detail, what) ? detail : `${what}: ${text || `error ${errorCode}`}`,
       info?.retriable ?? false,
     )
+    if (text) Object.defineProperty(this, "brokerText", { value: text })
   }
 }
 
@@ -175,8 +186,9 @@ export class UnreadableError extends ClientError {
     why: string,
     cause?: unknown,
   ) {
-    const message = `${topic}-${partition} cannot be read at offset ${offset}: ${why}. To skip this, seek to offset ${nextOffset}`
-    super(code, message, false, cause)
+    const advice = `To skip this, seek to offset ${nextOffset}`
+    super(code, `${topic}-${partition} cannot be read at offset ${offset}: ${why}. ${advice}`, false, cause)
+    advising(advice, this)
     this.topic = topic
     this.partition = partition
   }
@@ -193,6 +205,21 @@ export class ConfigError extends ClientError {
 /** Sets `option` of an error. The property is not enumerable, so logs do not repeat the name. */
 export const aboutOption = <E extends ClientError>(option: string, error: E): E =>
   Object.defineProperty(error, "option", { value: option })
+
+/** Sets `advice` of an error whose message ends with it. The property is not enumerable. */
+export const advising = <E extends ClientError>(advice: string, error: E): E =>
+  Object.defineProperty(error, "advice", { value: advice })
+
+export const withoutAdvice = ({ message, advice }: ClientError): string =>
+  advice === undefined ? message : message.replace(`. ${advice}`, "")
+
+/** Returns the message with the name that `names` has for the error's option, such as a flag or a field of JSON. */
+export function withOptionRenamed({ message, option = "" }: ClientError, names: ReadonlyMap<string, string>): string {
+  const name = names.get(option)
+  if (name === undefined) return message
+  if (message.startsWith(option)) return name + message.slice(option.length)
+  return message.endsWith(option) ? message.slice(0, -option.length) + name : message
+}
 
 /** Returns the error for a wrong value of an option. */
 export const optionError = (option: string, problem: string): ConfigError =>
@@ -220,7 +247,7 @@ const groupAdvice: Readonly<Record<string, string>> = {
   FENCED_INSTANCE_ID: "another consumer has joined with the same groupInstanceId; each consumer needs its own",
   UNRELEASED_INSTANCE_ID: "another consumer with this groupInstanceId is still a member; each consumer needs its own",
   INCONSISTENT_GROUP_PROTOCOL:
-    "the members of a group need a common assignor; see the option assignors. The id may also be that of a share or streams group",
+    "the id may be that of a share or streams group. Otherwise the members have no common assignor; see the option assignors",
   INVALID_SESSION_TIMEOUT:
     "the broker allows another range of sessionTimeout (group.min.session.timeout.ms, group.max.session.timeout.ms)",
   GROUP_AUTHORIZATION_FAILED: "the user needs an ACL that allows to read this group",
@@ -248,5 +275,6 @@ export class GroupError extends ClientError {
       advice === undefined ? problem : `${problem.replace(/\.$/, "")}; ${advice}`,
       info?.retriable === true || name === "REBALANCE_IN_PROGRESS",
     )
+    if (name === "INCONSISTENT_GROUP_PROTOCOL") aboutOption("assignors", this)
   }
 }

@@ -3,7 +3,7 @@ import type { Abortable } from "./abort.js"
 import type { Codec, CodecContext, TopicCodec } from "./codecs.js"
 import type { RecordReader } from "./consumer/record-reader.js"
 import type { ConsumerRecord } from "./consumer/record.js"
-import { ClientError, ConfigError, copyOf, notStored } from "./errors.js"
+import { ClientError, ConfigError, copyOf, notStored, advising } from "./errors.js"
 import type { Bytes, Headers } from "./producer/producer-batch.js"
 import type { ProducerRecord, RecordMetadata } from "./producer/producer.js"
 import { detailsOf, problemOfShape } from "./producer/record-problems.js"
@@ -251,8 +251,8 @@ function undecodable(error: unknown, part: string, record: ConsumerRecord): Erro
   if (isNotAboutRecord(error)) return error
   const { topic, partition, offset } = record
   const what = `the ${part} of the record at offset ${offset} of ${topic}-${partition}`
-  const message = `${what} cannot be decoded: ${messageOf(error)}. To skip this record, seek to offset ${offset + 1n}`
-  return new CodecError(message, error, record)
+  const advice = `To skip this record, seek to offset ${offset + 1n}`
+  return advising(advice, new CodecError(`${what} cannot be decoded: ${messageOf(error)}. ${advice}`, error, record))
 }
 
 /** Moves the consumer back, so that the record is read again after the error. */

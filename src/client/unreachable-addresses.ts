@@ -49,7 +49,7 @@ export class UnreachableAddresses {
     this.#needNoWarning.add(place)
     this.log?.log(
       "warn",
-      `broker ${id} advertises an address that cannot be reached. ${problem}. Clients use bootstrap only to find the brokers, so check that advertised.listeners of this broker works from here. The client keeps trying`,
+      `broker ${id} advertises an address that cannot be reached. ${problem}. The bootstrap address only serves to find the brokers, so check that advertised.listeners of this broker works from here. The client keeps trying`,
     )
   }
 

@@ -1,4 +1,5 @@
 /** The types and messages of errors that programs for kafkajs compare, where the client has others. */
+import { refusedMechanismOf } from "../../core/net/denial-texts.js"
 import type { Errors } from "../../core/protocol/errors.js"
 
 type ByError = Readonly<Record<string, string | undefined>>
@@ -33,7 +34,7 @@ export const fixedMessages: ByError = {
 
 /** Puts the words of kafkajs, such as "SASL SCRAM SHA256 authentication failed", before the refusal of a login. */
 export function loginMessage(message: string): string {
-  const mechanism = /refused the (\S+) login/.exec(message)?.[1]
+  const mechanism = refusedMechanismOf(message)
   if (mechanism === undefined) return message
   return `SASL ${mechanism.replace("SCRAM-SHA-", "SCRAM SHA")} authentication failed: ${message}`
 }

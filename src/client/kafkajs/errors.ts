@@ -9,6 +9,7 @@ import {
   GroupError,
   TimeoutError,
   TransactionError,
+  withOptionRenamed,
 } from "../errors.js"
 import { thrownText } from "../thrown-text.js"
 import { fixedMessages, formerTypes, loginMessage } from "./error-texts.js"
@@ -203,7 +204,8 @@ function protocolErrorOf(error: ClientError): KafkaJSProtocolError | undefined {
 
 function ofGroup(error: GroupError): Error {
   const converted = new KafkaJSProtocolError(error)
-  converted.message = converted.message.replace("option assignors", "option partitionAssigners")
+  if (error.option !== undefined)
+    converted.message = withOptionRenamed(error, new Map([["assignors", "partitionAssigners"]]))
   return converted
 }
 

@@ -4,6 +4,7 @@
  * The rules and texts are those of Kafka, except that a fixed number of partitions counts only in its own co-partition
  * group.
  */
+import { knownTexts } from "../protocol/known-texts.js"
 import { compareText } from "./assignor.js"
 
 export interface InternalTopic {
@@ -93,7 +94,7 @@ export function configureTopics(
     if (found === undefined) missing.push({ ...topic, partitions: expected })
     else if (found !== expected) {
       const numbers = `expected ${expected}, found ${found}`
-      const detail = `Existing topic ${topic.name} has different number of partitions: ${numbers}`
+      const detail = `${knownTexts.existingTopicDiffers} ${topic.name} has different number of partitions: ${numbers}`
       return { status: "incorrectlyPartitioned", detail }
     }
   }

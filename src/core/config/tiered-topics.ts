@@ -1,4 +1,5 @@
 /** Checks a topic's settings of tiered storage. Source: Kafka's LogConfig.validate, with its messages. */
+import { knownTexts } from "../protocol/known-texts.js"
 import { type BrokerLayers, brokerConfigText, type ConfigValues, topicConfigText } from "./config-layers.js"
 
 type Values = (name: string) => string
@@ -19,8 +20,7 @@ export function tieredTopicConflict(
   if (brokerConfigText(layers, "remote.log.storage.system.enable") === "true") return conflict
   // The topic is from a time with tiered storage, or only this controller lacks the setting. It can still be changed.
   if (wasTiered) return conflict === conflictOf(before) ? undefined : conflict
-  const refusal =
-    "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage."
+  const refusal = `${knownTexts.tieringIsOff} in the broker. Topic cannot be configured with remote log storage.`
   return brokerConfigText(layers, "process.roles") === "controller"
     ? `${refusal} The controllers need remote.log.storage.system.enable=true too.`
     : refusal

@@ -36,13 +36,13 @@ function foreignHost(host: string, setting: string | undefined): Problem {
   const remedy =
     name === undefined
       ? `use localhost, 127.0.0.1 or a name in ${setting ?? "ottla.http.allowed.hosts"}`
-      : `if the name is yours, add ${name} to ${setting ?? "ottla.http.allowed.hosts (ottla gateway: --allowed-hosts)"}; otherwise use localhost or 127.0.0.1`
+      : `if the name is yours, add ${name} to ${setting ?? "ottla.http.allowed.hosts (ottla gateway or console: --allowed-hosts)"}; otherwise use localhost or 127.0.0.1`
   return refused("header Host", `${host} is not an allowed name of this server`, remedy)
 }
 
 function foreignOrigin(origin: string, setting: string | undefined): Problem {
   const remedy = isWebOrigin(origin)
-    ? `if the page is yours, add ${origin} to ${setting ?? "ottla.http.allowed.origins (ottla gateway: --allowed-origins)"}`
+    ? `if the page is yours, add ${origin} to ${setting ?? "ottla.http.allowed.origins (ottla gateway or console: --allowed-origins)"}`
     : `serve the page by HTTP or HTTPS from an origin in ${setting ?? "ottla.http.allowed.origins"}`
   return refused("header Origin", `pages of ${origin} must not use this API`, remedy)
 }

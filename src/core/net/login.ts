@@ -3,6 +3,7 @@
  *
  * The mechanisms are in `security/sasl/`. `open-connection.ts` decides when to log in, and limits the time.
  */
+import { refusedLogin, requiresLogin } from "./denial-texts.js"
 import { type Clock, NetworkError } from "../env/env.js"
 import { Errors, errorName } from "../protocol/errors.js"
 import type { Api, RequestInputOf, ResponseOf } from "../protocol/message.js"
@@ -89,7 +90,7 @@ async function exchangeMessages(channel: LoginChannel, login: SaslLogin, clock: 
     if (authBytes === undefined) return Number(last?.sessionLifetimeMs ?? 0)
     last = await channel.ask(saslAuthenticate, { authBytes })
     if (last.errorCode !== Errors.NONE)
-      throw denied(channel, `refused the ${login.mechanism} login: ${last.errorMessage || errorName(last.errorCode)}`)
+      throw denied(channel, `${refusedLogin(login.mechanism)}: ${last.errorMessage || errorName(last.errorCode)}`)
   }
   throw new Error(`the login is not complete after ${messagesMax} messages`)
 }
@@ -112,5 +113,5 @@ export async function checkNoLoginIsNeeded(channel: LoginChannel): Promise<void>
   if (!channel.offers(saslHandshake)) return
   const { errorCode, mechanisms } = await channel.ask(saslHandshake, { mechanism: "NONE" })
   if (errorCode === Errors.UNSUPPORTED_SASL_MECHANISM && mechanisms.length > 0)
-    throw denied(channel, `requires a SASL login (${mechanisms.join(", ")}), but none is configured`)
+    throw denied(channel, requiresLogin(mechanisms))
 }

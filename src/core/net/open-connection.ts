@@ -7,6 +7,7 @@
  * time is over (KIP-219).
  * Invariant: every request ends once, with a response or a PeerError.
  */
+import { requiresTls } from "./denial-texts.js"
 import { MalformedError } from "../base/reader.js"
 import { type Connection, type Env, NetworkError, type Payload, type Receiver, type Timer } from "../env/env.js"
 import { tlsErrorCode } from "../env/tls.js"
@@ -525,7 +526,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
 function otherProtocol(name: string, bytes: Buffer): PeerError | undefined {
   if (bytes.toString("latin1", 0, 4) === "HTTP") return new PeerError("malformed", `${name} speaks HTTP`)
   return bytes[0] === 0x15 && bytes[1] === 0x03
-    ? new PeerError("denied", `${name} requires TLS, but TLS is not configured`, "TLS_FAILED")
+    ? new PeerError("denied", `${name} ${requiresTls}`, "TLS_FAILED")
     : undefined
 }
 

@@ -5,6 +5,7 @@
  * topic has another compression. The state of the producer is not checked here. Source: Kafka's
  * ProduceRequest.validateRecords, UnifiedLog.analyzeAndValidateRecords, LogValidator, DefaultRecord.
  */
+import { knownTexts } from "./known-texts.js"
 import { crc32c } from "../base/crc32c.js"
 import type { RecordRules } from "../env/env.js"
 import {
@@ -314,7 +315,7 @@ function recompress(batch: Buffer, payload: Buffer, target: CompressionType, lev
 /** Errors of single records were only counted so far. Now they are collected with their indexes. */
 function refuseRecords(walk: RecordFindings, rules: BatchRules): RefusedBatch {
   const errors = walk.recordFaults.map(({ index, timestamp }): RecordError => {
-    if (timestamp === undefined) return { index, message: "Compacted topic cannot accept message without key." }
+    if (timestamp === undefined) return { index, message: `${knownTexts.keyIsMissing}.` }
     const range = `[${rules.nowMs - rules.beforeMaxMs}, ${rules.nowMs + rules.afterMaxMs}]`
     return {
       index,

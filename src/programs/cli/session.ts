@@ -3,10 +3,11 @@
  *
  * Data is written to stdout, everything else to stderr.
  */
+import { lacksSecurity } from "../../core/net/denial-texts.js"
 import { type Admin, Client, type ClientLogger, type ClientOptions } from "../../client/index.js"
 import { isNotFound } from "../../client/admin/routing.js"
 import { HiddenStateError } from "../../client/admin/placement/permissions.js"
-import { ClientError, ConfigError, TimeoutError, withSecurityAdvice } from "../../client/errors.js"
+import { ClientError, ConfigError, TimeoutError, withSecurityAdvice, withOptionRenamed } from "../../client/errors.js"
 import { SchemaRegistryError } from "../../client/schema/errors.js"
 import type { Env, NetworkError } from "../../core/env/env.js"
 import { createNodeEnv } from "../../core/env/node/index.js"
@@ -39,19 +40,14 @@ export const logOptions = (io: Io): LoggerOptions => ({ json: false, write: (lin
 /** Without modules that only brokers need, because loading them takes longer than listing topics. */
 export const commandEnv = (io: Io): Env => createNodeEnv({ ...logOptions(io), native: false })
 
-/** Words of the client's log lines that name an option, and what a command says in their place. */
-type Rewording = readonly (readonly [option: string, flag: string])[]
+/** Options that the client's log lines name, each with the flag of a command. */
+type OwnFlags = readonly (readonly [option: string, flag: string])[]
 
-const commonRewording: Rewording = [
-  ["Clients use bootstrap", "Commands use --bootstrap-server"],
-  ["its sessionTimeout", "its session"],
-]
+/** Returns a log line of the client with flags in place of options. */
+export const withFlags = (line: string, own: OwnFlags = []): string =>
+  own.reduce((text, [option, flag]) => text.replace(option, flag), line)
 
-/** Returns a log line of the client with flags in place of options. `own`: the flags of one command. */
-export const withFlags = (line: string, own: Rewording = []): string =>
-  [...commonRewording, ...own].reduce((text, [option, flag]) => text.replace(option, flag), line)
-
-export function commandLogger(io: Io, own?: Rewording): ClientLogger {
+export function commandLogger(io: Io, own?: OwnFlags): ClientLogger {
   const print = (line: string): void => say(io, withFlags(line, own))
   return { info: print, warn: print, error: print }
 }
@@ -115,22 +111,13 @@ const flagsByOption: ReadonlyMap<string, string> = new Map([
   ["registry", "--registry"],
 ])
 
-/** Only the text shows this case, because it also arrives inside other errors and in the reports of brokers. */
-const lacksSecurity = /, but (none is|TLS is not) configured$/
-
 /** Returns the message of an error for the user of a command: with advice, and with a flag in place of an option. */
-export function reasonOf(error: unknown): string {
-  const { code = "", option } = error instanceof ClientError ? error : {}
-  const message = withSecurityAdvice(code, (error as Error).message)
-  if (lacksSecurity.test(message)) return `${message}; set security.protocol in the file of --command-config`
-  return option === undefined ? message : withFlag(message, option)
-}
-
-/** Replaces the name of the option, at the start or the end of the message, with its flag if it has one. */
-function withFlag(message: string, option: string): string {
-  const flag = flagsByOption.get(option) ?? option
-  if (message.startsWith(option)) return flag + message.slice(option.length)
-  return message.endsWith(option) ? message.slice(0, -option.length) + flag : message
+export function reasonOf(error: unknown, fileFlag = "--command-config"): string {
+  const message =
+    error instanceof ClientError
+      ? withSecurityAdvice(error.code, withOptionRenamed(error, flagsByOption))
+      : (error as Error).message
+  return lacksSecurity(message) ? `${message}; set security.protocol in the file of ${fileFlag}` : message
 }
 
 export { say }

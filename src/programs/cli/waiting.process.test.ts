@@ -31,7 +31,10 @@ test("consume gives no warning without a group, or with a chosen start", async (
 test("consume says that a killed member still has the partitions", async () => {
   assert.equal(await killedAfter("consume t -g killed -o earliest", /^b$/m), "")
   const said = await killedAfter("consume t -g killed", /waits/)
-  assert.match(said, /^ottla: .* other members of the group killed have the partitions.* its session is over\n$/)
+  assert.match(
+    said,
+    /^ottla: .* other members of the group killed have the partitions.* its session timeout is over\n$/,
+  )
 })
 
 test("a command names an advertised address that it cannot reach", async (t) => {
@@ -39,5 +42,5 @@ test("a command names an advertised address that it cannot reach", async (t) => 
   const hidden = await BrokerProcess.start({ settings: { "advertised.listeners": `PLAINTEXT://${address}` } })
   t.after(() => hidden.kill())
   const said = await killedAfter("topic create t", /advertises/, hidden.bootstrap)
-  assert.match(said, new RegExp(`${address}: nothing listens there. Commands use --bootstrap-server only`))
+  assert.match(said, new RegExp(`${address}: nothing listens there. The bootstrap address only`))
 })

@@ -31,7 +31,7 @@ export function* directoryConditions(logs: LogManager): Iterable<Condition> {
       }
     } else if (directory.full)
       yield {
-        kind: space.reason.includes("ENOMEM") ? "memory" : "file-descriptors",
+        kind: space.lacksMemory ? "memory" : "file-descriptors",
         level: "reached",
         text: `${space.reason}: records for ${path} are refused`,
         remedy: "raise this limit of the process or the machine",

@@ -28,6 +28,6 @@ export const callAnswer = (value: unknown, headers: SimpleAnswer["headers"] = {}
 export function failureAnswer({ status, body: { detail, field, remedy } }: Problem): SimpleAnswer {
   // These remedies name routes and headers of the HTTP API.
   const isForPrograms = remedy !== undefined && /\b(?:GET|POST) \/|Idempotency-Key|ottla-http-USER/.test(remedy)
-  const own = isForPrograms ? undefined : remedy?.replace("ottla gateway:", "ottla console:")
+  const own = isForPrograms ? undefined : remedy
   return callAnswer({ detail, field, remedy: own } satisfies Failure, {}, status)
 }

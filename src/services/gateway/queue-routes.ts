@@ -3,6 +3,7 @@
  * receipts. `queue-receipts.ts` finds the job of a receipt.
  */
 import * as v from "valibot"
+import { ClientError, withOptionRenamed } from "../../client/errors.js"
 import { durationMs } from "../../client/duration.js"
 import { isolations } from "../../client/lookup.js"
 import { deadLetterTopicOf } from "../../client/queue/dead-letters.js"
@@ -260,16 +261,22 @@ async function answerFor(
   return jsonAnswer({ results }, results.every(({ status }) => status === 200) ? 200 : 207)
 }
 
+const fieldsByOption: ReadonlyMap<string, string> = new Map([
+  ["retry.attempts", "attempts"],
+  ["deadLetterTopic", "dead_letter_topic"],
+])
+
 /** The errors of the client name its options. */
 function inHttpTerms(error: unknown): unknown {
   const problem = error instanceof Problem ? undefined : problemOf(error)
   if (problem === undefined) return error
-  const { message } = error as Error
   if (problem.body.kafka_error.name === "GROUP_ID_NOT_FOUND") {
     const title = "The group is not a share group"
     return problem.with({ status: 409, slug: "wrong-group-type", title, field: "group", remedy: "use another name" })
   }
-  if (message.startsWith("retry.attempts"))
-    return badField("attempts", message.replace("retry.", ""), "write a lower number, or raise the setting")
-  return problem.with({ detail: message.replace("deadLetterTopic", "dead_letter_topic") })
+  if (!(error instanceof ClientError)) return problem
+  const detail = withOptionRenamed(error, fieldsByOption)
+  if (error.option === "retry.attempts")
+    return badField("attempts", detail, "write a lower number, or raise the setting")
+  return problem.with({ detail })
 }

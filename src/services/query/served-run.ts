@@ -1,5 +1,5 @@
 /** Runs a SQL text for a remote caller, who takes its events at its own speed. */
-import { ClientError } from "../../client/errors.js"
+import { ClientError, withoutAdvice } from "../../client/errors.js"
 import { deferred, within } from "../../core/env/waiting.js"
 import { textOf } from "../../streams/sql/conversions.js"
 import { SqlError } from "../../streams/sql/errors.js"
@@ -73,7 +73,10 @@ export class ServedRun {
         code: "UNKNOWN_SERVER_ERROR",
         message: error instanceof Error ? error.message : String(error),
       }
-    const message = error.message.replace(/raise the limit with NODE_OPTIONS\S+$/, "use CREATE TABLE ... AS SELECT")
+    const message =
+      error.code === "STATE_TOO_LARGE" && error.advice !== undefined
+        ? `${withoutAdvice(error)}. Narrow it with WHERE, or use CREATE TABLE ... AS SELECT`
+        : error.message
     const place = error instanceof SqlError ? { line: error.line, column: error.column } : {}
     return { type: "error", code: error.code, message, ...place }
   }

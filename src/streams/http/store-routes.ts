@@ -1,5 +1,6 @@
 /** The routes that list the stores of an application, and read keys, ranges and windows from all its processes. */
 import { types } from "node:util"
+import { withoutAdvice } from "../../client/errors.js"
 import { storedCodecOf } from "../formats/stored-codec.js"
 import * as v from "valibot"
 import { bytes, string } from "../../client/codecs.js"
@@ -35,11 +36,7 @@ export async function answering(work: () => Promise<Response>): Promise<Response
     return await work()
   } catch (error) {
     if (error instanceof TopologyError)
-      throw badField(
-        "store",
-        error.message.replace(/\. Use .*/, ""),
-        "GET /stores shows the kind and the paths of each store",
-      )
+      throw badField("store", withoutAdvice(error), "GET /stores shows the kind and the paths of each store")
     if (!(error instanceof QueryError || error instanceof StreamsError)) throw error
     const { retriable, message: detail } = error
     if (!retriable)

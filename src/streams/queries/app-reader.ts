@@ -1,4 +1,5 @@
 /** The typed reader of `app.query`: the reads of a store, for all processes of the application. */
+import { advising } from "../../client/errors.js"
 import { limitOption } from "../../client/options.js"
 import type { Windowed } from "../codecs.js"
 import { TopologyError } from "../errors.js"
@@ -31,10 +32,13 @@ export type QueryOf<T> = T extends string
 /** Errors: TopologyError if this kind of store does not have the read. */
 export function checkRead(store: StorePlan, read: Read): void {
   const isWindowed = hasWindows(store)
-  if (isWindowed !== read.kind.startsWith("window"))
-    throw new TopologyError(
-      `the store ${store.name} has ${isWindowed ? "windows. Use fetch or fetchAll" : "no windows. Use get or range"}`,
+  if (isWindowed !== read.kind.startsWith("window")) {
+    const advice = isWindowed ? "Use fetch or fetchAll" : "Use get or range"
+    throw advising(
+      advice,
+      new TopologyError(`the store ${store.name} has ${isWindowed ? "" : "no "}windows. ${advice}`),
     )
+  }
   if (read.kind === "entry" && read.asOf !== undefined && store.spec.kind !== "versioned")
     throw new TopologyError(`asOf needs a store with the option \`versioned\`, and ${store.name} is not one`)
 }

@@ -2,6 +2,7 @@
  * The place of a thread in the group of its application, with either protocol: joins, reports tasks, reads and commits
  * offsets, and leaves.
  */
+import { knownTexts } from "../../core/protocol/known-texts.js"
 import type { Admin } from "../../client/admin/admin.js"
 import { inBackground } from "../../client/background.js"
 import type { Cluster } from "../../client/cluster.js"
@@ -155,7 +156,7 @@ export class Group {
     const hasOtherTopology = isStreams
       ? code.startsWith("STREAMS_")
         ? code !== "STREAMS_INVALID_TOPOLOGY"
-        : /topology updates/i.test(message)
+        : message.includes(knownTexts.topologyHasChanged)
       : code === "INCONSISTENT_GROUP_PROTOCOL"
     if (this.#hasJoined || !(hasOtherProtocol || hasOtherTopology)) return this.events.failed(error)
     this.#current?.loop.end()

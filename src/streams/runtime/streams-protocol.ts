@@ -1,4 +1,5 @@
 /** A member of a streams group (KIP-1071), in which the broker creates the internal topics and assigns the tasks. */
+import { knownTexts } from "../../core/protocol/known-texts.js"
 import { type InternalTopic, inputTopicsOf, type SubtopologyTopics } from "../../core/assignment/streams-topology.js"
 import { ConsumerMembership, type Heartbeat } from "../../client/consumer/group/consumer-membership.js"
 import { type Outgoing, outgoing } from "../../client/consumer/group/membership.js"
@@ -137,7 +138,7 @@ class Heartbeats {
     const isFinal = statusCode === StreamsStatus.SHUTDOWN_APPLICATION || statusCode === StreamsStatus.STALE_TOPOLOGY
     const lastedMs = nowMs - this.#problemSinceMs
     if (isFinal || lastedMs >= problemMsMax) this.parts.failed(errorOf(statusCode, statusDetail))
-    else if (!this.#hasWarned && (lastedMs >= problemMsQuiet || statusDetail.includes("Unauthorized to CREATE"))) {
+    else if (!this.#hasWarned && (lastedMs >= problemMsQuiet || statusDetail.includes(knownTexts.creationIsDenied))) {
       this.#hasWarned = true
       const { message } = errorOf(statusCode, statusDetail)
       this.parts.env.log.log("warn", `${message}. The application waits for at most ${problemMsMax} ms`)

@@ -7,7 +7,7 @@ import type { Fetcher } from "../../client/consumer/fetcher.js"
 import type { OffsetToCommit } from "../../client/consumer/group/offsets.js"
 import type { Position } from "../../client/consumer/position.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
-import { UnreadableError } from "../../client/errors.js"
+import { UnreadableError, withoutAdvice } from "../../client/errors.js"
 import type { Env } from "../../core/env/env.js"
 import type { RunningTask, TaskHost, TaskOffset, TaskOptions } from "../engine/contract.js"
 import { Task } from "../engine/task.js"
@@ -292,7 +292,7 @@ function decode(position: Position): ConsumerRecord[] {
     if (records.length > 0) return records
     if (!(error instanceof UnreadableError)) throw error
     const advice = `To skip it, set the offset of the application's group to ${error.nextOffset}`
-    throw new StreamsError(error.code, error.message.replace(/To skip this.*/, advice), error)
+    throw new StreamsError(error.code, `${withoutAdvice(error)}. ${advice}`, error)
   }
   return records
 }

@@ -4,6 +4,7 @@
  * It reads the settings of the topics where it may. What they do not show, it learns from the refusals of brokers.
  */
 import { createHash } from "node:crypto"
+import { knownTexts } from "../../core/protocol/known-texts.js"
 import type { Admin } from "../../client/admin/admin.js"
 import { ClientError } from "../../client/errors.js"
 import { ProducerBatch } from "../../client/producer/producer-batch.js"
@@ -130,7 +131,7 @@ export class TopicLimits {
     const limits = this.#limits.get(topic) ?? unknown
     if (error.code === "MESSAGE_TOO_LARGE" && !this.#isCompressed)
       this.#limits.set(topic, { ...limits, bytesMax: Math.min(limits.bytesMax, bytesOf(record) - 1) })
-    if (record.key === null && /compacted topic/i.test(error.message))
+    if (record.key === null && error.message.includes(knownTexts.keyIsMissing))
       this.#limits.set(topic, { ...limits, needsKey: true })
     return true
   }

@@ -1,4 +1,5 @@
 /** Checks and creates the topics of an application, and keeps their numbers of partitions. */
+import { knownTexts } from "../../core/protocol/known-texts.js"
 import {
   type ConfiguredTopics,
   configureTopics,
@@ -42,7 +43,7 @@ export const wrongPartitions = (detail: string): StreamsError =>
   new StreamsError(
     "TOPICS_NOT_COPARTITIONED",
     `${detail.replace(/\.$/, "")}. ${
-      detail.startsWith("Existing topic")
+      detail.startsWith(knownTexts.existingTopicDiffers)
         ? "State belongs to its partition. Use another group, or run ottla streams reset"
         : "Topics that are joined need the same number. Call repartition() on one side before the join"
     }`,

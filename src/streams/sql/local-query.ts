@@ -4,6 +4,7 @@
  * Each sub-topology has one task, which gets the records of all partitions. Repartition topics are a list in memory,
  * and changelogs are not written.
  */
+import { advising } from "../../client/errors.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { Env } from "../../core/env/env.js"
 import { pause } from "../../core/env/waiting.js"
@@ -177,11 +178,10 @@ export class LocalQuery {
       (sum, store) => sum + store.bytes,
       this.#tableBytes + this.#rowBytes,
     )
-    if (bytes > this.options.memoryBytesMax)
-      throw new StreamsError(
-        "STATE_TOO_LARGE",
-        `the query needs more than ${this.options.memoryBytesMax} bytes of memory. Narrow it with WHERE, or raise the limit with NODE_OPTIONS=--max-old-space-size`,
-      )
+    if (bytes <= this.options.memoryBytesMax) return
+    const advice = "Narrow it with WHERE, or raise the limit with NODE_OPTIONS=--max-old-space-size"
+    const problem = `the query needs more than ${this.options.memoryBytesMax} bytes of memory`
+    throw advising(advice, new StreamsError("STATE_TOO_LARGE", `${problem}. ${advice}`))
   }
 
   #takeRows(): SqlRow[] {

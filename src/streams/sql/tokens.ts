@@ -9,6 +9,9 @@ export interface Token extends Place {
   readonly name: string
 }
 
+/** The text ends inside quotes or a comment, so another line can complete it. */
+export class UnclosedError extends SqlError {}
+
 const textCharactersMax = 1_000_000
 
 const patterns = [
@@ -23,7 +26,7 @@ function quotedAt(source: string, start: number): Token {
   const quote = source[start]!
   let end = source.indexOf(quote, start + 1)
   while (end >= 0 && source[end + 1] === quote) end = source.indexOf(quote, end + 2)
-  if (end < 0) throw new SqlError({ source, start, end: start + 1 }, `this ${quote} is not closed`)
+  if (end < 0) throw new UnclosedError({ source, start, end: start + 1 }, `this ${quote} is not closed`)
   const text = source.slice(start + 1, end).replaceAll(quote + quote, quote)
   return { kind: quote === "'" ? "string" : "quoted", text, name: text, source, start, end: end + 1 }
 }
@@ -33,7 +36,7 @@ function tokenAt(source: string, start: number): Token | number {
   if ("'\"`".includes(source[start]!)) return quotedAt(source, start)
   if (source.startsWith("/*", start)) {
     const end = source.indexOf("*/", start + 2)
-    if (end < 0) throw new SqlError({ source, start, end: start + 2 }, "this comment is not closed")
+    if (end < 0) throw new UnclosedError({ source, start, end: start + 2 }, "this comment is not closed")
     return end + 2
   }
   for (const [kind, pattern] of patterns) {

@@ -4,6 +4,7 @@
  * Each function reads an image and returns records and the result of every item of the request. It changes nothing
  * itself. Source: Kafka's ReplicationControlManager, whose messages clients show to people.
  */
+import { collidesInCase, collidesInSeparators } from "./collision-texts.js"
 import { type BrokerId, isValidTopicName, type Uuid } from "../../../core/base/ids.js"
 import {
   collisionName,
@@ -194,14 +195,11 @@ function createTopic(
   if (image.topics.has(name)) return failure(Errors.TOPIC_ALREADY_EXISTS, `Topic '${name}' already exists.`)
   const collision = collidingTopic(name)
   if (collision !== undefined) {
-    return failure(Errors.INVALID_TOPIC_EXCEPTION, `Topic '${name}' collides with existing topic: ${collision}`)
+    return failure(Errors.INVALID_TOPIC_EXCEPTION, collidesInSeparators(name, collision))
   }
   const spelling = spellingOf(name) ?? name
   if (defaults.ignoresCase === true && spelling !== name)
-    return failure(
-      Errors.INVALID_TOPIC_EXCEPTION,
-      `Topic '${name}' collides with topic '${spelling}': the file system of log.dirs ignores letter case, so both would have the same folders.`,
-    )
+    return failure(Errors.INVALID_TOPIC_EXCEPTION, collidesInCase(name, spelling))
   for (const config of topic.configs) {
     if (config.value === null)
       return failure(Errors.INVALID_CONFIG, `Null value not supported for topic configs: ${config.name}`)

@@ -7,6 +7,7 @@
  *            A retry by the client gets the first result. Versions: v4+ uses defaults for -1 (KIP-464), v5+ returns the
  *            effective settings (KIP-525), v7+ the topic id.
  */
+import { withoutHiddenTopic } from "../../controller/rules/collision-texts.js"
 import { zeroUuid } from "../../../core/base/ids.js"
 import type { Outcome } from "../../controller/rules/outcome.js"
 import type { CreatedTopic } from "../../controller/rules/topics.js"
@@ -76,7 +77,7 @@ function answer(
       name,
       topicId: zeroUuid,
       errorCode: result.failure.errorCode,
-      errorMessage: withoutHiddenTopic(access, result.failure.errorMessage),
+      errorMessage: visibleMessage(access, result.failure.errorMessage),
       configs: [],
     }
   }
@@ -91,11 +92,8 @@ function answer(
   }
 }
 
-/** The error of a name that differs from another one only in `.` and `_` contains the other name. */
-const withoutHiddenTopic = (access: Access, message: string | null): string | null =>
-  message?.replace(/(?<=collides with )existing topic: (\S+)$/, (text, name: string) =>
-    access.allows("describe", "topic", name) ? text : "an existing topic.",
-  ) ?? null
+const visibleMessage = (access: Access, message: string | null): string | null =>
+  message && withoutHiddenTopic(message, (name) => access.allows("describe", "topic", name))
 
 /** The effective settings of the new topic. */
 function describe(services: ControllerServices, requested: readonly RequestedConfig[]): TopicAnswer["configs"] {

@@ -4,6 +4,7 @@
  * Behaviour: the group's coordinator responds. It knows the events since it became the coordinator. It asks the
  *            leaders of the partitions for the lag. Topics that the sender may not describe are omitted.
  */
+import { withoutClientTexts } from "../../coordinator/group/client-texts.js"
 import type { GroupExplanation } from "../../coordinator/group/group-shard.js"
 import type { MetadataImage } from "../../metadata/image.js"
 import { Errors } from "../../../core/protocol/errors.js"
@@ -38,10 +39,6 @@ export const explainGroupHandler = handler(explainGroup, async (services, { grou
   )
 })
 
-/** The parts of a reason that come from a client: its own reason or its regular expression. They can name any topic. */
-const textOfClient =
-  / \(reason given: .*|(?<=^the member left the group): .*|(?<=^the topics that match the expression) .*(?= have changed$)/s
-
 function visiblePart(explained: GroupExplanation, access: Access, image: MetadataImage): GroupExplanation {
   const sees = (topic: string) => access.allows("describe", "topic", topic)
   const seesAll = [...image.topics.keys()].every((topic) => isInternalTopic(topic) || sees(topic))
@@ -54,7 +51,7 @@ function visiblePart(explained: GroupExplanation, access: Access, image: Metadat
     events: explained.events
       .filter(({ topic }) => topic === undefined || sees(topic))
       .map((event) =>
-        seesAll || event.reason === undefined ? event : { ...event, reason: event.reason.replace(textOfClient, "") },
+        seesAll || event.reason === undefined ? event : { ...event, reason: withoutClientTexts(event.reason) },
       ),
   }
 }

@@ -5,6 +5,7 @@
  * Behaviour: the member must be allowed to describe all topics of its topology. The status of the response says why
  *            an internal topic was not created.
  */
+import { knownTexts } from "../../../core/protocol/known-texts.js"
 import type { InternalTopic } from "../../../core/assignment/streams-topology.js"
 import { isValidTopicName } from "../../../core/base/ids.js"
 import { type HeartbeatResponse, noTasksResponse } from "../../coordinator/group/streams/heartbeat-request.js"
@@ -73,7 +74,7 @@ function create(
 ): string[] {
   const mayCreate = (name: string) => access.allowsCluster("create") || access.may("create", "topic", name)
   const forbidden = missing.map(({ name }) => name).filter((name) => !mayCreate(name))
-  if (forbidden.length > 0) return [`Unauthorized to CREATE on topics ${listed(forbidden, ", ")}.`]
+  if (forbidden.length > 0) return [`${knownTexts.creationIsDenied} on topics ${listed(forbidden, ", ")}.`]
   const failures = services.streamsTopics.ensure(missing, { identity, clientId })
   if (failures.length === 0) return []
   const more = failures.length > namedFailuresMax ? ` and ${failures.length - namedFailuresMax} more` : ""

@@ -150,9 +150,13 @@ export class DiskSpace {
     this.#lookAfter(0)
   }
 
+  get lacksMemory(): boolean {
+    return this.reason === shortageOf("ENOMEM")
+  }
+
   /** An operation has failed for lack of space, file handles or memory. */
   refused(error: DiskError, wantedBytes: number): void {
-    const reason = isLackOfSpace(error) ? diskIsFull : `the broker has too ${resourceOf(error)} (${error.code})`
+    const reason = isLackOfSpace(error) ? diskIsFull : shortageOf(error.code)
     this.#wantedBytes = Math.max(this.#wantedBytes ?? 0, wantedBytes)
     const hasReserve = isLackOfSpace(error) && this.reserveBytes > 0
     this.#refuseBelow(hasReserve ? ranks.coordinator : roomLimits.length, reason, error)
@@ -291,4 +295,5 @@ export class DiskSpace {
   }
 }
 
-const resourceOf = ({ code }: DiskError): string => (code === "ENOMEM" ? "little memory" : "few file descriptors")
+const shortageOf = (code: string): string =>
+  `the broker has too ${code === "ENOMEM" ? "little memory" : "few file descriptors"} (${code})`

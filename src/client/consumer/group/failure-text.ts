@@ -1,5 +1,5 @@
 /** Describes the error of a handler in texts of limited length, for dead letters and the log. */
-import { ClientError } from "../../errors.js"
+import { ClientError, withoutAdvice } from "../../errors.js"
 import { thrownText } from "../../thrown-text.js"
 
 /** A longer message could make a dead letter too large for its topic. */
@@ -24,6 +24,7 @@ export function causesOf(error: unknown): string | undefined {
 
 /** The advice of a CodecError is for programs that read without a handler. */
 export const textOf = (error: unknown): string =>
-  thrownText(error)
-    .replace(/\. To skip this record, seek to offset \d+$/, "")
-    .slice(0, messageLengthMax)
+  (error instanceof ClientError && error.name === "CodecError"
+    ? `${error.name}: ${withoutAdvice(error)}`
+    : thrownText(error)
+  ).slice(0, messageLengthMax)

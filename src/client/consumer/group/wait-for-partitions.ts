@@ -75,7 +75,7 @@ export class WaitForPartitions {
     const isHeld = state === "waiting" && ready
     if (isHeld && wasHeld) {
       const advice =
-        "A member with a long handler delays this by up to 5 minutes by default. A process that was killed or not closed keeps its partitions for up to 45 s by default, until its sessionTimeout is over"
+        "A member with a long handler delays this by up to 5 minutes by default. A process that was killed or not closed keeps its partitions for up to 45 s by default, until its session timeout is over"
       this.env.log.log("info", `the consumer waits, because ${reason}. ${advice}`, { groupId: this.groupId })
     } else if (this.#waitedMs < lookMsMax) this.#timer = this.env.timers.after(lookAgainMs, () => this.#look(isHeld))
   }

@@ -31,11 +31,16 @@ export const tooDeep = (): Mismatch => new Mismatch(`the value has more than ${t
 
 export const logicalTypesOption = "logical_types=true, --logical-types or logicalTypes: true"
 
+const hintStart = "; a value of the logical type "
+
+/** Removes the hint to this option from a message, for a caller that always sets it. */
+export const withoutLogicalTypeHint = (message: string): string => message.split(hintStart)[0]!
+
 function logicalTypeHint(type: AvroType, value: unknown): string {
   const branches = type.kind === "union" ? type.branches.slice(0, listedNamesMax) : [type]
   const name = branches.map((each) => each.kind !== "union" && each.properties.get("logicalType")).find(Boolean)
   if (typeof name !== "string" || value === undefined || value === null) return ""
-  return `; a value of the logical type ${excerpt(name)} needs ${logicalTypesOption}`
+  return `${hintStart}${excerpt(name)} needs ${logicalTypesOption}`
 }
 
 /** `form` says how a value of the type is written. */

@@ -57,8 +57,7 @@ class MissingTopic extends Error {
   override name = "MissingTopic"
 }
 
-/** The broker's own message, without the topic that the client puts before it. */
-const messageOf = ({ message }: Error): string => message.replace(/^topic \S+: /, "")
+const messageOf = (error: Error): string => (error instanceof BrokerError && error.brokerText) || error.message
 
 /** Returns the names of the topics that match --topic; without --topic, of all topics. */
 async function meant({ admin }: Session, options: Options): Promise<string[]> {

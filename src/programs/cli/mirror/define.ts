@@ -1,6 +1,6 @@
 /** `ottla mirror create`, `alter` and `delete`. */
 import type { MirrorDescription, MirrorMode } from "../../../client/admin/mirror-types.js"
-import { ClientError, ConfigError } from "../../../client/errors.js"
+import { ClientError, ConfigError, withOptionRenamed } from "../../../client/errors.js"
 import { Client } from "../../../client/index.js"
 import { clientOptionsFor } from "../connection/connection.js"
 import { CommandError, UsageError } from "../errors.js"
@@ -34,9 +34,10 @@ export async function withSource<T>(
     client = new Client({ clientId: "ottla-cli", logger: {}, ...(await clientOptionsFor(io, env, { properties })) })
     return await use(client.admin({ timeoutMs: commandTimeoutMs }))
   } catch (error) {
-    if (error instanceof ConfigError) throw new UsageError(error.message.replace(/^bootstrap:/, "--source:"))
+    if (error instanceof ConfigError)
+      throw new UsageError(withOptionRenamed(error, new Map([["bootstrap", "--source"]])))
     if (!(error instanceof ClientError)) throw error
-    const reason = reasonOf(error).replace("--command-config", "--source-config")
+    const reason = reasonOf(error, "--source-config")
     throw new CommandError(`the source ${properties.get("bootstrap.servers")}: ${reason}`)
   } finally {
     await client?.close()

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { createInterface } from "node:readline"
 import { SqlError } from "../../../streams/sql/errors.js"
-import { compactText, type Token, Tokens } from "../../../streams/sql/tokens.js"
+import { compactText, type Token, Tokens, UnclosedError } from "../../../streams/sql/tokens.js"
 import { exitCodes } from "../errors.js"
 import { configDirectory } from "../connection/profiles.js"
 import type { Io } from "../io.js"
@@ -48,7 +48,7 @@ function finished(text: string): string | undefined {
     words = new Tokens(text).all.slice(0, -1)
   } catch (error) {
     if (!(error instanceof SqlError)) throw error
-    const isOpen = /^.*is not closed/.test(error.message) || !text.trimEnd().endsWith(";")
+    const isOpen = error instanceof UnclosedError || !text.trimEnd().endsWith(";")
     return isOpen ? undefined : text.trim().replaceAll("\n", " ")
   }
   const last = words.at(-1)

@@ -1,4 +1,5 @@
 /** Tells the user what mirrors and tiered storage make of a change to a topic. */
+import { knownTexts } from "../../../core/protocol/known-texts.js"
 import { matching, ownedSettings, patternsOf } from "../../../client/admin/mirror-rules.js"
 import type { ClientError, ConfigChange, ConfigEntry } from "../../../client/index.js"
 import { confirm } from "../confirm.js"
@@ -18,7 +19,7 @@ export const confirmTieringOff = (io: Io, topic: string, yes: boolean): Promise<
 
 /** Kafka's text of this refusal does not name the setting. */
 export function sayHowToTier(errors: readonly (ClientError | undefined)[], say: Session["say"]): void {
-  if (errors.some((error) => error?.message.includes("Tiered Storage functionality is disabled")))
+  if (errors.some((error) => error?.message.includes(knownTexts.tieringIsOff)))
     say("start the brokers with remote.log.storage.system.enable=true and a store; see docs/operate/tiered-storage.md")
 }
 

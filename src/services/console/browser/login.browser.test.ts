@@ -85,7 +85,9 @@ test("behind a proxy that replaces the host and adds a prefix, the page names th
   try {
     target = refusing.url
     await c.page.goto(`${origin}/kafka/#/topics`)
-    await c.page.getByText(`add ${origin} to ottla.http.allowed.origins (ottla console: --allowed-origins)`).waitFor()
+    await c.page
+      .getByText(`add ${origin} to ottla.http.allowed.origins (ottla gateway or console: --allowed-origins)`)
+      .waitFor()
     target = allowing.url
     await c.page.reload()
     await logIn(c, undefined, "open")

@@ -1,4 +1,5 @@
 /** Stores one record, and says whether it is stored if that fails. */
+import { withoutLogicalTypeHint } from "../../../core/schema/avro/mismatch.js"
 import { ClientError } from "../../../client/errors.js"
 import { SchemaMismatchError } from "../../../client/schema/errors.js"
 import { badField, Problem } from "../../../core/http/problem.js"
@@ -21,8 +22,7 @@ async function encoded(clients: UserClients, payload: Payload | null, what: stri
     )
   } catch (error) {
     if (!(error instanceof SchemaMismatchError || error instanceof InvalidSchemaError)) throw error
-    // The hint names an option that the console always sets.
-    throw new EncodingError(`${what}: ${error.message.replace(/; a value of the logical type .*/, "")}`)
+    throw new EncodingError(`${what}: ${withoutLogicalTypeHint(error.message)}`)
   }
 }
 

@@ -4,6 +4,7 @@
  * A request is refused, answered at once, or stored with its member and answered later, usually when all members have
  * joined. The rebalance itself is in `rebalance.ts`, the restart of a static member in `static-join.ts`.
  */
+import { clientReason } from "../client-texts.js"
 import { type ErrorCode, Errors } from "../../../../core/protocol/errors.js"
 import type { RequestOf } from "../../../../core/protocol/message.js"
 import type { joinGroup } from "../../../../core/protocol/messages/join-group.js"
@@ -20,7 +21,7 @@ import type { GroupRecord } from "../group-records.js"
 import { ClassicGroup } from "./classic-group.js"
 import { ClassicMember, type JoinResponse, type ParkedJoin, termsOf } from "./classic-member.js"
 import { checkAndNoteMember, newMemberId } from "./identity.js"
-import { clientReason, type Membership, newMemberJoinTimeoutMs } from "./membership.js"
+import { type Membership, newMemberJoinTimeoutMs } from "./membership.js"
 import { memberList, namesOf, type Rebalance } from "./rebalance.js"
 import { newGroupRecord } from "./records.js"
 import { joinResponse, writeError } from "./responses.js"

@@ -4,13 +4,14 @@
  * Each member of the request gets its own error code. One rebalance follows for all of them. Unknown members change
  * nothing.
  */
+import { clientReason } from "../client-texts.js"
 import { type ErrorCode, Errors } from "../../../../core/protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../../../core/protocol/message.js"
 import type { leaveGroup } from "../../../../core/protocol/messages/leave-group.js"
 import { type Groups, nothingToWrite, type Now, type GroupOutcome, type Respond } from "../contract.js"
 import { ClassicGroup } from "./classic-group.js"
 import { checkMember } from "./identity.js"
-import { clientReason, type Membership } from "./membership.js"
+import type { Membership } from "./membership.js"
 import { named, namesOf, type Rebalance } from "./rebalance.js"
 import { writeError } from "./responses.js"
 

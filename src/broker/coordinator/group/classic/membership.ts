@@ -16,9 +16,6 @@ import { syncError } from "./responses.js"
  */
 export const newMemberJoinTimeoutMs = 300_000
 
-/** Maximum length of a client's reason in the timeline. */
-const clientReasonCharactersMax = 255
-
 export class Membership {
   constructor(
     private readonly context: ShardContext,
@@ -103,9 +100,3 @@ export class Membership {
 }
 
 const sessionKey = (group: ClassicGroup, memberId: string): string => `${group.groupId}:session:${memberId}`
-
-export function clientReason(reason: string | null): string {
-  if (reason === null || reason === "") return ""
-  const short = reason.length > clientReasonCharactersMax ? `${reason.slice(0, clientReasonCharactersMax)}...` : reason
-  return ` (reason given: ${short})`
-}

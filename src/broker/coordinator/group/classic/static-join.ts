@@ -4,12 +4,13 @@
  * The member keeps its place under a new member id. If nothing else has changed, no rebalance is needed. The new id is
  * sent only after the log holds it. Otherwise the old and the new member could both own the instance id after a crash.
  */
+import { clientReason } from "../client-texts.js"
 import { Errors, errorName } from "../../../../core/protocol/errors.js"
 import type { GroupOutcome, ShardContext } from "../contract.js"
 import type { ClassicGroup } from "./classic-group.js"
 import { ClassicMember, termsOf } from "./classic-member.js"
 import type { Joining } from "./join.js"
-import { clientReason, type Membership } from "./membership.js"
+import type { Membership } from "./membership.js"
 import { memberList, namesOf, type Rebalance } from "./rebalance.js"
 import { groupRecord } from "./records.js"
 import { writeError } from "./responses.js"

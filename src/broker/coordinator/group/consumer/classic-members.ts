@@ -6,6 +6,7 @@
  * Heartbeat tells it when to join again.
  * Source: KIP-848; Kafka's GroupMetadataManager for the errors.
  */
+import { clientReason } from "../client-texts.js"
 import { type ErrorCode, Errors } from "../../../../core/protocol/errors.js"
 import type { ClassicProtocol, HeartbeatRequest, HeartbeatResponse } from "../classic/classic-protocol.js"
 import { type JoinResponse, keptProtocols, type SyncResponse } from "../classic/classic-member.js"
@@ -244,10 +245,7 @@ export class ClassicMembers {
           type: "member-left",
           memberId: member.memberId,
           ...(groupInstanceId !== null && { instanceId: groupInstanceId }),
-          reason:
-            reason === null || reason === ""
-              ? "the member left the group"
-              : `the member left the group: ${reason.slice(0, 255)}`,
+          reason: `the member left the group${clientReason(reason)}`,
         },
         now,
       )

@@ -5,6 +5,7 @@
  * A change of members or metadata raises the group epoch, and a new epoch leads to a new target assignment. Every
  * function that raises the epoch also makes sure that the target is computed. Manages all timers of these groups.
  */
+import { matchesChanged } from "../client-texts.js"
 import { parseMark } from "../../../../core/protocol/member-mark.js"
 import { type ErrorCode, Errors } from "../../../../core/protocol/errors.js"
 import type { ClientInfo, GroupEvent, Groups, Now, GroupOutcome, ShardContext } from "../contract.js"
@@ -358,7 +359,7 @@ export class GroupChanges {
       if (before !== undefined && before.size === topics.size && [...topics].every((topic) => before.has(topic)))
         continue
       draft.setResolved(regex, { topics, version: resolution.version, timestampMs: now.wallMs })
-      reason = `the topics that match the expression ${regex} have changed`
+      reason = matchesChanged(regex)
     }
     // While the resolution was running, members may have subscribed to other expressions, and topics may have been
     // created.

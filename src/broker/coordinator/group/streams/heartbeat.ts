@@ -4,6 +4,7 @@
  * A heartbeat that changes nothing writes no records, and its cost does not depend on the size of the group.
  * Source: KIP-1071; Kafka's GroupMetadataManager for the errors.
  */
+import { knownTexts } from "../../../../core/protocol/known-texts.js"
 import { Errors } from "../../../../core/protocol/errors.js"
 import { ClassicGroup } from "../classic/classic-group.js"
 import { groupTombstone } from "../classic/records.js"
@@ -94,7 +95,7 @@ export class Heartbeats {
       return refused(Errors.UNKNOWN_MEMBER_ID, `Group ${groupId} has no topology. The member must rejoin.`)
     if (group.topology === undefined) records.push(record.topology(groupId, topology.value))
     else if (request.topology && request.topology.epoch >= topology.epoch && !topology.equals(request.topology))
-      return refused(Errors.INVALID_REQUEST, "Topology updates are not supported yet.")
+      return refused(Errors.INVALID_REQUEST, `${knownTexts.topologyHasChanged} yet.`)
     const configuration = this.targets.configure(topology)
     const { topics } = configuration
     if (topics.status === "invalid") return refused(Errors.STREAMS_INVALID_TOPOLOGY, topics.detail)
