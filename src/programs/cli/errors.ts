@@ -31,3 +31,8 @@ export class NotFoundError extends CommandError {
     super(message, exitCodes.notFound)
   }
 }
+
+/** A wrong client property, or a wrong option of one of Kafka's tools. The exit code is 1, as in those tools. */
+export class OptionError extends CommandError {
+  override name = "OptionError"
+}

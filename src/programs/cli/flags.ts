@@ -3,11 +3,9 @@
  *
  * `--help` loads this file, so it must stay small.
  */
+import { defaultBootstrap, defaultRegistry } from "./default-addresses.js"
 import type { Context } from "./define-command.js"
 import { outputForms } from "./forms.js"
-
-export const defaultBootstrap = "127.0.0.1:9092"
-export const defaultRegistry = "http://127.0.0.1:8082"
 
 /** For commands that connect to a cluster. `connection/connection.ts` evaluates them. */
 export const connection = {

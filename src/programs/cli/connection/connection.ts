@@ -1,10 +1,10 @@
 /** Decides from flags, environment variables and profiles which cluster a command connects to, and how. */
+import { defaultBootstrap } from "../default-addresses.js"
 import type { ClientOptions } from "../../../client/options.js"
 import { connectionSecurity } from "../../../client/security-options.js"
 import type { Env } from "../../../core/env/env.js"
 import type { ConnectionSecurity } from "../../../core/security/connection-security.js"
 import { UsageError } from "../errors.js"
-import { defaultBootstrap } from "../flags.js"
 import type { Io } from "../io.js"
 import { type ClientProperties, clientOptionsOf, propertiesFile, withProvided } from "../kafka/client-properties.js"
 import { defaultProfile, readProfile } from "./profiles.js"

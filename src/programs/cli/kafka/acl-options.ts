@@ -1,8 +1,9 @@
 /** Converts the options of `kafka-acls.sh` to resources and their entries. Errors are OptionError with Kafka's text. */
+import { OptionError } from "../errors.js"
 import type { Acl, AclFilter } from "../../../client/index.js"
 import { clusterResource, type OperationName, type ResourceTypeName } from "../../../core/security/acl.js"
 import { operationNamed, operationsOf, roles } from "../../../core/security/acl-rules.js"
-import { OptionError, type Options } from "./options.js"
+import type { Options } from "./options.js"
 
 export type Resource = Pick<Acl, "resourceType" | "resourceName"> & Pick<AclFilter, "patternType">
 export type Entry = Pick<Acl, "principal" | "host" | "operation" | "permission">

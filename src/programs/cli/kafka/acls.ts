@@ -2,7 +2,7 @@
 import { createInterface } from "node:readline/promises"
 import { type Acl, type Admin, ClientError } from "../../../client/index.js"
 import { findAcls } from "../acl/acls.js"
-import { exitCodes } from "../errors.js"
+import { exitCodes, OptionError } from "../errors.js"
 import type { Io } from "../io.js"
 import { visible } from "../text.js"
 import {
@@ -14,7 +14,7 @@ import {
   type Resource,
   resourcesOf,
 } from "./acl-options.js"
-import { OptionError, type Options, readOptions } from "./options.js"
+import { type Options, readOptions } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 
 const spec = {

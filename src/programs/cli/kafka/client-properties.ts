@@ -1,8 +1,6 @@
 /**
- * Reads Kafka's client properties from the options of a tool, and converts them to options of Ottla's client.
- *
- * The options are `--command-config file`, `--command-property name=value` and their older names. A single property
- * overrides the same one in a file. An unknown property causes only a warning.
+ * Reads files with Kafka's client properties, and converts the properties to options of Ottla's client. An unknown
+ * property causes only a warning.
  */
 import { ownValue } from "../../../core/base/own-value.js"
 import { decodeText } from "../../../core/base/text-encoding.js"
@@ -16,10 +14,9 @@ import type {
 import { compressionOption, excludesWaiting } from "../../../client/options.js"
 import { parseProperties, propertiesText } from "../../../core/config/properties.js"
 import { providedSettings } from "../../server/config-providers.js"
-import { CommandError } from "../errors.js"
+import { CommandError, OptionError } from "../errors.js"
 import type { Io } from "../io.js"
 import { readLimited } from "../limited-input.js"
-import { OptionError, type Options, propertiesOf } from "./options.js"
 
 export type ClientProperties = ReadonlyMap<string, string>
 
@@ -49,20 +46,6 @@ export function readText(path: string, decode: (bytes: Buffer) => string = decod
   } catch (error) {
     throw new CommandError(`${path} cannot be read: ${(error as Error).message}`)
   }
-}
-
-/**
- * Returns the client properties that the tool's options contain. `files` and `properties`: the tool's other names for
- * `--command-config` and `--command-property`; later names override earlier ones, and the standard names override all
- * of them. Single properties override files. Errors: CommandError.
- */
-export function clientProperties(
-  io: Io,
-  options: Options,
-  { files = [], properties = [] }: { readonly files?: readonly string[]; readonly properties?: readonly string[] } = {},
-): Map<string, string> {
-  const given = [...files, "command-config"].flatMap((name) => [...propertiesFile(options.value(name))])
-  return withProvided(io, new Map([...given, ...propertiesOf(options, ...properties, "command-property")]))
 }
 
 type Read<T> = (name: string, text: string) => T

@@ -1,10 +1,10 @@
 /** `kafka-cluster.sh`: prints the cluster id and the endpoints of brokers, and unregisters brokers. */
+import { clientProperties } from "./tool-properties.js"
 import { ownValue } from "../../../core/base/own-value.js"
-import { exitCodes } from "../errors.js"
+import { exitCodes, OptionError } from "../errors.js"
 import type { Io } from "../io.js"
-import { clientProperties } from "./client-properties.js"
 import { columnLines } from "./group-tables.js"
-import { numberOf, OptionError, type Options, readOptions } from "./options.js"
+import { numberOf, type Options, readOptions } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 import type { Session } from "../session.js"
 

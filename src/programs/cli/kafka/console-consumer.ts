@@ -6,10 +6,11 @@
  */
 import { once } from "node:events"
 import { setTimeout } from "node:timers/promises"
+import { clientProperties } from "./tool-properties.js"
 import type { Consumer } from "../../../client/consumer/consumer.js"
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import type { ConsumerConfig, GroupConsumerConfig } from "../../../client/options.js"
-import { CommandError, exitCodes } from "../errors.js"
+import { CommandError, exitCodes, OptionError } from "../errors.js"
 import { locate } from "../../../client/admin/positions.js"
 import type { Io } from "../io.js"
 import { parsePosition } from "../position.js"
@@ -17,13 +18,12 @@ import type { Session } from "../session.js"
 import {
   type ClientProperties,
   clientOptionsOf,
-  clientProperties,
   consumerConfigOf,
   createsTopics,
   groupConfigOf,
   propertiesFile,
 } from "./client-properties.js"
-import { matcher, numberOf, OptionError, type Options, propertiesOf, readOptions, required } from "./options.js"
+import { matcher, numberOf, type Options, propertiesOf, readOptions, required } from "./options.js"
 import { defaultFormatter, recordFormatter } from "./record-formatter.js"
 import { withCluster } from "./tool.js"
 import { whenAskedToStop } from "../run-until-stopped.js"

@@ -1,13 +1,14 @@
 /** `kafka-console-share-consumer.sh`: receives records as a member of a share group, prints and acknowledges them. */
 import { once } from "node:events"
+import { clientProperties } from "./tool-properties.js"
 import type { Delivery } from "../../../client/index.js"
-import { CommandError, exitCodes } from "../errors.js"
+import { CommandError, exitCodes, OptionError } from "../errors.js"
 import type { Io } from "../io.js"
 import { whenAskedToStop } from "../run-until-stopped.js"
 import type { Session } from "../session.js"
-import { clientProperties, createsTopics } from "./client-properties.js"
+import { createsTopics } from "./client-properties.js"
 import { formatterOf, formatterOptions, timeoutText, withGroupId } from "./console-consumer.js"
-import { numberOf, OptionError, readOptions } from "./options.js"
+import { numberOf, readOptions } from "./options.js"
 import { withCluster } from "./tool.js"
 
 const spec = {

@@ -5,7 +5,7 @@
  */
 import type { Admin, ListedGroup } from "../../../client/index.js"
 import { compileRegex } from "../../../core/base/re2.js"
-import { exitCodes } from "../errors.js"
+import { exitCodes, OptionError } from "../errors.js"
 import { type LagRow, lagRows } from "../group/lag.js"
 import type { Io } from "../io.js"
 import type { Session } from "../session.js"
@@ -19,7 +19,7 @@ import {
   memberLines,
   stateLines,
 } from "./group-tables.js"
-import { OptionError, type Options, readOptions, required } from "./options.js"
+import { type Options, readOptions, required } from "./options.js"
 import { resetOffsets } from "./reset-offsets.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 

@@ -1,9 +1,10 @@
 /** `kafka-consumer-perf-test.sh`: measures how fast records are read. */
-import { CommandError } from "../errors.js"
+import { clientProperties } from "./tool-properties.js"
+import { CommandError, OptionError } from "../errors.js"
 import type { Io } from "../io.js"
 import type { Session } from "../session.js"
-import { clientProperties, consumerConfigOf, groupConfigOf, createsTopics } from "./client-properties.js"
-import { matcher, numberOf, OptionError, readOptions } from "./options.js"
+import { consumerConfigOf, groupConfigOf, createsTopics } from "./client-properties.js"
+import { matcher, numberOf, readOptions } from "./options.js"
 import { print, withCluster } from "./tool.js"
 
 const spec = {

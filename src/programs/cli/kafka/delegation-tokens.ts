@@ -1,10 +1,10 @@
 /** `kafka-delegation-tokens.sh`: creates, renews, expires and describes tokens. Like Kafka's, it prints their HMACs. */
 import { type Admin, ClientError, type DelegationToken } from "../../../client/index.js"
-import { exitCodes } from "../errors.js"
+import { exitCodes, OptionError } from "../errors.js"
 import type { Io } from "../io.js"
 import { visible } from "../text.js"
 import { principalsOf } from "./acl-options.js"
-import { numberOf, OptionError, type Options, readOptions, required } from "./options.js"
+import { numberOf, type Options, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 
 const spec = {

@@ -1,10 +1,10 @@
 /** `kafka-features.sh`: shows and changes the levels of features. */
 import type { Admin } from "../../../client/index.js"
-import { exitCodes } from "../errors.js"
+import { exitCodes, OptionError } from "../errors.js"
 import type { Io } from "../io.js"
 import type { Session } from "../session.js"
 import { askVersions } from "./ask-versions.js"
-import { OptionError, type Options, readOptions } from "./options.js"
+import { type Options, readOptions } from "./options.js"
 import {
   type FeatureLevel,
   latestRelease,

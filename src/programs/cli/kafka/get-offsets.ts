@@ -2,8 +2,8 @@
 import type { Io } from "../io.js"
 import { parsePartitions } from "../units.js"
 import type { OffsetAt } from "../../../client/index.js"
-import { exitCodes } from "../errors.js"
-import { matcher, OptionError, type Options, readOptions } from "./options.js"
+import { exitCodes, OptionError } from "../errors.js"
+import { matcher, type Options, readOptions } from "./options.js"
 import { print, withCluster } from "./tool.js"
 
 const spec = {

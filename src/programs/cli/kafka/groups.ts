@@ -1,8 +1,9 @@
 /** `kafka-groups.sh`: lists groups of all types. */
+import { OptionError } from "../errors.js"
 import type { ListedGroup } from "../../../client/index.js"
 import type { Io } from "../io.js"
 import { capitalized, row } from "./group-tables.js"
-import { OptionError, readOptions } from "./options.js"
+import { readOptions } from "./options.js"
 import { print, withCluster } from "./tool.js"
 
 const spec = {

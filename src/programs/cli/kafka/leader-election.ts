@@ -1,10 +1,11 @@
 /** `kafka-leader-election.sh`: elects leaders of partitions. */
+import { clientProperties } from "./tool-properties.js"
 import type { TopicPartition } from "../../../client/index.js"
-import { exitCodes } from "../errors.js"
+import { exitCodes, OptionError } from "../errors.js"
 import type { Io } from "../io.js"
-import { clientProperties, readText } from "./client-properties.js"
+import { readText } from "./client-properties.js"
 import { readPartitions } from "./json-files.js"
-import { numberOf, OptionError, type Options, readOptions, required } from "./options.js"
+import { numberOf, type Options, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 
 const spec = {

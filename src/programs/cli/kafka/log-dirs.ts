@@ -1,8 +1,9 @@
 /** `kafka-log-dirs.sh`: prints the log directories of brokers as JSON. */
+import { OptionError } from "../errors.js"
 import type { Admin, LogDirectory } from "../../../client/index.js"
 import type { Io } from "../io.js"
 import { jsonText } from "../output.js"
-import { OptionError, type Options, readOptions } from "./options.js"
+import { type Options, readOptions } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 
 const spec = { describe: "flag", "topic-list": "value", "broker-list": "value" } as const

@@ -4,11 +4,11 @@ import { BrokerError, type QuorumMember } from "../../../client/index.js"
 import { formatProperties } from "../../../core/config/properties.js"
 import { loadServerConfig } from "../../../core/config/server-config.js"
 import { isSupported } from "../../../core/config/config-tables.js"
-import { CommandError, exitCodes } from "../errors.js"
+import { CommandError, exitCodes, OptionError } from "../errors.js"
 import type { Io } from "../io.js"
 import type { Session } from "../session.js"
 import { propertiesFile, withProvided } from "./client-properties.js"
-import { numberOf, OptionError, type Options, readOptions, required } from "./options.js"
+import { numberOf, type Options, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 
 const spec = {

@@ -5,7 +5,7 @@
  */
 import { ownValue } from "../../../core/base/own-value.js"
 import { closestName } from "../../../core/base/closest-name.js"
-import { CommandError, exitCodes } from "../errors.js"
+import { CommandError, exitCodes, OptionError } from "../errors.js"
 import { version } from "../version.js"
 
 /**
@@ -31,11 +31,6 @@ export interface Options {
   readonly order: readonly string[]
   /** Arguments that belong to no option. */
   readonly operands: readonly string[]
-}
-
-/** A wrong option. The exit code is 1, as in Kafka's tools. */
-export class OptionError extends CommandError {
-  override name = "OptionError"
 }
 
 /** Ends the tool after --help. This is not an error: the message is the help, and the exit code is 0. */

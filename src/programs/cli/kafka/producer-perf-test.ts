@@ -4,6 +4,8 @@
  * Test harnesses parse the printed lines, so their format must not change.
  */
 import { randomUUID } from "node:crypto"
+import { OptionError } from "../errors.js"
+import { clientProperties } from "./tool-properties.js"
 import type { TransactionalProducerConfig } from "../../../client/index.js"
 import type { Io } from "../io.js"
 import { PacedSender } from "../records/paced-sender.js"
@@ -11,13 +13,12 @@ import { TimedTransactions } from "../records/timed-transactions.js"
 import type { Session } from "../session.js"
 import {
   type ClientProperties,
-  clientProperties,
   producerConfigOf,
   readText,
   transactionConfigOf,
   createsTopics,
 } from "./client-properties.js"
-import { numberOf, OptionError, type Options, readOptions, required } from "./options.js"
+import { numberOf, type Options, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 
 const spec = {

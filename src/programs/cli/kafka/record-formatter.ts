@@ -6,9 +6,8 @@
 import { doubleText } from "../../../core/base/java-double.js"
 import { ownValue } from "../../../core/base/own-value.js"
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
-import { CommandError } from "../errors.js"
+import { CommandError, OptionError } from "../errors.js"
 import type { Io } from "../io.js"
-import { OptionError } from "./options.js"
 
 export const defaultFormatter = "org.apache.kafka.tools.consumer.DefaultMessageFormatter"
 

@@ -6,13 +6,13 @@
 import { dateTimeMs } from "../../../core/base/times.js"
 import { isoDurationMs } from "../../../core/base/units.js"
 import type { Admin, TopicPartition } from "../../../client/index.js"
-import { exitCodes } from "../errors.js"
+import { exitCodes, OptionError } from "../errors.js"
 import { locate, offsetOf, type Position } from "../../../client/admin/positions.js"
 import type { Session } from "../session.js"
 import { readText } from "./client-properties.js"
 import { allGroups, topicPartitions } from "./group-selection.js"
 import { type ResetRow, resetLines } from "./group-tables.js"
-import { OptionError, type Options, required } from "./options.js"
+import { type Options, required } from "./options.js"
 import { print } from "./tool.js"
 
 const ways = [

@@ -1,8 +1,8 @@
 /** `kafka-server-start.sh`: starts a server in the same way as `ottla server start`. */
 import { spawn } from "node:child_process"
-import { exitCodes } from "../errors.js"
+import { exitCodes, OptionError } from "../errors.js"
 import { startServer } from "../../server/server-start.js"
-import { OptionError, VersionAsked } from "./options.js"
+import { VersionAsked } from "./options.js"
 
 const usage = "USAGE: kafka-server-start.sh [-daemon] server.properties [--override property=value]* [--insecure]"
 

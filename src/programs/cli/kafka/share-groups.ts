@@ -5,12 +5,12 @@
  */
 import { locate } from "../../../client/admin/positions.js"
 import type { Admin, BrokerDescription, GroupDescription, ShareOffset } from "../../../client/index.js"
-import { CommandError, exitCodes } from "../errors.js"
+import { CommandError, exitCodes, OptionError } from "../errors.js"
 import type { Io } from "../io.js"
 import type { Session } from "../session.js"
 import { topicPartitions } from "./group-selection.js"
 import { assignmentText, resetLines, row, width } from "./group-tables.js"
-import { OptionError, type Options, readOptions, required } from "./options.js"
+import { type Options, readOptions, required } from "./options.js"
 import { positionOf } from "./reset-offsets.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 

@@ -23,10 +23,10 @@ import {
   lockDirectory,
   promisedDirectoryId,
 } from "../../../broker/storage/directory-identity.js"
-import { CommandError, exitCodes, UsageError } from "../errors.js"
+import { CommandError, exitCodes, UsageError, OptionError } from "../errors.js"
 import type { Io } from "../io.js"
 import { firstUsersOf, writeFirstUsers } from "./first-users.js"
-import { OptionError, type Options, readOptions, required } from "./options.js"
+import { type Options, readOptions, required } from "./options.js"
 import { latestRelease, levelsOf, mappingLines } from "./release-versions.js"
 import { logOptions } from "../session.js"
 import { print } from "./tool.js"

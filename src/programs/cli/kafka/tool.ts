@@ -3,15 +3,16 @@
  *
  * The exit code is 1 in the same cases as in Kafka's tools.
  */
+import { clientProperties } from "./tool-properties.js"
 import { ownValue } from "../../../core/base/own-value.js"
 import { closestName } from "../../../core/base/closest-name.js"
 import { AuthenticationError, BrokerError } from "../../../client/errors.js"
 import { errorByCode } from "../../../core/protocol/errors.js"
-import { CommandError, exitCodes } from "../errors.js"
+import { CommandError, exitCodes, OptionError } from "../errors.js"
 import type { Io } from "../io.js"
-import { type ClientProperties, clientProperties, unusedText } from "./client-properties.js"
+import { type ClientProperties, unusedText } from "./client-properties.js"
 import { runSession, say, type Session } from "../session.js"
-import { HelpAsked, OptionError, type Options, VersionAsked } from "./options.js"
+import { HelpAsked, type Options, VersionAsked } from "./options.js"
 
 type Tool = (args: readonly string[], io: Io) => Promise<number>
 

@@ -1,10 +1,10 @@
 /** `kafka-topics.sh`: lists, describes, creates, changes and deletes topics. */
 import { BrokerError, type NewTopic, type PartitionDescription, type TopicDescription } from "../../../client/index.js"
 import { Errors } from "../../../core/protocol/errors.js"
-import { exitCodes } from "../errors.js"
+import { exitCodes, OptionError } from "../errors.js"
 import type { Io } from "../io.js"
 import type { Session } from "../session.js"
-import { matcher, numberOf, OptionError, type Options, propertiesOf, readOptions, required } from "./options.js"
+import { matcher, numberOf, type Options, propertiesOf, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 
 const actions = ["list", "describe", "create", "alter", "delete"] as const

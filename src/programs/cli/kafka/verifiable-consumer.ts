@@ -4,11 +4,13 @@
  *
  * Test harnesses parse these lines, so their format must not change.
  */
+import { OptionError } from "../errors.js"
+import { clientProperties } from "./tool-properties.js"
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import type { Io } from "../io.js"
 import type { Session } from "../session.js"
-import { clientProperties, consumerConfigOf, groupConfigOf, createsTopics } from "./client-properties.js"
-import { numberOf, OptionError, readOptions, required } from "./options.js"
+import { consumerConfigOf, groupConfigOf, createsTopics } from "./client-properties.js"
+import { numberOf, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 import { stopSignals } from "../run-until-stopped.js"
 

@@ -3,11 +3,12 @@
  *
  * Test harnesses parse these lines, so their format must not change.
  */
+import { clientProperties } from "./tool-properties.js"
 import { BrokerError } from "../../../client/index.js"
 import type { Io } from "../io.js"
 import { PacedSender } from "../records/paced-sender.js"
 import type { Session } from "../session.js"
-import { clientProperties, producerConfigOf, createsTopics } from "./client-properties.js"
+import { producerConfigOf, createsTopics } from "./client-properties.js"
 import { numberOf, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 import { stopSignals } from "../run-until-stopped.js"

@@ -1,5 +1,6 @@
 /** Converts records between JSON and their schemas, for `ottla produce --schema` and `ottla consume --schema`. */
 import { isUtf8 } from "node:buffer"
+import { defaultRegistry } from "../default-addresses.js"
 import type { ConsumerRecord, ProducerRecord } from "../../../client/index.js"
 import type { Bytes } from "../../../client/producer/producer-batch.js"
 import { SchemaMismatchError } from "../../../client/schema/errors.js"
@@ -7,7 +8,6 @@ import type { SchemaReader } from "../../../client/schema/reader.js"
 import { Serde } from "../../../client/schema/serde.js"
 import type { SchemaWriter } from "../../../client/schema/writer.js"
 import { CommandError } from "../errors.js"
-import { defaultRegistry } from "../flags.js"
 import type { Session, SessionFlags } from "../session.js"
 import { chosenRegistry, parsing, type RegistryFlags, registryFor } from "./registry.js"
 

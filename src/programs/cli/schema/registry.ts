@@ -1,4 +1,5 @@
 /** Decides from flags, environment variables and profiles which schema registry a command uses, and its login. */
+import { defaultRegistry } from "../default-addresses.js"
 import { SchemaRegistryError } from "../../../client/schema/errors.js"
 import { RegistryClient } from "../../../client/schema/registry-client.js"
 import {
@@ -12,7 +13,6 @@ import { InvalidSchemaError } from "../../../core/schema/format.js"
 import { type ConnectionFlags, chosenProperties } from "../connection/connection.js"
 import { httpLoginOf, securityOptionsOf } from "../connection/security-properties.js"
 import { CommandError, UsageError } from "../errors.js"
-import { defaultRegistry } from "../flags.js"
 import type { Io } from "../io.js"
 import type { ClientProperties } from "../kafka/client-properties.js"
 import { commandEnv, runToExitCode } from "../session.js"
