@@ -74,7 +74,7 @@ test("a file imports only its own folder, lower rows of its area, and the areas 
 })
 
 /** These use the real environment: the commands, the servers, and the HTTP API on sockets of Node.js. */
-const realFolders = ["core/env/node/", "core/http/sockets/", "programs/cli/", "programs/server/"]
+const realFolders = ["core/env/node/", "core/http/sockets/", "programs/cli/", "programs/command/", "programs/server/"]
 
 /** These files connect the published packages with the real environment. */
 const composingFiles = [

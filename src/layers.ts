@@ -3,8 +3,8 @@
  *
  * A folder may import itself, the folders in the rows below its own, and the areas that its area uses. Folders of one
  * row do not import each other. `layers.test.ts` checks this. It also checks that only `env/node/`, `cli/`, `server/`,
- * `http/sockets/`, the console's web app and a few listed files use the real clock, timers, random numbers, files and
- * sockets.
+ * `command/`, `http/sockets/`, the console's web app and a few listed files use the real clock, timers, random numbers,
+ * files and sockets.
  */
 export interface Area {
   readonly uses: readonly string[]
@@ -15,7 +15,7 @@ export interface Area {
 export const areas: Readonly<Record<string, Area>> = {
   programs: {
     uses: ["services", "streams", "client", "broker", "core"],
-    rows: [["cli", "testing"], ["server"], ["node"]],
+    rows: [["cli", "testing"], ["server"], ["command", "node"]],
   },
   services: {
     uses: ["streams", "client", "core"],
@@ -53,9 +53,4 @@ export const areas: Readonly<Record<string, Area>> = {
 /** Imports against this order. Each pattern matches the start of a path below `src/`. */
 export const importExceptions: readonly { readonly from: RegExp; readonly to: RegExp; readonly reason: string }[] = [
   { from: /^services\/mirror\/exact\//, to: /^broker\//, reason: "the link of an exact mirror runs in a broker" },
-  {
-    from: /^programs\/server\//,
-    to: /^programs\/cli\/((broken-pipe|errors|io|run-until-stopped|session|text|version)\.|connection\/|kafka\/client-properties|schema\/registry)/,
-    reason: "a service is started by a command, and reads its options and reports its errors as commands do",
-  },
 ]

@@ -20,7 +20,7 @@ import {
   decodePartitionMetadata,
   logStartOffsetFile,
   partitionMetadataFile,
-} from "../src/broker/storage/checkpoint-files.js"
+} from "../src/broker/storage/files/checkpoint-files.js"
 import type { SimulatedDisk } from "../src/core/sim/disk.js"
 import { Inode } from "../src/core/sim/inode.js"
 import { Folder } from "../src/core/sim/names.js"

@@ -27,7 +27,7 @@ test("a word can be a path, and the value of an option of Node is not a word", (
 })
 
 test("the bundles are built for a slow file only if it uses them", () => {
-  assert.equal(needsBundles(["src/broker/storage/open-log.slow.test.ts"], builtFile), false)
+  assert.equal(needsBundles(["src/broker/storage/recovery/open-log.slow.test.ts"], builtFile), false)
   assert.equal(needsBundles(["src/programs/server/log-level.slow.test.ts"], builtFile), true)
 })
 

@@ -8,7 +8,7 @@
 import { existsSync, mkdirSync, rmSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { parseArgs } from "node:util"
-import { table } from "../../src/programs/cli/text.js"
+import { table } from "../../src/programs/command/text.js"
 import { ottlaCluster } from "../clusters.js"
 import type { Context } from "../context.js"
 import { dataDirectory } from "../data-directory.js"

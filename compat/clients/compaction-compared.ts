@@ -21,7 +21,7 @@ import {
 } from "../../src/core/protocol/batch-header.js"
 import { batchesIn, buildBatch, type RecordInput, recordsOf } from "../../src/core/protocol/record-batch.js"
 import { oldEntries } from "../../src/core/protocol/testdata/old-formats.js"
-import { cleanerOffsetFile, decodeOffsetCheckpoint } from "../../src/broker/storage/checkpoint-files.js"
+import { cleanerOffsetFile, decodeOffsetCheckpoint } from "../../src/broker/storage/files/checkpoint-files.js"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import { eventually } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"

@@ -5,7 +5,7 @@ import { join } from "node:path"
 import { test } from "node:test"
 import { setBatchBaseOffset } from "../../src/core/protocol/batch-header.js"
 import { buildBatch } from "../../src/core/protocol/record-batch.js"
-import { encodeOffsetCheckpoint } from "../../src/broker/storage/checkpoint-files.js"
+import { encodeOffsetCheckpoint } from "../../src/broker/storage/files/checkpoint-files.js"
 import { compareReplicas } from "./replicas.js"
 
 /** Returns a batch of two records at `offset`. */

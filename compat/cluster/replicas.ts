@@ -7,7 +7,7 @@ import { readdirSync, readFileSync, statSync } from "node:fs"
 import { join } from "node:path"
 import { batchBaseOffset, batchLastOffset } from "../../src/core/protocol/batch-header.js"
 import { batchesIn } from "../../src/core/protocol/record-batch.js"
-import { decodeOffsetCheckpoint } from "../../src/broker/storage/checkpoint-files.js"
+import { decodeOffsetCheckpoint } from "../../src/broker/storage/files/checkpoint-files.js"
 
 export interface Comparison {
   readonly partitions: number

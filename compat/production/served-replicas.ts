@@ -5,7 +5,7 @@
  * each key, or without compaction in each record. Writers may go on meanwhile.
  */
 import { readState, topicSettings } from "../../src/client/admin/placement/read-state.js"
-import type { BrokerConnection } from "../../src/client/broker-connection.js"
+import type { BrokerConnection } from "../../src/client/connections/broker-connection.js"
 import type { Admin } from "../../src/client/index.js"
 import { crc32c } from "../../src/core/base/crc32c.js"
 import type { Uuid } from "../../src/core/base/ids.js"

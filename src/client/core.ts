@@ -10,7 +10,7 @@ import type { ConnectionSecurity } from "../core/security/connection-security.js
 import { Admin } from "./admin/admin.js"
 import { isInAwaitedCall, isInRunHandler } from "./awaited-calls.js"
 import { inBackground } from "./background.js"
-import { Cluster, type ClusterOptions } from "./cluster.js"
+import { Cluster, type ClusterOptions } from "./cluster/cluster.js"
 import { ClosedError, ConfigError } from "./errors.js"
 import { Consumer, type ConsumerOptions } from "./consumer/consumer.js"
 import { groupConsumerOptions } from "./consumer/group/group-options.js"
@@ -33,9 +33,9 @@ import {
   type TransactionalProducerConfig,
   untilOption,
   isUntraced,
-} from "./options.js"
-import { checkedOptions } from "./option-names.js"
-import { type Observer, unobserved } from "./observer.js"
+} from "./options/options.js"
+import { checkedOptions } from "./options/option-names.js"
+import { type Observer, unobserved } from "./tracing/observer.js"
 import { Producer, type ProducerOptions } from "./producer/producer.js"
 import { TransactionalProducer } from "./producer/transactional-producer.js"
 import { DeadLetters, type DeadLetterOptions } from "./queue/dead-letters.js"
@@ -43,8 +43,8 @@ import { linesTo } from "./logger.js"
 import { type FetchWaits, fetchWaits } from "./queue/fetch-plan.js"
 import { type QueueConfig, queueOptions } from "./queue/options.js"
 import { Queue } from "./queue/queue.js"
-import { type ReadTopic, type RecordOf, topicsOption } from "./read-topics.js"
-import { connectionSecurity } from "./security-options.js"
+import { type ReadTopic, type RecordOf, topicsOption } from "./options/read-topics.js"
+import { connectionSecurity } from "./options/security-options.js"
 import { Tracing } from "./tracing/tracing.js"
 
 /** Pauses and timeouts of 0 are accepted, but must not lead to a busy loop. */

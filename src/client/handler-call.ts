@@ -1,6 +1,6 @@
 /** Gives a wrapper of a handler, such as `once` of `ottla/postgres`, what the run knows about one call. */
 import { zeroUuid } from "../core/base/ids.js"
-import type { Cluster } from "./cluster.js"
+import type { Cluster } from "./cluster/cluster.js"
 import type { ConsumerRecord } from "./consumer/record.js"
 
 /** The key of the `HandlerCall` in the context of a handler. */

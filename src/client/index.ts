@@ -8,10 +8,10 @@ import type { Env, LogLevel } from "../core/env/env.js"
 import { createNodeEnv } from "../core/env/node/index.js"
 import type { AvroInput, AvroValue } from "../core/schema/avro/infer.js"
 import type { JsonSchemaValue } from "../core/schema/json/infer.js"
-import type { Codec } from "./codecs.js"
+import type { Codec } from "./typed/codecs.js"
 import { ClientCore } from "./core.js"
-import { channels } from "./channels.js"
-import type { ClientOptions } from "./options.js"
+import { channels } from "./tracing/channels.js"
+import type { ClientOptions } from "./options/options.js"
 import { registryOptionsOf, schemaCodec } from "./schema/codec.js"
 import type { SchemaOptions } from "./schema/options.js"
 import { RegistryClient } from "./schema/registry-client.js"
@@ -90,7 +90,7 @@ export type * from "./admin/topics.js"
 export type * from "./admin/transactions.js"
 export type * from "./admin/users.js"
 export type { Abortable } from "./abort.js"
-export { bytes, type Codec, type CodecContext, json, string, type TopicCodec } from "./codecs.js"
+export { bytes, type Codec, type CodecContext, json, string, type TopicCodec } from "./typed/codecs.js"
 export type { Consumer } from "./consumer/consumer.js"
 export type { Until } from "./consumer/fetcher.js"
 export type { OffsetAndMetadata } from "./consumer/group/commits.js"
@@ -118,8 +118,8 @@ export {
   UnreadableError,
   withSecurityAdvice,
 } from "./errors.js"
-export type { Duration } from "./duration.js"
-export type { BatchEvent, RequestEvent, SendEvent } from "./observer.js"
+export type { Duration } from "./options/duration.js"
+export type { BatchEvent, RequestEvent, SendEvent } from "./tracing/observer.js"
 export type {
   AdminConfig,
   ClientLogger,
@@ -129,7 +129,7 @@ export type {
   GroupConsumerConfig,
   ProducerConfig,
   TransactionalProducerConfig,
-} from "./options.js"
+} from "./options/options.js"
 export type { Settled } from "./producer/deliveries.js"
 export type { Header, Headers, HeaderValue } from "./producer/producer-batch.js"
 export type { Producer, ProducerRecord, RecordMetadata } from "./producer/producer.js"
@@ -160,7 +160,14 @@ export type {
   SchemaText,
   SchemaVersion,
 } from "./schema/registry-client.js"
-export type { SecurityOptions, TlsOptions } from "./security-options.js"
-export type { StandardSchema } from "./standard-schema.js"
+export type { SecurityOptions, TlsOptions } from "./options/security-options.js"
+export type { StandardSchema } from "./typed/standard-schema.js"
 export { readiness, type Status, type StuckRecord } from "./status.js"
-export { CodecError, Topic, topic, type TopicCodecs, type TypedProducerRecord, type TypedRecord } from "./topic.js"
+export {
+  CodecError,
+  Topic,
+  topic,
+  type TopicCodecs,
+  type TypedProducerRecord,
+  type TypedRecord,
+} from "./typed/topic.js"

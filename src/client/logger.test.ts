@@ -6,7 +6,7 @@ import { pino } from "pino"
 import winston from "winston"
 import { inBrokerWorld } from "../programs/node/fixtures/broker-world.js"
 import { ClientCore } from "./core.js"
-import type { ClientLogger } from "./options.js"
+import type { ClientLogger } from "./options/options.js"
 
 const streamTo = (lines: string[]): Writable =>
   new Writable({

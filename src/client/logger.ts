@@ -1,6 +1,6 @@
 /** Passes log lines to the logger of a program, so that it keeps their fields. */
 import type { Logger } from "../core/env/env.js"
-import type { ClientLogger } from "./options.js"
+import type { ClientLogger } from "./options/options.js"
 
 /** Each logger of pino has this property, also a child and the logger of Fastify. */
 const pinoMark = Symbol.for("pino.serializers")

@@ -4,7 +4,7 @@ import { connectionIdleMsMax } from "../core/net/peer-connection.js"
 import { type BrokerWorld, brokerPort, inBrokerWorld } from "../programs/node/fixtures/broker-world.js"
 import { Errors } from "../core/protocol/errors.js"
 import { ClientCore } from "./core.js"
-import { topicIdleMsMax } from "./topic-interest.js"
+import { topicIdleMsMax } from "./cluster/topic-interest.js"
 import { simulate } from "../programs/testing/index.js"
 
 const withClient = (story: (t: BrokerWorld, client: ClientCore, warnings: string[]) => Promise<void>): Promise<void> =>

@@ -3,11 +3,11 @@ import { test } from "node:test"
 import { type BrokerWorld, batchOf, brokerPort, inBrokerWorld } from "../programs/node/fixtures/broker-world.js"
 import { StreamsCore } from "../streams/runtime/core.js"
 import { topology } from "../streams/dsl/topology.js"
-import { string } from "./codecs.js"
+import { string } from "./typed/codecs.js"
 import { ClientCore } from "./core.js"
-import type { ClientOptions } from "./options.js"
+import type { ClientOptions } from "./options/options.js"
 import { readiness, type Status } from "./status.js"
-import { topic } from "./topic.js"
+import { topic } from "./typed/topic.js"
 
 const ignore = () => {}
 

@@ -1,5 +1,5 @@
 /** The codecs that stream processing adds to those of the client. Their bytes are those of Java's serdes. */
-import type { Codec } from "../client/codecs.js"
+import type { Codec } from "../client/typed/codecs.js"
 import { type Binary, binaryOf, binaryOfBytes, bytesOf, int32, int32At, int64, int64At } from "./binary.js"
 
 /** A synchronous codec for the strings in which stores keep bytes. */

@@ -1,7 +1,7 @@
 /** `ottla/streams`: stream processing with the results of Kafka Streams, for Ottla and every other Kafka. */
 import type { Abortable } from "../client/abort.js"
 import { ConfigError } from "../client/errors.js"
-import type { ClientLogger } from "../client/options.js"
+import type { ClientLogger } from "../client/options/options.js"
 import { thrownText } from "../client/thrown-text.js"
 import type { LogLevel } from "../core/env/env.js"
 import { isClosedOnSignal } from "../core/env/node/close-on-signal.js"
@@ -53,10 +53,10 @@ export class Streams extends StreamsCore {
 export const testTopology = (topology: Topology, options?: TestDriverOptions): TestDriver =>
   new TestDriver(createNodeEnv({ native: false, timersKeepAlive: true }).timers, topology, options)
 
-export { bytes, type Codec, json, string } from "../client/codecs.js"
-export type { Duration } from "../client/duration.js"
+export { bytes, type Codec, json, string } from "../client/typed/codecs.js"
+export type { Duration } from "../client/options/duration.js"
 export { readiness, type Status, type StuckRecord } from "../client/status.js"
-export { Topic, topic } from "../client/topic.js"
+export { Topic, topic } from "../client/typed/topic.js"
 export { closeOnSignal } from "../core/env/node/close-on-signal.js"
 export { double, int, long, type Windowed } from "./codecs.js"
 export { defaultCodec } from "./default-codec.js"

@@ -40,10 +40,10 @@ import {
   encodeMetaProperties,
   encodeOffsetCheckpoint,
   encodePartitionMetadata,
-} from "../../src/broker/storage/checkpoint-files.js"
-import { OffsetIndex } from "../../src/broker/storage/offset-index.js"
-import { ProducerState } from "../../src/broker/storage/producer-state.js"
-import { TimeIndex } from "../../src/broker/storage/time-index.js"
+} from "../../src/broker/storage/files/checkpoint-files.js"
+import { OffsetIndex } from "../../src/broker/storage/segment/offset-index.js"
+import { ProducerState } from "../../src/broker/storage/producers/producer-state.js"
+import { TimeIndex } from "../../src/broker/storage/segment/time-index.js"
 
 const apis = [...kafkaApis, ...ottlaApis]
 

@@ -86,8 +86,8 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
     "journal: a moved log gets the entries of an earlier one",
     "journal: a deleted folder keeps its entries",
   ],
-  "src/broker/storage/life-record.test.ts": ["disks: nobody looks for folders that the checkpoints name"],
-  "src/broker/storage/log.test.ts": [
+  "src/broker/storage/recovery/life-record.test.ts": ["disks: nobody looks for folders that the checkpoints name"],
+  "src/broker/storage/log/log.test.ts": [
     "swallows a sync error",
     "tries a failed sync again",
     "takes back an append but not the log's end when the disk is full",
@@ -100,21 +100,23 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
     "replication: a cut leaves what is in memory",
     "replication: a cut is not on the medium before what follows",
   ],
-  "src/broker/storage/open-log.slow.test.ts": ["trusts an index above the recovery point"],
-  "src/broker/storage/producer-state.test.ts": [
+  "src/broker/storage/recovery/open-log.slow.test.ts": ["trusts an index above the recovery point"],
+  "src/broker/storage/producers/producer-state.test.ts": [
     "does not check sequences",
     "remembers one batch of a producer in a snapshot",
   ],
-  "src/broker/storage/recovery.test.ts": ["trusts what the page cache shows after a failed sync and a restart"],
-  "src/broker/storage/refused-batches.test.ts": [
+  "src/broker/storage/recovery/recovery.test.ts": [
+    "trusts what the page cache shows after a failed sync and a restart",
+  ],
+  "src/broker/storage/producers/refused-batches.test.ts": [
     "replication: who was refused need not come first",
     "replication: who came before the partition need not come first",
   ],
-  "src/broker/storage/retention.test.ts": [
+  "src/broker/storage/deletion/retention.test.ts": [
     "retention passes the high watermark",
     "retention deletes after half its time",
   ],
-  "src/broker/storage/trusted-clock.test.ts": [
+  "src/broker/storage/deletion/trusted-clock.test.ts": [
     "clock: what a wall clock says counts at once",
     "clock: a start believes the wall clock",
   ],

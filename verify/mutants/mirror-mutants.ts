@@ -72,12 +72,12 @@ export const mirrorMutants: readonly Mutant[] = [
   mutant(
     "keeps the producers of the source after the stop",
     "",
-    edit("broker/storage/log", "this.#common.producers.reset()", "[]"),
+    edit("broker/storage/log/log", "this.#common.producers.reset()", "[]"),
   ),
   mutant(
     "forgets the reset of the producers in a recovery",
     "",
-    edit("broker/storage/producer-snapshots", "isProducerReset(bytes, at) && ", "false && "),
+    edit("broker/storage/producers/producer-snapshots", "isProducerReset(bytes, at) && ", "false && "),
   ),
   mutant(
     "leaves transactions open at the stop",

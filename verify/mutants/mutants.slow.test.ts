@@ -31,7 +31,7 @@ test("a fault is found by a seed or by a test, and a harmless or outdated change
     workload: "log" as const,
     edits: [{ file, find, replace }],
   })
-  const inLog = ["broker/storage/flusher.js", "this.#sync(jobs, count).then("] as const
+  const inLog = ["broker/storage/directory/flusher.js", "this.#sync(jobs, count).then("] as const
   const inReader = ["core/base/reader.js", "high * two32 + (low >>> 0);"] as const
   const test = "src/core/base/reader.test.ts"
   const lines: string[] = []

@@ -51,7 +51,7 @@ const diskMutants: readonly Mutant[] = [
   ),
   one(
     "disks: nobody looks for folders that the checkpoints name",
-    "broker/storage/log-loading.js",
+    "broker/storage/recovery/log-loading.js",
     "if (lost.length === 0) return;",
     "return;",
   ),
@@ -181,14 +181,14 @@ const restoreMutants: readonly Mutant[] = [
 const clockMutants: readonly Mutant[] = [
   one(
     "clock: what a wall clock says counts at once",
-    "broker/storage/trusted-clock.js",
+    "broker/storage/deletion/trusted-clock.js",
     "return Math.min(wallMs - steadyMs > clockSkewMsMax ? steadyMs : wallMs, wallMs - this.#aheadMs);",
     "return wallMs;",
   ),
   several(
     "clock: a producer's age is counted from the timestamps of its records",
     {
-      file: "broker/storage/producer-state.js",
+      file: "broker/storage/producers/producer-state.js",
       find: "if (nowMs - entry.heardMs >= expirationMs) this",
       replace: "if (wallMs - entry.lastTimestamp >= expirationMs) this",
     },
@@ -200,7 +200,7 @@ const clockMutants: readonly Mutant[] = [
   ),
   one(
     "clock: a start believes the wall clock",
-    "broker/storage/trusted-clock.js",
+    "broker/storage/deletion/trusted-clock.js",
     "(record?.wallMs ?? [clock.wallMs()])",
     "[clock.wallMs()]",
   ),
@@ -280,7 +280,7 @@ const storyMutants: readonly Mutant[] = [
     "two nodes get each other's disks",
     one(
       "story: a node takes the disk of another one",
-      "broker/storage/directory-identity.js",
+      "broker/storage/directory/directory-identity.js",
       "if (found.nodeId !== identity.nodeId)",
       "if (false)",
     ),

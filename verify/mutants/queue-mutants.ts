@@ -20,7 +20,13 @@ const ofBroker = (name: string, file: string, find: string, replace: string, sto
 const calm = '"faults":"calm"'
 
 export const queueMutants: readonly Mutant[] = [
-  ofBroker("retention does not wait", "broker/storage/segment-deletion.js", ", this.#common.keptFrom)", ")", '"time"'),
+  ofBroker(
+    "retention does not wait",
+    "broker/storage/deletion/segment-deletion.js",
+    ", this.#common.keptFrom)",
+    ")",
+    '"time"',
+  ),
   ofBroker(
     "compaction does not wait",
     "broker/storage/compaction/log-compaction.js",

@@ -81,13 +81,13 @@ export const replicationMutants: readonly Mutant[] = [
   ),
   one(
     "replication: a follower does not learn of idempotent producers",
-    "broker/storage/log.js",
+    "broker/storage/log/log.js",
     "const producersBefore = this.#takeInProducers(bytes);",
     'const producersBefore = origin === "replication" ? void 0 : this.#takeInProducers(bytes);',
   ),
   one(
     "replication: a follower does not write down epochs",
-    "broker/storage/log.js",
+    "broker/storage/log/log.js",
     "const epochsBefore = this.#takeInEpochs(bytes);",
     'const epochsBefore = origin === "replication" ? void 0 : this.#takeInEpochs(bytes);',
   ),
@@ -153,7 +153,7 @@ export const replicationMutants: readonly Mutant[] = [
   ),
   one(
     "replication: a cut leaves producers as they were",
-    "broker/storage/log-truncation.js",
+    "broker/storage/log/log-truncation.js",
     "await this.#reloadProducers(await this.#removeSnapshotsAbove(endOffset));",
     "await this.#removeSnapshotsAbove(endOffset);",
   ),
@@ -162,12 +162,12 @@ export const replicationMutants: readonly Mutant[] = [
     workload: "cluster",
     edits: [
       {
-        file: "broker/storage/log-truncation.js",
+        file: "broker/storage/log/log-truncation.js",
         find: "this.#common.epochs.truncateFromEnd(endOffset);",
         replace: "",
       },
       {
-        file: "broker/storage/leader-epoch-cache.js",
+        file: "broker/storage/log/leader-epoch-cache.js",
         find: "if (last.epoch < epoch && last.startOffset < startOffset) break;",
         replace: "if (last.epoch < epoch) break;",
       },
@@ -175,19 +175,19 @@ export const replicationMutants: readonly Mutant[] = [
   },
   one(
     "replication: a cut leaves what is in memory",
-    "broker/storage/log-truncation.js",
+    "broker/storage/log/log-truncation.js",
     "this.#memory.dropFrom(endOffset);\n      this.#common.epochs",
     "this.#common.epochs",
   ),
   one(
     "replication: a cut leaves a hole in what is in memory",
-    "broker/storage/log-memory.js",
+    "broker/storage/log/log-memory.js",
     "if (buffer.baseOffset < offset) offset = -1;",
     "",
   ),
   one(
     "replication: a cut is not on the medium before what follows",
-    "broker/storage/log-truncation.js",
+    "broker/storage/log/log-truncation.js",
     "await file.truncate(scan.position);\n        await file.sync();",
     "await file.truncate(scan.position);",
   ),
@@ -217,13 +217,13 @@ export const replicationMutants: readonly Mutant[] = [
   ),
   one(
     "replication: who was refused need not come first",
-    "broker/storage/refused-batches.js",
+    "broker/storage/producers/refused-batches.js",
     "home.awaitAgain(records);",
     "{}",
   ),
   one(
     "replication: who came before the partition need not come first",
-    "broker/storage/refused-batches.js",
+    "broker/storage/producers/refused-batches.js",
     "this.absent.awaitedOf(topic, partition).awaitFrom(producerId, producerEpoch, sequence);",
     "{}",
   ),

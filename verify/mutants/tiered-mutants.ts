@@ -50,7 +50,7 @@ export const tieredMutants: readonly Mutant[] = [
     "keeps what is not copied beyond the total retention (KAFKA-19952)",
     "refusing-store",
     edit(
-      "broker/storage/segment-deletion",
+      "broker/storage/deletion/segment-deletion",
       "retentionBytes: config.retentionBytes",
       "retentionBytes: config.remoteStorage ? -1 : config.retentionBytes",
     ),
@@ -118,23 +118,27 @@ export const tieredMutants: readonly Mutant[] = [
   mutant(
     "starts a new replica without the state of the producers",
     "new-disk",
-    edit("broker/storage/log-truncation", "writeSnapshot(disk, common.path, offset, producers)", "Promise.resolve()"),
-    edit("broker/storage/log-truncation", "this.#reloadProducers([offset])", "this.#reloadProducers([])"),
+    edit(
+      "broker/storage/log/log-truncation",
+      "writeSnapshot(disk, common.path, offset, producers)",
+      "Promise.resolve()",
+    ),
+    edit("broker/storage/log/log-truncation", "this.#reloadProducers([offset])", "this.#reloadProducers([])"),
   ),
   mutant(
     "starts the log at its first file after a restart",
     "plain",
-    edit("broker/storage/open-log", "isTiered ? this.options.logStartOffset : start", "start"),
+    edit("broker/storage/recovery/open-log", "isTiered ? this.options.logStartOffset : start", "start"),
   ),
   mutant(
     "starts the log where a truncation in remote records ends",
     "unclean-election",
-    edit("broker/storage/log-truncation", "this.#empty(Math.min(offset, logStartOffset))", "this.#empty(offset)"),
+    edit("broker/storage/log/log-truncation", "this.#empty(Math.min(offset, logStartOffset))", "this.#empty(offset)"),
   ),
   mutant(
     "takes a log without local-start-checkpoint for one without remote records",
     "lost-local-start",
-    edit("broker/storage/missing-files", "isTieredTopic === true &&", "false &&"),
+    edit("broker/storage/recovery/missing-files", "isTieredTopic === true &&", "false &&"),
   ),
   mutant(
     "uploads to a store without the marker",

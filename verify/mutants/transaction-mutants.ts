@@ -16,9 +16,9 @@ const shard = "broker/coordinator/transaction/transaction-shard.js"
 const sender = "broker/coordinator/transaction/marker-sender.js"
 const markers = "broker/requests/api/write-txn-markers.js"
 const leader = "broker/replication/partition-transactions.js"
-const unstable = "broker/storage/unstable-transactions.js"
-const index = "broker/storage/transaction-index.js"
-const producers = "broker/storage/producer-state.js"
+const unstable = "broker/storage/producers/unstable-transactions.js"
+const index = "broker/storage/producers/transaction-index.js"
+const producers = "broker/storage/producers/producer-state.js"
 const offsets = "broker/coordinator/group/pending-offsets.js"
 const cleaner = "broker/storage/compaction/batch-cleaner.js"
 const compaction = "broker/storage/compaction/log-compaction.js"
@@ -159,7 +159,7 @@ export const transactionMutants: readonly Mutant[] = [
   ),
   one(
     "does not list aborted transactions",
-    "broker/storage/aborted-transactions.js",
+    "broker/storage/producers/aborted-transactions.js",
     "if (aborted?.collect(from, to, found) === true) break;",
     "",
   ),

@@ -11,7 +11,7 @@ import { batchBaseOffset, batchLastOffset } from "../../src/core/protocol/batch-
 import { Errors } from "../../src/core/protocol/errors.js"
 import { batchesIn, buildBatch, recordsOf } from "../../src/core/protocol/record-batch.js"
 import { anyReason } from "../../src/broker/storage/fixtures/any-reason.js"
-import type { Log } from "../../src/broker/storage/log.js"
+import type { Log } from "../../src/broker/storage/log/log.js"
 import { LogManager } from "../../src/broker/storage/log-manager.js"
 import { AcknowledgedReadBack } from "../checkers/acknowledged-read-back.js"
 import { type BatchFact, FilesRecoverToPrefix } from "../checkers/files-recover-to-prefix.js"

@@ -7,9 +7,9 @@
 import type { MirrorSite } from "../../src/programs/node/fixtures/mirror-site.js"
 import { electLeaders } from "../../src/core/protocol/messages/elect-leaders.js"
 import type { SeededRandom } from "../../src/core/sim/random.js"
-import { replaceFile } from "../../src/broker/storage/checkpoint-files.js"
-import { parseFolderName } from "../../src/broker/storage/folder-names.js"
-import { folderOf } from "../../src/broker/storage/log-common.js"
+import { replaceFile } from "../../src/broker/storage/files/checkpoint-files.js"
+import { parseFolderName } from "../../src/broker/storage/directory/folder-names.js"
+import { folderOf } from "../../src/broker/storage/log/log-common.js"
 
 export interface FileLoss {
   readonly stop: "clean" | "kill"

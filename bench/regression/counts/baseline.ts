@@ -1,5 +1,5 @@
 /** Compares counts with the stored ones, and shows both in a table. */
-import { table } from "../../../src/programs/cli/text.js"
+import { table } from "../../../src/programs/command/text.js"
 import { type Column, columns, combine, type CountTable } from "./columns.js"
 
 const tolerance = 0.05

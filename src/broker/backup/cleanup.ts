@@ -5,7 +5,7 @@
  * a restore can finish. An earlier generation is deleted only if this cluster was restored from its last backup.
  */
 import { Slots } from "../../core/base/slots.js"
-import { deleteObject, objectReasons } from "../storage/deletion-reasons.js"
+import { deleteObject, objectReasons } from "../storage/deletion/deletion-reasons.js"
 import type { BackupFolder } from "./backup-store.js"
 import type { BackupContext } from "./context.js"
 import { backupName, idOf, type Manifest, type SavedLog } from "./manifest.js"

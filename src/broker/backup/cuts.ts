@@ -13,7 +13,7 @@ import { Errors } from "../../core/protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../core/protocol/message.js"
 import type { cutLogs } from "../../core/protocol/messages/store-backup.js"
 import type { Partition } from "../replication/partition.js"
-import type { Log } from "../storage/log.js"
+import type { Log } from "../storage/log/log.js"
 import type { BackupContext } from "./context.js"
 import { BackupError, type Cut, logKey } from "./manifest.js"
 

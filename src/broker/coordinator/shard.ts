@@ -30,7 +30,7 @@ import type { Partition } from "../replication/partition.js"
 import { markerBatch, type ProducerIdentity } from "../replication/partition-transactions.js"
 import { inMemory } from "../replication/replica-copy.js"
 import { type Refusal, StateMachine } from "../rsm/state-machine.js"
-import { markerIn, type TransactionMarker } from "../storage/producer-state.js"
+import { markerIn, type TransactionMarker } from "../storage/producers/producer-state.js"
 import { Deadlines } from "./deadlines.js"
 
 /** Wall time for stored timestamps, monotonic time for durations, in milliseconds. Read once for each decision. */

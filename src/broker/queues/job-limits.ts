@@ -2,7 +2,7 @@
 import type { Offset } from "../../core/base/ids.js"
 import type { Partition } from "../replication/partition.js"
 import type { Tiering } from "../replication/tiered/tiering.js"
-import { hasTieredRetention } from "../storage/retention.js"
+import { hasTieredRetention } from "../storage/deletion/retention.js"
 
 /** Queues can keep a partition at this multiple of `retention.bytes`. */
 const retentionBytesFactor = 2

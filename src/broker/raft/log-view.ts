@@ -6,7 +6,7 @@
  * KIP-595 (divergence), KIP-630 (snapshots); Kafka's KafkaMetadataLog.validateOffsetAndEpoch.
  */
 import type { Offset } from "../../core/base/ids.js"
-import type { EpochEndOffset } from "../storage/leader-epoch-cache.js"
+import type { EpochEndOffset } from "../storage/log/leader-epoch-cache.js"
 import type { SnapshotId } from "./snapshot-file.js"
 
 export interface LogView {

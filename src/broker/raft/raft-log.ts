@@ -22,12 +22,12 @@ import {
   partitionMetadataFile,
   readSmallFile,
   replaceFile,
-} from "../storage/checkpoint-files.js"
-import { type Reason, reasons } from "../storage/deletion-reasons.js"
-import type { EpochEndOffset } from "../storage/leader-epoch-cache.js"
-import type { Log } from "../storage/log.js"
-import type { LogDirectory } from "../storage/log-directory.js"
-import { openLog } from "../storage/open-log.js"
+} from "../storage/files/checkpoint-files.js"
+import { type Reason, reasons } from "../storage/deletion/deletion-reasons.js"
+import type { EpochEndOffset } from "../storage/log/leader-epoch-cache.js"
+import type { Log } from "../storage/log/log.js"
+import type { LogDirectory } from "../storage/directory/log-directory.js"
+import { openLog } from "../storage/recovery/open-log.js"
 import type { LogView } from "./log-view.js"
 import { bootstrapFile, decodeSnapshot, encodeSnapshot, type SnapshotId } from "./snapshot-file.js"
 import { Snapshots } from "./snapshots.js"

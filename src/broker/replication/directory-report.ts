@@ -1,7 +1,7 @@
 /** Describes the log directories and their logs for DescribeLogDirs. */
 import { isAbsolute, resolve } from "node:path"
 import { DiskError, type Env } from "../../core/env/env.js"
-import type { LogDirectory } from "../storage/log-directory.js"
+import type { LogDirectory } from "../storage/directory/log-directory.js"
 import type { LogManager } from "../storage/log-manager.js"
 
 export interface DescribedDirectory {

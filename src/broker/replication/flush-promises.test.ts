@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { emptyImage } from "../metadata/image.js"
 import { inLogWorld, topicId } from "../storage/fixtures/log-world.js"
-import { isSynced } from "../storage/life-record.js"
+import { isSynced } from "../storage/recovery/life-record.js"
 import { FlushPromises } from "./flush-promises.js"
 
 test("a topic is stored as synced only after its existing records are synced", () =>

@@ -10,8 +10,14 @@
 import type { Uuid } from "../../core/base/ids.js"
 import type { LogConfig } from "../../core/config/log-config.js"
 import { configOverrides, type MetadataImage, resourceTypes } from "../metadata/image.js"
-import { boundedTopics, isSynced, sameTopics, syncedInBoth, type SyncedTopics } from "../storage/life-record.js"
-import type { LogDirectory } from "../storage/log-directory.js"
+import {
+  boundedTopics,
+  isSynced,
+  sameTopics,
+  syncedInBoth,
+  type SyncedTopics,
+} from "../storage/recovery/life-record.js"
+import type { LogDirectory } from "../storage/directory/log-directory.js"
 import type { LogManager } from "../storage/log-manager.js"
 
 const setting = "ottla.flush.policy"

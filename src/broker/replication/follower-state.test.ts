@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { LeaderEpochCache } from "../storage/leader-epoch-cache.js"
+import { LeaderEpochCache } from "../storage/log/leader-epoch-cache.js"
 import { truncationOffset } from "./follower-state.js"
 
 /** Builds a log from epochs in the form `epoch@start` and its end. */

@@ -6,8 +6,8 @@
  * epoch. `truncationOffset` decides where a log is truncated that differs from the leader's.
  */
 import type { LeaderEpoch, Offset } from "../../core/base/ids.js"
-import type { Log } from "../storage/log.js"
-import type { EpochEndOffset } from "../storage/leader-epoch-cache.js"
+import type { Log } from "../storage/log/log.js"
+import type { EpochEndOffset } from "../storage/log/leader-epoch-cache.js"
 import type { Partition } from "./partition.js"
 
 /** Fetches from one leader. */

@@ -2,14 +2,14 @@
  * How far the records of one partition replica are safe, committed, stable and deleted, and the requests that wait for
  * it.
  *
- * The high watermark never decreases. `storage/log` has the records, and `leader-state` the rules of the in-sync set.
+ * The high watermark never decreases. `log/log` has the records, and `leader-state` the rules of the in-sync set.
  * The methods here are called when one of them has changed.
  */
 import { invariant } from "../../core/base/assert.js"
 import type { Offset } from "../../core/base/ids.js"
 import type { ErrorCode } from "../../core/protocol/errors.js"
-import type { Reason } from "../storage/deletion-reasons.js"
-import type { Log } from "../storage/log.js"
+import type { Reason } from "../storage/deletion/deletion-reasons.js"
+import type { Log } from "../storage/log/log.js"
 import { AdvanceListeners } from "./advance-listeners.js"
 import type { LeaderState, ReplicaBrokers } from "./leader-state.js"
 import { OffsetWaiters } from "./waiters.js"

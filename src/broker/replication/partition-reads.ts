@@ -5,9 +5,9 @@
  */
 import type { BrokerId, LeaderEpoch, Offset } from "../../core/base/ids.js"
 import { Errors, type ErrorCode } from "../../core/protocol/errors.js"
-import type { EpochEndOffset } from "../storage/leader-epoch-cache.js"
-import type { Log, ReadResult } from "../storage/log.js"
-import type { AbortedTransaction } from "../storage/transaction-index.js"
+import type { EpochEndOffset } from "../storage/log/leader-epoch-cache.js"
+import type { Log, ReadResult } from "../storage/log/log.js"
+import type { AbortedTransaction } from "../storage/producers/transaction-index.js"
 
 /** The result of a read: the records, and the offsets of the partition. */
 export interface PartitionRead {

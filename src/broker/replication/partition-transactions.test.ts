@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { Errors } from "../../core/protocol/errors.js"
-import { ProducerState } from "../storage/producer-state.js"
+import { ProducerState } from "../storage/producers/producer-state.js"
 import type { Partition } from "./partition.js"
 import { PartitionTransactions } from "./partition-transactions.js"
 

@@ -12,8 +12,8 @@ import {
   controlRecordTypes,
   endTransactionMarkerValue,
 } from "../../core/protocol/record-batch.js"
-import type { AppendResult } from "../storage/log.js"
-import type { TransactionMarker } from "../storage/producer-state.js"
+import type { AppendResult } from "../storage/log/log.js"
+import type { TransactionMarker } from "../storage/producers/producer-state.js"
 import type { Partition } from "./partition.js"
 
 export interface ProducerIdentity {

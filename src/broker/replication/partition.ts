@@ -2,7 +2,7 @@
  * One partition replica on this broker: its role, and which requests may append to it or read from it.
  *
  * Each request is checked against the leader epoch. `partition-offsets` has the high watermark and the requests that
- * wait for it, `storage/log` the records, and `leader-state` the rules of the in-sync set.
+ * wait for it, `storage/log/log` the records, and `leader-state` the rules of the in-sync set.
  */
 import { invariant } from "../../core/base/assert.js"
 import type { BagEntry } from "../../core/base/bag.js"
@@ -10,7 +10,7 @@ import type { BrokerEpoch, BrokerId, LeaderEpoch, Offset, Uuid } from "../../cor
 import { topicPartitionName } from "../../core/base/ids.js"
 import type { PartitionImage } from "../metadata/image.js"
 import { Errors, type ErrorCode } from "../../core/protocol/errors.js"
-import type { EpochEndOffset } from "../storage/leader-epoch-cache.js"
+import type { EpochEndOffset } from "../storage/log/leader-epoch-cache.js"
 import {
   type AppendOptions,
   type AppendResult,
@@ -18,7 +18,7 @@ import {
   type LogListener,
   refusedAppend,
   silentListener,
-} from "../storage/log.js"
+} from "../storage/log/log.js"
 import type { AdvanceListener } from "./advance-listeners.js"
 import { type FollowerFetch, LeaderState, type ReplicaBrokers } from "./leader-state.js"
 import {

@@ -8,8 +8,8 @@
 import type { Env, Payload } from "../../core/env/env.js"
 import { isFileRegion } from "../../core/env/env.js"
 import { batchBaseOffset } from "../../core/protocol/batch-header.js"
-import { reasons } from "../storage/deletion-reasons.js"
-import type { Log } from "../storage/log.js"
+import { reasons } from "../storage/deletion/deletion-reasons.js"
+import type { Log } from "../storage/log/log.js"
 
 /** Bytes that are read and appended at a time. Only one such part is in memory. */
 export const copyBytesMax = 1024 * 1024

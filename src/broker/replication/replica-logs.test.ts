@@ -2,8 +2,8 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { DiskError } from "../../core/env/env.js"
 import { Errors } from "../../core/protocol/errors.js"
-import { replaceFile } from "../storage/checkpoint-files.js"
-import { segmentName } from "../storage/segment.js"
+import { replaceFile } from "../storage/files/checkpoint-files.js"
+import { segmentName } from "../storage/segment/segment.js"
 import { inReplicationWorld, type ReplicationTest } from "./fixtures/replication-test.js"
 
 const isrOf = (t: ReplicationTest) => [...t.controller.partition("t").isr].sort()

@@ -6,8 +6,8 @@
  */
 import { invariant } from "../../core/base/assert.js"
 import { topicPartitionName } from "../../core/base/ids.js"
-import type { Log } from "./log.js"
-import type { LogDirectory } from "./log-directory.js"
+import type { Log } from "./log/log.js"
+import type { LogDirectory } from "./directory/log-directory.js"
 
 /**
  * A namesake belongs to another topic with the same name: its directory was missing when the served log was created.

@@ -13,7 +13,7 @@ import {
   type ResourceTypeName,
 } from "../../core/security/acl.js"
 import { ConfigError } from "../errors.js"
-import { refuseUnknownOptions } from "../option-names.js"
+import { refuseUnknownOptions } from "../options/option-names.js"
 import { type CallOptions, type ItemOutcome, outcome, type Result, type Routing, results } from "./routing.js"
 
 export interface Acl {

@@ -11,9 +11,9 @@
  */
 import type { Env } from "../../core/env/env.js"
 import type { PeerAddress } from "../../core/net/peer.js"
-import type { BrokerConnection } from "../broker-connection.js"
-import { type Capabilities, clusterCapabilities } from "../capabilities.js"
-import type { Cluster } from "../cluster.js"
+import type { BrokerConnection } from "../connections/broker-connection.js"
+import { type Capabilities, clusterCapabilities } from "../cluster/capabilities.js"
+import type { Cluster } from "../cluster/cluster.js"
 import { ClosedError } from "../errors.js"
 import * as acls from "./acls.js"
 import * as clusters from "./cluster.js"

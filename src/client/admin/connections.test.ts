@@ -11,7 +11,7 @@ import { decodeRequestHeader, encodeResponse } from "../../core/protocol/request
 import { World } from "../../core/sim/world.js"
 import { simulate } from "../../programs/testing/index.js"
 import { ClientCore } from "../core.js"
-import type { RequestEvent } from "../observer.js"
+import type { RequestEvent } from "../tracing/observer.js"
 import { errorOf } from "./fixtures/admin-world.js"
 
 test("admin requests do not wait for a produce request or a fetch request that the broker answers late", async () => {

@@ -3,7 +3,7 @@ import { test } from "node:test"
 import type { Api } from "../../core/protocol/message.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { World } from "../../core/sim/world.js"
-import type { Cluster } from "../cluster.js"
+import type { Cluster } from "../cluster/cluster.js"
 import { Routing } from "./routing.js"
 import { createTopics, deleteTopics } from "./topics.js"
 

@@ -3,7 +3,7 @@ import { backoffMs } from "../../core/env/waiting.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { RequestInputOf, ResponseOf } from "../../core/protocol/message.js"
 import { syncMirror, syncSteps } from "../../core/protocol/messages/sync-mirror.js"
-import type { Capabilities } from "../capabilities.js"
+import type { Capabilities } from "../cluster/capabilities.js"
 import { BrokerError, ClientError, ConfigError, ConnectionError, TimeoutError } from "../errors.js"
 import {
   type ComparisonRequest,

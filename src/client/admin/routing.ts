@@ -13,10 +13,10 @@ import type { Api, RequestInputOf, ResponseOf } from "../../core/protocol/messag
 import { findCoordinator } from "../../core/protocol/messages/find-coordinator.js"
 import { metadata } from "../../core/protocol/messages/metadata.js"
 import { type Abortable, unlessAborted } from "../abort.js"
-import type { Cluster } from "../cluster.js"
+import type { Cluster } from "../cluster/cluster.js"
 import { AuthenticationError, BrokerError, ClientError, ClosedError, ConnectionError } from "../errors.js"
-import type { Duration } from "../duration.js"
-import { type ReleasedTimeout, withReleasedNames } from "../released-names.js"
+import type { Duration } from "../options/duration.js"
+import { type ReleasedTimeout, withReleasedNames } from "../options/released-names.js"
 
 export interface CallOptions extends Abortable, ReleasedTimeout {
   /** Time limit of the call, including all attempts. Default: the admin client's `timeout`. */

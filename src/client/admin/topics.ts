@@ -6,7 +6,7 @@ import { createTopics as createTopicsApi } from "../../core/protocol/messages/cr
 import { deleteTopics as deleteTopicsApi } from "../../core/protocol/messages/delete-topics.js"
 import { describeTopicPartitions } from "../../core/protocol/messages/describe-topic-partitions.js"
 import { BrokerError } from "../errors.js"
-import { refuseUnknownOptions } from "../option-names.js"
+import { refuseUnknownOptions } from "../options/option-names.js"
 import {
   type Call,
   type CallOptions,

@@ -17,7 +17,7 @@ import {
 } from "../../core/security/sasl/scram.js"
 import { saltInBackground } from "../../core/security/sasl/scram-client.js"
 import { BrokerError, ConfigError } from "../errors.js"
-import { numberOption } from "../options.js"
+import { numberOption } from "../options/options.js"
 import { type Call, type CallOptions, outcome, type Result, type Routing, results } from "./routing.js"
 
 export type ScramMechanismName = "scram-sha-256" | "scram-sha-512"

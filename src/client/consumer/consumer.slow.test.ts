@@ -4,7 +4,7 @@ import { journalLimits } from "../../broker/storage/journal/contract.js"
 import { type BrokerWorld, type BrokerWorldOptions, inBrokerWorld } from "../../programs/node/fixtures/broker-world.js"
 import { buildBatch } from "../../core/protocol/record-batch.js"
 import { ClientCore } from "../core.js"
-import type { ClientOptions, ConsumerConfig } from "../options.js"
+import type { ClientOptions, ConsumerConfig } from "../options/options.js"
 import type { Consumer } from "./consumer.js"
 import type { ConsumerRecord } from "./record.js"
 

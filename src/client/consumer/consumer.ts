@@ -3,7 +3,7 @@
  * nothing.
  */
 import type { Env, Timer } from "../../core/env/env.js"
-import type { Cluster } from "../cluster.js"
+import type { Cluster } from "../cluster/cluster.js"
 import { MissingTopics } from "./missing-topics.js"
 import type { Reset } from "./position.js"
 import type { ConsumerRecord } from "./record.js"

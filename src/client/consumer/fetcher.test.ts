@@ -6,10 +6,10 @@ import type { RequestInputOf, ResponseOf } from "../../core/protocol/message.js"
 import type { fetch } from "../../core/protocol/messages/fetch.js"
 import { buildBatch } from "../../core/protocol/record-batch.js"
 import { World } from "../../core/sim/world.js"
-import type { Cluster } from "../cluster.js"
+import type { Cluster } from "../cluster/cluster.js"
 import { UnreadableError } from "../errors.js"
 import { Fetcher, type FetcherOptions } from "./fetcher.js"
-import { TopicInterest } from "../topic-interest.js"
+import { TopicInterest } from "../cluster/topic-interest.js"
 
 type Answer = Partial<ResponseOf<typeof fetch>["responses"][number]["partitions"][number]>
 interface Asked {

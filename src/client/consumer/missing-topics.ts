@@ -5,9 +5,9 @@
  */
 import type { Env } from "../../core/env/env.js"
 import { Errors, errorByCode } from "../../core/protocol/errors.js"
-import type { Cluster } from "../cluster.js"
+import type { Cluster } from "../cluster/cluster.js"
 import { type ClientError, ConfigError, TimeoutError } from "../errors.js"
-import { topicRefusal } from "../topic-refusal.js"
+import { topicRefusal } from "../cluster/topic-refusal.js"
 
 export class MissingTopics {
   #sinceMs: number | undefined

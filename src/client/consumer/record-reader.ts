@@ -6,16 +6,16 @@
  * where a restart continues. After `close` no records are returned and no call waits.
  */
 import type { Env, Timer } from "../../core/env/env.js"
-import type { Cluster } from "../cluster.js"
+import type { Cluster } from "../cluster/cluster.js"
 import { type ClientError, ClosedError, ConfigError } from "../errors.js"
-import type { BatchEvent, Observed } from "../observer.js"
+import type { BatchEvent, Observed } from "../tracing/observer.js"
 import { LoopTurn } from "../progress/loop-turn.js"
 import { Fetcher, type FetcherOptions } from "./fetcher.js"
 import type { Position, Reset } from "./position.js"
 import type { ConsumerRecord } from "./record.js"
-import type { Duration } from "../duration.js"
-import { type ReleasedTimeout, withReleasedNames } from "../released-names.js"
-import type { DecodingTopic, ReadTopics } from "../read-topics.js"
+import type { Duration } from "../options/duration.js"
+import { type ReleasedTimeout, withReleasedNames } from "../options/released-names.js"
+import type { DecodingTopic, ReadTopics } from "../options/read-topics.js"
 import { failed, type Status, stopped } from "../status.js"
 
 export interface TopicPartition {

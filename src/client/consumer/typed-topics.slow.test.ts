@@ -2,9 +2,9 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { type SimulatedWorld, simulate } from "../../programs/testing/index.js"
 import { deferred } from "../../core/env/waiting.js"
-import { json, string } from "../codecs.js"
+import { json, string } from "../typed/codecs.js"
 import { SchemaRegistryError } from "../schema/errors.js"
-import { type CodecError, topic } from "../topic.js"
+import { type CodecError, topic } from "../typed/topic.js"
 
 const orders = topic("orders", { key: string, value: json<{ total: number }>() })
 const notes = topic("notes", { key: string, value: string })

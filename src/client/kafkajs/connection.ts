@@ -5,7 +5,7 @@
  */
 import type { Admin } from "../admin/admin.js"
 import type { ClientCore } from "../core.js"
-import { type Observer, unobserved } from "../observer.js"
+import { type Observer, unobserved } from "../tracing/observer.js"
 import type { Timers } from "../../core/env/env.js"
 import { pause } from "../../core/env/waiting.js"
 import { KafkaJSConnectionError, KafkaJSError, KafkaJSNonRetriableError, translated } from "./errors.js"

@@ -5,7 +5,7 @@
  * Unsupported options cause an error or have no effect.
  */
 import { ClientCore } from "../core.js"
-import type { Observer } from "../observer.js"
+import type { Observer } from "../tracing/observer.js"
 import type { Env } from "../../core/env/env.js"
 import { Admin } from "./admin.js"
 import { Connection } from "./connection.js"
@@ -21,7 +21,7 @@ import { Producer, type ProducerConfig } from "./producer.js"
 import type { RetryOptions } from "./retry.js"
 import { type SASLOptions, type SslOptions, saslOf, tlsOf } from "./security.js"
 import { TransactionCommits } from "./transaction-commits.js"
-import { channels } from "../channels.js"
+import { channels } from "../tracing/channels.js"
 
 export type BrokersFunction = () => string[] | Promise<string[]>
 

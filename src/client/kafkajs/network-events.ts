@@ -1,5 +1,5 @@
 /** Emits the events of kafkajs about requests and fetches. */
-import type { Observer } from "../observer.js"
+import type { Observer } from "../tracing/observer.js"
 import type { Clock } from "../../core/env/env.js"
 import type { WatchedRequest } from "../../core/net/request-watcher.js"
 import type { Api } from "../../core/protocol/message.js"

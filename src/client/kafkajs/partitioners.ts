@@ -5,7 +5,7 @@
  * same partition as with `DefaultPartitioner`. Records without a key go to one partition per batch.
  */
 import { partitionOfKey } from "../../core/base/murmur2.js"
-import type { TopicView } from "../cluster.js"
+import type { TopicView } from "../cluster/cluster.js"
 import { type PartitionedRecord, partitioner } from "../producer/producer.js"
 import { problemOf } from "../producer/record-problems.js"
 import { KafkaJSNonRetriableError } from "./errors.js"

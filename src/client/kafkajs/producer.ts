@@ -4,7 +4,7 @@
  * kafkajs has `acks`, `compression` and `timeout` per call, Ottla's client per producer. Calls with the same values
  * share a producer and keep their order.
  */
-import { excludesWaiting } from "../options.js"
+import { excludesWaiting } from "../options/options.js"
 import type { ReportedLog } from "../producer/partition-queue.js"
 import type {
   Producer as CoreProducer,

@@ -1,6 +1,6 @@
 /** Converts the options `ssl` and `sasl` of kafkajs to `tls` and `sasl` of Ottla's client. */
-import { tlsOptionNames } from "../option-names.js"
-import type { TlsOptions } from "../security-options.js"
+import { tlsOptionNames } from "../options/option-names.js"
+import type { TlsOptions } from "../options/security-options.js"
 import type { SaslOptions } from "../../core/security/sasl/logins.js"
 import { customLogin, type Mechanism } from "./custom-mechanism.js"
 import { KafkaJSNotImplemented, KafkaJSSASLAuthenticationError } from "./errors.js"

@@ -2,11 +2,11 @@
 import type { HandlerContext } from "../consumer/group/record-work.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import type { ClientCore } from "../core.js"
-import type { Duration } from "../duration.js"
-import { durationOption } from "../released-names.js"
+import type { Duration } from "../options/duration.js"
+import { durationOption } from "../options/released-names.js"
 import { ConfigError } from "../errors.js"
 import { needsCommitted } from "../handler-call.js"
-import { limitOption } from "../options.js"
+import { limitOption } from "../options/options.js"
 import {
   type AnyDatabase,
   confirmOpen,

@@ -2,8 +2,8 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { inBrokerWorld } from "../../programs/node/fixtures/broker-world.js"
 import { ClientCore } from "../core.js"
-import { unobserved } from "../observer.js"
-import type { ProducerConfig } from "../options.js"
+import { unobserved } from "../tracing/observer.js"
+import type { ProducerConfig } from "../options/options.js"
 
 /** Stores all records at once and returns the number of stored batches. */
 async function batchesFor(options: ProducerConfig, topic: Record<string, string> = {}, count = 400): Promise<number> {

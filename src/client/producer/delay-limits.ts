@@ -8,7 +8,7 @@ import { Errors } from "../../core/protocol/errors.js"
 import { describeConfigs } from "../../core/protocol/messages/describe-configs.js"
 import { delaySettings } from "../../core/protocol/not-before.js"
 import { inBackground } from "../background.js"
-import type { Cluster } from "../cluster.js"
+import type { Cluster } from "../cluster/cluster.js"
 import { BrokerError, ClientError, ClosedError, ConfigError } from "../errors.js"
 
 const topicResource = 2

@@ -1,6 +1,6 @@
 /** Turns the fields `notBefore` and `delay` of a record into the header that queues obey. */
 import { notBeforeHeader } from "../../core/protocol/not-before.js"
-import { durationMs } from "../duration.js"
+import { durationMs } from "../options/duration.js"
 import type { ProducerRecord } from "./producer.js"
 import { listOf } from "./producer-batch.js"
 

@@ -2,9 +2,9 @@ import assert from "node:assert/strict"
 import { getEventListeners } from "node:events"
 import { test } from "node:test"
 import { simulate, type SimulatedWorld } from "../../programs/testing/index.js"
-import { json, string } from "../codecs.js"
+import { json, string } from "../typed/codecs.js"
 import { BrokerError, type ClientError } from "../errors.js"
-import { topic } from "../topic.js"
+import { topic } from "../typed/topic.js"
 
 /** Runs in virtual time. The topic "small" refuses batches of more than 200 bytes. */
 const inWorld = async (story: (world: SimulatedWorld) => Promise<void>) => {

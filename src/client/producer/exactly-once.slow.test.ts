@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { type SimulatedWorld, simulate } from "../../programs/testing/index.js"
 import { ConfigError } from "../errors.js"
-import type { GroupConsumerConfig } from "../options.js"
+import type { GroupConsumerConfig } from "../options/options.js"
 import type { RecordsHandler } from "./exactly-once.js"
 
 const partitions = 4

@@ -7,11 +7,11 @@
 import type { Env } from "../../core/env/env.js"
 import type { GroupConsumer } from "../consumer/group/group-consumer.js"
 import type { ConsumerRecord } from "../consumer/record.js"
-import { limitOption } from "../options.js"
+import { limitOption } from "../options/options.js"
 import { ClosedError, ConfigError, TransactionError } from "../errors.js"
 import type { Transaction } from "./transaction.js"
-import type { Duration } from "../duration.js"
-import { type ReleasedProcessOptions, withReleasedNames } from "../released-names.js"
+import type { Duration } from "../options/duration.js"
+import { type ReleasedProcessOptions, withReleasedNames } from "../options/released-names.js"
 
 /** Receives records of one partition. Their results are sent with the transaction. */
 export type RecordsHandler<R = ConsumerRecord> = (records: R[], transaction: Transaction) => unknown

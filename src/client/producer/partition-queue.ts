@@ -6,7 +6,7 @@
  * While a batch must be sent again, no later batch is sent. No number is used twice in an epoch, and batches without a
  * number follow all batches that have one.
  */
-import type { Lane as ConnectionLane } from "../cluster.js"
+import type { Lane as ConnectionLane } from "../cluster/cluster.js"
 import { sequencePlus } from "../../core/protocol/sequences.js"
 import type { ProducerBatch } from "./producer-batch.js"
 

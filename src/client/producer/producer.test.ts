@@ -4,9 +4,9 @@ import { type BrokerWorld, type BrokerWorldOptions, inBrokerWorld } from "../../
 import { batchesIn, recordsOf } from "../../core/protocol/record-batch.js"
 import { ClientCore } from "../core.js"
 import type { ClientError } from "../errors.js"
-import type { ClientOptions, ProducerConfig } from "../options.js"
+import type { ClientOptions, ProducerConfig } from "../options/options.js"
 import { partitionOfKey } from "../../core/base/murmur2.js"
-import { type SendEvent, unobserved } from "../observer.js"
+import { type SendEvent, unobserved } from "../tracing/observer.js"
 import type { Producer, ProducerRecord } from "./producer.js"
 
 interface Story extends BrokerWorldOptions {

@@ -5,11 +5,11 @@
  * another producer has taken over the transactional id, this one never sends again.
  */
 import { within } from "../../core/env/waiting.js"
-import { denialOf } from "../denial.js"
+import { denialOf } from "../connections/denial.js"
 import type { Env } from "../../core/env/env.js"
 import { callAwaited } from "../awaited-calls.js"
 import { inBackground } from "../background.js"
-import type { Cluster } from "../cluster.js"
+import type { Cluster } from "../cluster/cluster.js"
 import type { GroupConsumer } from "../consumer/group/group-consumer.js"
 import { ClosedError, TransactionError } from "../errors.js"
 import { type ProcessOptions, processInTransactions, type RecordsHandler } from "./exactly-once.js"

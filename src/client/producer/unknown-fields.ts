@@ -1,5 +1,5 @@
 /** Warns of fields that a record does not have, once for each client and name. */
-import type { Cluster } from "../cluster.js"
+import type { Cluster } from "../cluster/cluster.js"
 import { noSuchField } from "./record-problems.js"
 
 /** Further names get no warning, because they may come from the data. */

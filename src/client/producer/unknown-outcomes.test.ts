@@ -6,7 +6,7 @@ import { incrementalAlterConfigs } from "../../core/protocol/messages/incrementa
 import { errorsAfterAppend, refusingStored } from "../../core/sim/refused-answers.js"
 import { ClientCore } from "../core.js"
 import type { ClientError } from "../errors.js"
-import type { ProducerConfig } from "../options.js"
+import type { ProducerConfig } from "../options/options.js"
 import type { Producer } from "./producer.js"
 
 interface Scene {

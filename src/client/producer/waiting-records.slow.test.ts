@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { type BrokerWorld, inBrokerWorld } from "../../programs/node/fixtures/broker-world.js"
 import { ClientCore } from "../core.js"
-import type { ProducerConfig } from "../options.js"
+import type { ProducerConfig } from "../options/options.js"
 import type { Producer, ProducerRecord } from "./producer.js"
 
 const inWorld = (config: ProducerConfig, story: (t: BrokerWorld, producer: Producer) => Promise<void>): Promise<void> =>

@@ -10,8 +10,8 @@ import type { ResponseOf } from "../../core/protocol/message.js"
 import { defineQueue as defineApi, queueAttemptsMax } from "../../core/protocol/messages/queue-definitions.js"
 import { outcome, Routing } from "../admin/routing.js"
 import { inBackground } from "../background.js"
-import { brokerCapabilities } from "../capabilities.js"
-import type { Cluster } from "../cluster.js"
+import { brokerCapabilities } from "../cluster/capabilities.js"
+import type { Cluster } from "../cluster/cluster.js"
 import { BrokerError, ClientError, ConnectionError } from "../errors.js"
 
 export interface QueueDefinition {

@@ -1,9 +1,9 @@
 /** A record that a queue has received, with the methods that tell the broker what has happened to it. */
 import type { Env } from "../../core/env/env.js"
 import type { ConsumerRecord } from "../consumer/record.js"
-import { durationMs } from "../duration.js"
+import { durationMs } from "../options/duration.js"
 import { ClientError, ConfigError } from "../errors.js"
-import { refuseUnknownOptions } from "../option-names.js"
+import { refuseUnknownOptions } from "../options/option-names.js"
 import { Ack, type AckListener, type Lock, LockLostError } from "./lock.js"
 import { holdMsMax, type LockKeeper } from "./lock-keeper.js"
 import type { ReleaseOptions } from "./options.js"

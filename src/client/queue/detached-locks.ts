@@ -5,7 +5,7 @@
  * its acknowledgement. Invariant: a lock has at most one acknowledgement in flight.
  */
 import { inBackground } from "../background.js"
-import type { Cluster } from "../cluster.js"
+import type { Cluster } from "../cluster/cluster.js"
 import { ClientError } from "../errors.js"
 import { Ack, type Lock, type LockCarrier, renewalRefusal } from "./lock.js"
 import { type JobAction, type JobOrder, type JobOutcome, JobSettler } from "./settle-jobs.js"

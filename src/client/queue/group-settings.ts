@@ -5,7 +5,7 @@
 import { pause } from "../../core/env/waiting.js"
 import { describeConfigs } from "../../core/protocol/messages/describe-configs.js"
 import type { Admin } from "../admin/admin.js"
-import type { Cluster } from "../cluster.js"
+import type { Cluster } from "../cluster/cluster.js"
 import { BrokerError, ClientError } from "../errors.js"
 
 export type GroupSettings = Readonly<Record<string, string>>

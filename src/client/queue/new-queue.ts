@@ -1,7 +1,7 @@
 /** The steps before the first member of a group joins: the default of its isolation, and a warning about its start. */
 import type { Admin } from "../admin/admin.js"
 import { isNotFound } from "../admin/routing.js"
-import type { Cluster } from "../cluster.js"
+import type { Cluster } from "../cluster/cluster.js"
 import { ClientError } from "../errors.js"
 import { ensureGroupSettings, readGroupSettings } from "./group-settings.js"
 import type { CheckedQueueConfig } from "./options.js"

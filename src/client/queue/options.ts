@@ -2,13 +2,13 @@
 import { inspect } from "node:util"
 import type { RetryOptions } from "../consumer/group/failed-records.js"
 import type { ConsumerRecord } from "../consumer/record.js"
-import type { Duration } from "../duration.js"
+import type { Duration } from "../options/duration.js"
 import { ConfigError } from "../errors.js"
-import { checkedOptions } from "../option-names.js"
-import { limitOption } from "../options.js"
+import { checkedOptions } from "../options/option-names.js"
+import { limitOption } from "../options/options.js"
 import type { GroupSettings } from "./group-settings.js"
-import { type ReadTopic, type ReadTopics, topicsOption } from "../read-topics.js"
-import type { ReleasedQueueOptions, ReleasedQueueRunOptions } from "../released-names.js"
+import { type ReadTopic, type ReadTopics, topicsOption } from "../options/read-topics.js"
+import type { ReleasedQueueOptions, ReleasedQueueRunOptions } from "../options/released-names.js"
 
 export interface QueueConfig<T extends ReadTopic = ReadTopic> extends ReleasedQueueOptions {
   /** The name of the share group. No consumer group may have the same name. */

@@ -1,6 +1,6 @@
 /** Repeats a step of a queue's start while the brokers are not available. An admin call fails at once then. */
 import { backoffMs, pause } from "../../core/env/waiting.js"
-import type { Cluster } from "../cluster.js"
+import type { Cluster } from "../cluster/cluster.js"
 import { ClientError } from "../errors.js"
 
 /** Errors: those of `step`, retriable ones after `withinMs`; the signal's reason. */

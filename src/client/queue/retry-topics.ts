@@ -7,7 +7,7 @@
 import { zeroUuid } from "../../core/base/ids.js"
 import { murmur2 } from "../../core/base/murmur2.js"
 import { metadata } from "../../core/protocol/messages/metadata.js"
-import type { Cluster } from "../cluster.js"
+import type { Cluster } from "../cluster/cluster.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import { retryInfix } from "../../core/config/letter-topics.js"
 

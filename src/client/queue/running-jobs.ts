@@ -6,7 +6,7 @@
  */
 import type { Timer } from "../../core/env/env.js"
 import type { ConsumerRecord } from "../consumer/record.js"
-import { durationMs } from "../duration.js"
+import { durationMs } from "../options/duration.js"
 import { ConfigError } from "../errors.js"
 import { type HandlerCall, handlerCall } from "../handler-call.js"
 import type { LockedRecord } from "./delivery.js"

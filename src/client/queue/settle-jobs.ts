@@ -12,8 +12,8 @@ import { Errors } from "../../core/protocol/errors.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
 import { jobActions, jobOutcomes, settleJobs } from "../../core/protocol/messages/queue-jobs.js"
 import { inBackground } from "../background.js"
-import type { Cluster, Lane } from "../cluster.js"
-import { denialOf } from "../denial.js"
+import type { Cluster, Lane } from "../cluster/cluster.js"
+import { denialOf } from "../connections/denial.js"
 import { BrokerError, type ClientError, ClosedError, ConnectionError, TimeoutError } from "../errors.js"
 
 export type JobAction = keyof typeof jobActions

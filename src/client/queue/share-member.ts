@@ -8,7 +8,7 @@
 import type { Env, Timer } from "../../core/env/env.js"
 import { type Deferred, deferred, within } from "../../core/env/waiting.js"
 import { notBeforeHeader, parseNotBefore } from "../../core/protocol/not-before.js"
-import type { Cluster } from "../cluster.js"
+import type { Cluster } from "../cluster/cluster.js"
 import { goodbyeMs } from "../consumer/group/commits.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import { ClientError, ClosedError } from "../errors.js"

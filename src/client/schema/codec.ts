@@ -1,8 +1,8 @@
 /** Implements `schema()`, the codec of a typed topic whose schemas are in a registry. */
 import type { Env } from "../../core/env/env.js"
 import { InvalidSchemaError, type SchemaSource, type ValueCodec } from "../../core/schema/format.js"
-import { type LoadedCodec, type LoadRequest, registryCodecs } from "../codec-origins.js"
-import type { Codec, CodecContext, TopicCodec } from "../codecs.js"
+import { type LoadedCodec, type LoadRequest, registryCodecs } from "../typed/codec-origins.js"
+import type { Codec, CodecContext, TopicCodec } from "../typed/codecs.js"
 import { SchemaOptionError } from "./errors.js"
 import { languageOf } from "./languages.js"
 import { type CodecParts, loadCodec } from "./loaded-codec.js"

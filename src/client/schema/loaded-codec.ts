@@ -1,7 +1,7 @@
 /** Loads the schemas of a `schema()` codec in advance, so that a store can encode and decode without waiting. */
 import { InvalidSchemaError, SchemaValueError, type ValueCodec } from "../../core/schema/format.js"
 import { changedUnit } from "../../core/schema/typed/units.js"
-import type { LoadedCodec, LoadRequest } from "../codec-origins.js"
+import type { LoadedCodec, LoadRequest } from "../typed/codec-origins.js"
 import { ConfigError } from "../errors.js"
 import { covers } from "./covers.js"
 import { SchemaMismatchError, SchemaRegistryError, schemaName } from "./errors.js"

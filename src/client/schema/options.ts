@@ -1,8 +1,8 @@
 /** Declares and checks the options of `schema()`. */
 import { type ReadCheck, readChecks, type SchemaType } from "../../core/schema/format.js"
-import type { CodecContext } from "../codecs.js"
+import type { CodecContext } from "../typed/codecs.js"
 import { ConfigError } from "../errors.js"
-import { refuseUnknownOptions } from "../option-names.js"
+import { refuseUnknownOptions } from "../options/option-names.js"
 import { SchemaOptionError } from "./errors.js"
 import type { ReferenceChoice } from "./references.js"
 import type { RegistryClient, VersionChoice } from "./registry-client.js"

@@ -2,11 +2,11 @@
 import type { Env, NetworkError, WebMethod } from "../../core/env/env.js"
 import { backoffMs, pause } from "../../core/env/waiting.js"
 import { ConfigError, optionError } from "../errors.js"
-import { checkedOptions } from "../option-names.js"
-import { checkTls, type TlsOptions } from "../security-options.js"
+import { checkedOptions } from "../options/option-names.js"
+import { checkTls, type TlsOptions } from "../options/security-options.js"
 import { isRetriableStatus, SchemaRegistryError } from "./errors.js"
-import type { Duration } from "../duration.js"
-import type { ReleasedOptionalTimeout } from "../released-names.js"
+import type { Duration } from "../options/duration.js"
+import type { ReleasedOptionalTimeout } from "../options/released-names.js"
 
 export interface RegistryResponse {
   readonly status: number

@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { Buffer } from "node:buffer"
 import { test } from "node:test"
 import * as v from "valibot"
-import { isSurelyRecordInBatch, recordInBatchSchema } from "../../services/gateway/payload.js"
+import { isSurelyRecordInBatch, recordInBatchSchema } from "../../services/gateway/records/payload.js"
 import { type GatewayWorld, inGatewayWorld } from "../../services/gateway/fixtures/gateway-world.js"
 
 const url = "/topics/t/messages"

@@ -3,7 +3,7 @@ import { buildRouteMap } from "@stricli/core"
 import type { BenchFlags, BenchProduceFlags } from "./bench.js"
 import { defineCommand } from "./define-command.js"
 import { connection, oneName } from "./flags.js"
-import type { Io } from "./io.js"
+import type { Io } from "../command/io.js"
 import { parseSize, wholeNumber } from "./units.js"
 
 const common = {

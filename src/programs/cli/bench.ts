@@ -4,14 +4,14 @@
  * The result shows whether a cluster works well. To compare systems, use `npm run bench` of the project.
  */
 import { randomBytes } from "node:crypto"
-import { NotFoundError } from "./errors.js"
-import type { Io } from "./io.js"
+import { NotFoundError } from "../command/errors.js"
+import type { Io } from "../command/io.js"
 import { jsonText } from "./output.js"
 import { locate } from "../../client/admin/positions.js"
 import { PacedSender } from "./records/paced-sender.js"
 import { Progress } from "./progress.js"
-import { runSession, type SessionFlags } from "./session.js"
-import { sizeText } from "./text.js"
+import { runSession, type SessionFlags } from "../command/session.js"
+import { sizeText } from "../command/text.js"
 import { partitionsOf } from "./topic/change.js"
 
 export interface BenchFlags extends SessionFlags {

@@ -4,8 +4,8 @@
  * It asks on a terminal only. Otherwise `--yes` is required.
  */
 import { createInterface } from "node:readline/promises"
-import { CommandError, UsageError } from "./errors.js"
-import type { Io } from "./io.js"
+import { CommandError, UsageError } from "../command/errors.js"
+import type { Io } from "../command/io.js"
 
 /** Resolves if the user agrees. Errors: CommandError if not, UsageError if there is no terminal. */
 export async function confirm(io: Io, question: string, yes: boolean): Promise<void> {

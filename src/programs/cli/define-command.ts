@@ -7,7 +7,7 @@ import {
   type CommandContext,
   type StricliProcess,
 } from "@stricli/core"
-import type { Io } from "./io.js"
+import type { Io } from "../command/io.js"
 
 /** The parser passes this to commands and to completions. Each call has its own. */
 export interface Context extends CommandContext {

@@ -3,7 +3,7 @@
  *
  * `--help` loads this file, so it must stay small.
  */
-import { defaultBootstrap, defaultRegistry } from "./default-addresses.js"
+import { defaultBootstrap, defaultRegistry } from "../command/default-addresses.js"
 import type { Context } from "./define-command.js"
 import { outputForms } from "./forms.js"
 
@@ -17,7 +17,7 @@ export const connection = {
   profile: text("name", "Saved addresses and properties (or OTTLA_PROFILE); see ottla profile"),
 } as const
 
-/** `schema/registry.ts` evaluates it. */
+/** `connection/registry.ts` evaluates it. */
 export const registry = text("url", `Address of the schema registry (or OTTLA_REGISTRY); default: ${defaultRegistry}`)
 
 export const toggle = (brief: string) => ({ kind: "boolean", brief, default: false }) as const

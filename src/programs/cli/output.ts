@@ -7,10 +7,10 @@
 import { BrokerError, type ClientError, withSecurityAdvice } from "../../client/errors.js"
 import { isNotFound } from "../../client/admin/routing.js"
 import { SchemaRegistryError } from "../../client/schema/errors.js"
-import { exitCodes } from "./errors.js"
+import { exitCodes } from "../command/errors.js"
 import type { OutputForm } from "./forms.js"
-import type { Io } from "./io.js"
-import { say, table, visibleLines } from "./text.js"
+import type { Io } from "../command/io.js"
+import { say, table, visibleLines } from "../command/text.js"
 
 export interface Column<Row> {
   readonly head: string

@@ -1,7 +1,7 @@
 /** Parses positions in partitions (`-o` of consume, `--to` of group seek). */
 import type { Position } from "../../client/admin/positions.js"
-import { UsageError } from "./errors.js"
-import type { Io } from "./io.js"
+import { UsageError } from "../command/errors.js"
+import type { Io } from "../command/io.js"
 import { parseTime } from "./units.js"
 
 /** `nowMs` is wall time. Errors: UsageError. */

@@ -4,7 +4,7 @@
  * The line is rewritten regularly and removed at the end. In a pipe or a log there is no such line.
  */
 import type { Clock } from "../../core/env/env.js"
-import { durationText, sizeText } from "./text.js"
+import { durationText, sizeText } from "../command/text.js"
 
 /** Time between two updates of the line. */
 const writeIntervalMs = 250

@@ -4,10 +4,10 @@
  * It gives up quickly, because the shell waits for it.
  */
 import { Client } from "../../client/index.js"
-import { clientOptionsFor } from "./connection/connection.js"
-import type { Io } from "./io.js"
-import { registryFor } from "./schema/registry.js"
-import { commandEnv, exitCodeOf } from "./session.js"
+import { clientOptionsFor } from "../command/connection/connection.js"
+import type { Io } from "../command/io.js"
+import { registryFor } from "../command/connection/registry.js"
+import { commandEnv, exitCodeOf } from "../command/session.js"
 
 const waitMs = 1000
 

@@ -9,9 +9,9 @@ import {
   version as versionFlag,
 } from "@stricli/core"
 import type { Context } from "./define-command.js"
-import { CommandError, exitCodes } from "./errors.js"
-import type { Io } from "./io.js"
-import { version } from "./version.js"
+import { CommandError, exitCodes } from "../command/errors.js"
+import type { Io } from "../command/io.js"
+import { version } from "../command/version.js"
 import { type CalledCommand, wrongArguments } from "./wrong-arguments.js"
 
 type Routes = RouteMap<Context>

@@ -8,7 +8,7 @@ const startFilesMax = 8
 const features = [
   /^services\/(console|registry|mirror(?!\/exact\/links\.ts))\//,
   /^(core\/(schema|sim)|streams|client\/kafkajs|programs\/testing)\//,
-  /^programs\/(cli|server)\/(main|server-machine|(?!record-threads).*\/)/,
+  /^programs\/(cli|command|server)\/(main|server-machine|(?!record-threads).*\/)/,
   /^(services\/gateway\/gateway|core\/http\/api|client\/core|core\/env\/node\/objects\/s3-store)\.ts/,
   /^core\/security\/(tls\/|sasl\/oauth-server)/,
 ]

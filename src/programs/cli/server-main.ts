@@ -1,6 +1,6 @@
 /** Runs `ottla server` and `ottla dev` without loading the other commands. */
 import { buildRouteMap } from "@stricli/core"
-import { endWithReader } from "./broken-pipe.js"
+import { endWithReader } from "../command/broken-pipe.js"
 import { runCommand, wordsOf } from "./run-command.js"
 import { serverCommands } from "./server-commands.js"
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { durationMs } from "../../client/duration.js"
+import { durationMs } from "../../client/options/duration.js"
 import { typedValue } from "../../services/console/shared/setting-values.js"
 import { typedTime } from "../../services/console/shared/typed-time.js"
-import { UsageError } from "./errors.js"
+import { UsageError } from "../command/errors.js"
 import {
   parseByteRate,
   parseCapacity,

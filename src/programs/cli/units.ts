@@ -6,8 +6,8 @@
 import { ownValue } from "../../core/base/own-value.js"
 import { timeMs } from "../../core/base/times.js"
 import { durationMs, plainSettingValue, sizeBytes, sizeUnits } from "../../core/base/units.js"
-import { UsageError } from "./errors.js"
-import type { Io } from "./io.js"
+import { UsageError } from "../command/errors.js"
+import type { Io } from "../command/io.js"
 
 function notSize(text: string): never {
   throw new UsageError(`${text} is not a size; write it as 64KiB, 10MB or 2GiB`)

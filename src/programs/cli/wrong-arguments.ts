@@ -15,8 +15,8 @@ import {
   type UnsatisfiedFlagError,
   type UnsatisfiedPositionalError,
 } from "@stricli/core"
-import { CommandError } from "./errors.js"
-import { kebab } from "./text.js"
+import { CommandError } from "../command/errors.js"
+import { kebab } from "../command/text.js"
 
 /** Names in other tools, with the option here or another hint. */
 const calledElsewhere: Readonly<Record<string, string>> = {

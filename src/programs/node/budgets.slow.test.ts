@@ -11,8 +11,8 @@ import { createTopics } from "../../core/protocol/messages/create-topics.js"
 import { metadata } from "../../core/protocol/messages/metadata.js"
 import { produce } from "../../core/protocol/messages/produce.js"
 import { encodeRequest } from "../../core/protocol/request-header.js"
-import { FilePool } from "../../broker/storage/file-pool.js"
-import { awaitedProducersMax } from "../../broker/storage/refused-batches.js"
+import { FilePool } from "../../broker/storage/files/file-pool.js"
+import { awaitedProducersMax } from "../../broker/storage/producers/refused-batches.js"
 import {
   type BrokerWorld,
   type BrokerWorldOptions,

@@ -6,7 +6,7 @@ import { findCoordinator } from "../../core/protocol/messages/find-coordinator.j
 import { listOffsets } from "../../core/protocol/messages/list-offsets.js"
 import { metadata } from "../../core/protocol/messages/metadata.js"
 import { produce } from "../../core/protocol/messages/produce.js"
-import { clockWindowMs, clockWindows } from "../../broker/storage/trusted-clock.js"
+import { clockWindowMs, clockWindows } from "../../broker/storage/deletion/trusted-clock.js"
 import { type BrokerWorld, batchOf, inBrokerWorld, produceRequest } from "./fixtures/broker-world.js"
 import { type ClusterWorld, inClusterWorld } from "./fixtures/cluster-world.js"
 import { commitOffset, committedOffset } from "./fixtures/group-member.js"

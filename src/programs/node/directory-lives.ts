@@ -10,8 +10,8 @@ import { byTopic } from "../../core/base/group-by.js"
 import type { TopicPartition, Uuid } from "../../core/base/ids.js"
 import type { RequestInputOf } from "../../core/protocol/message.js"
 import type { brokerRegistration } from "../../core/protocol/messages/broker-registration.js"
-import { confirmedLife, type SyncedTopics, withLife } from "../../broker/storage/life-record.js"
-import type { LogDirectory } from "../../broker/storage/log-directory.js"
+import { confirmedLife, type SyncedTopics, withLife } from "../../broker/storage/recovery/life-record.js"
+import type { LogDirectory } from "../../broker/storage/directory/log-directory.js"
 import type { LogManager } from "../../broker/storage/log-manager.js"
 
 type DirectoryReport = NonNullable<RequestInputOf<typeof brokerRegistration>["directories"]>[number]

@@ -4,7 +4,7 @@ import { ClientCore } from "../../client/core.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { LetterCase } from "../../core/sim/letter-case.js"
 import { Folder, Names } from "../../core/sim/names.js"
-import { copyLogs } from "../../broker/storage/log-copy.js"
+import { copyLogs } from "../../broker/storage/directory/log-copy.js"
 import { type BrokerWorld, brokerPort, inBrokerWorld } from "./fixtures/broker-world.js"
 import { clientPort, inClusterWorld } from "./fixtures/cluster-world.js"
 

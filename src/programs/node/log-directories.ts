@@ -10,7 +10,7 @@ import { DiskError, type Env } from "../../core/env/env.js"
 import { configOverrides, type MetadataImage, resourceTypes } from "../../broker/metadata/image.js"
 import type { CleanerSettings } from "../../broker/storage/compaction/log-cleaner.js"
 import { readStoredMetadata } from "../../broker/raft/stored-metadata.js"
-import { partitionMetadataFile } from "../../broker/storage/checkpoint-files.js"
+import { partitionMetadataFile } from "../../broker/storage/files/checkpoint-files.js"
 import {
   clusterOfDirectories,
   copiedDirectory,
@@ -18,9 +18,9 @@ import {
   isFormatted,
   isSameDirectory,
   refuseBackup,
-} from "../../broker/storage/directory-identity.js"
-import { parseFolderName } from "../../broker/storage/folder-names.js"
-import type { KnownTopic } from "../../broker/storage/log-loading.js"
+} from "../../broker/storage/directory/directory-identity.js"
+import { parseFolderName } from "../../broker/storage/directory/folder-names.js"
+import type { KnownTopic } from "../../broker/storage/recovery/log-loading.js"
 import { LogManager, type LogManagerOptions } from "../../broker/storage/log-manager.js"
 import type { ConfigView } from "../../broker/requests/config-view.js"
 import { clusterMetadataTopic } from "../../broker/requests/internal-topics.js"

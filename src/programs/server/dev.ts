@@ -4,10 +4,10 @@
 import { resolve } from "node:path"
 import { BrokerError } from "../../client/errors.js"
 import { Errors } from "../../core/protocol/errors.js"
-import { exitCodes, UsageError } from "../cli/errors.js"
+import { exitCodes, UsageError } from "../command/errors.js"
 import { parseOverrides } from "./server-settings.js"
 import { startServer } from "./server-start.js"
-import { say } from "../cli/text.js"
+import { say } from "../command/text.js"
 
 export interface DevFlags {
   readonly port: number

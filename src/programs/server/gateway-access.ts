@@ -1,11 +1,11 @@
 /** Decides how `ottla gateway` and `ottla registry` connect to a cluster with security, from client properties. */
 import type { Env } from "../../core/env/env.js"
 import { type BrokerPath, type GatewayAccess, mechanismOrder } from "../../services/gateway/callers/access.js"
-import { connectionOf } from "../cli/connection/connection.js"
-import { protocolOf } from "../cli/connection/security-properties.js"
-import { UsageError } from "../cli/errors.js"
+import { connectionOf } from "../command/connection/connection.js"
+import { protocolOf } from "../command/connection/security-properties.js"
+import { UsageError } from "../command/errors.js"
 import type { GatewayStartOptions } from "./gateway-start.js"
-import { propertiesFile, withProvided } from "../cli/kafka/client-properties.js"
+import { propertiesFile, withProvided } from "../command/connection/client-properties.js"
 
 /** `access` is undefined if the brokers need no login and no TLS. Errors: CommandError, ConfigError. */
 export async function gatewayAccess(

@@ -13,7 +13,7 @@ import { type BrokerWorld, inBrokerWorld } from "../node/fixtures/broker-world.j
 import { auditLines, plain } from "../node/fixtures/secured-world.js"
 import { nodeAccess } from "./http-access.js"
 import { createNodeEnv } from "../../core/env/node/index.js"
-import { loadSqlCode } from "../../services/gateway/sql-runs.js"
+import { loadSqlCode } from "../../services/gateway/sql/sql-runs.js"
 
 await loadSqlCode()
 

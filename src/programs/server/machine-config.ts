@@ -13,7 +13,7 @@ import type { ServerConfig } from "../../core/config/server-config.js"
 import { hasPartitions } from "../node/log-directories.js"
 import { StartError } from "../node/start-checks.js"
 import { DiskError, type Env } from "../../core/env/env.js"
-import { lockDirectory } from "../../broker/storage/directory-identity.js"
+import { lockDirectory } from "../../broker/storage/directory/directory-identity.js"
 import { belongsTo, directoriesOf, warnOfOutside } from "./machine-directories.js"
 import { brokerIdStride, brokerPortStride, brokersSetting, defaultMachineId } from "../../core/config/node-brokers.js"
 

@@ -8,7 +8,7 @@
 import { clusterMetadataTopic } from "../../broker/requests/internal-topics.js"
 import type { ServerConfig } from "../../core/config/server-config.js"
 import type { Env } from "../../core/env/env.js"
-import { DirectoryError, isFormatted, nodeIdOf } from "../../broker/storage/directory-identity.js"
+import { DirectoryError, isFormatted, nodeIdOf } from "../../broker/storage/directory/directory-identity.js"
 
 const withoutSlash = (directory: string): string => directory.replace(/\/+$/, "")
 const inside = (directory: string, id: number): string => `${withoutSlash(directory)}/${clusterMetadataTopic}-${id}`

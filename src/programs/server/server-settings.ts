@@ -3,10 +3,10 @@ import { existsSync, readFileSync } from "node:fs"
 import { dirname, isAbsolute, resolve } from "node:path"
 import { parseProperties, propertiesText } from "../../core/config/properties.js"
 import { loadServerConfig, type ServerConfig } from "../../core/config/server-config.js"
-import { UsageError } from "../cli/errors.js"
+import { UsageError } from "../command/errors.js"
 import { isSupported } from "../../core/config/config-tables.js"
-import { providedSettings } from "./config-providers.js"
-import type { Io } from "../cli/io.js"
+import { providedSettings } from "../command/config-providers.js"
+import type { Io } from "../command/io.js"
 
 export interface SettingsFlags {
   readonly config?: string

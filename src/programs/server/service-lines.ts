@@ -1,6 +1,6 @@
 /** Prints the ready line of a service, and the reason why it cannot start, in the format of its log. */
 import { createLogger } from "../../core/env/node/logger.js"
-import { say } from "../cli/text.js"
+import { say } from "../command/text.js"
 
 export interface ServiceLines {
   /** Programs wait for this line. */

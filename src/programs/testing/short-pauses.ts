@@ -5,7 +5,7 @@
  * soon as nothing else can happen. Only the monotonic clock of its process moves, by the length of the pause. The date
  * and all longer timers keep their time.
  */
-import type { ClientOptions, ProducerConfig } from "../../client/options.js"
+import type { ClientOptions, ProducerConfig } from "../../client/options/options.js"
 import type { Env, Timer } from "../../core/env/env.js"
 import type { Owner } from "../../core/sim/scheduler.js"
 

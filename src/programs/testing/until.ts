@@ -8,7 +8,7 @@ import { type GroupState, describeGroup } from "./group-state.js"
 import type { RecordsOptions, Observer, TopicState } from "./observer.js"
 import type { WorldTime } from "./cluster.js"
 import type { RealWorld } from "./real-world.js"
-import { type Duration, durationMs } from "../../client/duration.js"
+import { type Duration, durationMs } from "../../client/options/duration.js"
 
 export interface UntilOptions {
   /** Default: 10 s, measured by the broker's clock; then the state is also printed after 4 s of real time. */

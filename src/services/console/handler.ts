@@ -2,7 +2,7 @@
 import type * as v from "valibot"
 import type { Admin } from "../../client/admin/admin.js"
 import type { ClientCore } from "../../client/core.js"
-import type { Lookup } from "../../client/lookup.js"
+import type { Lookup } from "../../client/cluster/lookup.js"
 import type { Producer } from "../../client/producer/producer.js"
 import type { RegistryClient } from "../../client/schema/registry-client.js"
 import type { Env } from "../../core/env/env.js"

@@ -7,7 +7,7 @@ import { clientOf } from "../registry/in-process.js"
 import { ownAccess } from "./callers/access.js"
 import { Caller } from "./callers/caller.js"
 import type { Callers } from "./callers/callers.js"
-import { consoleSql } from "./console-sql.js"
+import { consoleSql } from "./sql/console-sql.js"
 import type { GatewayOptions } from "./gateway.js"
 
 /** `callers` is one caller if the cluster has no security. */

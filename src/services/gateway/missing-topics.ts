@@ -5,12 +5,12 @@
  * chooses the number of partitions and replicas. Reading without a group never creates a topic.
  */
 import type { Admin } from "../../client/admin/admin.js"
-import type { TopicView } from "../../client/cluster.js"
+import type { TopicView } from "../../client/cluster/cluster.js"
 import { BrokerError, ClientError } from "../../client/errors.js"
 import { pause } from "../../core/env/waiting.js"
 import { Errors, errorByCode } from "../../core/protocol/errors.js"
 import { metadata } from "../../core/protocol/messages/metadata.js"
-import type { Lookup } from "../../client/lookup.js"
+import type { Lookup } from "../../client/cluster/lookup.js"
 import { Problem } from "../../core/http/problem.js"
 
 /** Time limit until a requested topic exists. */

@@ -1,6 +1,6 @@
 /** Confirms the saved definition of the one source of a SELECT in one round trip, without the list of all topics. */
 import { ConnectionError } from "../../client/errors.js"
-import { latestTimestamp, type Lookup } from "../../client/lookup.js"
+import { latestTimestamp, type Lookup } from "../../client/cluster/lookup.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { Definition } from "../../streams/sql/definitions.js"
 import type { Written } from "../../streams/sql/script.js"

@@ -1,6 +1,6 @@
 /** Holds what the statements of one text share: the topics and definitions, the settings and the output. */
 import type { Position } from "../../client/admin/positions.js"
-import type { Lookup } from "../../client/lookup.js"
+import type { Lookup } from "../../client/cluster/lookup.js"
 import type { Producer } from "../../client/producer/producer.js"
 import type { Serde } from "../../client/schema/serde.js"
 import { thrownText } from "../../client/thrown-text.js"

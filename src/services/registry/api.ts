@@ -5,7 +5,7 @@
 import { isUtf8 } from "node:buffer"
 import { withoutMark } from "../../core/base/text-encoding.js"
 import { ClientError } from "../../client/errors.js"
-import type { Lookup } from "../../client/lookup.js"
+import type { Lookup } from "../../client/cluster/lookup.js"
 import type { Env } from "../../core/env/env.js"
 import type { MountedRequest } from "../../core/http/mount.js"
 import { mediaTypeOf } from "../../core/http/route.js"

@@ -2,7 +2,7 @@
  * Mounts the registry in an HTTP API. Its code is loaded and its topic is opened with the first request, so an unused
  * registry does not delay the start.
  */
-import type { Lookup } from "../../client/lookup.js"
+import type { Lookup } from "../../client/cluster/lookup.js"
 import type { Env } from "../../core/env/env.js"
 import type { Mount, MountedRequest } from "../../core/http/mount.js"
 import { type Problem, stopping } from "../../core/http/problem.js"

@@ -6,7 +6,7 @@
  */
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { BrokerError, UnreadableError } from "../../client/errors.js"
-import { earliestTimestamp, type Lookup } from "../../client/lookup.js"
+import { earliestTimestamp, type Lookup } from "../../client/cluster/lookup.js"
 import type { Env } from "../../core/env/env.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { readEntry, type StoredRecord, usedNumbersOf } from "./records.js"

@@ -4,7 +4,7 @@
  * Kafka has no ACLs for subjects. The ACLs of the topic name `:subject:NAME` apply instead; no real topic has this
  * name. The brokers report the allowed operations in Metadata responses, so this works with any Kafka.
  */
-import type { Lookup } from "../../client/lookup.js"
+import type { Lookup } from "../../client/cluster/lookup.js"
 import { describeCluster } from "../../core/protocol/messages/describe-cluster.js"
 import { Operation, subjectResource, clusterResource } from "../../core/security/acl.js"
 import { errors } from "./errors.js"

@@ -6,9 +6,9 @@
  */
 import { ClientCore } from "../../client/core.js"
 import { AuthenticationError, ClientError, ClosedError, TimeoutError } from "../../client/errors.js"
-import { Lookup } from "../../client/lookup.js"
-import { unobserved } from "../../client/observer.js"
-import { parseBootstrap } from "../../client/options.js"
+import { Lookup } from "../../client/cluster/lookup.js"
+import { unobserved } from "../../client/tracing/observer.js"
+import { parseBootstrap } from "../../client/options/options.js"
 import type { Env, Timer } from "../../core/env/env.js"
 import { backoffMs, pause } from "../../core/env/waiting.js"
 import type { ConnectionSecurity } from "../../core/security/connection-security.js"

@@ -1,7 +1,7 @@
 /** Creates the topic of the registry, and checks that it is safe to write to an existing one. */
 import type { Admin } from "../../client/admin/admin.js"
 import { ClientError } from "../../client/errors.js"
-import type { Lookup } from "../../client/lookup.js"
+import type { Lookup } from "../../client/cluster/lookup.js"
 import type { Env } from "../../core/env/env.js"
 import { errors } from "./errors.js"
 

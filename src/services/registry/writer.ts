@@ -8,7 +8,7 @@
  */
 import type { Admin } from "../../client/admin/admin.js"
 import { BrokerError, ClientError } from "../../client/errors.js"
-import type { Lookup } from "../../client/lookup.js"
+import type { Lookup } from "../../client/cluster/lookup.js"
 import { isFenced, TransactionRequests } from "../../client/producer/transaction-requests.js"
 import type { Env } from "../../core/env/env.js"
 import { Errors } from "../../core/protocol/errors.js"

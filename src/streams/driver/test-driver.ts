@@ -5,11 +5,11 @@
  */
 import { configureTopics } from "../../core/assignment/streams-topology.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
-import { type Duration, durationMs } from "../../client/duration.js"
+import { type Duration, durationMs } from "../../client/options/duration.js"
 import { ConfigError } from "../../client/errors.js"
 import { partitionOfKey } from "../../core/base/murmur2.js"
 import { type Bytes, listOf } from "../../client/producer/producer-batch.js"
-import type { Topic, TypedProducerRecord, TypedRecord } from "../../client/topic.js"
+import type { Topic, TypedProducerRecord, TypedRecord } from "../../client/typed/topic.js"
 import type { Timers } from "../../core/env/env.js"
 import { checkOptions, wholeNumber } from "../dsl/options.js"
 import type { Topology } from "../dsl/topology.js"
@@ -23,7 +23,7 @@ import type { Plan, Subtopology } from "../plan/plan.js"
 import type { ByteStore } from "../state/byte-store.js"
 import { MemoryStore } from "../state/memory-store.js"
 import { findStore, type Queryable, type ReaderOf, storeReader } from "../stores/queries.js"
-import { type ReleasedDriverOptions, releasedNames, withReleasedNames } from "../../client/released-names.js"
+import { type ReleasedDriverOptions, releasedNames, withReleasedNames } from "../../client/options/released-names.js"
 
 export interface TestDriverOptions extends ReleasedDriverOptions {
   /** Of each topic, or by the name of the topic. With several, a test shows errors of partitioning. Default: 1. */

@@ -1,6 +1,6 @@
 /** Adds the nodes of streams to a graph: sources, sinks and repartition topics. */
 import { createHash } from "node:crypto"
-import { string } from "../../client/codecs.js"
+import { string } from "../../client/typed/codecs.js"
 import type { WindowedCodec } from "../codecs.js"
 import { type Message, message, type Processor, type Step } from "../engine/step.js"
 import { TopologyError } from "../errors.js"

@@ -1,7 +1,7 @@
 /** Declares and checks the options of operators. */
 import { closestName } from "../../core/base/closest-name.js"
-import type { Codec } from "../../client/codecs.js"
-import { type Duration, durationMs } from "../../client/duration.js"
+import type { Codec } from "../../client/typed/codecs.js"
+import { type Duration, durationMs } from "../../client/options/duration.js"
 import type { CallSettings } from "../engine/ordered-calls.js"
 import { TopologyError } from "../errors.js"
 

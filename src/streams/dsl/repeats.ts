@@ -1,5 +1,5 @@
 /** Adds the nodes of `deduplicate` and `debounce`. */
-import type { Duration } from "../../client/duration.js"
+import type { Duration } from "../../client/options/duration.js"
 import { directCodec } from "../codecs.js"
 import { stored } from "../formats/stored-codec.js"
 import { synchronous } from "../operators/functions.js"

@@ -1,6 +1,6 @@
 /** Defines the stores of processors. */
-import type { Codec } from "../../client/codecs.js"
-import type { Duration } from "../../client/duration.js"
+import type { Codec } from "../../client/typed/codecs.js"
+import type { Duration } from "../../client/options/duration.js"
 import { stored } from "../formats/stored-codec.js"
 import type { StoreSpec } from "../plan/graph.js"
 import type { KeyValueStore } from "../stores/key-value-store.js"

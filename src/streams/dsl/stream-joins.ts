@@ -1,5 +1,5 @@
 /** Adds the nodes that join a stream with a stream, a table or a global table. */
-import type { Duration } from "../../client/duration.js"
+import type { Duration } from "../../client/options/duration.js"
 import { TopologyError } from "../errors.js"
 import { type StoredCodec, stored } from "../formats/stored-codec.js"
 import { type Joiner, type Mapper, synchronous } from "../operators/functions.js"

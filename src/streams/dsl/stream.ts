@@ -1,6 +1,6 @@
 /** A stream of records, and the operators on it. */
-import type { Codec } from "../../client/codecs.js"
-import type { Duration } from "../../client/duration.js"
+import type { Codec } from "../../client/typed/codecs.js"
+import type { Duration } from "../../client/options/duration.js"
 import { type CallSettings, OrderedCalls } from "../engine/ordered-calls.js"
 import { type Message, message, type Step } from "../engine/step.js"
 import { TopologyError } from "../errors.js"

@@ -1,5 +1,5 @@
 /** Adds the node that delays the updates of a table. */
-import type { Duration } from "../../client/duration.js"
+import type { Duration } from "../../client/options/duration.js"
 import { TopologyError } from "../errors.js"
 import { stored } from "../formats/stored-codec.js"
 import { type Suppression, suppress, suppressedLookup } from "../operators/suppress.js"

@@ -1,5 +1,5 @@
 /** Adds the nodes that join two tables, by key or by foreign key. */
-import { registryCodecs } from "../../client/codec-origins.js"
+import { registryCodecs } from "../../client/typed/codec-origins.js"
 import type { Binary } from "../binary.js"
 import { type BinaryCodec, directCodec } from "../codecs.js"
 import { defaultCodec } from "../default-codec.js"

@@ -1,5 +1,5 @@
 /** A table: the newest value of each key, and the operators on it. */
-import type { Duration } from "../../client/duration.js"
+import type { Duration } from "../../client/options/duration.js"
 import type { Windowed } from "../codecs.js"
 import { message } from "../engine/step.js"
 import { TopologyError } from "../errors.js"

@@ -1,6 +1,6 @@
 /** Defines the kinds of windows. */
-import type { Codec } from "../../client/codecs.js"
-import type { Duration } from "../../client/duration.js"
+import type { Codec } from "../../client/typed/codecs.js"
+import type { Duration } from "../../client/options/duration.js"
 import { endOfTime, type Windowed, windowedCodec } from "../codecs.js"
 import { TopologyError } from "../errors.js"
 import { checkOptions, milliseconds, oneOf } from "./options.js"

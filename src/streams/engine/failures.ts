@@ -1,6 +1,6 @@
 /** Decides with the policy of the application about a record that has failed, and builds its dead letter. */
 import { thrownText } from "../../client/thrown-text.js"
-import { isNotAboutRecord } from "../../client/topic.js"
+import { isNotAboutRecord } from "../../client/typed/topic.js"
 import { type ErrorPolicy, type Failure, failureText, StreamsError, stoppedBy } from "../errors.js"
 import type { OutputRecord } from "./contract.js"
 

@@ -1,7 +1,7 @@
 /** Decodes the records of a source topic, and finds their time. */
-import type { TopicCodec } from "../../client/codecs.js"
+import type { TopicCodec } from "../../client/typed/codecs.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
-import { inTopic } from "../../client/topic.js"
+import { inTopic } from "../../client/typed/topic.js"
 import type { Failure } from "../errors.js"
 import type { TimestampExtractor, TopicUse } from "../plan/graph.js"
 import { isThenable } from "../stores/store-codec.js"

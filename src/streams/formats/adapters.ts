@@ -4,11 +4,11 @@
  * A value that such a format would change is written with the mark of the default codec, which neither format uses.
  */
 import { isDeepStrictEqual } from "node:util"
-import { jsonCodecs, type LoadedCodec } from "../../client/codec-origins.js"
+import { jsonCodecs, type LoadedCodec } from "../../client/typed/codec-origins.js"
 import { covers } from "../../client/schema/covers.js"
 import { SchemaMismatchError } from "../../client/schema/errors.js"
 import { prefixBytes } from "../../client/schema/wire-format.js"
-import { validateStored } from "../../client/stored-dates.js"
+import { validateStored } from "../../client/typed/stored-dates.js"
 import { type Binary, binaryOf, binaryOfBytes, bytesOf, textOf } from "../binary.js"
 import { directCodec } from "../codecs.js"
 import { defaultCodec, isJson, isMarked, marked } from "../default-codec.js"

@@ -1,7 +1,7 @@
 /** Names the formats of stored bytes, and decides which codec of a program can continue which format. */
 import { createHash } from "node:crypto"
-import { jsonCodecs, registryCodecs } from "../../client/codec-origins.js"
-import { bytes, string } from "../../client/codecs.js"
+import { jsonCodecs, registryCodecs } from "../../client/typed/codec-origins.js"
+import { bytes, string } from "../../client/typed/codecs.js"
 import { double, int, long, type WindowedCodec } from "../codecs.js"
 import { defaultCodec } from "../default-codec.js"
 import type { Plan } from "../plan/plan.js"

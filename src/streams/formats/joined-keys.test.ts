@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { type Codec, json, string } from "../../client/codecs.js"
+import { type Codec, json, string } from "../../client/typed/codecs.js"
 import { type Topology, topology } from "../dsl/topology.js"
 import { inVersionsWorld, type Loose, named, out, type VersionsWorld } from "./fixtures/versions-world.js"
 

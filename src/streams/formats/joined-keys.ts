@@ -3,11 +3,11 @@
  *
  * Other bytes go to other partitions. A schema that lacks only a comment has another id, and so other bytes.
  */
-import { jsonCodecs, registryCodecs } from "../../client/codec-origins.js"
+import { jsonCodecs, registryCodecs } from "../../client/typed/codec-origins.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { SchemaRegistryError } from "../../client/schema/errors.js"
 import { idInPrefix } from "../../client/schema/wire-format.js"
-import { inTopic, isNotAboutRecord } from "../../client/topic.js"
+import { inTopic, isNotAboutRecord } from "../../client/typed/topic.js"
 import { StreamsError } from "../errors.js"
 import type { Plan } from "../plan/plan.js"
 import type { EarlierRun } from "./earlier-run.js"

@@ -1,9 +1,9 @@
 /** Finds the format of entries that have no record of it, and checks that a codec reads entries correctly. */
 import { isDeepStrictEqual } from "node:util"
-import { jsonCodecs } from "../../client/codec-origins.js"
+import { jsonCodecs } from "../../client/typed/codec-origins.js"
 import { idInPrefix } from "../../client/schema/wire-format.js"
 import { thrownText } from "../../client/thrown-text.js"
-import { isNotAboutRecord } from "../../client/topic.js"
+import { isNotAboutRecord } from "../../client/typed/topic.js"
 import { binaryOf, binaryOfBytes } from "../binary.js"
 import { isMarked } from "../default-codec.js"
 import type { AnyCodec } from "../stores/store-codec.js"

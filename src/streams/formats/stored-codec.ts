@@ -3,9 +3,9 @@
  *
  * The topology gives it the codec of the program. The start of the application gives it the format of its bytes.
  */
-import { jsonCodecs, registryCodecs } from "../../client/codec-origins.js"
+import { jsonCodecs, registryCodecs } from "../../client/typed/codec-origins.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
-import { inTopic } from "../../client/topic.js"
+import { inTopic } from "../../client/typed/topic.js"
 import type { BinaryCodec } from "../codecs.js"
 import { defaultCodec } from "../default-codec.js"
 import { StreamsError } from "../errors.js"

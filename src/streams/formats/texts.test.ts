@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { type Codec, json } from "../../client/codecs.js"
+import { type Codec, json } from "../../client/typed/codecs.js"
 import { defaultCodec } from "../default-codec.js"
 import type { Stream } from "../dsl/stream.js"
 import { type Topology, topology } from "../dsl/topology.js"

@@ -1,6 +1,6 @@
 /** Checks the option `http` of a stream application. The server itself is loaded only if the option is set. */
 import { ConfigError } from "../../client/errors.js"
-import { numberOption } from "../../client/options.js"
+import { numberOption } from "../../client/options/options.js"
 import { resolveHttpAllowed } from "../../core/config/http-allowed.js"
 import { isLoopbackHost } from "../../core/config/http-listeners.js"
 

@@ -1,7 +1,7 @@
 /** Encodes records and writes them to a topic. */
-import type { TopicCodec } from "../../client/codecs.js"
+import type { TopicCodec } from "../../client/typed/codecs.js"
 import { partitionOfKey } from "../../core/base/murmur2.js"
-import { inTopic } from "../../client/topic.js"
+import { inTopic } from "../../client/typed/topic.js"
 import { windowBytesOf } from "../codecs.js"
 import { OrderedCalls } from "../engine/ordered-calls.js"
 import type { Message, Processor, Step } from "../engine/step.js"

@@ -1,6 +1,6 @@
 /** The typed reader of `app.query`: the reads of a store, for all processes of the application. */
 import { advising } from "../../client/errors.js"
-import { limitOption } from "../../client/options.js"
+import { limitOption } from "../../client/options/options.js"
 import type { Windowed } from "../codecs.js"
 import { TopologyError } from "../errors.js"
 import type { StorePlan } from "../plan/plan.js"
@@ -10,7 +10,7 @@ import type { TimeRange, WindowReader } from "../stores/window-store.js"
 import { type FoundStore, hasWindows } from "./local-stores.js"
 import { pageCodec, pageEntriesMax, type Read } from "./pages.js"
 import type { QueryOptions, Router } from "./router.js"
-import { withReleasedNames } from "../../client/released-names.js"
+import { withReleasedNames } from "../../client/options/released-names.js"
 
 type Asynchronous<Reader> = {
   [Call in keyof Reader]: Reader[Call] extends (...args: infer Args) => infer Result

@@ -10,8 +10,8 @@ import type { StreamThread } from "../runtime/thread.js"
 import { findStore } from "../stores/queries.js"
 import { type FoundStore, followsHash, partitionCountOf, QueryError } from "./local-stores.js"
 import { joinPages, type Page, type PageRequest, type Paging, type Read, readPage } from "./pages.js"
-import type { Duration } from "../../client/duration.js"
-import type { ReleasedOptionalTimeout } from "../../client/released-names.js"
+import type { Duration } from "../../client/options/duration.js"
+import type { ReleasedOptionalTimeout } from "../../client/options/released-names.js"
 
 export interface QueryOptions extends ReleasedOptionalTimeout {
   /** How long a call waits for partitions that are moving or being restored. Default: "10s". */

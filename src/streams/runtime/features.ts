@@ -1,5 +1,5 @@
 /** Chooses the guarantee and the group protocol from the options and from what the brokers support. */
-import type { Cluster } from "../../client/cluster.js"
+import type { Cluster } from "../../client/cluster/cluster.js"
 import { ConfigError } from "../../client/errors.js"
 import { apiVersions } from "../../core/protocol/messages/api-versions.js"
 import { streamsGroupHeartbeat } from "../../core/protocol/messages/streams-group-heartbeat.js"

@@ -2,24 +2,24 @@
 import { closestName } from "../../core/base/closest-name.js"
 import { isValidTopicName } from "../../core/base/ids.js"
 import { ConfigError, optionError } from "../../client/errors.js"
-import { checkedOptions, clientOptionNames } from "../../client/option-names.js"
+import { checkedOptions, clientOptionNames } from "../../client/options/option-names.js"
 import {
   type ClientOptions,
   limitOption,
   numberOption,
   type TransactionalProducerConfig,
-} from "../../client/options.js"
+} from "../../client/options/options.js"
 import type { ErrorPolicy } from "../errors.js"
 import { type HttpOptions, httpSettingsOf } from "../http/options.js"
 import type { RestoreProgress } from "../state/contract.js"
-import type { Duration } from "../../client/duration.js"
+import type { Duration } from "../../client/options/duration.js"
 import {
   durationOption,
   type ReleasedName,
   type ReleasedStreamsOptions,
   releasedNames,
   withReleasedNames,
-} from "../../client/released-names.js"
+} from "../../client/options/released-names.js"
 
 /**
  * "restoring": a task waits for its stores or offsets, while the others run. "rebalancing": the group has removed this

@@ -10,7 +10,7 @@ import {
 import { zeroUuid } from "../../core/base/ids.js"
 import type { Admin } from "../../client/admin/admin.js"
 import type { CallOptions } from "../../client/admin/routing.js"
-import type { Cluster } from "../../client/cluster.js"
+import type { Cluster } from "../../client/cluster/cluster.js"
 import { BrokerError, ClosedError } from "../../client/errors.js"
 import type { Env } from "../../core/env/env.js"
 import { pause } from "../../core/env/waiting.js"

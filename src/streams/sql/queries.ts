@@ -1,5 +1,5 @@
 /** Adds the end of a query: it passes its rows to a function, or writes them to a topic. */
-import type { Codec } from "../../client/codecs.js"
+import type { Codec } from "../../client/typed/codecs.js"
 import { type Binary, sendable } from "../binary.js"
 import type { Stream } from "../dsl/stream.js"
 import { boundedMap, Budget } from "./budget.js"

@@ -1,5 +1,5 @@
 /** Adds the nodes that read the records of a definition as rows. */
-import type { Codec } from "../../client/codecs.js"
+import type { Codec } from "../../client/typed/codecs.js"
 import { lastHeader, type RecordHeaders, schemaHeaderNames } from "../../client/schema/wire-format.js"
 import type { Binary } from "../binary.js"
 import { directCodec, type Windowed, windowedCodec } from "../codecs.js"

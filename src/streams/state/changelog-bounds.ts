@@ -2,7 +2,7 @@
 import { Admin } from "../../client/admin/admin.js"
 import { truncationOffsets } from "../../client/admin/epoch-ends.js"
 import { Routing } from "../../client/admin/routing.js"
-import type { Cluster } from "../../client/cluster.js"
+import type { Cluster } from "../../client/cluster/cluster.js"
 import { ClientError } from "../../client/errors.js"
 import { thrownText } from "../../client/thrown-text.js"
 import type { Env } from "../../core/env/env.js"

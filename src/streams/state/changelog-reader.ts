@@ -1,6 +1,6 @@
 /** Fetches the changelogs of all stores of a thread and passes on their records in slices, between other work. */
 import { inBackground } from "../../client/background.js"
-import type { Cluster } from "../../client/cluster.js"
+import type { Cluster } from "../../client/cluster/cluster.js"
 import { Fetcher } from "../../client/consumer/fetcher.js"
 import type { Position } from "../../client/consumer/position.js"
 import type { Env, Timer } from "../../core/env/env.js"

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { type Codec, json, string } from "../../client/codecs.js"
+import { type Codec, json, string } from "../../client/typed/codecs.js"
 import { topology } from "../dsl/topology.js"
 import { inStateWorld, type StateWorld } from "./fixtures/state-world.js"
 

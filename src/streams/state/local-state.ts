@@ -1,6 +1,6 @@
 /** Creates the stores of the tasks and global tables of one thread, with their shared reader, folder and limits. */
 import { getHeapStatistics } from "node:v8"
-import type { Cluster } from "../../client/cluster.js"
+import type { Cluster } from "../../client/cluster/cluster.js"
 import { ClosedError, ConfigError } from "../../client/errors.js"
 import type { Env } from "../../core/env/env.js"
 import { GlobalTableWriter } from "../engine/global-table.js"

@@ -1,6 +1,6 @@
 /** Adapts the codecs of topics to stores, which need synchronous ones. */
 import { types } from "node:util"
-import { type Codec, string } from "../../client/codecs.js"
+import { type Codec, string } from "../../client/typed/codecs.js"
 import { thrownText } from "../../client/thrown-text.js"
 import { type Binary, binaryOf, bytesOf, textOf } from "../binary.js"
 import type { BinaryCodec, DirectCodec } from "../codecs.js"

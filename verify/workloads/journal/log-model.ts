@@ -1,7 +1,7 @@
 /** Knows which records one log must have and may have, and compares a log with this. */
 import { batchesIn, recordsOf } from "../../../src/core/protocol/record-batch.js"
 import { inMemory } from "../../../src/broker/replication/replica-copy.js"
-import type { Log } from "../../../src/broker/storage/log.js"
+import type { Log } from "../../../src/broker/storage/log/log.js"
 import { ViolationError } from "../../history.js"
 
 export interface ModelRecord {

@@ -12,7 +12,7 @@ import {
   logStartOffsetFile,
   recoveryPointFile,
   replaceFile,
-} from "../../../src/broker/storage/checkpoint-files.js"
+} from "../../../src/broker/storage/files/checkpoint-files.js"
 import { Inode } from "../../../src/core/sim/inode.js"
 import { Folder, type Names } from "../../../src/core/sim/names.js"
 import type { OperatedNode } from "./operated-node.js"

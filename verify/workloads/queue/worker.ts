@@ -1,6 +1,6 @@
 /** A machine that runs a queue's handler. Its process is started again after each crash or stop. */
 import { ClientCore } from "../../../src/client/core.js"
-import { unobserved } from "../../../src/client/observer.js"
+import { unobserved } from "../../../src/client/tracing/observer.js"
 import type { Env } from "../../../src/core/env/env.js"
 import type { SimulatedNode } from "../../../src/core/sim/node.js"
 import type { SeededRandom } from "../../../src/core/sim/random.js"

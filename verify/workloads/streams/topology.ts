@@ -1,6 +1,6 @@
 /** Builds the topology of the streams workload. All parts write to one topic, with keys of the form "part key". */
-import { json, string } from "../../../src/client/codecs.js"
-import { topic } from "../../../src/client/topic.js"
+import { json, string } from "../../../src/client/typed/codecs.js"
+import { topic } from "../../../src/client/typed/topic.js"
 import type { Stream } from "../../../src/streams/dsl/stream.js"
 import type { Table } from "../../../src/streams/dsl/table.js"
 import { type Topology, topology } from "../../../src/streams/dsl/topology.js"

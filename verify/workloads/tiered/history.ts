@@ -10,7 +10,7 @@ import {
   isControlBatch,
   isTransactionalBatch,
 } from "../../../src/core/protocol/batch-header.js"
-import { markerIn } from "../../../src/broker/storage/producer-state.js"
+import { markerIn } from "../../../src/broker/storage/producers/producer-state.js"
 import { expect } from "../mirror/model.js"
 
 export interface Aborted {

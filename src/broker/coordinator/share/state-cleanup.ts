@@ -8,7 +8,7 @@
 import type { Offset, Uuid } from "../../../core/base/ids.js"
 import type { Env } from "../../../core/env/env.js"
 import { Errors } from "../../../core/protocol/errors.js"
-import { reasons } from "../../storage/deletion-reasons.js"
+import { reasons } from "../../storage/deletion/deletion-reasons.js"
 import type { Shard } from "../shard.js"
 import { coordinatorKeyOf } from "./contract.js"
 import type { StateRecord } from "./state-records.js"

@@ -6,8 +6,8 @@
  */
 import type { Offset } from "../../../core/base/ids.js"
 import { type LastMirrored, remarkLengthMax } from "../../metadata/mirrors.js"
-import { reasons } from "../../storage/deletion-reasons.js"
-import type { Log } from "../../storage/log.js"
+import { reasons } from "../../storage/deletion/deletion-reasons.js"
+import type { Log } from "../../storage/log/log.js"
 import { mustCopyAgain } from "./copy-again.js"
 import { firstOpenOffset, isEmpty } from "./copying.js"
 import { saveDiverged, withSavedFile } from "./diverged-file.js"

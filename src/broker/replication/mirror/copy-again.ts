@@ -4,7 +4,7 @@
  * Equal epochs prove that two logs have received the same records, but not that both still have them.
  */
 import type { Offset } from "../../../core/base/ids.js"
-import type { Log } from "../../storage/log.js"
+import type { Log } from "../../storage/log/log.js"
 import { totalBytes } from "./remote-records.js"
 import type { Located, Step } from "./step.js"
 

@@ -13,7 +13,7 @@ import { describeCluster } from "../../../core/protocol/messages/describe-cluste
 import { describeMirrors } from "../../../core/protocol/messages/describe-mirrors.js"
 import { listOffsets } from "../../../core/protocol/messages/list-offsets.js"
 import { offsetForLeaderEpoch } from "../../../core/protocol/messages/offset-for-leader-epoch.js"
-import type { EpochEndOffset } from "../../storage/leader-epoch-cache.js"
+import type { EpochEndOffset } from "../../storage/log/leader-epoch-cache.js"
 import { Rounds } from "./rounds.js"
 import { peerSetback, sourceError } from "./setback.js"
 import { type FetcherOptions, SourceFetcher } from "./source-fetcher.js"

@@ -5,7 +5,7 @@
  * The metadata names the test's object as an upload that has failed, so it is deleted even after a crash.
  */
 import { ObjectStoreError } from "../../../core/env/objects.js"
-import { deleteObject, objectReasons } from "../../storage/deletion-reasons.js"
+import { deleteObject, objectReasons } from "../../storage/deletion/deletion-reasons.js"
 import { noTrailer, type RemoteSegment, segmentStates } from "../../storage/tiered/remote-segment.js"
 import type { TierContext } from "./tier-context.js"
 import type { TieredReplica } from "./tiered-replica.js"

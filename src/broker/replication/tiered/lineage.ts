@@ -6,7 +6,7 @@
  */
 import { invariant } from "../../../core/base/assert.js"
 import type { Offset } from "../../../core/base/ids.js"
-import type { EpochEntry } from "../../storage/leader-epoch-cache.js"
+import type { EpochEntry } from "../../storage/log/leader-epoch-cache.js"
 import type { RemoteSegment } from "../../storage/tiered/remote-segment.js"
 
 export interface LogHistory {

@@ -9,7 +9,7 @@ import { MissingSegmentError, type TierContext } from "./tier-context.js"
 import type { TieredReplica } from "./tiered-replica.js"
 import type { Uuid } from "../../../core/base/ids.js"
 import { describeObjects, listSegments } from "./listed-segments.js"
-import { reasons } from "../../storage/deletion-reasons.js"
+import { reasons } from "../../storage/deletion/deletion-reasons.js"
 
 /** The store is searched once in this time. */
 const searchIntervalMs = 600_000

@@ -1,6 +1,6 @@
 /** What a broker knows about the remote segments of one of its replicas. */
 import type { Offset, Uuid } from "../../../core/base/ids.js"
-import type { Log } from "../../storage/log.js"
+import type { Log } from "../../storage/log/log.js"
 import { type RemoteSegment, segmentStates } from "../../storage/tiered/remote-segment.js"
 import type { Partition } from "../partition.js"
 import { Lineage, type Piece } from "./lineage.js"

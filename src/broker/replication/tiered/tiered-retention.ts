@@ -5,8 +5,13 @@
  * have stored. A local segment is removed only right after its object was found in the store.
  */
 import type { Offset } from "../../../core/base/ids.js"
-import { allowsDeletion, type Reason, reasons } from "../../storage/deletion-reasons.js"
-import { hasTieredRetention, planRetention, type RetentionLimits, retentionFacts } from "../../storage/retention.js"
+import { allowsDeletion, type Reason, reasons } from "../../storage/deletion/deletion-reasons.js"
+import {
+  hasTieredRetention,
+  planRetention,
+  type RetentionLimits,
+  retentionFacts,
+} from "../../storage/deletion/retention.js"
 import { segmentStates } from "../../storage/tiered/remote-segment.js"
 import type { Piece } from "./lineage.js"
 import type { TierContext } from "./tier-context.js"

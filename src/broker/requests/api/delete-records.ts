@@ -11,7 +11,7 @@
 import { writeRefusal } from "../../metadata/mirrors.js"
 import { Errors, type ErrorCode } from "../../../core/protocol/errors.js"
 import { deleteRecords } from "../../../core/protocol/messages/delete-records.js"
-import { reasons } from "../../storage/deletion-reasons.js"
+import { reasons } from "../../storage/deletion/deletion-reasons.js"
 import { accessOf } from "../access/access.js"
 import { isInternalTopic } from "../internal-topics.js"
 import type { Partition } from "../../replication/partition.js"

@@ -14,7 +14,7 @@ import { Errors, type ErrorCode } from "../../../core/protocol/errors.js"
 import type { RequestInputOf, ResponseInputOf } from "../../../core/protocol/message.js"
 import { writeTxnMarkers } from "../../../core/protocol/messages/write-txn-markers.js"
 import type { Partition } from "../../replication/partition.js"
-import type { TransactionMarker } from "../../storage/producer-state.js"
+import type { TransactionMarker } from "../../storage/producers/producer-state.js"
 import { handler, type Services } from "../services.js"
 
 type MarkerServices = Pick<Services, "image" | "env" | "image" | "replicas" | "groups">

@@ -7,7 +7,7 @@ import type { BufferSource } from "../../../core/base/buffer-pool.js"
 import type { File } from "../../../core/env/env.js"
 import { batchBytes, batchHeaderBytes, batchLastOffset, magicEndBytes } from "../../../core/protocol/batch-header.js"
 import { hasValidChecksum } from "../../../core/protocol/record-batch.js"
-import { headerProblem } from "../batch-scan.js"
+import { headerProblem } from "../segment/batch-scan.js"
 
 /** Records of the log are damaged, or cannot be read. */
 export class UnreadableBatch extends Error {}

@@ -6,8 +6,8 @@
  * Kafka's LogCleanerManager.
  */
 import type { LogConfig } from "../../../core/config/log-config.js"
-import { relativeOffsetMax } from "../segment.js"
-import { timeIndexEntryBytes } from "../time-index.js"
+import { relativeOffsetMax } from "../segment/segment.js"
+import { timeIndexEntryBytes } from "../segment/time-index.js"
 
 export interface CleanableSegment {
   readonly baseOffset: number

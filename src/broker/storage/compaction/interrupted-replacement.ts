@@ -5,8 +5,8 @@
  * began. Each step can be interrupted and repeated.
  */
 import type { Disk } from "../../../core/env/env.js"
-import { scanBatches } from "../batch-scan.js"
-import { cleanedSuffix, segmentSuffixes, swapSuffix } from "../segment.js"
+import { scanBatches } from "../segment/batch-scan.js"
+import { cleanedSuffix, segmentSuffixes, swapSuffix } from "../segment/segment.js"
 
 const offsetIn = (name: string): number => Number(name.slice(0, 20))
 const segmentFile = /^\d{20}\.(log|index|timeindex|txnindex|txnmark|snapshot)$/

@@ -9,8 +9,8 @@
  */
 import { MalformedError } from "../../../core/base/reader.js"
 import { DiskError, type Env } from "../../../core/env/env.js"
-import type { Log } from "../log.js"
-import { isFailedSync, isShortage } from "../resource-errors.js"
+import type { Log } from "../log/log.js"
+import { isFailedSync, isShortage } from "../files/resource-errors.js"
 import { UnreadableBatch } from "./batch-reader.js"
 import type { CleaningPlan } from "./cleanable.js"
 import type { CleaningResult, CleaningSettings } from "./log-compaction.js"

@@ -14,12 +14,12 @@ import {
   isControlBatch,
   isTransactionalBatch,
 } from "../../../core/protocol/batch-header.js"
-import { type LogCommon, nothing } from "../log-common.js"
-import type { LogMemory } from "../log-memory.js"
-import type { Segment } from "../segment.js"
-import type { SegmentDeletion } from "../segment-deletion.js"
-import type { SegmentIndexes } from "../segment-indexes.js"
-import type { AbortedTransaction } from "../transaction-index.js"
+import { type LogCommon, nothing } from "../log/log-common.js"
+import type { LogMemory } from "../log/log-memory.js"
+import type { Segment } from "../segment/segment.js"
+import type { SegmentDeletion } from "../deletion/segment-deletion.js"
+import type { SegmentIndexes } from "../segment/segment-indexes.js"
+import type { AbortedTransaction } from "../producers/transaction-index.js"
 import { BatchCleaner, type LastBatch, markerType } from "./batch-cleaner.js"
 import { BatchReader } from "./batch-reader.js"
 import { type CleaningPlan, firstDirtyOffsetOf, fitsBehind, planCleaning } from "./cleanable.js"

@@ -11,13 +11,13 @@
  * they need other records.
  */
 import type { File } from "../../../core/env/env.js"
-import type { PooledFile } from "../file-pool.js"
-import { isMissing, type LogCommon } from "../log-common.js"
-import type { LogMemory } from "../log-memory.js"
-import { isShortage, whenHandlesAllow } from "../resource-errors.js"
-import { cleanedSuffix, Segment, segmentSuffixes, swapSuffix } from "../segment.js"
-import type { SegmentDeletion } from "../segment-deletion.js"
-import { persistIndexes } from "../segment-files.js"
+import type { PooledFile } from "../files/file-pool.js"
+import { isMissing, type LogCommon } from "../log/log-common.js"
+import type { LogMemory } from "../log/log-memory.js"
+import { isShortage, whenHandlesAllow } from "../files/resource-errors.js"
+import { cleanedSuffix, Segment, segmentSuffixes, swapSuffix } from "../segment/segment.js"
+import type { SegmentDeletion } from "../deletion/segment-deletion.js"
+import { persistIndexes } from "../segment/segment-files.js"
 
 /** The log is renamed and removed first: an index without its log would look like a lost segment. */
 const newSuffixes = [

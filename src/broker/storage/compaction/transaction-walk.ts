@@ -6,7 +6,7 @@
  * of the producer. Batches must be passed in the order of their offsets. Source: Kafka's CleanedTransactionMetadata.
  */
 import { controlRecordTypes } from "../../../core/protocol/record-batch.js"
-import type { AbortedTransaction } from "../transaction-index.js"
+import type { AbortedTransaction } from "../producers/transaction-index.js"
 
 interface OpenAbort {
   readonly transaction: AbortedTransaction

@@ -5,7 +5,7 @@
  * before one is deleted. Asynchronous functions reject with DiskError.
  */
 import type { Disk, Env } from "../../../core/env/env.js"
-import { whenHandlesAllow } from "../resource-errors.js"
+import { whenHandlesAllow } from "../files/resource-errors.js"
 
 const prefix = "journal-files."
 const countNames = (names: readonly string[]): string[] => names.filter((name) => name.startsWith(prefix))

@@ -5,7 +5,7 @@
  * its size nor its blocks. Asynchronous methods reject with DiskError.
  */
 import type { Env, File } from "../../../core/env/env.js"
-import { whenHandlesAllow } from "../resource-errors.js"
+import { whenHandlesAllow } from "../files/resource-errors.js"
 import type { JournalLimits } from "./contract.js"
 import { FileCount } from "./file-count.js"
 import { fileIdBytes, journalFileName } from "./format.js"

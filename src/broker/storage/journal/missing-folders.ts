@@ -6,9 +6,9 @@
  */
 import { type TopicPartition, topicPartitionName } from "../../../core/base/ids.js"
 import type { Disk } from "../../../core/env/env.js"
-import { decodeOffsetCheckpoint, readSmallFile, recoveryPointFile } from "../checkpoint-files.js"
-import { DirectoryError } from "../directory-identity.js"
-import { nameBeforeRetirement, namesAfterRetirement, parseFolderName } from "../folder-names.js"
+import { decodeOffsetCheckpoint, readSmallFile, recoveryPointFile } from "../files/checkpoint-files.js"
+import { DirectoryError } from "../directory/directory-identity.js"
+import { nameBeforeRetirement, namesAfterRetirement, parseFolderName } from "../directory/folder-names.js"
 import type { StoredJournal } from "./stored-journal.js"
 
 /** An operator creates this file in the log directory to give up the missing folders. It counts for one replay. */

@@ -4,8 +4,8 @@
  * All functions reject with DiskError.
  */
 import type { Disk, Env } from "../../../core/env/env.js"
-import { metaPropertiesFile, readSmallFile, replaceFile } from "../checkpoint-files.js"
-import { isShortage, whenHandlesAllow } from "../resource-errors.js"
+import { metaPropertiesFile, readSmallFile, replaceFile } from "../files/checkpoint-files.js"
+import { isShortage, whenHandlesAllow } from "../files/resource-errors.js"
 import { removeFileCount } from "./file-count.js"
 import { fileIdBytes, journalFileName } from "./format.js"
 

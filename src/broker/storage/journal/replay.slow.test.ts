@@ -1,10 +1,10 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { mediumBlockBytes } from "../../../core/env/env.js"
-import { replaceFile } from "../checkpoint-files.js"
+import { replaceFile } from "../files/checkpoint-files.js"
 import { anyReason } from "../fixtures/any-reason.js"
 import { inLogWorld, type LogWorld, records, startMs, topicId } from "../fixtures/log-world.js"
-import type { Log } from "../log.js"
+import type { Log } from "../log/log.js"
 import { RoundBuilder, roundsIn } from "./format.js"
 import { replayJournal } from "./replay.js"
 

@@ -5,9 +5,9 @@
  */
 import type { TopicPartition } from "../../../core/base/ids.js"
 import type { Disk, Env } from "../../../core/env/env.js"
-import { metaPropertiesFile } from "../checkpoint-files.js"
-import { DirectoryError } from "../directory-identity.js"
-import { isShortage } from "../resource-errors.js"
+import { metaPropertiesFile } from "../files/checkpoint-files.js"
+import { DirectoryError } from "../directory/directory-identity.js"
+import { isShortage } from "../files/resource-errors.js"
 import { removeFileCount, storedFileCount } from "./file-count.js"
 import { acceptMissingFile, refuseMissingFolders } from "./missing-folders.js"
 import { hasJournal, markJournal, removeFile, removeJournal, shortenFile } from "./presence.js"

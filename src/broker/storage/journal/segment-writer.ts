@@ -6,8 +6,8 @@
  */
 import { crc32c } from "../../../core/base/crc32c.js"
 import { type Disk, DiskError, type Env, type File } from "../../../core/env/env.js"
-import { segmentName, segmentSuffixes } from "../segment.js"
-import { copyToNewFile, durableUpTo, syncEarlierWrites, writeAgain } from "../tail.js"
+import { segmentName, segmentSuffixes } from "../segment/segment.js"
+import { copyToNewFile, durableUpTo, syncEarlierWrites, writeAgain } from "../recovery/tail.js"
 import type { JournalEntry } from "./format.js"
 import type { SegmentEntries } from "./stored-journal.js"
 

@@ -4,7 +4,7 @@
  * A checkpoint syncs the logs that have entries, and then gives up the files that were full at its beginning.
  */
 import type { Timer } from "../../../core/env/env.js"
-import { isShortage } from "../resource-errors.js"
+import { isShortage } from "../files/resource-errors.js"
 import type { JournaledLog, JournalHome, JournalLimits } from "./contract.js"
 import type { JournalFiles } from "./files.js"
 

@@ -3,8 +3,8 @@ import { test } from "node:test"
 import { anyReason } from "../fixtures/any-reason.js"
 import { inLogWorld, type LogWorld, records, startMs, topicId } from "../fixtures/log-world.js"
 import { takeFreeSpace } from "../fixtures/other-program.js"
-import type { AppendOrigin, Log } from "../log.js"
-import type { LogDirectory } from "../log-directory.js"
+import type { AppendOrigin, Log } from "../log/log.js"
+import type { LogDirectory } from "../directory/log-directory.js"
 import { defaultReserveBytes, keptShare } from "./rules.js"
 
 const MiB = 1 << 20

@@ -7,8 +7,8 @@
  */
 import { Slots } from "../../../core/base/slots.js"
 import { DiskError, type Env, mediumBlockBytes, type Timer } from "../../../core/env/env.js"
-import { metaPropertiesFile, reserveFile } from "../checkpoint-files.js"
-import { isHandleShortage, isLackOfSpace } from "../resource-errors.js"
+import { metaPropertiesFile, reserveFile } from "../files/checkpoint-files.js"
+import { isHandleShortage, isLackOfSpace } from "../files/resource-errors.js"
 import {
   type Assessment,
   assess,

@@ -4,7 +4,7 @@
  * It also ends the active segments of the coordinators' topics, so that compaction keeps them small.
  */
 import type { Clock } from "../../../core/env/env.js"
-import type { Log } from "../log.js"
+import type { Log } from "../log/log.js"
 import type { RecurringWork } from "../recurring-work.js"
 import { rankOfTopic, ranks } from "./rules.js"
 

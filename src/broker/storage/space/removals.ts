@@ -8,7 +8,7 @@
 import { Slots } from "../../../core/base/slots.js"
 import { DiskError, type Env, type ShrinkableFile, shrinkUnitBytes, type Timer } from "../../../core/env/env.js"
 import { pause } from "../../../core/env/waiting.js"
-import { deletedSuffix, segmentSuffixes } from "../segment.js"
+import { deletedSuffix, segmentSuffixes } from "../segment/segment.js"
 import type { DiskSpace } from "./disk-space.js"
 
 export interface RemovalLimits {

@@ -5,8 +5,8 @@
  * size of the reserve.
  */
 import { batchBytes, isControlBatch } from "../../../core/protocol/batch-header.js"
-import { partitionMetadataFile } from "../checkpoint-files.js"
-import { cleanedSuffix } from "../segment.js"
+import { partitionMetadataFile } from "../files/checkpoint-files.js"
+import { cleanedSuffix } from "../segment/segment.js"
 
 const [KiB, MiB] = [1024, 1024 * 1024]
 

@@ -9,7 +9,7 @@
  */
 import { Slots } from "../../../core/base/slots.js"
 import { DiskError, type Env, type File } from "../../../core/env/env.js"
-import { nothing } from "../log-common.js"
+import { nothing } from "../log/log-common.js"
 import { chunkBytesMax } from "./block-index.js"
 
 export interface ChunkCacheOptions {

@@ -12,9 +12,9 @@ import {
   leaderEpochFile,
   readDurableFile,
   replaceFile,
-} from "../checkpoint-files.js"
-import type { EpochEntry } from "../leader-epoch-cache.js"
-import { writeSnapshot } from "../segment-files.js"
+} from "../files/checkpoint-files.js"
+import type { EpochEntry } from "../log/leader-epoch-cache.js"
+import { writeSnapshot } from "../segment/segment-files.js"
 
 export const localStartFile = "local-start-checkpoint"
 /** A copy of the first producer snapshot. No local record shows the transactions that began in remote segments. */

@@ -6,7 +6,7 @@
  */
 import { DiskError, type Env } from "../../../core/env/env.js"
 import { type ListedObject, type ObjectSource, type ObjectStore, ObjectStoreError } from "../../../core/env/objects.js"
-import { readSmallFile, replaceFile } from "../checkpoint-files.js"
+import { readSmallFile, replaceFile } from "../files/checkpoint-files.js"
 
 /** Only its existence counts, so an operator can create it. Its key has the id of the cluster. */
 export const markerName = "store.json"

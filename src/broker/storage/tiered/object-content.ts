@@ -18,7 +18,7 @@ import {
   magicEndBytes,
 } from "../../../core/protocol/batch-header.js"
 import { oldChecksummedFrom, oldChecksumOf } from "../../../core/protocol/old-formats.js"
-import { headerProblem } from "../batch-scan.js"
+import { headerProblem } from "../segment/batch-scan.js"
 import { type Block, blockBytesMax, blockEntryBytes, encodeBlocks } from "./block-index.js"
 import type { SegmentToCopy } from "./local-segments.js"
 import { encodeTrailer, epochEntryBytes, footerBytes } from "./object-trailer.js"

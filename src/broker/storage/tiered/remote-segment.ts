@@ -1,7 +1,7 @@
 /** Describes a part of a log that is one object in the object store, and gives the keys of these objects. */
 import type { LeaderEpoch, Offset, Uuid } from "../../../core/base/ids.js"
-import type { EpochEntry } from "../leader-epoch-cache.js"
-import { segmentName } from "../segment.js"
+import type { EpochEntry } from "../log/leader-epoch-cache.js"
+import { segmentName } from "../segment/segment.js"
 
 /** Kafka's numbers. A segment only moves to higher states. Only a copied one is read. */
 export const segmentStates = { none: -1, copying: 0, copied: 1, deleting: 2, deleted: 3 } as const

@@ -5,7 +5,7 @@
  * with the latest epoch counts. It is followed back from its last segment, through the objects of the latest leaders.
  */
 import type { LeaderEpoch, Offset } from "../../../core/base/ids.js"
-import type { EpochEntry } from "../leader-epoch-cache.js"
+import type { EpochEntry } from "../log/leader-epoch-cache.js"
 import type { RemoteSegment } from "./remote-segment.js"
 
 type Range = Pick<RemoteSegment, "startOffset" | "endOffset">

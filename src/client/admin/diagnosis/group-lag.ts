@@ -14,7 +14,7 @@ import { listOffsets } from "../records.js"
 import type { CallOptions, Routing, TopicPartition } from "../routing.js"
 import { listShareGroupOffsets } from "../share-groups.js"
 import { describeTopics } from "../topics.js"
-import { withReleasedNames } from "../../released-names.js"
+import { withReleasedNames } from "../../options/released-names.js"
 import { delayedIn } from "./delayed-jobs.js"
 
 export type PartitionLag = TopicPartition & {

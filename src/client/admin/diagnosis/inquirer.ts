@@ -4,7 +4,7 @@ import { Errors } from "../../../core/protocol/errors.js"
 import type { Api, RequestInputOf, ResponseOf } from "../../../core/protocol/message.js"
 import { metadata } from "../../../core/protocol/messages/metadata.js"
 import { Operation, type OperationName } from "../../../core/security/acl.js"
-import type { Cluster } from "../../cluster.js"
+import type { Cluster } from "../../cluster/cluster.js"
 import { ClientError } from "../../errors.js"
 import { Admin } from "../admin.js"
 

@@ -1,6 +1,6 @@
 /** Reads the leaders and the first and last offsets of the partitions of topics. */
 import { byTopic } from "../../../core/base/group-by.js"
-import { earliestTimestamp, latestTimestamp } from "../../lookup.js"
+import { earliestTimestamp, latestTimestamp } from "../../cluster/lookup.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { listOffsets } from "../../../core/protocol/messages/list-offsets.js"
 import { allows, answerMsMax, askBroker, describableTopics, type Inquirer } from "./inquirer.js"

@@ -5,7 +5,7 @@
  */
 import { classicAssignorNamed, classicAssignorNames } from "../../../core/assignment/classic-assignors.js"
 import { ConfigError } from "../../errors.js"
-import { type GroupConsumerConfig, limitOption, numberOption } from "../../options.js"
+import { type GroupConsumerConfig, limitOption, numberOption } from "../../options/options.js"
 import type { Reset } from "../position.js"
 import type { ReaderOptions } from "../record-reader.js"
 import { builtIn, type GroupAssignor } from "./group-assignor.js"

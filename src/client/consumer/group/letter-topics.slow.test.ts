@@ -4,7 +4,7 @@ import { exposition } from "../../../core/observe/exposition.js"
 import type { BrokerWorld } from "../../../programs/node/fixtures/broker-world.js"
 import { inSecuredWorld, plain } from "../../../programs/node/fixtures/secured-world.js"
 import { ClientCore } from "../../core.js"
-import type { ClientOptions } from "../../options.js"
+import type { ClientOptions } from "../../options/options.js"
 import type { FailureOptions } from "./failed-records.js"
 
 const settings = {

@@ -6,7 +6,7 @@
 import { defaultDeadLetterTopic, lettersSetting } from "../../../core/config/letter-topics.js"
 import { unlessAborted } from "../../abort.js"
 import { Admin } from "../../admin/admin.js"
-import type { Cluster } from "../../cluster.js"
+import type { Cluster } from "../../cluster/cluster.js"
 import { ClientError } from "../../errors.js"
 import { ensureDeadLetterTopic } from "../../queue/letter-topic.js"
 import { patiently } from "../../queue/patiently.js"

@@ -11,10 +11,10 @@ import { Pauses } from "../../../core/env/waiting.js"
 import { Errors, errorByCode } from "../../../core/protocol/errors.js"
 import { offsetCommit } from "../../../core/protocol/messages/offset-commit.js"
 import { offsetFetch } from "../../../core/protocol/messages/offset-fetch.js"
-import type { Cluster } from "../../cluster.js"
+import type { Cluster } from "../../cluster/cluster.js"
 import { BrokerError, ClosedError, ConnectionError, GroupError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"
-import type { Coordinator } from "../../coordinator.js"
+import type { Coordinator } from "../../cluster/coordinator.js"
 import { type Membership, partitionKey } from "./membership.js"
 
 export interface OffsetToCommit extends TopicPartition {

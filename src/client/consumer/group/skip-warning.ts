@@ -1,7 +1,7 @@
 /** Warns once for each topic if a group starts at its end only because that is the default, and so skips records. */
 import { Admin } from "../../admin/admin.js"
 import { inBackground } from "../../background.js"
-import type { Cluster } from "../../cluster.js"
+import type { Cluster } from "../../cluster/cluster.js"
 import { ClientError } from "../../errors.js"
 import { existingRecords, warningStepMs } from "../../skipped-records.js"
 import type { Position } from "../position.js"

@@ -6,7 +6,7 @@ import type { ClientCore } from "../../core.js"
 import { ClientError, ConfigError } from "../../errors.js"
 import { originOf } from "../retry-topics.js"
 import type { OffsetSet } from "./offset-set.js"
-import { untraced } from "../../options.js"
+import { untraced } from "../../options/options.js"
 
 export interface DeadLetter {
   /** Names the letter in `ids`: its partition and its offset in the dead-letter topic, such as "0:17". */

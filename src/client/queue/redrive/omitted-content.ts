@@ -2,7 +2,7 @@
 import { isNotFound } from "../../admin/routing.js"
 import { headerPrefix } from "../../consumer/group/failed-records.js"
 import type { ConsumerRecord } from "../../consumer/record.js"
-import { untraced } from "../../options.js"
+import { untraced } from "../../options/options.js"
 import { type DeadLetter, type LetterBatch, type LetterTopic, resultOf, unreadableHeader } from "./letters.js"
 import { digestOf } from "./sent-jobs.js"
 

@@ -2,7 +2,7 @@
 import { groupBy } from "../../../core/base/group-by.js"
 import { isNotFound } from "../../admin/routing.js"
 import { type DeadLetter, type LetterTopic, resultOf } from "./letters.js"
-import { untraced } from "../../options.js"
+import { untraced } from "../../options/options.js"
 
 /** `found`: letters from one topic. Errors: those of the admin client and of a consumer. */
 export async function outdatedOf({ client, admin }: LetterTopic, found: readonly DeadLetter[]): Promise<DeadLetter[]> {

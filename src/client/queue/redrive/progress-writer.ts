@@ -12,7 +12,7 @@ import type { TransactionalProducer } from "../../producer/transactional-produce
 import { isForbidden, type LetterTopic, resultOf } from "./letters.js"
 import { ensureOwnTopic } from "./own-topics.js"
 import { type Progress, progressTopicOf, redriveGroupOf } from "./progress.js"
-import { untraced } from "../../options.js"
+import { untraced } from "../../options/options.js"
 
 /** Small segments, because each call reads all that is not compacted yet. */
 const progressSettings = {

@@ -12,7 +12,7 @@ import { mayRead, permitted, topicNameFor } from "../retry-topics.js"
 import type { Appends } from "./appends.js"
 import { type LetterTopic, resultOf } from "./letters.js"
 import { type OffsetRange, OffsetSet } from "./offset-set.js"
-import { untraced } from "../../options.js"
+import { untraced } from "../../options/options.js"
 
 interface Stored {
   readonly version: number

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import type { SimulatedWorld } from "../../../programs/testing/index.js"
-import { json, string } from "../../codecs.js"
-import { topic } from "../../topic.js"
+import { json, string } from "../../typed/codecs.js"
+import { topic } from "../../typed/topic.js"
 import { type QueueWorld, receiveAll, seen, sleep, until } from "../fixtures/scenarios.js"
 import { cutOff, fails, noise, plainStory, story } from "../fixtures/story.js"
 

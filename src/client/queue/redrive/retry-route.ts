@@ -12,7 +12,7 @@ import { redrivenOf, retryTopicOf } from "../retry-topics.js"
 import { type DeadLetter, letterHeader, type LetterTopic, placeOfId, resultOf } from "./letters.js"
 import { ensureOwnTopic } from "./own-topics.js"
 import type { Progress } from "./progress.js"
-import { untraced } from "../../options.js"
+import { untraced } from "../../options/options.js"
 
 /** Time for each step. The longest is the wait until a worker has fetched from a new retry topic. */
 const stepMsMax = 60_000

@@ -6,7 +6,7 @@
  */
 import { createHash } from "node:crypto"
 import { headerPrefix } from "../../consumer/group/failed-records.js"
-import { untraced } from "../../options.js"
+import { untraced } from "../../options/options.js"
 import { redrivenOf } from "../retry-topics.js"
 import { type DeadLetter, letterHeader, type LetterTopic, resultOf } from "./letters.js"
 

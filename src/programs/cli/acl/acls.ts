@@ -2,12 +2,12 @@
 import type { Acl, AclFilter, Admin } from "../../../client/index.js"
 import { subjectOf } from "../../../core/security/acl-rules.js"
 import { confirm } from "../confirm.js"
-import { NotFoundError, UsageError } from "../errors.js"
+import { NotFoundError, UsageError } from "../../command/errors.js"
 import type { OutputForm } from "../forms.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { printChanges, printListing } from "../output.js"
-import { runSession, type SessionFlags } from "../session.js"
-import { kebab, visible } from "../text.js"
+import { runSession, type SessionFlags } from "../../command/session.js"
+import { kebab, visible } from "../../command/text.js"
 import { aclsOf, filtersOf, type SelectionFlags } from "./selection.js"
 
 interface AclFlags extends SessionFlags, SelectionFlags {

@@ -7,8 +7,8 @@ import {
   type ResourceTypeName,
   subjectResource,
 } from "../../../core/security/acl.js"
-import { UsageError } from "../errors.js"
-import { kebab } from "../text.js"
+import { UsageError } from "../../command/errors.js"
+import { kebab } from "../../command/text.js"
 import {
   operationNamed,
   operationsOf,

@@ -1,10 +1,10 @@
 /** `ottla cluster balance`, `drain`, `drain-node` and `reassign`. Each has a --dry-run. */
 import { decodeText } from "../../../core/base/text-encoding.js"
 import type { BrokerId } from "../../../core/base/ids.js"
-import { table } from "../text.js"
+import { table } from "../../command/text.js"
 import type { Reassignment, TopicPartition } from "../../../client/index.js"
-import { CommandError, NotFoundError, UsageError } from "../errors.js"
-import { readLimited } from "../limited-input.js"
+import { CommandError, NotFoundError, UsageError } from "../../command/errors.js"
+import { readLimited } from "../../command/limited-input.js"
 import type { ClusterState } from "../../../client/admin/cluster-state.js"
 import { brokerTimeoutMs, nameOf, readState } from "../../../client/admin/placement/read-state.js"
 import { some } from "../../../client/admin/diagnosis/health.js"

@@ -1,11 +1,11 @@
 /** Declares `ottla cluster`: its commands, options and help. The work of a command is loaded when it is called. */
 import { buildRouteMap } from "@stricli/core"
 import { defineCommand } from "../define-command.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import type { BackupFlags } from "./backup.js"
 import type { ReassignFlags } from "./change.js"
 import type { MoveFlags } from "./moves.js"
-import { UsageError } from "../errors.js"
+import { UsageError } from "../../command/errors.js"
 import { connection, dryRun, text, texts } from "../flags.js"
 import { parseByteRate, wholeNumber } from "../units.js"
 import type { ClusterFlags } from "./session.js"

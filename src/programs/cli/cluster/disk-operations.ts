@@ -4,7 +4,7 @@
  * Small batches are written twice: to the journal of their broker, and to their segments at a checkpoint. Large batches
  * are written once.
  */
-import { bulkBytesMin } from "../../../broker/storage/flusher.js"
+import { bulkBytesMin } from "../../../broker/storage/directory/flusher.js"
 import { journalLimits } from "../../../broker/storage/journal/contract.js"
 
 export const diskModel = {

@@ -4,7 +4,7 @@ import { lagging, some } from "../../../client/admin/diagnosis/health.js"
 import { nameOf, readQuorum, readState } from "../../../client/admin/placement/read-state.js"
 import type { BrokerId } from "../../../core/base/ids.js"
 import { pause } from "../../../core/env/waiting.js"
-import { CommandError, NotFoundError, UsageError } from "../errors.js"
+import { CommandError, NotFoundError, UsageError } from "../../command/errors.js"
 import {
   afterAddedVoter,
   afterRemovedBroker,

@@ -11,7 +11,7 @@ import { moving, operating, refusedWith, settings, voters } from "./fixtures/ope
 import { addController, removeBroker, removeController } from "./members.js"
 import { readState } from "../../../client/admin/placement/read-state.js"
 import { setThrottles } from "../../../client/admin/placement/throttles.js"
-import { CommandError } from "../errors.js"
+import { CommandError } from "../../command/errors.js"
 import { brokers, health, quorum } from "./queries.js"
 import { commandFor, restartNodes } from "./restart-command.js"
 import { rollingRestart, type Step } from "./rolling-restart.js"

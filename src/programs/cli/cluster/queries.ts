@@ -1,10 +1,10 @@
 /** `ottla cluster health`, `brokers` and `quorum`: print the state of a cluster and its problems. */
 import type { Admin } from "../../../client/index.js"
-import { sizeText, table } from "../text.js"
+import { sizeText, table } from "../../command/text.js"
 import type { ClusterState, VoterState } from "../../../client/admin/cluster-state.js"
 import { brokerTimeoutMs, readHealth, readQuorum, readState } from "../../../client/admin/placement/read-state.js"
 import { isUnderReplicated, some } from "../../../client/admin/diagnosis/health.js"
-import { CommandError } from "../errors.js"
+import { CommandError } from "../../command/errors.js"
 import type { Session, CommandResult } from "./session.js"
 import { stalledTranslatedMirrors, warningsOf } from "./warnings.js"
 

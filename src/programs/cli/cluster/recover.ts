@@ -10,7 +10,7 @@
  */
 import type { BrokerId } from "../../../core/base/ids.js"
 import type { ReplicaLog } from "../../../client/index.js"
-import { table } from "../text.js"
+import { table } from "../../command/text.js"
 import type { PartitionState } from "../../../client/admin/cluster-state.js"
 import { nameOf, readState } from "../../../client/admin/placement/read-state.js"
 import { some } from "../../../client/admin/diagnosis/health.js"

@@ -3,7 +3,7 @@
  * with `--dry-run`. `rolling-restart.ts` has the order and the checks.
  */
 import { spawn } from "node:child_process"
-import { CommandError, UsageError } from "../errors.js"
+import { CommandError, UsageError } from "../../command/errors.js"
 import { readState } from "../../../client/admin/placement/read-state.js"
 import { healthOf, lossOf, some } from "../../../client/admin/diagnosis/health.js"
 import { rollingRestart, type Step, stepsOf } from "./rolling-restart.js"

@@ -6,7 +6,7 @@ import { writeBackup } from "../../node/restore/metadata-copy.js"
 import { restoreMetadata } from "../../node/restore/restore-metadata.js"
 import { World } from "../../../core/sim/world.js"
 import { backupIntervalMs, StoreSite, tieredTopic } from "./fixtures/store-site.js"
-import { replaceFile } from "../../../broker/storage/checkpoint-files.js"
+import { replaceFile } from "../../../broker/storage/files/checkpoint-files.js"
 import { exposition } from "../../../core/observe/exposition.js"
 import type { Disk } from "../../../core/env/env.js"
 

@@ -9,8 +9,8 @@ import { type TieredStorageConfig, tieredStorageOf } from "../../../core/config/
 import { deletesObjects } from "../../../broker/metadata/restored.js"
 import { type RestoreOptions, restoreMetadata } from "../../node/restore/restore-metadata.js"
 import { readStoreCopy } from "../../node/restore/store-copy.js"
-import { CommandError, UsageError } from "../errors.js"
-import { table } from "../text.js"
+import { CommandError, UsageError } from "../../command/errors.js"
+import { table } from "../../command/text.js"
 
 export interface StoreFlags {
   readonly clusterId?: string

@@ -1,10 +1,10 @@
 /** Runs an `ottla cluster` command that connects to a cluster, and prints its result as text or JSON. */
 import type { Env } from "../../../core/env/env.js"
 import type { Admin } from "../../../client/index.js"
-import type { Io } from "../io.js"
-import { whenAskedToStop } from "../run-until-stopped.js"
-import { runSession, type SessionFlags } from "../session.js"
-import { visible } from "../text.js"
+import type { Io } from "../../command/io.js"
+import { whenAskedToStop } from "../../command/run-until-stopped.js"
+import { runSession, type SessionFlags } from "../../command/session.js"
+import { visible } from "../../command/text.js"
 import type { ClientCore } from "../../../client/core.js"
 
 export interface ClusterFlags extends SessionFlags {

@@ -3,7 +3,7 @@
  *
  * `--help` loads this file, so it must stay small.
  */
-import { UsageError } from "../errors.js"
+import { UsageError } from "../../command/errors.js"
 import { toggle } from "../flags.js"
 import { parseByteRate, parseCapacity, parseDuration, parsePercent, parseSize, wholeNumber, within } from "../units.js"
 import type { Requirements, Reserve } from "./sizing.js"

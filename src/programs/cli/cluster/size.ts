@@ -1,6 +1,6 @@
 /** Runs `ottla cluster size`, and prints its result as text or JSON. Warnings do not change the exit code. */
-import { exitCodes } from "../errors.js"
-import type { Io } from "../io.js"
+import { exitCodes } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
 import { jsonText, printLines } from "../output.js"
 import { measuredCosts } from "./measured-costs.js"
 import type { ClusterFlags } from "./session.js"

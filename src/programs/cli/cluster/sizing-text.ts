@@ -3,7 +3,7 @@
  *
  * Units are decimal, as on the data sheets of disks and networks, so that a reader can repeat the arithmetic.
  */
-import { durationText, table } from "../text.js"
+import { durationText, table } from "../../command/text.js"
 import { usesJournal } from "./disk-operations.js"
 import { type Requirements, type Resource, rules, type Sizing, testedSize } from "./sizing.js"
 

@@ -1,10 +1,10 @@
 /** `ottla config get`, `set` and `unset`: show and change settings. */
 import type { ConfigChange, ConfigResource } from "../../../client/index.js"
-import { NotFoundError, UsageError } from "../errors.js"
+import { NotFoundError, UsageError } from "../../command/errors.js"
 import type { OutputForm } from "../forms.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { printListing, printChanges } from "../output.js"
-import { runSession, type SessionFlags } from "../session.js"
+import { runSession, type SessionFlags } from "../../command/session.js"
 import { confirmTieringOff, sayHowToTier, sayOverwritten, switchesTieringOff } from "../topic/consequences.js"
 import { parseSetting } from "../units.js"
 import { changesOf, differences, parseResource } from "./settings.js"

@@ -2,7 +2,7 @@
 import type { ConfigChange, ConfigResource } from "../../../client/index.js"
 import { ignoresStoredValue, type Setting } from "../../../core/config/config-entry.js"
 import { configEntry } from "../../../core/config/config-tables.js"
-import type { Session } from "../session.js"
+import type { Session } from "../../command/session.js"
 
 function remarkOn(setting: Setting | undefined, isRefused: boolean): string | undefined {
   if (setting === undefined || setting.effect === "live" || setting.isDetected) return undefined

@@ -1,7 +1,7 @@
 /** Parses resources and settings of `ottla config`, and compares values before and after a change. */
 import { ownValue } from "../../../core/base/own-value.js"
 import type { ConfigChange, ConfigEntry, ConfigResource } from "../../../client/index.js"
-import { UsageError } from "../errors.js"
+import { UsageError } from "../../command/errors.js"
 import { settingValue } from "../units.js"
 
 const types = {

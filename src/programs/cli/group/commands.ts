@@ -2,7 +2,7 @@
 import { buildRouteMap } from "@stricli/core"
 import { defineCommand } from "../define-command.js"
 import { connection, dryRun, listing, listingAliases, names, oneName, parsed, text, yes } from "../flags.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { parseDuration, parsePartitions } from "../units.js"
 import type { ExplainFlags } from "./explain.js"
 import type { DeleteFlags, ListFlags } from "./groups.js"

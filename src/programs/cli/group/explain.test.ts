@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { explainGroup, notAwaited } from "../../../core/protocol/messages/explain-group.js"
 import { textOf } from "./explain.js"
-import { durationText, table } from "../text.js"
+import { durationText, table } from "../../command/text.js"
 
 test("a duration has at most two units", () => {
   assert.deepEqual([80, 2500, 250_000, 3_600_000, 97_200_000].map(durationText), [

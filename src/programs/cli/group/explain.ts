@@ -6,10 +6,10 @@ import type { Finding } from "../../../client/admin/diagnosis/types.js"
 import { eventText, generationWord } from "../../../client/admin/group-events.js"
 import type { Admin, GroupExplanation, TopicJobs } from "../../../client/index.js"
 import { notAwaited } from "../../../core/protocol/messages/explain-group.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { jobColumns } from "../queue/job-columns.js"
-import { runSession, type SessionFlags } from "../session.js"
-import { durationText, table, visible } from "../text.js"
+import { runSession, type SessionFlags } from "../../command/session.js"
+import { durationText, table, visible } from "../../command/text.js"
 
 export interface ExplainFlags extends SessionFlags {
   readonly output: "table" | "json"

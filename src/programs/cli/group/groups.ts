@@ -3,10 +3,10 @@ import { partitionsText } from "../../../core/base/partitions-text.js"
 import type { GroupDescription } from "../../../client/index.js"
 import { confirm } from "../confirm.js"
 import type { OutputForm } from "../forms.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { exitCodeOfAll, jsonText, printLines, printListing, printChanges } from "../output.js"
-import { runSession, type SessionFlags } from "../session.js"
-import { table } from "../text.js"
+import { runSession, type SessionFlags } from "../../command/session.js"
+import { table } from "../../command/text.js"
 
 export interface ListFlags extends SessionFlags {
   readonly output: OutputForm

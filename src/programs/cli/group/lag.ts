@@ -1,12 +1,12 @@
 /** `ottla group lag` and `watch`: show how many records a group has not committed yet. */
 import type { Admin } from "../../../client/index.js"
 import { pause } from "../../../core/env/waiting.js"
-import { NotFoundError } from "../errors.js"
+import { NotFoundError } from "../../command/errors.js"
 import type { OutputForm } from "../forms.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { exitCodeOfAll, listingLines, type Listing, printLines, printListing } from "../output.js"
-import { runSession, type SessionFlags } from "../session.js"
-import { whenAskedToStop } from "../run-until-stopped.js"
+import { runSession, type SessionFlags } from "../../command/session.js"
+import { whenAskedToStop } from "../../command/run-until-stopped.js"
 
 export interface LagFlags extends SessionFlags {
   readonly output: OutputForm

@@ -1,11 +1,11 @@
 /** `ottla group seek` and `reset`: change the offsets from which a group continues. */
-import { UsageError } from "../errors.js"
+import { UsageError } from "../../command/errors.js"
 import type { OutputForm } from "../forms.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { type Change, printChanges } from "../output.js"
 import { locate } from "../../../client/admin/positions.js"
 import { parsePosition } from "../position.js"
-import { runSession, type SessionFlags } from "../session.js"
+import { runSession, type SessionFlags } from "../../command/session.js"
 import { partitionsOf } from "../topic/change.js"
 
 export interface SeekFlags extends SessionFlags {

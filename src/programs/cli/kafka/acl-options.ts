@@ -1,5 +1,5 @@
 /** Converts the options of `kafka-acls.sh` to resources and their entries. Errors are OptionError with Kafka's text. */
-import { OptionError } from "../errors.js"
+import { OptionError } from "../../command/errors.js"
 import type { Acl, AclFilter } from "../../../client/index.js"
 import { clusterResource, type OperationName, type ResourceTypeName } from "../../../core/security/acl.js"
 import { operationNamed, operationsOf, roles } from "../../../core/security/acl-rules.js"

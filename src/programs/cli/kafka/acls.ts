@@ -2,9 +2,9 @@
 import { createInterface } from "node:readline/promises"
 import { type Acl, type Admin, ClientError } from "../../../client/index.js"
 import { findAcls } from "../acl/acls.js"
-import { exitCodes, OptionError } from "../errors.js"
-import type { Io } from "../io.js"
-import { visible } from "../text.js"
+import { exitCodes, OptionError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
+import { visible } from "../../command/text.js"
 import {
   checkOptions,
   type Entry,

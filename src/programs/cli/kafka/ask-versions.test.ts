@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { CommandError } from "../errors.js"
+import { CommandError } from "../../command/errors.js"
 import { ClientCore } from "../../../client/core.js"
 import { inBrokerWorld } from "../../node/fixtures/broker-world.js"
 import { askVersions } from "./ask-versions.js"

@@ -1,12 +1,12 @@
 /** Requests the API versions and features of one broker, within a time limit. */
 import type { Admin } from "../../../client/index.js"
-import { describeError } from "../../../client/unreachable-addresses.js"
+import { describeError } from "../../../client/connections/unreachable-addresses.js"
 import { type PeerAddress, PeerError } from "../../../core/net/peer.js"
 import type { ResponseOf } from "../../../core/protocol/message.js"
 import { apiVersions } from "../../../core/protocol/messages/api-versions.js"
-import { CommandError, exitCodes } from "../errors.js"
-import { commandTimeoutMs } from "../session.js"
-import { version } from "../version.js"
+import { CommandError, exitCodes } from "../../command/errors.js"
+import { commandTimeoutMs } from "../../command/session.js"
+import { version } from "../../command/version.js"
 
 /** Errors: CommandError if the broker cannot be reached or does not respond. */
 export async function askVersions(

@@ -5,8 +5,8 @@
  */
 import { apiName } from "../../../core/protocol/api-names.js"
 import { apis } from "../../../core/protocol/messages/index.js"
-import { CommandError } from "../errors.js"
-import type { Io } from "../io.js"
+import { CommandError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
 import { askVersions } from "./ask-versions.js"
 import { readOptions } from "./options.js"
 import { print, withCluster } from "./tool.js"

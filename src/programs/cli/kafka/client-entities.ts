@@ -1,12 +1,12 @@
 /** The part of `kafka-configs.sh` for users, clients and IP addresses: quotas and SCRAM credentials. */
-import { OptionError } from "../errors.js"
+import { OptionError } from "../../command/errors.js"
 import { doubleText } from "../../../core/base/java-double.js"
 import { ownValue } from "../../../core/base/own-value.js"
 import type { Admin, ConfigChange, ScramMechanismName } from "../../../client/index.js"
 import { type QuotaEntity, quotaKinds } from "../../../core/protocol/quotas.js"
 import { iterationsMin, scramMechanismOf } from "../../../core/security/sasl/scram.js"
-import type { Io } from "../io.js"
-import { visible } from "../text.js"
+import type { Io } from "../../command/io.js"
+import { visible } from "../../command/text.js"
 import type { Options } from "./options.js"
 import { print } from "./tool.js"
 

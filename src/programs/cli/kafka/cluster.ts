@@ -1,12 +1,12 @@
 /** `kafka-cluster.sh`: prints the cluster id and the endpoints of brokers, and unregisters brokers. */
 import { clientProperties } from "./tool-properties.js"
 import { ownValue } from "../../../core/base/own-value.js"
-import { exitCodes, OptionError } from "../errors.js"
-import type { Io } from "../io.js"
+import { exitCodes, OptionError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
 import { columnLines } from "./group-tables.js"
 import { numberOf, type Options, readOptions } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
-import type { Session } from "../session.js"
+import type { Session } from "../../command/session.js"
 
 const spec = { id: "value", config: "value", "include-fenced-brokers": "flag" } as const
 const short = { b: "bootstrap-server", c: "command-config", i: "id" }

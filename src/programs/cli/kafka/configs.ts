@@ -1,11 +1,11 @@
 /** `kafka-configs.sh`: shows and changes settings. `client-entities.ts` has users, clients and IP addresses. */
 import { ownValue } from "../../../core/base/own-value.js"
 import type { ConfigChange, ConfigEntry, ConfigResource, ConfigSource, ResourceType } from "../../../client/index.js"
-import { exitCodes, OptionError } from "../errors.js"
-import type { Io } from "../io.js"
-import type { Session } from "../session.js"
+import { exitCodes, OptionError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
+import type { Session } from "../../command/session.js"
 import { alterClients, clientEntityOf, clientTypes, describeClients } from "./client-entities.js"
-import { propertiesFile } from "./client-properties.js"
+import { propertiesFile } from "../../command/connection/client-properties.js"
 import { type Options, readOptions } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 

@@ -9,12 +9,12 @@ import { setTimeout } from "node:timers/promises"
 import { clientProperties } from "./tool-properties.js"
 import type { Consumer } from "../../../client/consumer/consumer.js"
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
-import type { ConsumerConfig, GroupConsumerConfig } from "../../../client/options.js"
-import { CommandError, exitCodes, OptionError } from "../errors.js"
+import type { ConsumerConfig, GroupConsumerConfig } from "../../../client/options/options.js"
+import { CommandError, exitCodes, OptionError } from "../../command/errors.js"
 import { locate } from "../../../client/admin/positions.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { parsePosition } from "../position.js"
-import type { Session } from "../session.js"
+import type { Session } from "../../command/session.js"
 import {
   type ClientProperties,
   clientOptionsOf,
@@ -22,11 +22,11 @@ import {
   createsTopics,
   groupConfigOf,
   propertiesFile,
-} from "./client-properties.js"
+} from "../../command/connection/client-properties.js"
 import { matcher, numberOf, type Options, propertiesOf, readOptions, required } from "./options.js"
 import { defaultFormatter, recordFormatter } from "./record-formatter.js"
 import { withCluster } from "./tool.js"
-import { whenAskedToStop } from "../run-until-stopped.js"
+import { whenAskedToStop } from "../../command/run-until-stopped.js"
 
 export const formatterOptions = {
   "key-deserializer": "value",

@@ -1,12 +1,17 @@
 /** `kafka-console-producer.sh`: sends each line of stdin as a record. */
 import { clientProperties } from "./tool-properties.js"
 import type { ProducerRecord } from "../../../client/index.js"
-import { CommandError, exitCodes, OptionError } from "../errors.js"
-import type { Io } from "../io.js"
+import { CommandError, exitCodes, OptionError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
 import { linesOf } from "../records/lines.js"
 import { PacedSender, type SendOutcome } from "../records/paced-sender.js"
-import type { Session } from "../session.js"
-import { type ClientProperties, producerConfigOf, propertiesFile, createsTopics } from "./client-properties.js"
+import type { Session } from "../../command/session.js"
+import {
+  type ClientProperties,
+  producerConfigOf,
+  propertiesFile,
+  createsTopics,
+} from "../../command/connection/client-properties.js"
 import { type Options, propertiesOf, readOptions, required } from "./options.js"
 import { exceptionText, withCluster } from "./tool.js"
 

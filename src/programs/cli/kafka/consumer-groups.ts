@@ -5,10 +5,10 @@
  */
 import type { Admin, ListedGroup } from "../../../client/index.js"
 import { compileRegex } from "../../../core/base/re2.js"
-import { exitCodes, OptionError } from "../errors.js"
+import { exitCodes, OptionError } from "../../command/errors.js"
 import { type LagRow, lagRows } from "../group/lag.js"
-import type { Io } from "../io.js"
-import type { Session } from "../session.js"
+import type { Io } from "../../command/io.js"
+import type { Session } from "../../command/session.js"
 import { allGroups, topicPartitions } from "./group-selection.js"
 import {
   capitalized,

@@ -1,9 +1,9 @@
 /** `kafka-consumer-perf-test.sh`: measures how fast records are read. */
 import { clientProperties } from "./tool-properties.js"
-import { CommandError, OptionError } from "../errors.js"
-import type { Io } from "../io.js"
-import type { Session } from "../session.js"
-import { consumerConfigOf, groupConfigOf, createsTopics } from "./client-properties.js"
+import { CommandError, OptionError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
+import type { Session } from "../../command/session.js"
+import { consumerConfigOf, groupConfigOf, createsTopics } from "../../command/connection/client-properties.js"
 import { matcher, numberOf, readOptions } from "./options.js"
 import { print, withCluster } from "./tool.js"
 

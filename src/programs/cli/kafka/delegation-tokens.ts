@@ -1,8 +1,8 @@
 /** `kafka-delegation-tokens.sh`: creates, renews, expires and describes tokens. Like Kafka's, it prints their HMACs. */
 import { type Admin, ClientError, type DelegationToken } from "../../../client/index.js"
-import { exitCodes, OptionError } from "../errors.js"
-import type { Io } from "../io.js"
-import { visible } from "../text.js"
+import { exitCodes, OptionError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
+import { visible } from "../../command/text.js"
 import { principalsOf } from "./acl-options.js"
 import { numberOf, type Options, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"

@@ -1,7 +1,7 @@
 /** `kafka-delete-records.sh`: deletes all records before the offsets in a JSON file. */
-import { CommandError } from "../errors.js"
-import type { Io } from "../io.js"
-import { readText } from "./client-properties.js"
+import { CommandError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
+import { readText } from "../../command/connection/client-properties.js"
 import { readPartitions } from "./json-files.js"
 import { readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"

@@ -1,8 +1,8 @@
 /** `kafka-features.sh`: shows and changes the levels of features. */
 import type { Admin } from "../../../client/index.js"
-import { exitCodes, OptionError } from "../errors.js"
-import type { Io } from "../io.js"
-import type { Session } from "../session.js"
+import { exitCodes, OptionError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
+import type { Session } from "../../command/session.js"
 import { askVersions } from "./ask-versions.js"
 import { type Options, readOptions } from "./options.js"
 import {

@@ -1,12 +1,12 @@
 /** Writes the users of `kafka-storage.sh format --add-scram` to the file with the first metadata of a new cluster. */
-import { OptionError } from "../errors.js"
+import { OptionError } from "../../command/errors.js"
 import { bootstrapFeatures } from "../../../broker/requests/features.js"
 import type { Env } from "../../../core/env/env.js"
 import { encodeRecord } from "../../../broker/metadata/records.js"
 import { bootstrapFile, encodeSnapshot } from "../../../broker/raft/snapshot-file.js"
 import { parseScramArgument, type ScramUser } from "../../../core/security/sasl/scram-argument.js"
 import { SecuritySettingError } from "../../../core/security/settings.js"
-import { replaceFile } from "../../../broker/storage/checkpoint-files.js"
+import { replaceFile } from "../../../broker/storage/files/checkpoint-files.js"
 import type { Options } from "./options.js"
 
 /** Errors: OptionError. */

@@ -1,8 +1,8 @@
 /** `kafka-get-offsets.sh`: prints offsets of partitions. */
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { parsePartitions } from "../units.js"
 import type { OffsetAt } from "../../../client/index.js"
-import { exitCodes, OptionError } from "../errors.js"
+import { exitCodes, OptionError } from "../../command/errors.js"
 import { matcher, type Options, readOptions } from "./options.js"
 import { print, withCluster } from "./tool.js"
 

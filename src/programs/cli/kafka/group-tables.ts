@@ -5,7 +5,7 @@
  */
 import type { BrokerDescription, GroupDescription, Result, TopicPartition } from "../../../client/index.js"
 import type { LagRow } from "../group/lag.js"
-import { visible } from "../text.js"
+import { visible } from "../../command/text.js"
 
 const none = "-"
 const widthMin = 15

@@ -1,7 +1,7 @@
 /** `kafka-groups.sh`: lists groups of all types. */
-import { OptionError } from "../errors.js"
+import { OptionError } from "../../command/errors.js"
 import type { ListedGroup } from "../../../client/index.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { capitalized, row } from "./group-tables.js"
 import { readOptions } from "./options.js"
 import { print, withCluster } from "./tool.js"

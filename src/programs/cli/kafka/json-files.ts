@@ -4,7 +4,7 @@
  * The caller reads the file. Checks the fields that all these files have. An error contains the expected format of the
  * file.
  */
-import { CommandError } from "../errors.js"
+import { CommandError } from "../../command/errors.js"
 
 export interface PartitionEntry {
   readonly topic: string

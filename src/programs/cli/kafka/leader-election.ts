@@ -1,9 +1,9 @@
 /** `kafka-leader-election.sh`: elects leaders of partitions. */
 import { clientProperties } from "./tool-properties.js"
 import type { TopicPartition } from "../../../client/index.js"
-import { exitCodes, OptionError } from "../errors.js"
-import type { Io } from "../io.js"
-import { readText } from "./client-properties.js"
+import { exitCodes, OptionError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
+import { readText } from "../../command/connection/client-properties.js"
 import { readPartitions } from "./json-files.js"
 import { numberOf, type Options, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"

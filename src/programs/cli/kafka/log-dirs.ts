@@ -1,7 +1,7 @@
 /** `kafka-log-dirs.sh`: prints the log directories of brokers as JSON. */
-import { OptionError } from "../errors.js"
+import { OptionError } from "../../command/errors.js"
 import type { Admin, LogDirectory } from "../../../client/index.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { jsonText } from "../output.js"
 import { type Options, readOptions } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"

@@ -5,8 +5,8 @@
  */
 import { ownValue } from "../../../core/base/own-value.js"
 import { closestName } from "../../../core/base/closest-name.js"
-import { CommandError, exitCodes, OptionError } from "../errors.js"
-import { version } from "../version.js"
+import { CommandError, exitCodes, OptionError } from "../../command/errors.js"
+import { version } from "../../command/version.js"
 
 /**
  * The options of a tool. "flag" has no value, "value" has one, "optional" has one or none, "values" has one each time

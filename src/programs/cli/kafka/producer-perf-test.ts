@@ -4,20 +4,20 @@
  * Test harnesses parse the printed lines, so their format must not change.
  */
 import { randomUUID } from "node:crypto"
-import { OptionError } from "../errors.js"
+import { OptionError } from "../../command/errors.js"
 import { clientProperties } from "./tool-properties.js"
 import type { TransactionalProducerConfig } from "../../../client/index.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { PacedSender } from "../records/paced-sender.js"
 import { TimedTransactions } from "../records/timed-transactions.js"
-import type { Session } from "../session.js"
+import type { Session } from "../../command/session.js"
 import {
   type ClientProperties,
   producerConfigOf,
   readText,
   transactionConfigOf,
   createsTopics,
-} from "./client-properties.js"
+} from "../../command/connection/client-properties.js"
 import { numberOf, type Options, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 

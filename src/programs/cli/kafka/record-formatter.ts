@@ -6,8 +6,8 @@
 import { doubleText } from "../../../core/base/java-double.js"
 import { ownValue } from "../../../core/base/own-value.js"
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
-import { CommandError, OptionError } from "../errors.js"
-import type { Io } from "../io.js"
+import { CommandError, OptionError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
 
 export const defaultFormatter = "org.apache.kafka.tools.consumer.DefaultMessageFormatter"
 

@@ -3,7 +3,7 @@
  *
  * Both tables match the output of `kafka-storage.sh version-mapping` in Kafka 4.3.
  */
-import { OptionError } from "../errors.js"
+import { OptionError } from "../../command/errors.js"
 
 /**
  * Names of the metadata versions in the order of their levels. The first one has level 7, the lowest supported level

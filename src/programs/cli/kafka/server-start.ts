@@ -1,6 +1,6 @@
 /** `kafka-server-start.sh`: starts a server in the same way as `ottla server start`. */
 import { spawn } from "node:child_process"
-import { exitCodes, OptionError } from "../errors.js"
+import { exitCodes, OptionError } from "../../command/errors.js"
 import { startServer } from "../../server/server-start.js"
 import { VersionAsked } from "./options.js"
 

@@ -5,9 +5,9 @@
  */
 import { locate } from "../../../client/admin/positions.js"
 import type { Admin, BrokerDescription, GroupDescription, ShareOffset } from "../../../client/index.js"
-import { CommandError, exitCodes, OptionError } from "../errors.js"
-import type { Io } from "../io.js"
-import type { Session } from "../session.js"
+import { CommandError, exitCodes, OptionError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
+import type { Session } from "../../command/session.js"
 import { topicPartitions } from "./group-selection.js"
 import { assignmentText, resetLines, row, width } from "./group-tables.js"
 import { type Options, readOptions, required } from "./options.js"

@@ -15,20 +15,20 @@ import {
   metaPropertiesFile,
   readDurableFile,
   replaceFile,
-} from "../../../broker/storage/checkpoint-files.js"
+} from "../../../broker/storage/files/checkpoint-files.js"
 import {
   clusterOfDirectories,
   DirectoryError,
   isFormatted,
   lockDirectory,
   promisedDirectoryId,
-} from "../../../broker/storage/directory-identity.js"
-import { CommandError, exitCodes, UsageError, OptionError } from "../errors.js"
-import type { Io } from "../io.js"
+} from "../../../broker/storage/directory/directory-identity.js"
+import { CommandError, exitCodes, UsageError, OptionError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
 import { firstUsersOf, writeFirstUsers } from "./first-users.js"
 import { type Options, readOptions, required } from "./options.js"
 import { latestRelease, levelsOf, mappingLines } from "./release-versions.js"
-import { logOptions } from "../session.js"
+import { logOptions } from "../../command/session.js"
 import { print } from "./tool.js"
 import { readServerConfig } from "../../server/server-settings.js"
 

@@ -1,6 +1,6 @@
 /** Reads client properties from a tool's `--command-config file`, `--command-property name=value` and older names. */
-import type { Io } from "../io.js"
-import { propertiesFile, withProvided } from "./client-properties.js"
+import type { Io } from "../../command/io.js"
+import { propertiesFile, withProvided } from "../../command/connection/client-properties.js"
 import { type Options, propertiesOf } from "./options.js"
 
 /**

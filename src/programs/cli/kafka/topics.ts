@@ -1,9 +1,9 @@
 /** `kafka-topics.sh`: lists, describes, creates, changes and deletes topics. */
 import { BrokerError, type NewTopic, type PartitionDescription, type TopicDescription } from "../../../client/index.js"
 import { Errors } from "../../../core/protocol/errors.js"
-import { exitCodes, OptionError } from "../errors.js"
-import type { Io } from "../io.js"
-import type { Session } from "../session.js"
+import { exitCodes, OptionError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
+import type { Session } from "../../command/session.js"
 import { matcher, numberOf, type Options, propertiesOf, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 

@@ -1,10 +1,10 @@
 /** `kafka-transactions.sh`: lists, describes and aborts transactions, and finds those that hang. */
 import { ownValue } from "../../../core/base/own-value.js"
 import type { Admin, HangingTransaction, TopicPartition } from "../../../client/index.js"
-import { exitCodes, OptionError } from "../errors.js"
-import type { Io } from "../io.js"
+import { exitCodes, OptionError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
 import { findHanging, partitionsOf } from "../transaction/hanging.js"
-import { visible } from "../text.js"
+import { visible } from "../../command/text.js"
 import { numberOf, type Options, readOptions, required } from "./options.js"
 import { print, withCluster } from "./tool.js"
 

@@ -4,15 +4,15 @@
  *
  * Test harnesses parse these lines, so their format must not change.
  */
-import { OptionError } from "../errors.js"
+import { OptionError } from "../../command/errors.js"
 import { clientProperties } from "./tool-properties.js"
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
-import type { Io } from "../io.js"
-import type { Session } from "../session.js"
-import { consumerConfigOf, groupConfigOf, createsTopics } from "./client-properties.js"
+import type { Io } from "../../command/io.js"
+import type { Session } from "../../command/session.js"
+import { consumerConfigOf, groupConfigOf, createsTopics } from "../../command/connection/client-properties.js"
 import { numberOf, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
-import { stopSignals } from "../run-until-stopped.js"
+import { stopSignals } from "../../command/run-until-stopped.js"
 
 const spec = {
   topic: "value",

@@ -5,13 +5,13 @@
  */
 import { clientProperties } from "./tool-properties.js"
 import { BrokerError } from "../../../client/index.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { PacedSender } from "../records/paced-sender.js"
-import type { Session } from "../session.js"
-import { producerConfigOf, createsTopics } from "./client-properties.js"
+import type { Session } from "../../command/session.js"
+import { producerConfigOf, createsTopics } from "../../command/connection/client-properties.js"
 import { numberOf, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
-import { stopSignals } from "../run-until-stopped.js"
+import { stopSignals } from "../../command/run-until-stopped.js"
 
 const spec = {
   topic: "value",

@@ -2,7 +2,7 @@
 import { buildRouteMap } from "@stricli/core"
 import { defineCommand } from "../define-command.js"
 import { connection, dryRun, listing, listingAliases, parsed, text, texts, toggle, yes } from "../flags.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { parseDuration, parseSize, within } from "../units.js"
 import type { Change, ChangeFlags, EndFlags } from "./change.js"
 import type { SelectionFlags } from "./compare.js"

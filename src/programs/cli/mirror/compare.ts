@@ -1,10 +1,10 @@
 /** `ottla mirror compare`, and the text of a comparison. */
 import { patternsOf } from "../../../client/admin/mirror-rules.js"
 import type { MirrorComparison, MirrorSelection } from "../../../client/admin/mirror-types.js"
-import { exitCodes, UsageError } from "../errors.js"
-import type { Io } from "../io.js"
-import { runSession } from "../session.js"
-import { visible } from "../text.js"
+import { exitCodes, UsageError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
+import { runSession } from "../../command/session.js"
+import { visible } from "../../command/text.js"
 import { mirrorsWith } from "./modes.js"
 import { printResult, type ShowFlags } from "./show.js"
 

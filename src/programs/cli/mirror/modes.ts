@@ -1,8 +1,8 @@
 /** Finds the mirror that a command names. */
 import type { ComparingMirrors } from "../../../client/admin/mirror-types.js"
 import { findMirrors } from "../../../services/mirror/modes.js"
-import { NotFoundError } from "../errors.js"
-import type { Session } from "../session.js"
+import { NotFoundError } from "../../command/errors.js"
+import type { Session } from "../../command/session.js"
 
 /** Errors: NotFoundError. */
 export async function mirrorsWith(session: Session, name: string): Promise<ComparingMirrors> {

@@ -1,6 +1,6 @@
 /** Writes a command that a message suggests, so that it can be run as it stands. */
 import { shellWord } from "../../../core/base/shell-word.js"
-import type { ConnectionFlags } from "../connection/connection.js"
+import type { ConnectionFlags } from "../../command/connection/connection.js"
 
 /** Without the connection options of the present command, it would address another cluster. */
 export function mirrorCommand(flags: ConnectionFlags, ...words: readonly string[]): string {

@@ -9,7 +9,7 @@ import {
   rowsOf,
   statesText,
 } from "../../../services/mirror/loss.js"
-import { durationText, table, visible } from "../text.js"
+import { durationText, table, visible } from "../../command/text.js"
 
 /** Longer lists end with their length. `-o json` has all entries. */
 const listedMax = 20

@@ -1,8 +1,8 @@
 /** `ottla mirror list` and `describe`. */
 import type { OutputForm } from "../forms.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { jsonText, printLines, printListing } from "../output.js"
-import { runSession, type SessionFlags } from "../session.js"
+import { runSession, type SessionFlags } from "../../command/session.js"
 import { allMirrors } from "../../../services/mirror/modes.js"
 import { mirrorsWith } from "./modes.js"
 import { mirrorCommand } from "./next-command.js"

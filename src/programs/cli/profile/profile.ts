@@ -1,8 +1,8 @@
 /** `ottla profile set`, `list`, `use` and `delete`. No command prints a secret. */
 import { resolve } from "node:path"
-import { parseBootstrap } from "../../../client/options.js"
+import { parseBootstrap } from "../../../client/options/options.js"
 import { registryAddresses } from "../../../client/schema/transport.js"
-import { bootstrapOf, clientOptionsFor } from "../connection/connection.js"
+import { bootstrapOf, clientOptionsFor } from "../../command/connection/connection.js"
 import {
   defaultProfile,
   deleteProfile,
@@ -11,15 +11,15 @@ import {
   readProfile,
   setDefaultProfile,
   writeProfile,
-} from "../connection/profiles.js"
-import { protocolOf } from "../connection/security-properties.js"
-import { UsageError } from "../errors.js"
+} from "../../command/connection/profiles.js"
+import { protocolOf } from "../../command/connection/security-properties.js"
+import { UsageError } from "../../command/errors.js"
 import type { OutputForm } from "../forms.js"
-import type { Io } from "../io.js"
-import { propertiesFile, withProvided } from "../kafka/client-properties.js"
+import type { Io } from "../../command/io.js"
+import { propertiesFile, withProvided } from "../../command/connection/client-properties.js"
 import { printLines, printListing } from "../output.js"
-import { registryProperty } from "../schema/registry.js"
-import { commandEnv, runToExitCode } from "../session.js"
+import { registryProperty } from "../../command/connection/registry.js"
+import { commandEnv, runToExitCode } from "../../command/session.js"
 
 export interface SetFlags {
   readonly bootstrapServer?: string

@@ -1,7 +1,7 @@
 /** Declares `ottla query`. */
 import { defineCommand } from "../define-command.js"
 import { connection, listingAliases, output, registry, text, toggle } from "../flags.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import type { QueryFlags } from "./query.js"
 
 export const queryCommand = defineCommand({

@@ -1,9 +1,9 @@
 /** Prints the events of SQL statements, and keeps their settings and the exit code. */
 import type { QueryEvent, QuerySettings } from "../../../services/query/contract.js"
-import { CommandError, exitCodes } from "../errors.js"
+import { CommandError, exitCodes } from "../../command/errors.js"
 import type { OutputForm } from "../forms.js"
-import type { Io } from "../io.js"
-import { say } from "../text.js"
+import type { Io } from "../../command/io.js"
+import { say } from "../../command/text.js"
 import { RowPrinter } from "./row-printer.js"
 
 /** Runs texts in the command or on a server. */

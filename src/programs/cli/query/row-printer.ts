@@ -7,9 +7,9 @@ import type { SqlRow } from "../../../streams/sql/queries.js"
 import { isTimeColumn } from "../../../streams/sql/time-columns.js"
 import { isTime, type Value } from "../../../streams/sql/values.js"
 import type { OutputForm } from "../forms.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { printLines } from "../output.js"
-import { visible } from "../text.js"
+import { visible } from "../../command/text.js"
 
 /** Records can have any number of fields. With more, a table starts again with those of the current row. */
 const columnsMax = 1000

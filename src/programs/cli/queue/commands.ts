@@ -2,7 +2,7 @@
 import { buildRouteMap } from "@stricli/core"
 import { type Context, defineCommand } from "../define-command.js"
 import { connection, dryRun, listing, listingAliases, oneName, parsed, text, texts } from "../flags.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { parseDuration, wholeNumber, within } from "../units.js"
 import type { DescribeFlags, LetterFlags, RedriveFlags } from "./inspect.js"
 import type { WorkFlags } from "./work.js"

@@ -2,10 +2,10 @@
 import { jobFindings } from "../../../client/admin/diagnosis/job-findings.js"
 import { ifUnsupported } from "../../../client/admin/jobs.js"
 import type { TopicDeliveries, TopicJobs } from "../../../client/index.js"
-import { CommandError } from "../errors.js"
-import type { Io } from "../io.js"
+import { CommandError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
 import { type Column, printListing } from "../output.js"
-import { runSession } from "../session.js"
+import { runSession } from "../../command/session.js"
 import type { DescribeFlags } from "./inspect.js"
 import { jobColumns } from "./job-columns.js"
 

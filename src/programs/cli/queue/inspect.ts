@@ -3,11 +3,11 @@ import { unreadableHeader } from "../../../client/queue/dead-letters.js"
 import { isUtf8 } from "node:buffer"
 import type { DeadLetter, DeadLetters } from "../../../client/index.js"
 import { findLetters } from "../../../client/queue/find-letters.js"
-import { UsageError } from "../errors.js"
+import { UsageError } from "../../command/errors.js"
 import type { OutputForm } from "../forms.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { printChanges, printListing } from "../output.js"
-import { runSession, type Session, type SessionFlags } from "../session.js"
+import { runSession, type Session, type SessionFlags } from "../../command/session.js"
 
 export interface DescribeFlags extends SessionFlags {
   readonly output: OutputForm

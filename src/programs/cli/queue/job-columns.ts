@@ -1,7 +1,7 @@
 /** Has the columns about jobs that `queue describe` and `group explain` share. */
 import { deadText, firstUnfinishedText, type TopicJobs } from "../../../client/admin/topic-jobs.js"
 import type { Column } from "../output.js"
-import { durationText } from "../text.js"
+import { durationText } from "../../command/text.js"
 
 export const jobColumns: readonly Column<TopicJobs>[] = [
   { head: "READY", of: ({ ready }) => String(ready) },

@@ -6,8 +6,8 @@ import type { Socket } from "node:net"
 import { delimiter, join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import type { ConsumerRecord, QueueContext } from "../../../client/index.js"
-import { CommandError } from "../errors.js"
-import type { Io } from "../io.js"
+import { CommandError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
 
 /** The end of a program's standard error that a dead letter gets as its reason. */
 const reasonBytesMax = 500

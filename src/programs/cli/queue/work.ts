@@ -1,10 +1,10 @@
 /** `ottla queue work`: runs a program for each record of a queue. */
 import type { ConsumerRecord, QueueContext } from "../../../client/index.js"
-import { outliveReaders } from "../broken-pipe.js"
-import { CommandError, UsageError } from "../errors.js"
-import type { Io } from "../io.js"
-import { whenAskedToStop } from "../run-until-stopped.js"
-import { commandLogger, runSession, say, type SessionFlags, withFlags } from "../session.js"
+import { outliveReaders } from "../../command/broken-pipe.js"
+import { CommandError, UsageError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
+import { whenAskedToStop } from "../../command/run-until-stopped.js"
+import { commandLogger, runSession, say, type SessionFlags, withFlags } from "../../command/session.js"
 import { isProgram, Programs } from "./programs.js"
 
 export interface WorkFlags extends SessionFlags {

@@ -2,7 +2,7 @@
 import { buildRouteMap } from "@stricli/core"
 import { defineCommand } from "../define-command.js"
 import { dryRun, listing, listingAliases, text } from "../flags.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import type { ChangeFlags, EntityFlags, ListFlags } from "./quotas.js"
 
 const each = (what: string) =>

@@ -1,11 +1,11 @@
 /** `ottla quota set`, `delete`, `list` and `throttled`. */
 import type { QuotaChange } from "../../../client/admin/quotas.js"
 import { entityText, partsOf, type QuotaEntity, type QuotaName, quotaKinds } from "../../../core/protocol/quotas.js"
-import { NotFoundError, UsageError } from "../errors.js"
+import { NotFoundError, UsageError } from "../../command/errors.js"
 import type { OutputForm } from "../forms.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { exitCodeOfAll, printChanges, printListing } from "../output.js"
-import { runSession, type Session, type SessionFlags } from "../session.js"
+import { runSession, type Session, type SessionFlags } from "../../command/session.js"
 import { parseRate, parseSize } from "../units.js"
 
 export interface ListFlags extends SessionFlags {

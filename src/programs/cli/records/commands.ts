@@ -4,7 +4,7 @@
  */
 import { defineCommand } from "../define-command.js"
 import { connection, oneName, parsed, registry, text, texts, toggle } from "../flags.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { parseDuration, parsePartitions, parseRate, schemaNumber, wholeNumber } from "../units.js"
 import type { ConsumeFlags, ReadingFlags } from "./consume.js"
 import type { ProduceFlags } from "./produce.js"

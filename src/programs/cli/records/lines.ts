@@ -6,7 +6,7 @@
  */
 import { TextDecoder } from "node:util"
 import { byteOrderMark } from "../../../core/base/text-encoding.js"
-import { CommandError } from "../errors.js"
+import { CommandError } from "../../command/errors.js"
 
 /** A longer line is refused, because no record can hold it. */
 export const lineBytesMax = 64 << 20

@@ -1,6 +1,6 @@
 /** Formats records as text, with letters like those of kcat and rpk, or as JSON. */
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
-import { UsageError } from "../errors.js"
+import { UsageError } from "../../command/errors.js"
 import { jsonText } from "../output.js"
 
 export type RecordFormat = (record: ConsumerRecord) => Buffer

@@ -2,7 +2,7 @@
 import { buildRouteMap } from "@stricli/core"
 import { compatibilityLevels } from "../../../core/schema/compatibility.js"
 import { defineCommand } from "../define-command.js"
-import { UsageError } from "../errors.js"
+import { UsageError } from "../../command/errors.js"
 import { connection, dryRun, named, output, parsed, registry, text, texts, toggle, yes } from "../flags.js"
 import { schemaNumber } from "../units.js"
 

@@ -8,11 +8,11 @@ import { InvalidSchemaError, type SchemaReference } from "../../../core/schema/f
 import { builtInTexts } from "../../../core/schema/protobuf/built-in.js"
 import { parseProtoOrEdition } from "../../../core/schema/protobuf/parser.js"
 import { printProto } from "../../../core/schema/protobuf/printer.js"
-import { CommandError } from "../errors.js"
-import type { Io } from "../io.js"
-import { readText } from "../kafka/client-properties.js"
-import { say } from "../session.js"
-import { visible } from "../text.js"
+import { CommandError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
+import { readText } from "../../command/connection/client-properties.js"
+import { say } from "../../command/session.js"
+import { visible } from "../../command/text.js"
 
 export interface ImportOptions {
   /** That of the first file. */

@@ -1,15 +1,15 @@
 /** Converts records between JSON and their schemas, for `ottla produce --schema` and `ottla consume --schema`. */
 import { isUtf8 } from "node:buffer"
-import { defaultRegistry } from "../default-addresses.js"
+import { defaultRegistry } from "../../command/default-addresses.js"
 import type { ConsumerRecord, ProducerRecord } from "../../../client/index.js"
 import type { Bytes } from "../../../client/producer/producer-batch.js"
 import { SchemaMismatchError } from "../../../client/schema/errors.js"
 import type { SchemaReader } from "../../../client/schema/reader.js"
 import { Serde } from "../../../client/schema/serde.js"
 import type { SchemaWriter } from "../../../client/schema/writer.js"
-import { CommandError } from "../errors.js"
-import type { Session, SessionFlags } from "../session.js"
-import { chosenRegistry, parsing, type RegistryFlags, registryFor } from "./registry.js"
+import { CommandError } from "../../command/errors.js"
+import type { Session, SessionFlags } from "../../command/session.js"
+import { chosenRegistry, parsing, type RegistryFlags, registryFor } from "../../command/connection/registry.js"
 
 export interface DecodingFlags extends SessionFlags, RegistryFlags {
   readonly schema: boolean

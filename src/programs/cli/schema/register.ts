@@ -1,12 +1,12 @@
 /** `ottla schema register` and `check`. */
 import { breaksOf, comparedIn } from "../../../client/schema/breaks.js"
 import { SchemaRegistryError } from "../../../client/schema/errors.js"
-import { CommandError, exitCodes } from "../errors.js"
-import type { Io } from "../io.js"
+import { CommandError, exitCodes } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
 import { jsonText, printChanges, printLines } from "../output.js"
-import { say } from "../session.js"
-import { visible } from "../text.js"
-import { withRegistry } from "./registry.js"
+import { say } from "../../command/session.js"
+import { visible } from "../../command/text.js"
+import { withRegistry } from "../../command/connection/registry.js"
 import { type FileFlags, schemaFile } from "./schema-text.js"
 import type { PrintingFlags } from "./subjects.js"
 

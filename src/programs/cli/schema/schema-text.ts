@@ -5,10 +5,10 @@ import { decodeText } from "../../../core/base/text-encoding.js"
 import { inContextOf, type ReferenceChoice } from "../../../client/schema/references.js"
 import type { RegistryClient, SchemaText } from "../../../client/schema/registry-client.js"
 import type { SchemaReference, SchemaType } from "../../../core/schema/format.js"
-import { CommandError, UsageError } from "../errors.js"
-import type { Io } from "../io.js"
-import { readText } from "../kafka/client-properties.js"
-import { readLimitedStream } from "../limited-input.js"
+import { CommandError, UsageError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
+import { readText } from "../../command/connection/client-properties.js"
+import { readLimitedStream } from "../../command/limited-input.js"
 
 export interface FileFlags {
   readonly type?: SchemaType

@@ -5,13 +5,13 @@ import type { RegistryClient } from "../../../client/schema/registry-client.js"
 import { requestEach } from "../../../client/schema/request-each.js"
 import { schemaLines } from "../../../core/schema/schema-lines.js"
 import { confirm } from "../confirm.js"
-import { UsageError } from "../errors.js"
+import { UsageError } from "../../command/errors.js"
 import type { OutputForm } from "../forms.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { jsonKeys } from "../json-schema.js"
 import { type Change, jsonText, printChanges, printLines, printListing } from "../output.js"
-import { visible } from "../text.js"
-import { type RegistryFlags, withRegistry } from "./registry.js"
+import { visible } from "../../command/text.js"
+import { type RegistryFlags, withRegistry } from "../../command/connection/registry.js"
 
 export interface PrintingFlags extends RegistryFlags {
   readonly output: OutputForm

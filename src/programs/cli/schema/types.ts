@@ -5,11 +5,11 @@ import { sourceOf } from "../../../client/schema/references.js"
 import type { RegistryClient, SchemaVersion } from "../../../client/schema/registry-client.js"
 import { requestEach } from "../../../client/schema/request-each.js"
 import { InvalidSchemaError } from "../../../core/schema/format.js"
-import { CommandError, exitCodes, NotFoundError } from "../errors.js"
-import type { Io } from "../io.js"
+import { CommandError, exitCodes, NotFoundError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
 import { printLines } from "../output.js"
-import { say } from "../session.js"
-import { type RegistryFlags, withRegistry } from "./registry.js"
+import { say } from "../../command/session.js"
+import { type RegistryFlags, withRegistry } from "../../command/connection/registry.js"
 
 /** Global types that declarations use. A type of the same name would hide them. */
 const globalNames = ["Array", "Buffer", "Date", "Map", "Partial", "Readonly", "ReadonlyArray", "Record", "Uint8Array"]

@@ -6,7 +6,7 @@ import * as v from "valibot"
 import { decodeText } from "../../../core/base/text-encoding.js"
 import { propertiesText } from "../../../core/config/properties.js"
 import type { KeyAndCertificate } from "../../../core/security/tls/issue-certificates.js"
-import { CommandError, NotFoundError } from "../errors.js"
+import { CommandError, NotFoundError } from "../../command/errors.js"
 import type { PlannedNode } from "./nodes.js"
 
 /** Contents by relative path. */

@@ -1,7 +1,7 @@
 /** Gives the nodes of a secured cluster their ids and ports. Errors: UsageError. */
 import { isIPv6 } from "node:net"
 import { isLoopbackHost } from "../../../core/config/http-listeners.js"
-import { UsageError } from "../errors.js"
+import { UsageError } from "../../command/errors.js"
 
 export interface PlannedNode {
   readonly id: number

@@ -10,10 +10,10 @@ import {
   issueCertificate,
   type KeyAndCertificate,
 } from "../../../core/security/tls/issue-certificates.js"
-import { CommandError, NotFoundError, UsageError } from "../errors.js"
-import type { Io } from "../io.js"
+import { CommandError, NotFoundError, UsageError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
 import { printLines } from "../output.js"
-import { runToExitCode } from "../session.js"
+import { runToExitCode } from "../../command/session.js"
 import {
   type Cluster,
   createFolder,

@@ -2,7 +2,7 @@
 import { buildRouteMap } from "@stricli/core"
 import { defineCommand } from "../define-command.js"
 import { dryRun, listing, listingAliases, named, texts, yes } from "../flags.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import type { ResetFlags } from "./reset.js"
 import type { ShowFlags } from "./show.js"
 

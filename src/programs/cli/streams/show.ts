@@ -1,10 +1,10 @@
 /** `ottla streams list` and `describe`. */
-import { NotFoundError } from "../errors.js"
+import { NotFoundError } from "../../command/errors.js"
 import type { OutputForm } from "../forms.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { jsonText, printLines, printListing } from "../output.js"
-import { runSession, type SessionFlags } from "../session.js"
-import { table, visible } from "../text.js"
+import { runSession, type SessionFlags } from "../../command/session.js"
+import { table, visible } from "../../command/text.js"
 import { describeGroups, taskList, topicsOf } from "../../../streams/inspect/applications.js"
 
 export interface ShowFlags extends SessionFlags {

@@ -1,7 +1,7 @@
 /** Declares `ottla tap`: its options and help. The work of the command is loaded when it is called. */
 import { defineCommand } from "../define-command.js"
 import { connection, parsed, text, texts } from "../flags.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { parseDuration, wholeNumber } from "../units.js"
 import type { TapFlags } from "./tap.js"
 

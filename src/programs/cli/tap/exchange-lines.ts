@@ -4,7 +4,7 @@
  * Order: time, latency, client and broker, API, details, errors. Control characters from the network are replaced, so
  *        that they cannot control the terminal.
  */
-import { sizeText } from "../text.js"
+import { sizeText } from "../../command/text.js"
 import type { Exchange, PartitionFacts } from "./exchange.js"
 import type { RecordData } from "./record-data.js"
 

@@ -5,25 +5,25 @@
  * left out, so that clients never wait for it.
  */
 import { closestName } from "../../../core/base/closest-name.js"
-import { parseBootstrap } from "../../../client/options.js"
+import { parseBootstrap } from "../../../client/options/options.js"
 import { isLoopbackHost } from "../../../core/config/http-listeners.js"
 import { type Connection, type Env, NetworkError } from "../../../core/env/env.js"
 import { createNodeEnv } from "../../../core/env/node/index.js"
 import type { PeerAddress } from "../../../core/net/peer.js"
 import { apiNames } from "../../../core/protocol/api-names.js"
 import type { ConnectionSecurity } from "../../../core/security/connection-security.js"
-import { connectionOf } from "../connection/connection.js"
-import { CommandError, exitCodes, UsageError } from "../errors.js"
-import type { Io } from "../io.js"
+import { connectionOf } from "../../command/connection/connection.js"
+import { CommandError, exitCodes, UsageError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
 import { jsonText } from "../output.js"
-import { exitCodeOf, logOptions, reasonOf, say, type SessionFlags } from "../session.js"
+import { exitCodeOf, logOptions, reasonOf, say, type SessionFlags } from "../../command/session.js"
 import { addressText, BrokerPorts } from "./broker-ports.js"
 import type { Exchange } from "./exchange.js"
 import { exchangeLines } from "./exchange-lines.js"
 import { TopicNames } from "./facts.js"
 import { type Tap, TappedConnection } from "./tapped-connection.js"
-import { whenAskedToStop } from "../run-until-stopped.js"
-import { visible } from "../text.js"
+import { whenAskedToStop } from "../../command/run-until-stopped.js"
+import { visible } from "../../command/text.js"
 
 export interface TapFlags extends SessionFlags {
   readonly listen: string

@@ -1,10 +1,10 @@
 /** `ottla token create`, `list`, `renew` and `expire`. Only `create` prints the secret of a token. */
 import { principalOf } from "../../../core/security/acl-rules.js"
-import { NotFoundError } from "../errors.js"
+import { NotFoundError } from "../../command/errors.js"
 import type { OutputForm } from "../forms.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { printChanges, printListing } from "../output.js"
-import { runSession, type SessionFlags } from "../session.js"
+import { runSession, type SessionFlags } from "../../command/session.js"
 
 export interface ListFlags extends SessionFlags {
   readonly output: OutputForm

@@ -2,7 +2,7 @@
 import { buildRouteMap } from "@stricli/core"
 import { defineCommand } from "../define-command.js"
 import { dryRun, listing, listingAliases, names, oneName, parsed, text, texts, yes } from "../flags.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { parsePartitions, parseSetting, wholeNumber } from "../units.js"
 import type { AlterFlags, CreateFlags, DeleteFlags, DescribeFlags, ListFlags, TrimFlags } from "./topics.js"
 

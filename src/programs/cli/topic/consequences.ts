@@ -3,8 +3,8 @@ import { knownTexts } from "../../../core/protocol/known-texts.js"
 import { matching, ownedSettings, patternsOf } from "../../../client/admin/mirror-rules.js"
 import type { ClientError, ConfigChange, ConfigEntry } from "../../../client/index.js"
 import { confirm } from "../confirm.js"
-import type { Io } from "../io.js"
-import type { Session } from "../session.js"
+import type { Io } from "../../command/io.js"
+import type { Session } from "../../command/session.js"
 
 const settingOf = (configs: readonly ConfigEntry[], name: string): string | undefined =>
   configs.find((entry) => entry.name === name)?.value ?? undefined

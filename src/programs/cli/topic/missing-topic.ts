@@ -1,9 +1,9 @@
 /** Creates a missing topic for `ottla produce` and `ottla consume --group`, by the same rule as the HTTP API. */
 import { isNotFound } from "../../../client/admin/routing.js"
-import { parseBootstrap } from "../../../client/options.js"
-import { connectionSecurity } from "../../../client/security-options.js"
-import { NotFoundError } from "../errors.js"
-import { commandTimeoutMs, type Session } from "../session.js"
+import { parseBootstrap } from "../../../client/options/options.js"
+import { connectionSecurity } from "../../../client/options/security-options.js"
+import { NotFoundError } from "../../command/errors.js"
+import { commandTimeoutMs, type Session } from "../../command/session.js"
 
 /** Errors: NotFoundError if the cluster does not create topics; those of the client. */
 export async function createIfMissing({ admin, env, clientOptions, say }: Session, topic: string): Promise<void> {

@@ -1,10 +1,10 @@
 /** `ottla topic tier`: shows which records of a topic are on the leaders' disks, and which in the object store. */
 import { offsetRange, type RemoteLog, usesStore } from "../../../client/admin/remote-logs.js"
-import { CommandError, exitCodes } from "../errors.js"
-import type { Io } from "../io.js"
+import { CommandError, exitCodes } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
 import { type Column, exitCodeOfAll, listingLines, printLines } from "../output.js"
-import { runSession } from "../session.js"
-import { sizeText } from "../text.js"
+import { runSession } from "../../command/session.js"
+import { sizeText } from "../../command/text.js"
 import type { DescribeFlags } from "./topics.js"
 
 type Row = RemoteLog & { readonly topic: string; readonly partition: number }

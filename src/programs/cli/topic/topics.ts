@@ -3,10 +3,10 @@ import { BrokerError, type ConfigEntry, type NewTopic, type PartitionDescription
 import { Errors } from "../../../core/protocol/errors.js"
 import { sayMeant } from "../config/configs.js"
 import type { OutputForm } from "../forms.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { exitCodeOfAll, jsonText, printLines, printListing, printChanges } from "../output.js"
-import { runSession, type Session, type SessionFlags } from "../session.js"
-import { table } from "../text.js"
+import { runSession, type Session, type SessionFlags } from "../../command/session.js"
+import { table } from "../../command/text.js"
 import { settingValue } from "../units.js"
 import { sayHowToTier } from "./consequences.js"
 

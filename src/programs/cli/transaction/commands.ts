@@ -2,7 +2,7 @@
 import { buildRouteMap } from "@stricli/core"
 import { defineCommand } from "../define-command.js"
 import { listing, listingAliases, yes } from "../flags.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import type { AbortFlags, DescribeFlags, ListFlags } from "./transactions.js"
 
 const transactionalId = { brief: "Transactional id", parse: String, placeholder: "id" } as const

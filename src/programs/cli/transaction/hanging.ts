@@ -7,7 +7,7 @@ import {
 import type { Admin, TopicPartition } from "../../../client/index.js"
 import { brokerTimeoutMs } from "../../../client/admin/placement/read-state.js"
 import { expectNoHiddenTopic } from "../../../client/admin/placement/permissions.js"
-import { CommandError } from "../errors.js"
+import { CommandError } from "../../command/errors.js"
 
 /** All partitions of these topics, or of all topics. */
 export async function partitionsOf(admin: Admin, topics?: readonly string[]): Promise<TopicPartition[]> {

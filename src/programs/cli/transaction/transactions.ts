@@ -1,12 +1,12 @@
 /** `ottla transaction list`, `describe` and `abort`. */
 import { partitionsText } from "../../../core/base/partitions-text.js"
 import { confirm } from "../confirm.js"
-import { UsageError } from "../errors.js"
+import { UsageError } from "../../command/errors.js"
 import type { OutputForm } from "../forms.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { exitCodeOfAll, printChanges, printListing } from "../output.js"
-import { runSession, type SessionFlags } from "../session.js"
-import { durationText } from "../text.js"
+import { runSession, type SessionFlags } from "../../command/session.js"
+import { durationText } from "../../command/text.js"
 import { findAllHanging } from "./hanging.js"
 
 export interface DescribeFlags extends SessionFlags {

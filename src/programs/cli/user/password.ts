@@ -1,8 +1,8 @@
 /** Reads a new password from the terminal or from standard input. Other users of the machine could see an argument. */
 import { createInterface } from "node:readline"
 import { decodeText } from "../../../core/base/text-encoding.js"
-import { CommandError, UsageError } from "../errors.js"
-import type { Io } from "../io.js"
+import { CommandError, UsageError } from "../../command/errors.js"
+import type { Io } from "../../command/io.js"
 
 const passwordBytesMax = 4096
 

@@ -2,12 +2,12 @@
 import { setEveryPassword } from "../../../client/admin/passwords.js"
 import { BrokerError, type ScramMechanismName } from "../../../client/index.js"
 import { confirm } from "../confirm.js"
-import { CommandError, NotFoundError, UsageError } from "../errors.js"
+import { CommandError, NotFoundError, UsageError } from "../../command/errors.js"
 import type { OutputForm } from "../forms.js"
-import type { Io } from "../io.js"
+import type { Io } from "../../command/io.js"
 import { type Change, printChanges, printListing } from "../output.js"
-import { runSession, type SessionFlags } from "../session.js"
-import { visible } from "../text.js"
+import { runSession, type SessionFlags } from "../../command/session.js"
+import { visible } from "../../command/text.js"
 import { readPassword } from "./password.js"
 
 export interface ListFlags extends SessionFlags {

@@ -19,7 +19,7 @@ import {
   isFormatted,
   lockDirectory,
   promisedDirectoryId,
-} from "../../../broker/storage/directory-identity.js"
+} from "../../../broker/storage/directory/directory-identity.js"
 import { isLocalHost } from "../announced-address.js"
 import { decideFormation, type Introduction, remoteAddress } from "./formation-decision.js"
 import { serveIntroductions } from "./introductions.js"

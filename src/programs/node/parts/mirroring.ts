@@ -4,7 +4,7 @@ import { Mirroring, type MirroringOptions } from "../../../broker/replication/mi
 import { ByteBudget } from "../../../core/base/byte-budget.js"
 import type { ConnectionSecurity } from "../../../core/security/connection-security.js"
 import { MirrorLinks } from "../../../services/mirror/exact/links.js"
-import { replaceFile } from "../../../broker/storage/checkpoint-files.js"
+import { replaceFile } from "../../../broker/storage/files/checkpoint-files.js"
 import type { BrokerPart, PartContext } from "./part.js"
 
 export interface MirroringPart extends BrokerPart<"mirrorProgress" | "mirrorTasks" | "syncMirror"> {

@@ -22,17 +22,17 @@ import {
   neverInSyncFile,
   readSmallFile,
   replaceFile,
-} from "../../../broker/storage/checkpoint-files.js"
-import { backupFile, lockDirectory, promisedDirectoryId } from "../../../broker/storage/directory-identity.js"
+} from "../../../broker/storage/files/checkpoint-files.js"
+import { backupFile, lockDirectory, promisedDirectoryId } from "../../../broker/storage/directory/directory-identity.js"
 import { replayJournal } from "../../../broker/storage/journal/replay.js"
 import {
   decodeLifeRecord,
   emptyLifeRecord,
   encodeLifeRecord,
   lifeRecordFile,
-} from "../../../broker/storage/life-record.js"
-import { type CopiedLogs, copyLog, copyLogs } from "../../../broker/storage/log-copy.js"
-import { folderName, parseFolderName } from "../../../broker/storage/folder-names.js"
+} from "../../../broker/storage/recovery/life-record.js"
+import { type CopiedLogs, copyLog, copyLogs } from "../../../broker/storage/directory/log-copy.js"
+import { folderName, parseFolderName } from "../../../broker/storage/directory/folder-names.js"
 import { CopyError, expectCopy, makeBackupFolder, parseAbout, writeAbout } from "./metadata-copy.js"
 import { RestoreRefused } from "./restore-metadata.js"
 

@@ -14,13 +14,13 @@ import { replayBatch } from "../../../broker/metadata/replay.js"
 import { metadataTopic } from "../../../broker/raft/raft-log.js"
 import { snapshotFileName } from "../../../broker/raft/snapshot-file.js"
 import { readStoredMetadata } from "../../../broker/raft/stored-metadata.js"
-import { backupFile } from "../../../broker/storage/directory-identity.js"
+import { backupFile } from "../../../broker/storage/directory/directory-identity.js"
 import {
   decodeMetaProperties,
   metaPropertiesFile,
   readSmallFile,
   replaceFile,
-} from "../../../broker/storage/checkpoint-files.js"
+} from "../../../broker/storage/files/checkpoint-files.js"
 
 /** Version of `backup.json`. */
 const formatVersion = 1

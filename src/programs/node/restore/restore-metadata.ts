@@ -31,9 +31,9 @@ import {
   readSmallFile,
   recoveryPointFile,
   replaceFile,
-} from "../../../broker/storage/checkpoint-files.js"
-import { lockDirectory, promisedDirectoryId } from "../../../broker/storage/directory-identity.js"
-import { folderName } from "../../../broker/storage/folder-names.js"
+} from "../../../broker/storage/files/checkpoint-files.js"
+import { lockDirectory, promisedDirectoryId } from "../../../broker/storage/directory/directory-identity.js"
+import { folderName } from "../../../broker/storage/directory/folder-names.js"
 import { answerTimeoutMs, introductionOf, quorumServers } from "../formation/quorum-servers.js"
 import { expectCopy, type MetadataCopy, readCopy } from "./metadata-copy.js"
 

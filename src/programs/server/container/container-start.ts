@@ -2,7 +2,7 @@
 import { accessSync, constants, existsSync, readFileSync } from "node:fs"
 import { formatProperties, propertiesText } from "../../../core/config/properties.js"
 import { createLogger } from "../../../core/env/node/logger.js"
-import { exitCodes, UsageError } from "../../cli/errors.js"
+import { exitCodes, UsageError } from "../../command/errors.js"
 import { parseOverrides } from "../server-settings.js"
 import { type StartOptions, startServer } from "../server-start.js"
 import { imageSettings } from "./image-settings.js"

@@ -5,8 +5,8 @@
  * apache/kafka that exists: Ottla's image does not have these, so they are mounts.
  */
 import { posix } from "node:path"
-import { metaPropertiesFile } from "../../../broker/storage/checkpoint-files.js"
-import { UsageError } from "../../cli/errors.js"
+import { metaPropertiesFile } from "../../../broker/storage/files/checkpoint-files.js"
+import { UsageError } from "../../command/errors.js"
 
 export interface Folders {
   exists(path: string): boolean

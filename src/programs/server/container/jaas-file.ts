@@ -1,6 +1,6 @@
 /** Converts the sections `KafkaServer` and `LISTENER.KafkaServer` of a JAAS file to `sasl.jaas.config` settings. */
 import { ownValue } from "../../../core/base/own-value.js"
-import { UsageError } from "../../cli/errors.js"
+import { UsageError } from "../../command/errors.js"
 
 const mechanisms: Readonly<Record<string, readonly string[]>> = {
   PlainLoginModule: ["plain"],

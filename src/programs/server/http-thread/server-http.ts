@@ -21,7 +21,7 @@ import type { AnswerForwarded } from "../../../core/protocol/messages/forward-ht
 import { notServed } from "../forwarded-calls.js"
 import { nodeAccess, type OpenAccess } from "../http-access.js"
 import type { HttpService } from "../http-gateway.js"
-import { version } from "../../cli/version.js"
+import { version } from "../../command/version.js"
 import { type ChangedSettings, HttpThread, type ServerFacts } from "./thread.js"
 import { type StartFiles, withStartFiles } from "./start-files.js"
 import { usageSeries } from "../../../services/gateway/usage.js"

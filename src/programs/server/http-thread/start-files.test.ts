@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import type { Env } from "../../../core/env/env.js"
 import { simulate } from "../../../core/sim/world.js"
-import { replaceFile } from "../../../broker/storage/checkpoint-files.js"
+import { replaceFile } from "../../../broker/storage/files/checkpoint-files.js"
 import { withStartFiles } from "./start-files.js"
 
 test("a later opening gets the files of the start, and then follows the disk", async () => {

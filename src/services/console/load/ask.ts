@@ -1,5 +1,5 @@
 /** Sends the requests of a sample, with a short time limit and without a second attempt. */
-import type { Cluster } from "../../../client/cluster.js"
+import type { Cluster } from "../../../client/cluster/cluster.js"
 import { ClientError, ClosedError } from "../../../client/errors.js"
 import { PeerError } from "../../../core/net/peer.js"
 import type { Api, RequestInputOf, ResponseOf } from "../../../core/protocol/message.js"

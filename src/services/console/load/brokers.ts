@@ -1,7 +1,7 @@
 /** Lists the brokers of a cluster, and finds out what they support and allow, without causing an error in their log. */
 import { allows } from "../../../client/admin/diagnosis/inquirer.js"
-import { type Capabilities, capabilitiesOf, noCapabilities } from "../../../client/capabilities.js"
-import type { Cluster } from "../../../client/cluster.js"
+import { type Capabilities, capabilitiesOf, noCapabilities } from "../../../client/cluster/capabilities.js"
+import type { Cluster } from "../../../client/cluster/cluster.js"
 import { accept } from "../../../client/admin/routing.js"
 import { BrokerError } from "../../../client/errors.js"
 import { Errors } from "../../../core/protocol/errors.js"

@@ -3,8 +3,8 @@
  *
  * It is the only part of the console that runs before the first request, so it imports no handler.
  */
-import { Lookup } from "../../../client/lookup.js"
-import { parseBootstrap } from "../../../client/options.js"
+import { Lookup } from "../../../client/cluster/lookup.js"
+import { parseBootstrap } from "../../../client/options/options.js"
 import type { Env } from "../../../core/env/env.js"
 import { stopping } from "../../../core/http/problem.js"
 import type { UserClients } from "../handler.js"

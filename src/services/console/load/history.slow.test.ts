@@ -4,7 +4,7 @@ import { aclOf } from "../../../broker/requests/access/fixtures/acl-text.js"
 import { inThreeNodes } from "../../../client/admin/fixtures/admin-world.js"
 import { ClientCore } from "../../../client/core.js"
 import { withOlderBrokers } from "../../../client/fixtures/older-brokers.js"
-import { connectionSecurity } from "../../../client/security-options.js"
+import { connectionSecurity } from "../../../client/options/security-options.js"
 import type { Env } from "../../../core/env/env.js"
 import type { BrokerPath, GatewayAccess } from "../../gateway/callers/access.js"
 import {

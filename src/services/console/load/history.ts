@@ -1,6 +1,6 @@
 /** Samples a cluster with one login, and keeps the values and events of the last hour in memory. */
 import { ClosedError } from "../../../client/errors.js"
-import type { Cluster } from "../../../client/cluster.js"
+import type { Cluster } from "../../../client/cluster/cluster.js"
 import type { Env, Timer } from "../../../core/env/env.js"
 import { type ClusterEvent, type Range, rangeMs } from "../shared/load.js"
 import { listBrokers } from "./brokers.js"

@@ -4,8 +4,8 @@
  * Bytes out and the durations of writes are not available. They are 0 here, and the charts omit them.
  */
 import { metadataTopic } from "../../../client/admin/cluster.js"
-import type { Cluster } from "../../../client/cluster.js"
-import { earliestTimestamp, latestTimestamp } from "../../../client/lookup.js"
+import type { Cluster } from "../../../client/cluster/cluster.js"
+import { earliestTimestamp, latestTimestamp } from "../../../client/cluster/lookup.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { apiVersions } from "../../../core/protocol/messages/api-versions.js"
 import { describeLogDirs } from "../../../core/protocol/messages/describe-log-dirs.js"

@@ -1,5 +1,5 @@
 /** Reads a sample from Ottla's brokers, with one DescribeLoad for each. */
-import type { Cluster } from "../../../client/cluster.js"
+import type { Cluster } from "../../../client/cluster/cluster.js"
 import type { ResponseOf } from "../../../core/protocol/message.js"
 import { describeLoad } from "../../../core/protocol/messages/describe-load.js"
 import { askBroker } from "./ask.js"

@@ -1,6 +1,6 @@
 /** Takes one sample from the source that the brokers support, and computes the lags from its offsets. */
 import { type LogRange, partitionLag } from "../../../core/base/lag.js"
-import type { Cluster } from "../../../client/cluster.js"
+import type { Cluster } from "../../../client/cluster/cluster.js"
 import type { BrokerList } from "./brokers.js"
 import { readKafka } from "./kafka-source.js"
 import { readOttla } from "./ottla-source.js"

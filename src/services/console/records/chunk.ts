@@ -2,7 +2,7 @@
 import { Position } from "../../../client/consumer/position.js"
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import { UnreadableError } from "../../../client/errors.js"
-import type { FetchedPartition } from "../../../client/lookup.js"
+import type { FetchedPartition } from "../../../client/cluster/lookup.js"
 import { batchBaseOffset, batchLastOffset } from "../../../core/protocol/batch-header.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { batchEnd } from "../../../core/protocol/record-batch.js"

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { Lookup } from "../../../client/lookup.js"
+import { Lookup } from "../../../client/cluster/lookup.js"
 import { decoding, inRecordsWorld, newest, oldest, query, valuesOf } from "./fixtures/records-world.js"
 
 const numbers = (count: number): number[] => [...Array(count).keys()]

@@ -1,5 +1,5 @@
 /** Reads one page of a list of records, of a search, or of a live view. */
-import { earliestTimestamp, latestTimestamp } from "../../../client/lookup.js"
+import { earliestTimestamp, latestTimestamp } from "../../../client/cluster/lookup.js"
 import type { UserClients } from "../handler.js"
 import type {
   Findings,

@@ -1,5 +1,5 @@
 /** Finds the partitions that a query reads, and their offsets, with a constant number of requests per broker. */
-import { earliestTimestamp, type Isolation, latestTimestamp, type Lookup } from "../../../client/lookup.js"
+import { earliestTimestamp, type Isolation, latestTimestamp, type Lookup } from "../../../client/cluster/lookup.js"
 import { pause } from "../../../core/env/waiting.js"
 import type { RecordQuery } from "../shared/records.js"
 import type { Range } from "./chunk.js"

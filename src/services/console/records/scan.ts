@@ -6,7 +6,7 @@
  */
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import { BrokerError } from "../../../client/errors.js"
-import type { FetchedPartition, Lookup } from "../../../client/lookup.js"
+import type { FetchedPartition, Lookup } from "../../../client/cluster/lookup.js"
 import { Errors, errorByCode } from "../../../core/protocol/errors.js"
 import type { RecordQuery, Remaining } from "../shared/records.js"
 import { bytesOf, chunkOf, extentOf, hasBytes } from "./chunk.js"

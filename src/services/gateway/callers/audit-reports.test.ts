@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { ClientCore } from "../../../client/core.js"
-import { connectionSecurity } from "../../../client/security-options.js"
+import { connectionSecurity } from "../../../client/options/security-options.js"
 import { ConsoleCaller, consoleOn, loadAllCode } from "../../console/fixtures/console-world.js"
 import type { BrokerWorld } from "../../../programs/node/fixtures/broker-world.js"
 import { auditLines, inSecuredWorld, plain } from "../../../programs/node/fixtures/secured-world.js"

@@ -4,8 +4,8 @@
  * It uses the server's own login, so that a caller cannot write lines. What no broker takes goes to the server's log.
  */
 import { ClientError } from "../../../client/errors.js"
-import { Lookup } from "../../../client/lookup.js"
-import { parseBootstrap } from "../../../client/options.js"
+import { Lookup } from "../../../client/cluster/lookup.js"
+import { parseBootstrap } from "../../../client/options/options.js"
 import type { Env } from "../../../core/env/env.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { describeCluster } from "../../../core/protocol/messages/describe-cluster.js"

@@ -5,7 +5,7 @@
  * in again.
  */
 import { ConnectionError } from "../../../client/errors.js"
-import { parseBootstrap } from "../../../client/options.js"
+import { parseBootstrap } from "../../../client/options/options.js"
 import type { ConnectionOptions } from "../../../core/net/open-connection.js"
 import { PeerConnection } from "../../../core/net/peer-connection.js"
 import { type PeerAddress, PeerError } from "../../../core/net/peer.js"

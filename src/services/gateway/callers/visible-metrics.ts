@@ -11,7 +11,7 @@ import { metrics } from "../../../core/observe/metrics.js"
 import { describeCluster } from "../../../core/protocol/messages/describe-cluster.js"
 import { listGroups } from "../../../core/protocol/messages/list-groups.js"
 import { Operation, type OperationName } from "../../../core/security/acl.js"
-import type { Lookup } from "../../../client/lookup.js"
+import type { Lookup } from "../../../client/cluster/lookup.js"
 
 /** Labels without names. */
 const openLabels = new Set([

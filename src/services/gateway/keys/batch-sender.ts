@@ -5,10 +5,10 @@
  * sends it, and returns the same offset again. The next epoch of the id is used only after the batch has ended.
  */
 import { Buffer } from "node:buffer"
-import { brokerTimeoutMs } from "../../../client/broker-timeout.js"
-import type { Cluster, Lane } from "../../../client/cluster.js"
+import { brokerTimeoutMs } from "../../../client/connections/broker-timeout.js"
+import type { Cluster, Lane } from "../../../client/cluster/cluster.js"
 import { BrokerError } from "../../../client/errors.js"
-import type { Lookup } from "../../../client/lookup.js"
+import type { Lookup } from "../../../client/cluster/lookup.js"
 import { isDelayed, withNotBefore } from "../../../client/producer/delayed-records.js"
 import { producerEpochMax, type ProducerIdentity } from "../../../client/producer/partition-queue.js"
 import type { ProducerRecord } from "../../../client/producer/producer.js"

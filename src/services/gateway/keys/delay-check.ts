@@ -1,5 +1,5 @@
 /** Applies the producer's limit for delays to records that are sent without a producer. */
-import type { Cluster } from "../../../client/cluster.js"
+import type { Cluster } from "../../../client/cluster/cluster.js"
 import { type ConfigError, TimeoutError } from "../../../client/errors.js"
 import { DelayLimits } from "../../../client/producer/delay-limits.js"
 import { withNotBefore } from "../../../client/producer/delayed-records.js"

@@ -10,7 +10,7 @@ import type { KeyRequest, KeyResponse } from "../../../core/protocol/key-table.j
 import { otherBody } from "../../../core/http/idempotency.js"
 import { Problem } from "../../../core/http/problem.js"
 import { storingProblem } from "../../../client/http-problems.js"
-import type { Place } from "../produce-results.js"
+import type { Place } from "../records/produce-results.js"
 import { type BatchEnd, decodeEntry, encodeEntry, type KeyEntry, type NewEntry } from "./key-entries.js"
 
 export type KeyedBatch = KeyEntry["begun"][number] & {

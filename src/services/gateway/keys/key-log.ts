@@ -15,7 +15,7 @@ import { tooManyKeys } from "../../../core/http/idempotency.js"
 import { Problem } from "../../../core/http/problem.js"
 import { bool, bytes, int32, int64, string, uint32 } from "../../../core/protocol/field.js"
 import { message, type MessageValue } from "../../../core/protocol/message.js"
-import { earliestTimestamp, latestTimestamp, type Lookup } from "../../../client/lookup.js"
+import { earliestTimestamp, latestTimestamp, type Lookup } from "../../../client/cluster/lookup.js"
 import { noBytes } from "./key-history.js"
 import { stepMsMax, withRetries } from "./retries.js"
 

@@ -3,8 +3,8 @@
  * SyncKey, they go to a topic. If the caller may not use that, they stay in the memory of this gateway.
  */
 import { createHash } from "node:crypto"
-import { askAgainMs, CapabilityWatch } from "../../../client/capabilities.js"
-import type { Cluster, Lane } from "../../../client/cluster.js"
+import { askAgainMs, CapabilityWatch } from "../../../client/cluster/capabilities.js"
+import type { Cluster, Lane } from "../../../client/cluster/cluster.js"
 import { BrokerError } from "../../../client/errors.js"
 import { coordinatorPartition } from "../../../core/base/coordinator-key.js"
 import { keyLifeMs, type KeyRequest, type KeyResponse, type KeyTable } from "../../../core/protocol/key-table.js"

@@ -8,13 +8,13 @@ import type { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
 import { TimeoutError } from "../../../client/errors.js"
 import type { ProducerRecord } from "../../../client/producer/producer.js"
-import type { RecordInput } from "../payload.js"
-import type { Place } from "../produce-results.js"
+import type { RecordInput } from "../records/payload.js"
+import type { Place } from "../records/produce-results.js"
 import type { Services } from "../services.js"
 import { expected, inDoubt, type KeyHistory } from "./key-history.js"
 import { KeyedSend } from "./keyed-send.js"
 import { KeyedTransaction } from "./keyed-transaction.js"
-import type { RequestTrace } from "../request-trace.js"
+import type { RequestTrace } from "../records/request-trace.js"
 
 type Prepare = () => Promise<ProducerRecord[]>
 

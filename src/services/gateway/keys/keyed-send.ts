@@ -12,11 +12,11 @@ import type { ProducerRecord } from "../../../client/producer/producer.js"
 import { problemOf } from "../../../client/producer/record-problems.js"
 import { otherBody } from "../../../core/http/idempotency.js"
 import { Problem } from "../../../core/http/problem.js"
-import type { Place } from "../produce-results.js"
+import type { Place } from "../records/produce-results.js"
 import { type BatchSender, bytesOf, type SentBatch } from "./batch-sender.js"
 import { emptyEnd, expected, inDoubt, isStored, type KeyedBatch, type KeyHistory, placeIn } from "./key-history.js"
 import { stepMsMax } from "./retries.js"
-import { type RequestTrace, withTrace } from "../request-trace.js"
+import { type RequestTrace, withTrace } from "../records/request-trace.js"
 
 export interface KeyedRecord {
   readonly record: ProducerRecord

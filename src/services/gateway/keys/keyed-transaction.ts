@@ -6,12 +6,12 @@
  * further transaction while another request may do that.
  */
 import type { Buffer } from "node:buffer"
-import type { Cluster } from "../../../client/cluster.js"
+import type { Cluster } from "../../../client/cluster/cluster.js"
 import { ClientError, TimeoutError, TransactionError } from "../../../client/errors.js"
 import type { RecordMetadata } from "../../../client/producer/producer.js"
 import { TransactionRequests } from "../../../client/producer/transaction-requests.js"
 import type { TransactionOwner } from "../../../client/producer/transactional-producer.js"
-import type { CommitGuard } from "../atomic-records.js"
+import type { CommitGuard } from "../records/atomic-records.js"
 import type { KeyEntry } from "./key-entries.js"
 import { emptyEnd, expected, inDoubt, type KeyedBatch, type KeyHistory } from "./key-history.js"
 import { stepMsMax } from "./retries.js"

@@ -1,6 +1,6 @@
 /** Repeats the requests that a send with an Idempotency-Key makes to brokers. */
-import type { Cluster, Lane } from "../../../client/cluster.js"
-import { denialOf } from "../../../client/denial.js"
+import type { Cluster, Lane } from "../../../client/cluster/cluster.js"
+import { denialOf } from "../../../client/connections/denial.js"
 import { ClientError, ClosedError, ConnectionError, TimeoutError } from "../../../client/errors.js"
 import { backoffMs, pause } from "../../../core/env/waiting.js"
 import { PeerError } from "../../../core/net/peer.js"

@@ -3,7 +3,7 @@ import type { Admin } from "../../../client/admin/admin.js"
 import { nameOf, type TopicPartition } from "../../../client/admin/routing.js"
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import { TimeoutError } from "../../../client/errors.js"
-import { earliestTimestamp, Lookup } from "../../../client/lookup.js"
+import { earliestTimestamp, Lookup } from "../../../client/cluster/lookup.js"
 import type { Env } from "../../../core/env/env.js"
 import { pause } from "../../../core/env/waiting.js"
 

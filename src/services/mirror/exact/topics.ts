@@ -1,7 +1,7 @@
 /** Finds the source's new topics and partitions, and notices topics that the source has deleted or created again. */
 import { zeroUuid } from "../../../core/base/ids.js"
 import { mirrorMetadata, type TopicChange } from "../../../client/admin/mirror-requests.js"
-import { clusterCapabilities } from "../../../client/capabilities.js"
+import { clusterCapabilities } from "../../../client/cluster/capabilities.js"
 import { type NameFilter, patternsOf, topicFilter } from "../../../client/admin/mirror-rules.js"
 import { mirrorText } from "../../../core/config/mirror-configs.js"
 import { activeMirrorOf, mirrorByName, topicMirror } from "../../../broker/metadata/mirrors.js"

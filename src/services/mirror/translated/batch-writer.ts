@@ -6,7 +6,7 @@
  */
 import { byTopic } from "../../../core/base/group-by.js"
 import { nameOf, type TopicPartition } from "../../../client/admin/routing.js"
-import type { Lane } from "../../../client/cluster.js"
+import type { Lane } from "../../../client/cluster/cluster.js"
 import { BrokerError, ClosedError, ConnectionError } from "../../../client/errors.js"
 import type { ProducerIdentity } from "../../../client/producer/partition-queue.js"
 import { isFenced, TransactionRequests, transactionErrorOf } from "../../../client/producer/transaction-requests.js"

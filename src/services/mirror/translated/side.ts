@@ -1,10 +1,10 @@
 /** One cluster of a mirror: its clients, and the reading and creating of whole topics. */
 import { Admin } from "../../../client/admin/admin.js"
 import { isNotFound, type Result, type TopicPartition } from "../../../client/admin/routing.js"
-import type { Cluster } from "../../../client/cluster.js"
+import type { Cluster } from "../../../client/cluster/cluster.js"
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import type { ClientCore } from "../../../client/core.js"
-import { earliestTimestamp, type FetchedRecords, latestTimestamp, Lookup } from "../../../client/lookup.js"
+import { earliestTimestamp, type FetchedRecords, latestTimestamp, Lookup } from "../../../client/cluster/lookup.js"
 import { TimeoutError } from "../../../client/errors.js"
 import type { Producer, ProducerRecord } from "../../../client/producer/producer.js"
 import type { Env } from "../../../core/env/env.js"

@@ -5,8 +5,8 @@
  */
 import { byTopic } from "../../../core/base/group-by.js"
 import { nameOf } from "../../../client/admin/routing.js"
-import type { Lane } from "../../../client/cluster.js"
-import type { FetchedPartition } from "../../../client/lookup.js"
+import type { Lane } from "../../../client/cluster/cluster.js"
+import type { FetchedPartition } from "../../../client/cluster/lookup.js"
 import { BrokerError } from "../../../client/errors.js"
 import { thrownText } from "../../../client/thrown-text.js"
 import { zeroUuid } from "../../../core/base/ids.js"

@@ -1,5 +1,5 @@
 /** Gives one caller the queries and tables of the service, within the rights of that caller. */
-import type { Cluster } from "../../../client/cluster.js"
+import type { Cluster } from "../../../client/cluster/cluster.js"
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import { ClientError } from "../../../client/errors.js"
 import { pause } from "../../../core/env/waiting.js"

@@ -1,5 +1,5 @@
 /** Starts the query service when it is first used. */
-import type { Cluster } from "../../../client/cluster.js"
+import type { Cluster } from "../../../client/cluster/cluster.js"
 import { ClientError, ClosedError } from "../../../client/errors.js"
 import type { Env } from "../../../core/env/env.js"
 import type { RunningQueries } from "../contract.js"

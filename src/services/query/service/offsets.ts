@@ -1,5 +1,5 @@
 /** Asks for the starts or the ends of all partitions of a topic. */
-import type { Isolation, Lookup } from "../../../client/lookup.js"
+import type { Isolation, Lookup } from "../../../client/cluster/lookup.js"
 
 /** Errors: ClientError. */
 export async function offsetsOf(

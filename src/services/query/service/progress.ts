@@ -1,7 +1,7 @@
 /** Finds out from committed offsets how old the result of a query is, whichever instances have its tasks. */
 import { isDeepStrictEqual } from "node:util"
 import type { Admin } from "../../../client/admin/admin.js"
-import { earliestTimestamp, latestTimestamp, type Lookup } from "../../../client/lookup.js"
+import { earliestTimestamp, latestTimestamp, type Lookup } from "../../../client/cluster/lookup.js"
 import type { FrozenQuery } from "../contract.js"
 import { offsetsOf } from "./offsets.js"
 

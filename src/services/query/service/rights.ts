@@ -6,7 +6,7 @@
  */
 import type { Acl } from "../../../client/admin/acls.js"
 import type { Admin } from "../../../client/admin/admin.js"
-import type { Cluster } from "../../../client/cluster.js"
+import type { Cluster } from "../../../client/cluster/cluster.js"
 import { BrokerError, ClientError } from "../../../client/errors.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { describeCluster } from "../../../core/protocol/messages/describe-cluster.js"

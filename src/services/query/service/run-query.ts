@@ -1,9 +1,9 @@
 /** Runs one stored query as an exactly-once stream application. */
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import { ClientCore } from "../../../client/core.js"
-import { Lookup } from "../../../client/lookup.js"
-import { unobserved } from "../../../client/observer.js"
-import { parseBootstrap } from "../../../client/options.js"
+import { Lookup } from "../../../client/cluster/lookup.js"
+import { unobserved } from "../../../client/tracing/observer.js"
+import { parseBootstrap } from "../../../client/options/options.js"
 import { Serde } from "../../../client/schema/serde.js"
 import { thrownText } from "../../../client/thrown-text.js"
 import { inputTopicsOf } from "../../../core/assignment/streams-topology.js"

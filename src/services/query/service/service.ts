@@ -8,9 +8,9 @@
  * how old that result is.
  */
 import { ClientCore } from "../../../client/core.js"
-import { Lookup } from "../../../client/lookup.js"
-import { unobserved } from "../../../client/observer.js"
-import { parseBootstrap } from "../../../client/options.js"
+import { Lookup } from "../../../client/cluster/lookup.js"
+import { unobserved } from "../../../client/tracing/observer.js"
+import { parseBootstrap } from "../../../client/options/options.js"
 import { thrownText } from "../../../client/thrown-text.js"
 import type { Env } from "../../../core/env/env.js"
 import { pause } from "../../../core/env/waiting.js"

@@ -1,6 +1,6 @@
 /** Keeps the copies of the tables that pull queries read, within one limit of memory. */
 import { ClientError } from "../../../client/errors.js"
-import type { Lookup } from "../../../client/lookup.js"
+import type { Lookup } from "../../../client/cluster/lookup.js"
 import type { Definition } from "../../../streams/sql/definitions.js"
 import { type CopiedTopic, type CopyReader, TopicCopy } from "./topic-copy.js"
 

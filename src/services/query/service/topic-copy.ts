@@ -5,7 +5,7 @@
  */
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import { ClientError } from "../../../client/errors.js"
-import { earliestTimestamp, latestTimestamp, type Lookup } from "../../../client/lookup.js"
+import { earliestTimestamp, latestTimestamp, type Lookup } from "../../../client/cluster/lookup.js"
 import {
   type Binary,
   binaryOfBytes,

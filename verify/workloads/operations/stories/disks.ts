@@ -2,9 +2,9 @@
  * Stories about disks that are replaced, partly lost, or restored from an earlier copy.
  *
  * A copy is restored only if the node has restarted since the copy was made. Otherwise the node cannot notice that its
- * disk has older contents (`storage/life-record.ts`).
+ * disk has older contents (`storage/recovery/life-record.ts`).
  */
-import { replaceFile } from "../../../../src/broker/storage/checkpoint-files.js"
+import { replaceFile } from "../../../../src/broker/storage/files/checkpoint-files.js"
 import { acceptMissingFile } from "../../../../src/broker/storage/journal/missing-folders.js"
 import { returnMetadata } from "../copies.js"
 import type { OperatedNode } from "../operated-node.js"

@@ -1,6 +1,6 @@
 /** Finds the offsets and sizes of many partitions, with three requests to each leader. */
 import { answerMsMax, askBroker, type TopicMetadata } from "../../../../client/admin/diagnosis/inquirer.js"
-import { earliestTimestamp, latestTimestamp } from "../../../../client/lookup.js"
+import { earliestTimestamp, latestTimestamp } from "../../../../client/cluster/lookup.js"
 import { Errors } from "../../../../core/protocol/errors.js"
 import { describeLogDirs } from "../../../../core/protocol/messages/describe-log-dirs.js"
 import { listOffsets } from "../../../../core/protocol/messages/list-offsets.js"

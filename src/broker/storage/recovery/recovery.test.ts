@@ -1,0 +1,62 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { mediumReadBytesMax } from "../../../core/env/env.js"
+import type { Inode } from "../../../core/sim/inode.js"
+import { inLogWorld, type LogWorld } from "../fixtures/log-world.js"
+
+const options = { config: { segmentBytes: 1 << 30 }, disk: { writeBackChance: 0 } }
+const segment = "/data/t-0/00000000000000000000"
+const batchBytes = 500_000
+
+function appendLarge(t: LogWorld, batches: number): Promise<boolean> {
+  for (let left = batches; left > 0; left--)
+    t.append(1, { records: [{ key: null, value: Buffer.alloc(batchBytes, left) }] })
+  return t.log.flush()
+}
+
+test("a recovery reads large batches once from the page cache and once from the disk", (context) =>
+  inLogWorld(async (t) => {
+    await appendLarge(t, 16)
+    const inode = t.disk.names.find(`${segment}.log`) as Inode
+    const [cached, medium] = [context.mock.method(inode, "read"), context.mock.method(inode, "medium")]
+    await t.crash("kill")
+    assert.ok(cached.mock.calls.reduce((sum, { result }) => sum + result!, 0) < 1.25 * inode.size)
+    assert.equal(Math.round((medium.mock.callCount() * mediumReadBytesMax) / inode.size), 1)
+  }, options))
+
+test("a recovery finds refused blocks in each part of a long tail", async () => {
+  for (const before of [0, 3, 5])
+    await inLogWorld(async (t) => {
+      await appendLarge(t, before)
+      t.disk.options.syncErrorChance = 1
+      await appendLarge(t, 3)
+      t.disk.heal()
+      await t.crash("kill")
+      await t.crash("power", { keep: 0 })
+      assert.equal(t.log.logEndOffset, before + 3)
+    }, options)
+})
+
+test("a slow recovery logs its start, its progress and its end, and a clean start logs nothing", () =>
+  inLogWorld(async (t) => {
+    const lines = (): string =>
+      t.world.logLines.flatMap(({ message }) => (/recover/.test(message) ? message : [])).join()
+    await t.restart()
+    assert.equal(lines(), "")
+    await appendLarge(t, 2)
+    t.disk.options.latencyNs = { least: 5e8, spread: 0 }
+    await t.crash("kill")
+    assert.match(lines(), /^the last stop was not clean.*still recovering.*has ended after \d+ ms$/)
+  }, options))
+
+for (const path of [`${segment}.timeindex`, "/data/recovery-point-offset-checkpoint.tmp"])
+  test(`an unreported write error of an earlier process does not fail the directory: ${path}`, () =>
+    inLogWorld(async (t) => {
+      await appendLarge(t, 2)
+      await (await t.node.env.disk.open(path, { create: true })).write([Buffer.alloc(12, 1)], 0)
+      const inode = t.disk.names.find(path) as Inode
+      t.disk.refuse(inode, inode.beginSync())
+      await t.crash("kill")
+      await t.manager.checkpoint()
+      assert.equal(t.manager.directories[0]!.failureReason, undefined)
+    }, options))

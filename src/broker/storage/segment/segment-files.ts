@@ -1,0 +1,77 @@
+/**
+ * Writes the index and snapshot files of a segment durably.
+ *
+ * Resolves when the content is on the disk. The caller syncs the folder for new names.
+ */
+import type { Disk } from "../../../core/env/env.js"
+import { rewriteFrom } from "../files/rewritten-file.js"
+import { type Segment, segmentName, segmentSuffixes } from "./segment.js"
+import type { TransactionIndex } from "../producers/transaction-index.js"
+
+/**
+ * The index files have exactly the entries in memory. The file of aborted transactions exists only if there are any.
+ */
+export async function persistIndexes(disk: Disk, path: string, segment: Segment): Promise<void> {
+  const { offsetIndex, timeIndex } = segment
+  if (offsetIndex === undefined || timeIndex === undefined) return
+  // Entries are copied and counted first, because the active segment grows during the write.
+  const offsetEntries = offsetIndex.entries
+  const offsetTail = Buffer.from(offsetIndex.encoded(segment.persistedOffsetEntries))
+  const timeEntries = timeIndex.entries
+  const timeTail = Buffer.from(timeIndex.encoded(segment.persistedTimeEntries))
+  const offsetBytes = offsetIndex.bytes
+  const timeBytes = timeIndex.bytes
+  await writeTail(disk, `${path}/${segment.fileName(segmentSuffixes.offsetIndex)}`, offsetTail, offsetBytes)
+  await writeTail(disk, `${path}/${segment.fileName(segmentSuffixes.timeIndex)}`, timeTail, timeBytes)
+  // Entries that were removed meanwhile, because a full disk undid appends, must be written again.
+  segment.persistedOffsetEntries = Math.min(offsetEntries, segment.offsetIndex?.entries ?? offsetEntries)
+  segment.persistedTimeEntries = Math.min(timeEntries, segment.timeIndex?.entries ?? timeEntries)
+  if (typeof segment.aborted === "object") await persistAborted(disk, path, segment, segment.aborted)
+}
+
+/**
+ * Writes the aborted transactions of a segment if the file does not have them. A file that appears or disappears is on
+ * the disk before this resolves: the next producer snapshot relies on it.
+ */
+export async function persistAborted(
+  disk: Disk,
+  path: string,
+  segment: Segment,
+  index: TransactionIndex,
+): Promise<void> {
+  const { entries, bytes, persisted } = index
+  if (entries === persisted) return
+  const mark = `${path}/${segment.fileName(segmentSuffixes.transactionMark)}`
+  if (entries === 0) {
+    if ((await disk.stat(mark)) !== undefined) await disk.unlink(mark)
+    const file = `${path}/${segment.fileName(segmentSuffixes.transactionIndex)}`
+    if ((await disk.stat(file)) !== undefined) {
+      await disk.unlink(file)
+      await disk.syncDirectory(path)
+    }
+    index.persisted = index.entries === 0 ? 0 : -1
+    return
+  }
+  const tail = Buffer.from(index.encoded(Math.max(0, persisted)))
+  await writeTail(disk, `${path}/${segment.fileName(segmentSuffixes.transactionIndex)}`, tail, bytes)
+  if (persisted <= 0) {
+    await createEmpty(disk, mark)
+    await disk.syncDirectory(path)
+  }
+  index.persisted = entries <= index.entries ? entries : -1
+}
+
+/** An existing file keeps its content. */
+export const createEmpty = async (disk: Disk, path: string): Promise<void> =>
+  (await disk.open(path, { create: true })).close()
+
+const writeTail = (disk: Disk, path: string, tail: Buffer, bytes: number): Promise<void> =>
+  rewriteFrom(disk, path, bytes - tail.length, tail)
+
+/** A file with this name is complete and on the disk, also for a later process that finds it in the page cache. */
+export async function writeSnapshot(disk: Disk, path: string, offset: number, bytes: Buffer): Promise<void> {
+  const name = `${path}/${segmentName(offset)}${segmentSuffixes.snapshot}`
+  const temporary = `${name}.tmp`
+  await rewriteFrom(disk, temporary, 0, bytes)
+  await disk.rename(temporary, name)
+}

@@ -1,0 +1,47 @@
+/** Checks the option `topics` of consumers and queues, which has names or typed topics, and derives their types. */
+import { inspect } from "node:util"
+import type { ConsumerRecord } from "../consumer/record.js"
+import { ConfigError } from "../errors.js"
+import type { Topic } from "../typed/topic.js"
+
+/** A typed topic. */
+export interface DecodingTopic<R = unknown> {
+  readonly name: string
+  decode(record: ConsumerRecord): Promise<R>
+}
+
+export type ReadTopic = string | DecodingTopic
+
+type Decoded<T> = T extends DecodingTopic<infer R> ? R : ConsumerRecord
+// biome-ignore lint/suspicious/noExplicitAny: a topic is invariant in the types of its codecs
+type NameOf<T> = T extends string ? T : T extends Topic<any, any, any, any, infer Name> ? Name : string
+
+/** The records of these topics. If their types differ, `topic` tells them apart. */
+export type RecordOf<T, All = T> = [All] extends [string]
+  ? ConsumerRecord
+  : T extends unknown
+    ? [All] extends [T]
+      ? Decoded<T>
+      : Decoded<T> & { readonly topic: NameOf<T> }
+    : never
+
+export interface ReadTopics {
+  /** Without duplicates. */
+  readonly topics: readonly string[]
+  readonly typedTopics: ReadonlyMap<string, DecodingTopic>
+}
+
+/** Errors: ConfigError. */
+export function topicsOption(given: Iterable<ReadTopic>): ReadTopics {
+  if (typeof given !== "object" || given === null || !(Symbol.iterator in given))
+    throw new ConfigError(`topics: ${inspect(given, { depth: 0 })} is not a list of topics`)
+  const typedTopics = new Map<string, DecodingTopic>()
+  const names = Array.from(given, (topic) => {
+    if (typeof topic === "string") return topic
+    if (typeof topic?.decode !== "function")
+      throw new ConfigError(`topics: ${inspect(topic)} is neither the name of a topic nor a typed topic`)
+    typedTopics.set(topic.name, topic)
+    return topic.name
+  })
+  return { topics: [...new Set(names)], typedTopics }
+}

@@ -1,0 +1,129 @@
+/**
+ * Opens consumers of groups for the gateway.
+ *
+ * Each has its own client, so that a waiting poll delays no other request. The classic protocol is used only if the
+ * cluster lacks the consumer protocol: it waits three seconds for more members, so a short first poll returns nothing.
+ */
+import { zeroUuid } from "../../../core/base/ids.js"
+import { unlessAborted } from "../../../client/abort.js"
+import { type InternalGroupConfig, ownMembership } from "../../../client/consumer/group/group-options.js"
+import { ClientCore } from "../../../client/core.js"
+import { AuthenticationError, ClosedError, ConnectionError, GroupError } from "../../../client/errors.js"
+import { unobserved } from "../../../client/tracing/observer.js"
+import type { Env } from "../../../core/env/env.js"
+import type { ConnectionSecurity } from "../../../core/security/connection-security.js"
+import type { GroupConsumerConfig, OpenGroupConsumer } from "./group-session.js"
+import { SharedMembership } from "./shared-membership.js"
+
+/** For each consumer; there may be a thousand. */
+const readAheadBytes = 1 << 20
+/** A held partition keeps up to twice that, for this number of polls. Beyond it, records may be fetched again. */
+const holdersMax = 16
+/** How long a request waits for the coordinator, for example while another broker takes its place. */
+const renewMsMax = 15_000
+
+/** Errors of the returned function: ConfigError. */
+export const openGroupConsumer =
+  (env: Env, bootstrap: string | readonly string[], security?: ConnectionSecurity): OpenGroupConsumer =>
+  (config, sharing, onChanged) => {
+    const client = new ClientCore(
+      env,
+      { bootstrap, clientId: "ottla-gateway", allowAutoTopicCreation: false, tracing: true },
+      unobserved,
+      security,
+    )
+    let resolveJoined = () => {}
+    const joined = new Promise<void>((resolve) => {
+      resolveJoined = resolve
+    })
+    /** Undefined: the consumer has the classic protocol. */
+    let membership: SharedMembership | undefined
+    let isClosed = false
+    const join = (groupProtocol: GroupConsumerConfig["groupProtocol"]) => {
+      const limits = { maxBytes: readAheadBytes, maxPartitionBytes: readAheadBytes, bufferBytes: readAheadBytes }
+      const options: InternalGroupConfig = {
+        ...config,
+        ...limits,
+        groupProtocol,
+        [ownMembership]: (member, owner) => {
+          membership = new SharedMembership(member, owner, sharing)
+          return membership
+        },
+      }
+      const consumer = client.consumer(options)
+      // A member of a classic group cannot be continued, so it must reach the coordinator to leave.
+      consumer.acceptsCoordinator = (nodeId) => sharing.follows(nodeId) || groupProtocol === "classic"
+      consumer.onRebalance(({ type, partitions }) => {
+        if (type === "assigned") resolveJoined()
+        onChanged(type === "assigned" ? [] : partitions)
+      })
+      return consumer
+    }
+    let consumer = join(config.groupProtocol)
+    const admit = async (): Promise<void> => {
+      await membership?.admitted.promise
+      if (!isUnsupported(membership?.refusal)) return
+      await consumer.close()
+      membership = undefined
+      if (!isClosed) consumer = join("classic")
+    }
+    const admitted = admit()
+    return {
+      joined,
+      admitted,
+      get assignment() {
+        return isClosed ? [] : consumer.assignment
+      },
+      get memberId() {
+        return consumer.memberId
+      },
+      position: (topic, partition) => consumer.position(topic, partition),
+      async poll(options) {
+        try {
+          return await consumer.poll(options)
+        } catch (error) {
+          // The error can be from the time between the expiry of a token and the first request with the next one.
+          if (error instanceof AuthenticationError) return consumer.poll(options)
+          if (!isUnsupported(error)) throw error
+          await admitted
+          return consumer.poll(options)
+        }
+      },
+      commit: (offsets) => consumer.commit(offsets),
+      seek: (topic, partition, to) => consumer.seek(topic, partition, to),
+      skipTo: (topic, partition, offset) => consumer.skipTo(topic, partition, offset),
+      setPaused({ topic, partition }, isPaused) {
+        if (isClosed || consumer.awaitedForMs(topic, partition) === Number.POSITIVE_INFINITY) return
+        if (isPaused) consumer.pause(topic, partition)
+        else consumer.resume(topic, partition)
+      },
+      setHolders: (count) => consumer.setExtraBuffer(2 * readAheadBytes * Math.min(count, holdersMax)),
+      reconsider: () => membership?.reconsider(),
+      async renew() {
+        const late = new AbortController()
+        const timer = env.timers.after(renewMsMax, () =>
+          late.abort(new ConnectionError(`group ${config.groupId}: its coordinator does not respond`)),
+        )
+        const committed = await unlessAborted(late, async () => {
+          await membership?.renew()
+          return consumer.committed(late)
+        }).finally(() => timer.cancel())
+        if (isClosed) throw new ClosedError("the consumer")
+        return committed.map(({ topic, partition, offset, metadata }) => ({
+          topic,
+          topicId: consumer.topicIdOf(topic) ?? zeroUuid,
+          partition,
+          committed: Number(offset),
+          metadata,
+        }))
+      },
+      close(isStaying) {
+        isClosed = true
+        if (membership !== undefined) membership.isStaying = isStaying
+        membership?.ended(new ClosedError("the consumer"))
+        return client.close()
+      },
+    }
+  }
+
+const isUnsupported = (error: unknown): boolean => error instanceof GroupError && error.code === "UNSUPPORTED_VERSION"

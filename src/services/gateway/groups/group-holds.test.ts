@@ -1,0 +1,256 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { commitOf, placesOf } from "../fixtures/balanced-nodes.js"
+import { type GatewayWorld, inGatewayWorld } from "../fixtures/gateway-world.js"
+
+const leaseMs = 10_000
+
+function workerAt(g: GatewayWorld, host = "localhost") {
+  const options = { headers: { host } }
+  const call = async (path: string, body?: object) => {
+    const { status, text, json } = await g.ask(body ? "POST" : "GET", `/consumers/g/${path}`, body, options)
+    assert.equal(status, 200, text)
+    return json
+  }
+  return {
+    call,
+    subscribe: (more = {}) => call("subscribe", { topics: ["t"], lease_ms: leaseMs, ...more }),
+    poll: async (query = "") => (await call(`poll?max_records=4&${query}`)).messages,
+    commit: (offset: number) => call("offsets", { offsets: { t: { 0: offset } } }),
+    seek: (offset: number) => call("seek", { topic: "t", partition: 0, offset }),
+    async offsets(query?: string) {
+      return (await this.poll(query)).map(({ offset }) => offset)
+    },
+  }
+}
+
+/** Each partition has ten records. */
+const rule = (
+  name: string,
+  { partitions = 1, workers = 2 },
+  story: (worker: ReturnType<typeof workerAt>, g: GatewayWorld) => Promise<void>,
+) =>
+  test(name, () =>
+    inGatewayWorld(
+      async (g) => {
+        await g.t.createTopic("t", partitions)
+        const messages = Array.from({ length: 10 * partitions }, (_, n) => ({ partition: n % partitions, value: "" }))
+        await g.post("/topics/t/messages/batch", { messages })
+        for (let count = 0; count < workers; count++) await workerAt(g).subscribe()
+        await story(workerAt(g), g)
+      },
+      { settings: { "offsets.topic.num.partitions": "1" }, virtualMsMax: 600_000 },
+    ),
+  )
+
+rule("a poll holds its partition until its last record is committed", {}, async (worker) => {
+  assert.deepEqual(await worker.offsets(), [0, 1, 2, 3])
+  await worker.commit(3)
+  const { hint, ...empty } = await worker.call("poll")
+  assert.deepEqual(empty, { messages: [], state: "reading" })
+  assert.match(String(hint), /t-0 .*offset 4 .*9 s/)
+  const waiting = worker.offsets()
+  await worker.commit(4)
+  assert.deepEqual(await waiting, [4, 5, 6, 7])
+  assert.deepEqual((await worker.commit(2)).offsets, { t: { 0: 4 } }, "an old commit moves nothing back")
+})
+
+rule(
+  "after the lease a partition continues at its commit, and the late worker learns what to change",
+  {},
+  async (worker, g) => {
+    await worker.poll()
+    assert.deepEqual(await worker.offsets(`timeout_ms=${2 * leaseMs}`), [0, 1])
+    const late = await g.refused(g.post("/consumers/g/offsets", { offsets: { t: { 0: 4 } } }), 409, "offsets.t.0")
+    await worker.commit(2)
+    assert.deepEqual(await worker.offsets(), [2, 3, 4, 5])
+    await g.t.passTime(2 * leaseMs)
+    const ended = await g.refused(g.post("/consumers/g/offsets"), 404, "consumer_id")
+    for (const { json } of [late, ended]) assert.match(String(json.remedy), /max_records.*lease_ms/)
+  },
+)
+
+rule("a commit of some records starts the lease again", {}, async (worker, g) => {
+  for (const offset of await worker.offsets()) {
+    await g.t.passTime(leaseMs / 2)
+    await worker.commit(Number(offset) + 1)
+  }
+  assert.deepEqual(await worker.offsets(), [4, 5, 6, 7])
+})
+
+rule(
+  "each worker gets other partitions, even if one poll has room for all records",
+  { partitions: 6, workers: 3 },
+  async (worker, g) => {
+    const polls = []
+    for (const _ of [1, 2, 3]) polls.push(placesOf((await worker.call("poll")).messages))
+    assert.ok(polls.every((places) => places.length > 0))
+    assert.equal(new Set(polls.flat()).size, polls.flat().length)
+    assert.equal(((await g.get("/groups/g")).json.members as unknown[]).length, 1)
+  },
+)
+
+rule("a single worker that subscribes again after a lost response skips nothing", { workers: 1 }, async (worker) => {
+  assert.deepEqual([await worker.offsets(), await worker.offsets()].flat(), [0, 1, 2, 3, 4, 5, 6, 7])
+  await worker.subscribe()
+  await worker.commit(4)
+  assert.equal((await worker.offsets(`timeout_ms=${2 * leaseMs}`))[0], 4)
+})
+
+rule("overlapping polls of one subscription are those of several workers", { workers: 1 }, async (worker) => {
+  await worker.seek(10)
+  await Promise.all([worker.poll(), worker.poll()])
+  await worker.seek(0)
+  assert.deepEqual([await worker.offsets(), await worker.offsets()], [[0, 1, 2, 3], []])
+})
+
+rule("a response that cannot be written holds nothing", {}, async (worker, g) => {
+  const connection = new AbortController()
+  await g.get("/consumers/g/poll", connection)
+  connection.abort()
+  assert.deepEqual(await worker.offsets(), [0, 1, 2, 3])
+})
+
+rule(
+  "a commit without offsets is refused when several workers poll under one host name",
+  { partitions: 3 },
+  async (worker, g) => {
+    const other = workerAt(g, "127.0.0.1")
+    const [own] = [await worker.poll(), await other.poll()]
+    assert.deepEqual(await worker.call("offsets", {}), commitOf(own))
+    await worker.poll()
+    await worker.poll()
+    await g.refused(g.post("/consumers/g/offsets"), 409, "consumer_id")
+  },
+)
+
+rule(
+  "a seek moves an empty group, and no commit of earlier records undoes it in a running one",
+  { workers: 0 },
+  async (worker) => {
+    await worker.seek(5)
+    await worker.subscribe()
+    await worker.subscribe()
+    assert.deepEqual(await worker.offsets(), [5, 6, 7, 8])
+    await worker.seek(1)
+    assert.deepEqual(await worker.offsets(), [])
+    assert.deepEqual((await worker.commit(9)).offsets, { t: { 0: 1 } })
+    assert.deepEqual(await worker.offsets(), [1, 2, 3, 4])
+    await worker.seek(3)
+    assert.deepEqual(await worker.offsets(), [3, 4, 5, 6], "a worker gives records back")
+  },
+)
+
+rule("a seek lasts when the only worker has stopped", { workers: 1 }, async (worker, g) => {
+  await worker.seek(7)
+  await g.t.passTime(2 * leaseMs)
+  await worker.subscribe()
+  assert.deepEqual(await worker.offsets(), [7, 8, 9])
+})
+
+rule("a held partition goes to another member only after its commit", { partitions: 2 }, async (worker) => {
+  const held = [...(await worker.poll()), ...(await worker.poll())]
+  const own = `consumer_id=${(await worker.subscribe()).consumer_id}&timeout_ms=7000`
+  assert.deepEqual(await worker.offsets(own), [])
+  await worker.call("offsets", commitOf(held))
+  assert.deepEqual(
+    [await worker.offsets(own), await worker.offsets()],
+    [
+      [4, 5, 6, 7],
+      [4, 5, 6, 7],
+    ],
+  )
+})
+
+rule("a worker never gets the records of topics that another one has subscribed to", {}, async (worker, g) => {
+  await g.t.createTopic("u")
+  await worker.poll()
+  const { consumer_id: id } = await worker.subscribe({ topics: ["u"] })
+  await g.refused(g.get("/consumers/g/poll"), 409, "consumer_id")
+  await g.ask("DELETE", `/consumers/g/${id}`)
+  await worker.commit(4)
+  assert.deepEqual(await worker.offsets(), [4, 5, 6, 7])
+})
+
+rule("separate gateways skip no record, and say what to send", { workers: 1 }, async (worker, g) => {
+  const other = g.another().g
+  const unknown = await g.refused(other.get("/consumers/g/poll"), 404, "consumer_id")
+  await workerAt(other).subscribe()
+  assert.deepEqual([await worker.offsets(), await worker.offsets()], [[0, 1, 2, 3], []])
+  const foreign = await g.refused(other.post("/consumers/g/offsets", { offsets: { t: { 0: 4 } } }), 409, "offsets.t.0")
+  for (const { json } of [unknown, foreign]) assert.match(String(json.remedy), /send the position/)
+  await other.gateway.close()
+})
+
+rule(
+  "a gateway that continues a member gives up no partition whose records are in work",
+  { partitions: 2, workers: 0 },
+  async (worker, g) => {
+    const other = g.another().g
+    const first = await worker.subscribe({ lease_ms: 60_000 })
+    const { messages, position } = await worker.call(`poll?position=${first.position}`)
+    const second = `position=${(await worker.subscribe()).position}&timeout_ms=7000`
+    assert.deepEqual(await worker.offsets(second), [])
+    await workerAt(other).call(String(first.consumer_id))
+    assert.deepEqual(await worker.offsets(second), [])
+    assert.deepEqual(await workerAt(other).call("offsets", { position }), commitOf(messages))
+    await other.gateway.close()
+  },
+)
+
+rule(
+  "a restarted worker that commits without offsets continues after the lease",
+  { partitions: 6, workers: 1 },
+  async (worker, g) => {
+    await worker.poll()
+    await worker.subscribe()
+    for (let polls = 0; (await g.get("/groups/g/lag")).json.total_lag !== 0; polls++) {
+      assert.ok(polls < 40, "the group does not advance")
+      if ((await worker.poll()).length > 0) await g.post("/consumers/g/offsets")
+      await g.t.passTime(500)
+    }
+  },
+)
+
+rule("the uncommitted records of a deleted worker go to its successor", { workers: 0 }, async (worker, g) => {
+  const { consumer_id: id } = await worker.subscribe()
+  await worker.poll()
+  await worker.subscribe()
+  await g.ask("DELETE", `/consumers/g/${id}`)
+  assert.deepEqual(await worker.offsets(), [0, 1, 2, 3])
+})
+
+rule(
+  "a group still has several workers if only one of them subscribes after the end of their member",
+  {},
+  async (worker, g) => {
+    await worker.poll()
+    await g.t.passTime(2 * leaseMs)
+    await worker.subscribe()
+    assert.deepEqual([await worker.offsets(), await worker.offsets()], [[0, 1, 2, 3], []])
+  },
+)
+
+rule("the commit of a single worker does not undo a seek", { workers: 1 }, async (worker) => {
+  await worker.poll()
+  await worker.seek(1)
+  assert.deepEqual((await worker.commit(4)).offsets, { t: { 0: 1 } })
+  await worker.poll()
+  assert.deepEqual((await worker.commit(4)).offsets, { t: { 0: 4 } })
+})
+
+rule(
+  "after a deploy with other topics, the new workers continue before the old lease ends, as one member",
+  { workers: 0 },
+  async (worker, g) => {
+    await g.t.createTopic("u")
+    await worker.subscribe({ lease_ms: 60_000 })
+    await worker.call("offsets", commitOf(await worker.poll()))
+    for (let seconds = 0; ; seconds++, await g.t.passTime(1000)) {
+      await worker.subscribe({ topics: ["t", "u"] })
+      assert.ok(seconds < 15 && ((await g.get("/groups/g")).json.members as unknown[]).length <= 2)
+      const { status, json } = await g.get("/consumers/g/poll")
+      if (status === 200) return assert.equal(json.messages[0]?.offset, 4)
+    }
+  },
+)

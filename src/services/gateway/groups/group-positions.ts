@@ -1,0 +1,127 @@
+/**
+ * Reads for a consumer from the position that its caller names.
+ *
+ * Invariant: where a partition continues depends only on that position and on the committed offset. So a request can be
+ * repeated at any gateway, and an old position never moves a commit back.
+ */
+import type { Uuid } from "../../../core/base/ids.js"
+import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import { latestTimestamp } from "../../../client/cluster/lookup.js"
+import { asOnlyPoll, nameOf, type PollOptions, takeRecords } from "./group-polls.js"
+import type { GroupSession, Partition } from "./group-session.js"
+import { parsePosition, positionText, type Progress } from "./position-token.js"
+import type { Services } from "../services.js"
+
+/** An assigned partition. */
+export interface Place extends Partition {
+  readonly topicId: Uuid
+  /** -1: nothing is committed. */
+  committed: number
+  /** Of the next record. -1: the consumer's `from` decides. */
+  offset: number
+  /** `offset` is that of the position. */
+  readonly isNamed: boolean
+}
+
+export interface Polled {
+  readonly records: readonly ConsumerRecord[]
+  readonly position: string
+  /** The assignment has changed, so the consumer may be elsewhere than `position`. */
+  readonly isInterrupted: boolean
+}
+
+/** Errors: Problem 400; those of `GroupConsumer.renew`. */
+export async function placesAt({ consumer, subscription }: GroupSession, text: string): Promise<Place[]> {
+  const position = parsePosition(subscription.consumerId, text)
+  return (await consumer.renew()).map((each) => {
+    const named = position.get(each.topicId)?.get(each.partition)
+    const isNamed = named !== undefined && (named.offset >= each.committed || named.below === each.committed)
+    return { ...each, isNamed, offset: isNamed ? named.offset : each.committed }
+  })
+}
+
+export function positionOf({ subscription }: GroupSession, places: readonly Place[]): string {
+  const position = new Map<Uuid, Map<number, Progress>>()
+  for (const { topicId, partition, offset, committed } of places) {
+    if (offset === committed) continue
+    const partitions = position.get(topicId) ?? new Map<number, Progress>()
+    position.set(topicId, partitions.set(partition, { offset, below: offset < committed ? committed : -1 }))
+  }
+  return positionText(subscription.consumerId, position)
+}
+
+export const toCommit = ({
+  topic,
+  partition,
+  offset,
+}: Partition & { readonly offset: number }): Partition & { readonly offset: bigint } => ({
+  topic,
+  partition,
+  offset: BigInt(offset),
+})
+
+/** Ends an earlier poll, whose caller has given it up. Errors: as `placesAt`; those of the consumer. */
+export async function pollAt(
+  services: Services,
+  session: GroupSession,
+  position: string,
+  options: PollOptions,
+): Promise<Polled> {
+  const { clock } = services.env
+  const endMs = clock.monotonicMs() + options.timeoutMs
+  while (session.poll !== undefined) await session.poll.end()
+  return asOnlyPoll(session, options.signal, async (signal) => {
+    do {
+      const timeoutMs = Math.max(0, endMs - clock.monotonicMs())
+      const polled = await pollOnce(services, session, position, { max: options.max, timeoutMs, signal })
+      if (polled !== undefined) return polled
+    } while (!signal.aborted && clock.monotonicMs() < endMs)
+    return { records: [], position, isInterrupted: true }
+  })
+}
+
+/** Undefined: the assignment has changed in the meantime. */
+async function pollOnce(
+  services: Services,
+  session: GroupSession,
+  position: string,
+  options: PollOptions,
+): Promise<Polled | undefined> {
+  const { consumer, standsAt } = session
+  session.assignmentEnd = new AbortController()
+  const { signal: changed } = session.assignmentEnd
+  const places = await placesAt(session, position)
+  if (session.subscription.from === "latest") await commitStarts(services, session, places)
+  if (changed.aborted || places.length !== consumer.assignment.length) return undefined
+  for (const place of places) {
+    const { topic, partition, offset } = place
+    if (standsAt.get(nameOf(place)) === offset) continue
+    standsAt.set(nameOf(place), offset)
+    if (offset < 0) consumer.seek(topic, partition, "earliest")
+    else consumer.skipTo(topic, partition, BigInt(offset))
+  }
+  const records = await takeRecords(consumer, { ...options, signal: AbortSignal.any([options.signal, changed]) })
+  if (changed.aborted) return undefined
+  const read = new Set(records.map(nameOf))
+  for (const place of places) {
+    if (place.offset < 0 && !read.has(nameOf(place))) continue
+    place.offset = Number(consumer.position(place.topic, place.partition) ?? place.offset)
+    standsAt.set(nameOf(place), place.offset)
+  }
+  return { records, position: positionOf(session, places), isInterrupted: false }
+}
+
+/** Without this commit, a repeated poll would find a later end, and skip the records of the lost response. */
+async function commitStarts({ lookup }: Services, session: GroupSession, places: readonly Place[]): Promise<void> {
+  const { subscribedMs, isolation } = session.subscription
+  const open = places.filter(({ offset }) => offset < 0)
+  if (open.length === 0) return
+  const ends = await lookup.offsetsAt(open, latestTimestamp, isolation)
+  const newer = await lookup.offsetsAt(open, subscribedMs, isolation)
+  for (const [index, place] of open.entries()) {
+    const found = newer[index] === -1 ? ends[index] : newer[index]
+    place.offset = found ?? (await lookup.offsetAt(place.topic, place.partition, subscribedMs, isolation))
+    place.committed = place.offset
+  }
+  await session.consumer.commit(open.map(toCommit))
+}

@@ -1,0 +1,559 @@
+/**
+ * HTTP routes for reading as a member of a group: subscribe, poll, commit offsets, change the position, and leave.
+ *
+ * They refuse partitions that are not assigned to the consumer, and offsets that do not exist. Polling commits no
+ * record. `group-subscriptions.ts` finds the consumer of a request.
+ */
+import type { Context } from "hono"
+import * as v from "valibot"
+import { isValidTopicName } from "../../../core/base/ids.js"
+import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { Env } from "../../../core/env/env.js"
+import { within } from "../../../core/env/waiting.js"
+import { consumerStates, stateAfterEmptyPoll } from "./consumer-state.js"
+import { leaseMsDefault, leaseMsMax, leaseMsMin } from "./consumer-ids.js"
+import type { Offset } from "./group-holds.js"
+import { nameOf, noteCommitted, type PlainPollOptions, pollNext } from "./group-polls.js"
+import { notAssigned, notRead, unknownConsumer } from "./group-problems.js"
+import { type Place, placesAt, pollAt, positionOf, toCommit } from "./group-positions.js"
+import type { GroupConsumer, GroupSession, Partition } from "./group-session.js"
+import { type GroupCall, joinWaitMsMax } from "./group-sessions.js"
+import { type GroupRequest, sessionFor, subscribe, unsubscribe } from "./group-subscriptions.js"
+import { noteText } from "./offset-notes.js"
+import { pollTimeoutMsMax } from "../limits.js"
+import { consumerIdIn, positionText } from "./position-token.js"
+import { protocolToJoin } from "../admin/groups-of-cluster.js"
+import { earliestTimestamp, latestTimestamp } from "../../../client/cluster/lookup.js"
+import { namedValues, strictObject } from "../../../core/http/objects.js"
+import { logicalTypesSchema, offsetOutOfRange, outputRecordSchema, topicNameSchema } from "../records/payload.js"
+import { badField } from "../../../core/http/problem.js"
+import {
+  isolationSchema,
+  linesOf,
+  messagesAnswer,
+  takenAnswer,
+  offsetMax,
+  keyFormSchema,
+  valueFormSchema,
+} from "../records/read-routes.js"
+import { accepts, integerText, jsonAnswer, type Route, route } from "../../../core/http/route.js"
+import type { Services } from "../services.js"
+
+export const pollRecordsMax = 10_000
+const pollRecordsDefault = 500
+const pollTimeoutMsDefault = 1_000
+export const subscribedTopicsMax = 1_000
+
+const ndjson = "application/x-ndjson"
+/** The longest text of Kafka's protocol. */
+const groupNameBytesMax = 32_767
+export const groupNameSchema = v.pipe(
+  v.string(),
+  v.minLength(1),
+  v.check(
+    (name) => Buffer.byteLength(name) <= groupNameBytesMax,
+    `group: a name has at most ${groupNameBytesMax} bytes`,
+  ),
+)
+const params = v.strictObject({ group: groupNameSchema })
+const consumerIdSchema = v.pipe(
+  v.optional(v.pipe(v.string(), v.maxLength(64))),
+  v.description(
+    "The id that subscribe has returned. A consumer that polls with it keeps its own partitions. Without it and without a position, all workers share the partitions.",
+  ),
+)
+const positionSchema = v.pipe(
+  v.optional(v.string("position: write the text of the last response")),
+  v.description(
+    "What the caller has received: the `position` of the last response of subscribe, poll or seek. An empty text is that of subscribe. With it, the request can be repeated, also at another gateway.",
+  ),
+)
+const nextPositionSchema = v.pipe(v.optional(v.string()), v.description("For the next request, if this one had one"))
+const consumerEntries = { consumer_id: consumerIdSchema, position: positionSchema }
+const consumerNameSchema = v.pipe(
+  v.optional(
+    v.pipe(
+      v.string("name: write a text"),
+      v.regex(/^[A-Za-z0-9._-]{1,100}$/, "name: write 1 to 100 letters, digits, dots, underscores or hyphens"),
+    ),
+  ),
+  v.description(
+    "The new consumer replaces the caller's earlier one with this name in the group, also on another gateway, and continues with its partitions from the committed offsets.",
+  ),
+)
+const stateSchema = v.pipe(
+  v.picklist(consumerStates),
+  v.description("Whether more records are to be read; see the description of the request"),
+)
+const offsetSchema = v.pipe(
+  v.number("offset: write a whole number from 0"),
+  v.integer("offset: write a whole number from 0"),
+  v.minValue(0, "offset: write a whole number from 0"),
+  v.maxValue(offsetMax, "offset: write a whole number from 0"),
+)
+const offsetsForm = "offsets: write {topic: {partition: offset}}"
+const offsetsSchema = namedValues(namedValues(offsetSchema, offsetsForm), offsetsForm)
+const partitionSchema = v.pipe(
+  v.number("partition: write a number"),
+  v.integer(),
+  v.minValue(0),
+  v.maxValue(0x7fffffff),
+)
+const assignedSchema = v.array(v.strictObject({ topic: v.string(), partition: v.pipe(v.number(), v.integer()) }))
+const replacedProblem = "another consumer with the same name has replaced this one"
+const consumerProblems = {
+  400: "a field is invalid: `field` names it; nothing is committed",
+  404: "the consumer no longer exists; subscribe again",
+  409: `the lease of the records has ended, or the request must name its consumer or offsets, or the group is rebalancing, or another request polls this consumer, or ${replacedProblem}`,
+  503: "no broker can be reached",
+}
+
+export function groupRoutes(services: Services): Route[] {
+  const { env, admin, lookup, groups, groupUser: user, groupForwarding } = services
+
+  const callOf = (context: Context, group: string): GroupCall => ({
+    user,
+    group,
+    isHome: groupForwarding.isHome(context),
+  })
+
+  /** Runs `work` with the consumer of the request. `withoutConsumer` answers a plain request if there is none. */
+  const withConsumer = async (
+    call: GroupCall,
+    kind: GroupRequest["kind"],
+    { consumer_id: given, position }: { consumer_id?: string | undefined; position?: string | undefined },
+    work: (session: GroupSession, position: string | undefined) => Promise<Response>,
+    withoutConsumer?: () => Promise<Response>,
+  ): Promise<Response> => {
+    const consumerId = given ?? consumerIdIn(position)
+    const session = await sessionFor(groups, { ...call, kind, consumerId, hasPosition: position !== undefined })
+    if (session !== undefined) return groups.use(call, session, () => work(session, position))
+    if (withoutConsumer !== undefined && (consumerId ?? position) === undefined) return withoutConsumer()
+    throw unknownConsumer(call.group, consumerId)
+  }
+
+  const pollPlain = async <T>(session: GroupSession, isNamed: boolean, options: PlainPollOptions<T>): Promise<T> => {
+    while (session.poll?.signal.aborted) await session.poll.end()
+    session.hasUnknownWorkers ||= session.poll !== undefined && session.use === "plain" && !isNamed
+    if (!session.usesHolds) return pollNext(env.clock, session, options)
+    await session.settle()
+    await session.holds.begin()
+    return session.holds.poll(options)
+  }
+
+  /** Offsets can be committed for assigned partitions, up to their ends. */
+  const checkOffsets = async (
+    session: GroupSession,
+    offsets: ReadonlyMap<string, ReadonlyMap<string, number>>,
+  ): Promise<Offset[]> => {
+    const wanted = [...offsets].flatMap(([topic, partitions]) => {
+      if (!isValidTopicName(topic))
+        throw badField("offsets", `${topic} is not a valid topic name`, "write {topic: {partition: offset}}")
+      return [...partitions].map(([text, offset]) => {
+        if (!/^(?:0|[1-9]\d{0,9})$/.test(text))
+          throw badField(`offsets.${topic}`, `${text} is not a partition`, "write {topic: {partition: offset}}")
+        return { topic, partition: Number(text), offset }
+      })
+    })
+    // A polled offset exists, and its commit need not wait for the leader of its partition.
+    const unknown = wanted.filter((each) => !session.holds.hasReturned(each))
+    for (const { topic, partition } of unknown) await lookup.findPartition(topic, partition)
+    const ends = await lookup.offsetsAt(unknown, latestTimestamp)
+    for (const [index, { topic, partition, offset }] of unknown.entries()) {
+      const end = ends[index] ?? (await lookup.offsetAt(topic, partition, latestTimestamp))
+      if (offset <= end) continue
+      const first = await lookup.offsetAt(topic, partition, earliestTimestamp)
+      throw offsetOutOfRange(`offsets.${topic}.${partition}`, offset, first, end)
+    }
+    for (const { topic, partition } of unknown)
+      await mustBeAssigned(env, session.consumer, topic, partition, `offsets.${topic}.${partition}`)
+    return wanted
+  }
+
+  /** Without `wanted`, it commits what the caller has received. */
+  const commit = async (
+    session: GroupSession,
+    wanted: Offset[] | undefined,
+    places: readonly Place[] | undefined,
+    host: string,
+  ): Promise<Offset[]> => {
+    if (session.usesHolds) {
+      await session.holds.begin()
+      return session.holds.commit(wanted, host)
+    }
+    mustBeRead(session, wanted ?? [], places)
+    const received = places?.filter(({ isNamed }) => isNamed).map(toCommit) ?? [...session.polled.values()]
+    const offsets =
+      wanted?.map((each) => toCommit({ ...each, offset: session.sought.get(nameOf(each)) ?? each.offset })) ?? received
+    if (offsets.length > 0) await session.consumer.commit(offsets)
+    const committed = offsets.map(({ topic, partition, offset }) => ({ topic, partition, offset: Number(offset) }))
+    if (places === undefined) noteCommitted(session, offsets)
+    // A second worker has come during the commit.
+    if (session.holds.hasRecords)
+      await session.holds.commit(
+        committed.filter((each) => session.holds.hasReturned(each)),
+        host,
+      )
+    return committed
+  }
+
+  const targetOf = async ({ topic, partition, offset, timestamp }: SeekBody): Promise<Offset> => {
+    if ((offset === undefined) === (timestamp === undefined))
+      throw badField(
+        "offset",
+        "write exactly one of offset and timestamp",
+        'write {"offset": 0}, {"offset": "earliest"} or {"timestamp": 0}',
+      )
+    await lookup.findPartition(topic, partition)
+    const [earliest, latest] = await Promise.all([
+      lookup.offsetAt(topic, partition, earliestTimestamp),
+      lookup.offsetAt(topic, partition, latestTimestamp),
+    ])
+    const named = typeof offset === "string" ? { earliest, latest }[offset] : offset
+    const target = named ?? (await lookup.offsetAt(topic, partition, timestamp!))
+    if (target < earliest || target > latest) throw offsetOutOfRange("offset", target, earliest, latest)
+    return { topic, partition, offset: target }
+  }
+
+  /** A plain seek is committed, because it may be that of an operator, and the next poll may come after the lease. */
+  const seek = async (
+    session: GroupSession,
+    target: Offset,
+    position: string | undefined,
+    isNamed: boolean,
+  ): Promise<Response> => {
+    const { consumer } = session
+    const { topic, partition, offset } = target
+    if (position !== undefined) await consumer.renew()
+    await mustBeAssigned(env, consumer, topic, partition, "partition")
+    if (position !== undefined) {
+      const places = await placesAt(session, position)
+      const place = places.find((each) => nameOf(each) === nameOf(target))
+      if (place === undefined) throw notAssigned(target, "partition")
+      place.offset = offset
+      return jsonAnswer({ ...target, position: positionOf(session, places) })
+    }
+    if (session.usesHolds) {
+      await session.holds.begin()
+      await session.holds.seek(target)
+    } else {
+      consumer.seek(topic, partition, BigInt(offset))
+      session.polled.delete(nameOf(target))
+      session.readElsewhere.delete(nameOf(target))
+      if (isNamed) session.sought.delete(nameOf(target))
+      else session.sought.set(nameOf(target), offset)
+      await (isNamed ? storeSeek(session, target) : consumer.commit([toCommit(target)]))
+    }
+    return jsonAnswer(target)
+  }
+
+  const seekEmpty = async (group: string, target: Offset): Promise<Response> => {
+    const { error } = (await admin.alterGroupOffsets(group, [toCommit(target)]))[0]!
+    if (error === undefined) return jsonAnswer(target)
+    if (error.code !== "UNKNOWN_MEMBER_ID") throw error
+    throw unknownConsumer(group).with({
+      detail: `${group} has members, but none of them is a consumer of this caller here`,
+      remedy: "send the request with the credentials of the group's workers, or stop its members first",
+    })
+  }
+
+  return [
+    route({
+      name: "subscribe",
+      method: "POST",
+      path: "/consumers/{group}/subscribe",
+      tag: "Consume",
+      summary: "Add a consumer to a group",
+      description:
+        "Each worker calls it when it starts, and may call it again. A call replaces the subscription with the same `name`. A subscription ends when it is deleted, or after lease_ms without a request. If the group has no committed offset, it starts at `from`.",
+      params,
+      body: strictObject({
+        topics: v.pipe(
+          v.array(topicNameSchema, "topics: write an array of names"),
+          v.minLength(1, "topics: write at least one name"),
+          v.maxLength(subscribedTopicsMax, `topics: write at most ${subscribedTopicsMax} names`),
+        ),
+        name: consumerNameSchema,
+        from: v.optional(v.picklist(["earliest", "latest"], "from: write earliest or latest"), "earliest"),
+        lease_ms: v.optional(
+          v.pipe(v.number("lease_ms: write a number"), v.integer(), v.minValue(leaseMsMin), v.maxValue(leaseMsMax)),
+          leaseMsDefault,
+        ),
+        isolation: isolationSchema,
+      }),
+      answers: {
+        200: {
+          description: "The consumer is created.",
+          schema: v.strictObject({
+            consumer_id: v.string(),
+            name: v.optional(v.string()),
+            group: v.string(),
+            topics: v.array(v.string()),
+            lease_ms: v.pipe(v.number(), v.integer()),
+            position: v.pipe(v.string(), v.description("For the first poll")),
+          }),
+        },
+      },
+      problems: {
+        400: "a field is invalid",
+        404: "a topic does not exist, and the cluster does not create it",
+        409: replacedProblem,
+        429: "this gateway has too many consumers",
+        503: "no broker can be reached",
+      },
+      async handle({ context, params: { group }, body }) {
+        const topics = [...new Set(body.topics)]
+        await Promise.all(topics.map((topic) => services.missingTopics.findOrCreate(topic)))
+        const groupProtocol = await protocolToJoin(admin, group)
+        const { name, from, lease_ms: leaseMs, isolation } = body
+        const subscribedMs = Math.floor(env.clock.wallMs())
+        const options = { from, leaseMs, isolation, subscribedMs }
+        const consumerId = user.ids.create(group, name, options)
+        await subscribe(groups, callOf(context, group), { ...options, consumerId, group, name, topics, groupProtocol })
+        const position = positionText(consumerId, new Map())
+        return jsonAnswer({ consumer_id: consumerId, name, group, topics, lease_ms: leaseMs, position })
+      },
+    }),
+    route({
+      name: "poll",
+      method: "GET",
+      path: "/consumers/{group}/poll",
+      isAnswerTaken: true,
+      tag: "Consume",
+      summary: "Read the next records",
+      description:
+        "Responds when there are records, or with none after timeout_ms. No record is committed. If several workers poll without `consumer_id` and `position`, a poll holds the partitions of its records until they are committed or lease_ms is over. With `position` the poll can be repeated. If a poll without it fails, subscribe again, so that its records are not skipped. `state` is `unassigned` if the consumer has no partitions, `reading` if there may be more records, `assigned_read` if it has read its partitions but has not all of its topics, and `all_read` if it has read all partitions of its topics. With Accept: application/x-ndjson the state and the position are in the headers Consumer-State and Consumer-Position.",
+      params,
+      query: v.strictObject({
+        max_records: v.optional(integerText("max_records", 1, pollRecordsMax)),
+        timeout_ms: v.optional(integerText("timeout_ms", 0, pollTimeoutMsMax)),
+        ...consumerEntries,
+        value: valueFormSchema,
+        key: keyFormSchema,
+        logical_types: logicalTypesSchema,
+      }),
+      answers: {
+        200: {
+          description: "The records; an empty list if there were none in time.",
+          schema: v.strictObject({
+            messages: v.array(outputRecordSchema),
+            state: stateSchema,
+            hint: v.pipe(v.optional(v.string()), v.description("For people: why there are no records")),
+            position: nextPositionSchema,
+          }),
+          contentTypes: ["application/json", ndjson],
+        },
+      },
+      problems: consumerProblems,
+      handle: ({ context, params: { group }, query, signal }) =>
+        withConsumer(callOf(context, group), "poll", query, async (session, named) => {
+          const options = {
+            max: query.max_records ?? pollRecordsDefault,
+            timeoutMs: query.timeout_ms ?? pollTimeoutMsDefault,
+            signal: signal(),
+          }
+          const textsOf = (records: readonly ConsumerRecord[]) => services.schemaRecords.outputTexts(records, query)
+          const polled = named === undefined ? undefined : await pollAt(services, session, named, options)
+          const messages = await (polled === undefined
+            ? pollPlain(session, query.consumer_id !== undefined, {
+                ...options,
+                host: hostOf(context),
+                convert: textsOf,
+              })
+            : textsOf(polled.records))
+          const isReading = messages.length > 0 || polled?.isInterrupted === true
+          const state = isReading ? "reading" : await stateAfterEmptyPoll(services, session)
+          if (!accepts(context, ndjson))
+            return takenAnswer(
+              messagesAnswer(messages, {
+                state,
+                hint: isReading ? undefined : session.holds.hint,
+                position: polled?.position,
+              }),
+            )
+          const headers = {
+            "content-type": ndjson,
+            "consumer-state": state,
+            ...(polled && { "consumer-position": polled.position }),
+          }
+          return takenAnswer(new Response(linesOf(messages), { headers }))
+        }),
+    }),
+    route({
+      name: "commitOffsets",
+      method: "POST",
+      path: "/consumers/{group}/offsets",
+      tag: "Consume",
+      summary: "Commit offsets",
+      description:
+        "Each offset is that of the next record to read. It may be at most one more than that of the last record that this consumer has received, or the position of a seek. Without `offsets`, everything before `position` is committed, or without that everything that was polled, except for partitions that other consumers have taken over. Several workers without `consumer_id` and `position` must send `offsets`. If one offset is invalid, none is committed.",
+      params,
+      isBodyOptional: true,
+      body: strictObject({ offsets: v.optional(offsetsSchema), ...consumerEntries }),
+      query: v.strictObject(consumerEntries),
+      answers: {
+        200: {
+          description: "Committed.",
+          schema: v.strictObject({
+            offsets: v.record(v.string(), v.record(v.string(), v.pipe(v.number(), v.integer()))),
+          }),
+        },
+      },
+      problems: consumerProblems,
+      handle: ({ context, params: { group }, query, body }) =>
+        withConsumer(callOf(context, group), "commit", { ...query, ...body }, async (session, position) => {
+          const places = position === undefined ? undefined : await placesAt(session, position)
+          const wanted = body.offsets && (await checkOffsets(session, body.offsets))
+          const committed = new Map<string, Record<string, number>>()
+          for (const { topic, partition, offset } of await commit(session, wanted, places, hostOf(context)))
+            committed.set(topic, Object.assign(committed.get(topic) ?? {}, { [partition]: offset }))
+          return jsonAnswer({ offsets: Object.fromEntries(committed) })
+        }),
+    }),
+    route({
+      name: "seek",
+      method: "POST",
+      path: "/consumers/{group}/seek",
+      tag: "Consume",
+      summary: "Change the position",
+      description:
+        "Continues at an offset, at the start, at the end, or at the first record that is not older than a time. Without `consumer_id` and `position` the offset is committed, also if the group has no members.",
+      params,
+      query: v.strictObject(consumerEntries),
+      body: strictObject({
+        topic: topicNameSchema,
+        partition: partitionSchema,
+        offset: v.optional(
+          v.union(
+            [offsetSchema, v.picklist(["earliest", "latest"])],
+            "offset: write a number from 0, earliest or latest",
+          ),
+        ),
+        timestamp: v.optional(
+          v.pipe(v.number("timestamp: write a number"), v.integer(), v.minValue(0), v.maxValue(8.64e15)),
+        ),
+        ...consumerEntries,
+      }),
+      answers: {
+        200: {
+          description: "The next poll starts there.",
+          schema: v.strictObject({
+            topic: v.string(),
+            partition: v.pipe(v.number(), v.integer()),
+            offset: v.pipe(v.number(), v.integer()),
+            position: nextPositionSchema,
+          }),
+        },
+      },
+      problems: consumerProblems,
+      handle({ context, params: { group }, query, body }) {
+        const named = { ...query, ...body }
+        return withConsumer(
+          callOf(context, group),
+          "seek",
+          named,
+          async (session, position) => seek(session, await targetOf(body), position, named.consumer_id !== undefined),
+          async () => seekEmpty(group, await targetOf(body)),
+        )
+      },
+    }),
+    route({
+      name: "describeConsumer",
+      method: "GET",
+      path: "/consumers/{group}/{consumerId}",
+      tag: "Consume",
+      summary: "Describe a consumer",
+      params: v.strictObject({ group: groupNameSchema, consumerId: v.string() }),
+      answers: {
+        200: {
+          description: "Its topics and its assigned partitions.",
+          schema: v.strictObject({
+            consumer_id: v.string(),
+            name: v.optional(v.string()),
+            group: v.string(),
+            topics: v.array(v.string()),
+            lease_ms: v.pipe(v.number(), v.integer()),
+            assignment: assignedSchema,
+          }),
+        },
+      },
+      problems: { 404: consumerProblems[404], 409: replacedProblem },
+      handle: ({ context, params: { group, consumerId } }) =>
+        withConsumer(callOf(context, group), "other", { consumer_id: consumerId }, async (session) => {
+          const { leaseMs, consumer } = session
+          const { name, topics } = session.subscriptions.get(consumerId) ?? session.subscription
+          if (session.usesPositions) await consumer.renew()
+          return jsonAnswer({
+            consumer_id: consumerId,
+            name,
+            group,
+            topics,
+            lease_ms: leaseMs,
+            assignment: consumer.assignment.map(({ topic, partition }) => ({ topic, partition })),
+          })
+        }),
+    }),
+    route({
+      name: "deleteConsumer",
+      method: "DELETE",
+      path: "/consumers/{group}/{consumerId}",
+      tag: "Consume",
+      summary: "Delete a consumer",
+      description: "The consumer leaves its group. Records that it has not committed go to other members.",
+      params: v.strictObject({ group: groupNameSchema, consumerId: v.string() }),
+      answers: { 204: { description: "The consumer is deleted." } },
+      problems: { 404: consumerProblems[404], 409: replacedProblem },
+      handle: ({ context, params: { group, consumerId } }) =>
+        withConsumer(callOf(context, group), "other", { consumer_id: consumerId }, async (session) => {
+          if (session.usesPositions) await session.consumer.renew()
+          await unsubscribe(groups, session, consumerId)
+          return new Response(null, { status: 204 })
+        }),
+    }),
+  ].map((each) => groupForwarding.around(each))
+}
+
+interface SeekBody extends Partition {
+  readonly offset?: number | "earliest" | "latest" | undefined
+  readonly timestamp?: number | undefined
+}
+
+/** Stores a seek without committing it. Otherwise a node that continues the consumer would skip the sought records. */
+async function storeSeek({ consumer, memberId }: GroupSession, target: Offset): Promise<void> {
+  const { committed = -1 } = (await consumer.renew()).find((each) => nameOf(each) === nameOf(target)) ?? {}
+  const metadata = noteText({ seek: { memberId, offset: target.offset } })
+  if (committed >= 0) await consumer.commit([{ ...target, offset: BigInt(committed), metadata }])
+}
+
+const hostOf = ({ req }: Context): string => req.header("host") ?? "localhost"
+
+const isAssigned = ({ assignment }: GroupConsumer, topic: string, partition: number): boolean =>
+  assignment.some((each) => each.topic === topic && each.partition === partition)
+
+/** Errors: Problem 409. */
+async function mustBeAssigned(
+  env: Env,
+  consumer: GroupConsumer,
+  topic: string,
+  partition: number,
+  field: string,
+): Promise<void> {
+  if (isAssigned(consumer, topic, partition)) return
+  await within(env.timers, joinWaitMsMax, consumer.joined)
+  if (!isAssigned(consumer, topic, partition)) throw notAssigned({ topic, partition }, field)
+}
+
+/** Refuses an offset after the last record that the consumer has read. Errors: Problem 400. */
+function mustBeRead(session: GroupSession, offsets: readonly Offset[], places: readonly Place[] | undefined): void {
+  const received = places && new Map(places.map((place) => [nameOf(place), Math.max(place.offset, place.committed)]))
+  for (const { topic, partition, offset } of offsets) {
+    const name = nameOf({ topic, partition })
+    if (received === undefined && session.readElsewhere.has(name)) continue
+    const known =
+      received === undefined
+        ? [session.consumer.position(topic, partition), session.readUpTo.get(name)]
+        : [received.get(name)]
+    const reached = Math.max(0, ...known.map((each) => Number(each ?? 0)))
+    if (offset > reached) throw notRead(`offsets.${topic}.${partition}`, offset, reached)
+  }
+}

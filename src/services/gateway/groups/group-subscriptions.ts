@@ -1,0 +1,170 @@
+/**
+ * Decides which member of a group serves a subscription and a request.
+ *
+ * `subscribe` cannot know how its caller will poll. A subscription that is polled with its id or a position has its own
+ * member. All others share one member from the first plain request on, which is a request that names neither.
+ */
+import { Problem } from "../../../core/http/problem.js"
+import { missingPosition, unknownConsumer, whichConsumer } from "./group-problems.js"
+import type { GroupSession, Subscription } from "./group-session.js"
+import type { GroupCall, GroupSessions } from "./group-sessions.js"
+import { isForPlainRequests } from "../../../core/protocol/member-mark.js"
+
+export interface GroupRequest extends GroupCall {
+  readonly kind: "poll" | "commit" | "seek" | "other"
+  readonly consumerId: string | undefined
+  readonly hasPosition: boolean
+}
+
+/** Workers whose polls are refused subscribe again within this time, if they still run. */
+const resubscribeMsMax = 10_000
+
+const isShared = ({ use, isSuccessor }: GroupSession): boolean => use === "plain" || (use === "new" && isSuccessor)
+
+const readsTheSame = (a: Subscription, b: Subscription): boolean =>
+  a.isolation === b.isolation && [...a.topics].sort().join() === [...b.topics].sort().join()
+
+/** Errors: Problem 409, 429, 503; errors of the client. */
+export async function subscribe(sessions: GroupSessions, call: GroupCall, subscription: Subscription): Promise<void> {
+  const { name } = subscription
+  await takeOver(sessions, call, false)
+  for (const each of sessions.of(call).filter(isShared)) {
+    const earlier = name && [...each.subscriptions.values()].find((other) => other.name === name)
+    await checkRights(call, each)
+    if (earlier && !(each.isAlone && each.subscription === earlier))
+      await unsubscribe(sessions, each, earlier.consumerId)
+  }
+  const shared = sessions.of(call).find((each) => isShared(each) && readsTheSame(each.subscription, subscription))
+  const replacesMember = sessions
+    .of(call)
+    .some(({ subscriptions }) => name !== undefined && [...subscriptions.values()].some((each) => each.name === name))
+  if (shared === undefined || replacesMember) return void (await sessions.join(call, subscription, "new"))
+  shared.addSubscription(subscription)
+  try {
+    await sessions.use(call, shared, () => {})
+  } catch (error) {
+    shared.subscriptions.delete(subscription.consumerId)
+    if (!(error instanceof Problem && error.status === 404)) throw error
+    await sessions.join(call, subscription, "new")
+  }
+}
+
+/** Ends a subscription. Its member leaves the group unless it serves others. */
+export async function unsubscribe(sessions: GroupSessions, session: GroupSession, consumerId: string): Promise<void> {
+  if (session.polledBy === consumerId) await session.holds.endInherited()
+  session.subscriptions.delete(consumerId)
+  if (session.subscriptions.size === 0 && !session.hasUnknownSubscriptions) await sessions.end(session)
+}
+
+/** Undefined: the caller has no such consumer. Errors: Problem 400, 404, 409, 429; errors of the client. */
+export async function sessionFor(sessions: GroupSessions, request: GroupRequest): Promise<GroupSession | undefined> {
+  const { kind, consumerId, hasPosition } = request
+  const needsMemory = !hasPosition && kind !== "other"
+  if (consumerId === undefined) await takeOver(sessions, request, true)
+  else if (sessions.find(request, consumerId) === undefined) await sessions.adopt(request, consumerId, needsMemory)
+  if (consumerId === undefined && !hasPosition) {
+    const shared = await sharedSession(sessions, request)
+    if (shared !== undefined) return shared
+  }
+  const id = consumerId ?? onlyId(sessions, request)
+  const session = id === undefined ? undefined : sessions.find(request, id)
+  if (session === undefined) return undefined
+  await checkRights(request, session)
+  if (needsMemory && session.usesPositions) {
+    if (session.isAdopted && !request.isHome) return undefined
+    throw missingPosition()
+  }
+  const isClaimed = hasPosition || kind === "poll" || kind === "seek"
+  return isClaimed ? ownSession(sessions, request, session, id!) : session
+}
+
+const checkRights = async ({ user }: GroupCall, session: GroupSession | undefined): Promise<void> =>
+  session === undefined || session.user === user ? undefined : user.rights.check(session.subscription)
+
+const forPlainRequests = (sessions: GroupSessions, call: GroupCall): GroupSession[] =>
+  sessions.of(call).filter(({ use }) => isForPlainRequests(use))
+
+/** Continues the members that the node of the previous coordinator had for requests without an id. */
+async function takeOver(sessions: GroupSessions, call: GroupCall, takesOnlyMember: boolean): Promise<void> {
+  if (!call.isHome || forPlainRequests(sessions, call).length > 0) return
+  const all = await sessions.elsewhere(call)
+  for (const { member, mark } of all)
+    if (mark.isOfNode && (isForPlainRequests(mark.use) || (takesOnlyMember && all.length === 1)))
+      sessions.continue(call, member, mark)
+}
+
+/** Errors: Problem 409. */
+function onlyId(sessions: GroupSessions, request: GroupRequest): string | undefined {
+  const own = sessions.of(request).filter(({ isAdopted }) => request.isHome || !isAdopted)
+  const ids = own.flatMap(({ subscriptions }) => [...subscriptions.keys()])
+  if (ids.length < 2) return ids[0]
+  const otherWay = request.kind === "seek" ? "stop the consumers and wait for the end of their leases, or " : ""
+  throw whichConsumer(`${request.group} has ${ids.length} consumers that poll with their ids`, otherWay)
+}
+
+/** Returns the one member for plain requests. The members of the other subscriptions leave the group. */
+async function sharedSession(sessions: GroupSessions, request: GroupRequest): Promise<GroupSession | undefined> {
+  const choose = (): GroupSession | undefined => {
+    const all = forPlainRequests(sessions, request)
+    return all.find(({ use }) => use === "plain") ?? all[0]
+  }
+  const shared = choose()
+  await checkRights(request, shared)
+  if (shared !== choose()) return sharedSession(sessions, request)
+  if (shared === undefined) return undefined
+  const others = forPlainRequests(sessions, request).filter((each) => each !== shared)
+  const same = others.filter((each) => readsTheSame(each.subscription, shared.subscription))
+  if (same.length === others.length) shared.refusedSinceMs = undefined
+  else if (request.kind === "poll") {
+    for (const other of others) other.isSuccessor = true
+    await endIfOutdated(sessions, shared)
+    return sharedSession(sessions, request)
+  }
+  shared.use = "plain"
+  for (const other of same) {
+    const left = sessions.end(other)
+    for (const each of other.subscriptions.values()) shared.addSubscription(each, left)
+  }
+  if (request.kind !== "poll") return shared
+  // The uncommitted records may be those of a worker that has subscribed at another gateway.
+  if (!request.isHome && (shared.isAlone ? shared.polled.size > 0 : shared.hasOtherGateways))
+    shared.hasOtherGateways = (await sessions.elsewhere(request)).some(({ mark }) => isForPlainRequests(mark.use))
+  return shared
+}
+
+/**
+ * Ends a member whose workers were replaced by some with other topics. Until then no poll is answered, because a worker
+ * could get records of a topic that it does not know. Errors: Problem 409.
+ */
+function endIfOutdated(sessions: GroupSessions, session: GroupSession): Promise<void> {
+  const nowMs = sessions.env.clock.monotonicMs()
+  const hasRecords = session.holds.isInUse || session.polled.size > 0 || session.poll !== undefined
+  if (hasRecords || session.refusedSinceMs === undefined) session.refusedSinceMs = nowMs
+  if (session.use === "plain" && nowMs >= session.refusedSinceMs + resubscribeMsMax) return sessions.end(session)
+  throw whichConsumer(
+    `the subscriptions of ${session.subscription.group} differ in their topics or isolation`,
+    "stop the workers with the old topics, and subscribe and poll again until their subscription has ended, or ",
+  )
+}
+
+/** Returns the member of a subscription that reads with its id or with positions. */
+async function ownSession(
+  sessions: GroupSessions,
+  request: GroupRequest,
+  session: GroupSession,
+  id: string,
+): Promise<GroupSession> {
+  const { hasPosition, group } = request
+  const subscription = session.subscriptions.get(id)
+  if (subscription === undefined) throw unknownConsumer(group, id)
+  const isMember = subscription === session.subscription
+  if (hasPosition ? isMember && !session.usesHolds : isMember || session.isAlone) {
+    if (hasPosition) session.sought.clear()
+    if (hasPosition || session.use === "new") session.use = hasPosition ? "position" : "id"
+    return session
+  }
+  await unsubscribe(sessions, session, id)
+  // Other workers use the member that has this id.
+  if (isMember) throw unknownConsumer(group, id)
+  return sessions.join(request, subscription, hasPosition ? "position" : "id")
+}

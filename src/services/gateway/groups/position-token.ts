@@ -1,0 +1,56 @@
+/**
+ * Writes and reads the `position` of a consumer: its id, and how far its caller has received records.
+ *
+ * It has only the partitions that differ from the committed offsets, so it is short while the caller commits.
+ */
+import type { Uuid } from "../../../core/base/ids.js"
+import { badField } from "../../../core/http/problem.js"
+import { readToken, type Scope, writeToken } from "../tokens.js"
+
+export interface Progress {
+  /** Of the next record. */
+  readonly offset: number
+  /** After a seek, the committed offset that `offset` is below. Otherwise -1. */
+  readonly below: number
+}
+
+/** By topic id and partition. A topic that was created again has another id. */
+export type Position = ReadonlyMap<Uuid, ReadonlyMap<number, Progress>>
+
+const scopeOf = (consumerId: string): Scope => ["position 1", consumerId]
+
+/** Undefined: the text is missing or empty. */
+export const consumerIdIn = (position: string | undefined): string | undefined =>
+  position?.split(".", 1)[0] || undefined
+
+export function positionText(consumerId: string, position: Position): string {
+  const token = writeToken(scopeOf(consumerId), (writer) => {
+    for (const [topicId, partitions] of position) {
+      writer.uuid(topicId)
+      writer.varint(partitions.size)
+      for (const [partition, { offset, below }] of partitions) {
+        writer.varint(partition)
+        writer.varlong(offset)
+        writer.varlong(below)
+      }
+    }
+  })
+  return `${consumerId}.${token}`
+}
+
+/** An empty text is the position of a new consumer. Errors: Problem 400. */
+export function parsePosition(consumerId: string, text: string): Position {
+  if (text === "") return new Map()
+  const found = readToken(scopeOf(consumerId), text.slice(consumerId.length + 1), (reader) => {
+    const position = new Map<Uuid, Map<number, Progress>>()
+    while (reader.remaining > 0) {
+      const partitions = new Map<number, Progress>()
+      position.set(reader.uuid(), partitions)
+      for (let left = reader.varint(); left > 0; left--)
+        partitions.set(reader.varint(), { offset: reader.varlong(), below: reader.varlong() })
+    }
+    return position
+  })
+  if (found !== undefined) return found
+  throw badField("position", "it is not a position of this consumer", "send that of the last response unchanged")
+}

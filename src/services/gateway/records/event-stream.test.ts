@@ -1,0 +1,91 @@
+import assert from "node:assert/strict"
+import { Buffer } from "node:buffer"
+import { test } from "node:test"
+import { type GatewayWorld, inGatewayWorld } from "../fixtures/gateway-world.js"
+
+interface Dispatched {
+  readonly type: string
+  readonly id: string
+  readonly data: Record<string, unknown>
+}
+
+/** The events that an EventSource dispatches for this text. */
+function dispatched(text: string): Dispatched[] {
+  let id = ""
+  return text
+    .split("\n\n")
+    .slice(0, -1)
+    .flatMap((block) => {
+      const fields = Object.fromEntries([...block.matchAll(/^(\w+): (.*)$/gm)].map(([, name, value]) => [name, value]))
+      id = fields.id ?? id
+      return fields.data === undefined ? [] : [{ type: fields.event ?? "message", id, data: JSON.parse(fields.data) }]
+    })
+}
+
+async function open(g: GatewayWorld, query: string, headers: Record<string, string> = {}) {
+  const response = await g.request("GET", `/topics/t/stream?value=text&${query}`, undefined, { headers })
+  assert.equal(response.status, 200)
+  const reader = response.body!.getReader()
+  return async (count: number): Promise<{ events: Dispatched[] }> => {
+    let text = ""
+    while (dispatched(text).length < count) text += Buffer.from((await reader.read()).value!).toString()
+    await reader.cancel()
+    return { events: dispatched(text) }
+  }
+}
+
+const firstValue = async (g: GatewayWorld, query: string, headers?: Record<string, string>) =>
+  (await (await open(g, query, headers))(2)).events[1]!.data.valueText
+
+test("a page that has received no record has a position, from which a new stream continues by its URL", () =>
+  inGatewayWorld(async (g) => {
+    await g.t.createTopic("t", 2)
+    await g.t.produce("old")
+    const { type, id } = (await (await open(g, ""))(1)).events[0]!
+    assert.deepEqual([type, id], ["position", "0:1,1:0"])
+    await g.t.produce("missed", { partition: 1 })
+    assert.equal(await firstValue(g, `from=earliest&last_event_id=${encodeURIComponent(id)}`), "missed")
+  }))
+
+test("the header Last-Event-ID has priority over the URL, and an empty position counts as none", () =>
+  inGatewayWorld(async (g) => {
+    await g.t.createTopic()
+    for (const value of ["a", "b", "c"]) await g.t.produce(value)
+    assert.equal(await firstValue(g, "last_event_id=0:1", { "last-event-id": "0:2" }), "c")
+    assert.equal(await firstValue(g, "last_event_id=0:1", { "last-event-id": "" }), "b")
+    assert.equal(await firstValue(g, "last_event_id=&from=earliest"), "a")
+  }))
+
+test("an invalid position is refused with the name of its place", () =>
+  inGatewayWorld(async (g) => {
+    await g.t.createTopic()
+    for (const id of ["x", "0:9999999999999999", "0:0,"]) {
+      await g.refused(g.get(`/topics/t/stream?last_event_id=${id}`), 400, "last_event_id")
+      await g.refused(g.get("/topics/t/stream", { headers: { "last-event-id": id } }), 400, "header Last-Event-ID")
+    }
+  }))
+
+test("a stream begins with its position instead of an event named open, and ends with the error", () =>
+  inGatewayWorld(
+    async (g) => {
+      await g.t.createTopic()
+      for (const value of ["a", "b", "c"]) await g.t.produce(value)
+      const path = g.t.disk.paths().find((each) => /\/t-0\/0+\.log$/.test(each))!
+      g.t.disk.flipBit(path, g.t.disk.peek(path)!.length / 3 + 66)
+      const { events } = await (await open(g, "from=earliest"))(3)
+      assert.deepEqual(
+        events.map(({ type }) => type),
+        ["position", "record", "error"],
+      )
+      assert.deepEqual([events[2]!.id, events[2]!.data.status], ["0:1", 500])
+    },
+    { settings: { "ottla.hot.cache.bytes": "0" } },
+  ))
+
+test("a position after the end is refused in the header, and in the URL it continues at the first record", () =>
+  inGatewayWorld(async (g) => {
+    await g.t.createTopic()
+    await g.t.produce("of the new topic")
+    await g.refused(g.get("/topics/t/stream", { headers: { "last-event-id": "0:9" } }), 400, "header Last-Event-ID")
+    assert.equal(await firstValue(g, "last_event_id=0:9"), "of the new topic")
+  }))
