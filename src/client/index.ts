@@ -65,30 +65,88 @@ export { CalendarDate, TimeOfDay, Timestamp } from "../core/schema/typed/times.j
 export type { SaslExchange, SaslLogin } from "../core/security/connection-security.js"
 export type { OauthOptions, PasswordOptions, SaslOptions } from "../core/security/sasl/logins.js"
 export type { BearerToken, TokenProvider } from "../core/security/sasl/oauth-client.js"
-export type * from "./admin/acls.js"
+export type { Acl, AclFilter, NewAcl } from "./admin/acls.js"
 export type { Admin } from "./admin/admin.js"
-export type * from "./admin/cluster.js"
-export type * from "./admin/configs.js"
-export type * from "./admin/delegation-tokens.js"
-export type * from "./admin/diagnosis/group-lag.js"
-export type * from "./admin/group-offsets.js"
-export type * from "./admin/groups.js"
-export type * from "./admin/mirror-types.js"
+export type {
+  BrokerDescription,
+  ClusterDescription,
+  FeatureLevels,
+  FeatureUpdate,
+  QuorumDescription,
+  QuorumMember,
+  VoterName,
+} from "./admin/cluster.js"
+export type {
+  ConfigChange,
+  ConfigEntry,
+  ConfigResource,
+  ConfigSource,
+  ConfigType,
+  DescribeConfigsOptions,
+  ResourceType,
+} from "./admin/configs.js"
+export type { DelegationToken, NewDelegationToken, TokenPeriodOptions } from "./admin/delegation-tokens.js"
+export type { GroupLagOptions, PartitionLag } from "./admin/diagnosis/group-lag.js"
+export type { CommittedOffset, NewOffset } from "./admin/group-offsets.js"
+export type {
+  GroupDescription,
+  GroupExplanation,
+  GroupId,
+  GroupMember,
+  ListedGroup,
+  MemberName,
+} from "./admin/groups.js"
+export type {
+  ComparingMirrors,
+  MirrorComparison,
+  MirrorDefinition,
+  MirrorDescription,
+  MirrorDifference,
+  MirrorDifferenceKind,
+  MirroredPartition,
+  MirroredTopic,
+  MirrorMode,
+  Mirrors,
+  MirrorSelection,
+  MirrorState,
+  MirrorSummary,
+  MirrorTask,
+} from "./admin/mirror-types.js"
 export type { ExactMirrors } from "./admin/mirrors.js"
 export type { TopicDeliveries } from "./admin/topic-deliveries.js"
 export type { JobOptions } from "./admin/jobs.js"
 export type { JobCounts, PartitionJobs, TopicJobs } from "./admin/topic-jobs.js"
-export type * from "./admin/quotas.js"
-export type * from "./admin/records.js"
-export type * from "./admin/recovery.js"
-export type * from "./admin/remote-logs.js"
-export type * from "./admin/replicas.js"
+export type { QuotaChange, QuotaEntity, QuotaFilter, QuotaName, Quotas, ThrottledClient } from "./admin/quotas.js"
+export type { FoundOffset, OffsetAt, OffsetQuery, Producing } from "./admin/records.js"
+export type { ClusterMetadata, ReplicaLog, StoredReplica } from "./admin/recovery.js"
+export type { RemoteLog, RemotePart } from "./admin/remote-logs.js"
+export type { LogDirectory, OngoingReassignment, Reassignment, ReplicaMove } from "./admin/replicas.js"
 export type { CallOptions, Result } from "./admin/routing.js"
-export type * from "./admin/share-groups.js"
-export type * from "./admin/streams-groups.js"
-export type * from "./admin/topics.js"
-export type * from "./admin/transactions.js"
-export type * from "./admin/users.js"
+export type { ShareOffset } from "./admin/share-groups.js"
+export type {
+  StreamsGroupDescription,
+  StreamsGroupMember,
+  StreamsInternalTopic,
+  StreamsSubtopology,
+  StreamsTask,
+  StreamsTasks,
+} from "./admin/streams-groups.js"
+export type {
+  CreatedTopic,
+  ListedTopic,
+  NewPartitions,
+  NewTopic,
+  PartitionDescription,
+  TopicDescription,
+  ValidateOptions,
+} from "./admin/topics.js"
+export type {
+  HangingTransaction,
+  ListedTransaction,
+  TransactionalId,
+  TransactionDescription,
+} from "./admin/transactions.js"
+export type { NewUser, ScramMechanismName, UserDescription, UserSelection } from "./admin/users.js"
 export type { Abortable } from "./abort.js"
 export { bytes, type Codec, type CodecContext, json, string, type TopicCodec } from "./typed/codecs.js"
 export type { Consumer } from "./consumer/consumer.js"

@@ -33,9 +33,26 @@ export class Kafka extends KafkaCore {
   }
 }
 
-export type * from "./acls.js"
+export type {
+  Acl,
+  AclEntry,
+  AclFilter,
+  AclResource,
+  DeleteAclFilterResponses,
+  DeleteAclResponse,
+  DescribeAclResource,
+  DescribeAclResponse,
+  MatchingAcl,
+} from "./acls.js"
 export { Admin } from "./admin.js"
-export type * from "./admin.js"
+export type {
+  IResourceConfig,
+  ITopicConfig,
+  ITopicMetadata,
+  ITopicPartitionConfig,
+  ResourceConfigQuery,
+  SeekEntry,
+} from "./admin.js"
 export type { BrokerMetadata, Cluster } from "./assigner-cluster.js"
 export { AssignerProtocol, type ISerializer, type MemberAssignment, type MemberMetadata } from "./assigner-protocol.js"
 export {
@@ -49,9 +66,31 @@ export {
   PartitionAssigners,
 } from "./assigners.js"
 export type { Batch } from "./batch.js"
-export * from "./constants.js"
+export {
+  AclOperationTypes,
+  AclPermissionTypes,
+  AclResourceTypes,
+  CompressionTypes,
+  ConfigResourceTypes,
+  ConfigSource,
+  logLevel,
+  ResourcePatternTypes,
+} from "./constants.js"
 export { Consumer } from "./consumer.js"
-export type * from "./consumer-types.js"
+export type {
+  ConsumerConfig,
+  ConsumerRunConfig,
+  ConsumerSubscribeTopic,
+  ConsumerSubscribeTopics,
+  EachBatchPayload,
+  EachMessagePayload,
+  Offsets,
+  PartitionOffset,
+  TopicOffsets,
+  TopicPartitionOffset,
+  TopicPartitionOffsetAndMetadata,
+  TopicPartitions,
+} from "./consumer-types.js"
 export type { AuthenticationProviderArgs, Authenticator, Mechanism, SaslAuthenticateArgs } from "./custom-mechanism.js"
 export {
   KafkaJSAggregateError,
@@ -72,18 +111,84 @@ export {
 } from "./errors.js"
 export type { EventPayloads } from "./event-payloads.js"
 export type { InstrumentationEvent, RemoveInstrumentationEventListener } from "./events.js"
-export type * from "./group-descriptions.js"
+export type {
+  ConsumerGroupState,
+  GroupDescription,
+  GroupDescriptions,
+  MemberDescription,
+} from "./group-descriptions.js"
 export type { BrokersFunction, KafkaConfig } from "./kafka.js"
 export type { LogEntry, Logger, LoggerEntryContent, logCreator } from "./logger.js"
 export type { IHeaders, KafkaMessage, Message } from "./messages.js"
-export * from "./other-errors.js"
+export {
+  KafkaJSConnectionClosedError,
+  KafkaJSGroupCoordinatorNotFound,
+  KafkaJSLockTimeout,
+  KafkaJSMetadataNotLoaded,
+  KafkaJSPartialMessageError,
+  KafkaJSRequestTimeoutError,
+  KafkaJSServerDoesNotSupportApiKey,
+  KafkaJSStaleTopicMetadataAssignment,
+  KafkaJSTopicMetadataNotLoaded,
+  KafkaJSUnsupportedMagicByteInMessageSet,
+} from "./other-errors.js"
 export { type ICustomPartitioner, type PartitionerArgs, type PartitionMetadata, Partitioners } from "./partitioners.js"
 export { Producer } from "./producer.js"
-export type * from "./producer.js"
+export type {
+  ProducerBatch,
+  ProducerConfig,
+  ProducerParts,
+  ProducerRecord,
+  RecordMetadata,
+  RecordSink,
+  TopicMessages,
+} from "./producer.js"
 export type { RetryOptions } from "./retry.js"
 export type { OauthbearerProviderResponse, SASLMechanism, SASLOptions } from "./security.js"
 export type { Transaction } from "./transaction.js"
-export type * from "./type-names.js"
+export type {
+  AdminConfig,
+  AdminEvents,
+  ConfigEntries,
+  ConfigSynonyms,
+  ConnectEvent,
+  ConsumerCommitOffsetsEvent,
+  ConsumerCrashEvent,
+  ConsumerEachBatchPayload,
+  ConsumerEachMessagePayload,
+  ConsumerEndBatchProcessEvent,
+  ConsumerEvents,
+  ConsumerFetchEvent,
+  ConsumerFetchStartEvent,
+  ConsumerGroupJoinEvent,
+  ConsumerHeartbeatEvent,
+  ConsumerRebalancingEvent,
+  ConsumerReceivedUnsubcribedTopicsEvent,
+  ConsumerStartBatchProcessEvent,
+  DefaultPartitioner,
+  DeleteGroupsResult,
+  DescribeConfigResponse,
+  DisconnectEvent,
+  EachBatchHandler,
+  EachMessageHandler,
+  FetchOffsetsPartition,
+  GroupOverview,
+  IMemberAssignment,
+  IResourceConfigEntry,
+  LegacyPartitioner,
+  ListPartitionReassignmentsResponse,
+  OffsetsByTopicPartition,
+  OngoingPartitionReassignment,
+  OngoingTopicReassignment,
+  PartitionReassignment,
+  ProducerEvents,
+  RecordBatchEntry,
+  ReplicaAssignment,
+  RequestEvent,
+  RequestQueueSizeEvent,
+  RequestTimeoutEvent,
+  TopicPartition,
+} from "./type-names.js"
 
 /** In kafkajs, programs add codecs here. Ottla has all codecs and ignores these entries. */
 export const CompressionCodecs: Record<number, unknown> = {}
