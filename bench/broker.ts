@@ -5,44 +5,33 @@
  * written after every group, every ordinary load and a signal, so an interrupted run keeps its figures. With
  * `--profile`, it records a profile of Ottla instead (see `profile/profiler.ts`).
  */
-import { spawnSync } from "node:child_process"
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
+import { existsSync, mkdirSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { rdkafkaPerformance, typescriptGenerator } from "./generator.js"
-import { acls } from "./groups/acls.js"
-import { catchUp } from "./groups/catch-up.js"
-import { consumerGroups } from "./groups/consumer-groups.js"
 import { failOver } from "./groups/fail-over.js"
 import { latency } from "./groups/latency.js"
 import { limits } from "./groups/limits.js"
-import { manyPartitions } from "./groups/many-partitions.js"
 import { manyReplicas } from "./groups/many-replicas.js"
 import { mission, type MissionContext } from "./groups/mission.js"
 import { ordinary, type OrdinaryContext } from "./groups/ordinary.js"
-import { quotas } from "./groups/quotas.js"
-import { recovery } from "./groups/recovery.js"
 import { replicated } from "./groups/replicated.js"
 import { start } from "./groups/start.js"
-import { compaction } from "./groups/compaction.js"
 import { tls } from "./groups/tls.js"
-import { transactions } from "./groups/transactions.js"
 import { stream } from "./groups/stream.js"
 import { kafkaCluster, ottlaCluster } from "./clusters.js"
-import { codecSection } from "./clients/codecs.js"
 import { dataDirectory } from "./data-directory.js"
 import { freeDiskBytes, machineLine } from "../verify/harness/machine.js"
-import { writeMissionPages } from "./mission/pages.js"
 import { missionName } from "./mission/rows.js"
 import { parseOptions, usage, UsageError } from "./options.js"
 import { JavaClients } from "./ordinary/java-clients.js"
 import { shapeSyntax } from "./ordinary/shape.js"
 import { openOtherHost } from "./other-host.js"
-import { writeSection } from "../verify/harness/page.js"
 import { Processes } from "./processes.js"
 import { Profiler } from "./profile/profiler.js"
-import { plainTable, encodeResults, type Results, resultsText, Samples } from "./report.js"
+import { plainTable, Samples } from "./report.js"
 import { type GroupName, groupNames, mainName, type Row, rows, rowsWith, selectRows } from "./rows.js"
-import { summaryName, summaryRows, writeSummary } from "./summary.js"
+import { occasionOn, readResults, storeResults } from "./stored.js"
+import { summaryName, summaryRows } from "./summary.js"
 import { kafka, ottla } from "./systems.js"
 import { compiled, compiledWithRdkafka, kafkaJars, rdkafkaProgram } from "./tools.js"
 
@@ -54,26 +43,14 @@ const groups: Readonly<Record<GroupName, (context: FullContext, rows: readonly R
   cloud: ordinary,
   limits,
   stream,
-  acls,
   latency,
   start,
-  recovery,
-  "many-partitions": manyPartitions,
-  "consumer-groups": consumerGroups,
-  transactions,
-  compaction,
   tls,
-  quotas,
   replicated,
   "many-replicas": manyReplicas,
-  "catch-up": catchUp,
   "fail-over": failOver,
 }
-/** The full catch-up stores three replicas of 10 GB, and its limit two copies. */
-const diskBytesMax = { usual: 20e9, catchUp: 35e9 }
-
-/** Selects the comparison of the clients for Node with each codec. It has its own table. */
-const clientsName = "client-codecs"
+const freeDiskBytesMin = 20e9
 
 const say = (line: string) => process.stderr.write(`bench: ${line}\n`)
 
@@ -81,7 +58,7 @@ async function main(): Promise<void> {
   if (process.argv.includes("--help")) {
     const names = rows.map(({ row }) => row).join(", ")
     process.stdout.write(
-      `${usage}\n\ngroups: ${mainName}, ${summaryName}, ${clientsName}, ${groupNames.join(", ")}\nrows: ${names}\nany ordinary load: ${shapeSyntax}\n`,
+      `${usage}\n\ngroups: ${mainName}, ${summaryName}, ${groupNames.join(", ")}\nrows: ${names}\nany ordinary load: ${shapeSyntax}\n`,
     )
     return
   }
@@ -89,34 +66,19 @@ async function main(): Promise<void> {
   const selected = selectRows(
     options.names.flatMap((name) => (name === summaryName ? [missionName, ...summaryRows] : name)),
   )
-  const unknown = selected.unknown.filter((name) => name !== clientsName)
+  const { unknown } = selected
   if (unknown.length > 0) {
-    const known = new Set([
-      mainName,
-      summaryName,
-      clientsName,
-      ...groupNames,
-      ...rows.map(({ row }) => row),
-      shapeSyntax,
-    ])
+    const known = new Set([mainName, summaryName, ...groupNames, ...rows.map(({ row }) => row), shapeSyntax])
     throw new UsageError(`there is no ${unknown.join(", ")}; there are ${[...known].join(", ")}`)
   }
   const root = process.cwd()
   const build = resolve(options.build ?? root)
   if (!existsSync(join(build, "dist", "ottla.js"))) throw new UsageError(`--build: ${build} has no dist/ottla.js`)
-  const resultsFile = join(root, "bench", "results.json")
-  const before = existsSync(resultsFile) ? (JSON.parse(readFileSync(resultsFile, "utf8")) as Results) : {}
-  const writePages = (results: Results, skipped: ReadonlyMap<string, string>): void => {
-    writeSection(root, "Broker", resultsText(results, skipped))
-    if (writeMissionPages(root, results)) say("README.md and docs/reference/performance.md have the group mission")
-    if (writeSummary(root, results)) say("docs/reference/performance.md has the summary")
-  }
-  if (options.isPageOnly) return writePages(before, new Map())
+  const before = readResults(root)
+  if (options.isPageOnly) return storeResults(root, before)
   const work = join(root, "bench", ".work")
   mkdirSync(work, { recursive: true })
   const directory = dataDirectory(options.data ?? work)
-  const catchesUp = !options.quick && (selected.rows.has("catch-up") || selected.rows.has("limit-copy"))
-  const freeDiskBytesMin = catchesUp ? diskBytesMax.catchUp : diskBytesMax.usual
   if (freeDiskBytes(directory) < freeDiskBytesMin) {
     throw new UsageError(
       `the data directory has ${Math.round(freeDiskBytes(directory) / 1e9)} GB free, a run may need ${freeDiskBytesMin / 1e9}`,
@@ -172,37 +134,24 @@ async function main(): Promise<void> {
     ...("path" in program || !needsGenerator ? [] : [`Load generator: ${generator.name}; ${generator.settings}.`]),
     ...(options.note === undefined ? [] : [options.note]),
   ]
-  const commit = spawnSync("git", ["rev-parse", "--short", "HEAD"], { encoding: "utf8" }).stdout?.trim()
   const occasion = {
-    ...(commit && { commit }),
-    date: new Date().toISOString().slice(0, 10),
-    machine: machineLine(directory),
+    ...occasionOn(machineLine(directory)),
     ...(notes.length > 0 && { note: notes.join(" ") }),
   }
   const report = (asked: readonly Row[]) => {
     process.stdout.write(`\n${plainTable(samples.results({}, occasion, known), asked)}\n\n`)
-    if (!options.writes) return
-    const encoded = encodeResults(samples.results(before, occasion))
-    writeFileSync(resultsFile, encoded)
-    // From the rounded figures, so that `--page-only` writes the same page.
-    writePages(JSON.parse(encoded) as Results, samples.skipped)
+    if (options.writes) storeResults(root, samples.results(before, occasion), samples.skipped)
   }
   for (const group of groupNames) {
     const asked = known.filter((row) => row.group === group && context.rows.has(row.row))
     if (asked.length === 0) continue
     const startedMs = performance.now()
-    const ownLimits = group === "catch-up" ? rows.filter(({ row }) => row === "limit-copy") : []
-    keep = () => report([...asked, ...ownLimits])
+    keep = () => report(asked)
     const run = () => groups[group](group === missionName ? { ...context, runs: options.missionRuns } : context, asked)
     if (profiler === undefined) await run()
     else process.stdout.write(`\n${await profiler.record(run)}`)
     keep()
     say(`${group} took ${Math.round((performance.now() - startedMs) / 1000)} s`)
-  }
-  if (options.names.length === 0 || options.names.includes(clientsName)) {
-    const section = await codecSection({ processes, work, runs: options.runs, say }, own)
-    process.stdout.write(`\n${section}\n`)
-    if (options.writes) writeSection(root, "Clients with compression", section)
   }
   if (options.profiles)
     say("--profile runs Ottla alone and slows it down, so these figures do not show whether a target is met")

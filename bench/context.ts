@@ -5,10 +5,8 @@
  * `Context` has everything that a group gets from `broker.ts`. The data of a new broker or cluster is deleted after its
  * run.
  */
-import { once } from "node:events"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
-import { fileURLToPath } from "node:url"
 import { WireClient } from "../verify/harness/wire-client.js"
 import { Cluster, type ClusterSystem } from "./clusters.js"
 import type { Generator } from "./generator.js"
@@ -52,9 +50,6 @@ export type RunContext = Pick<Context, "directory" | "runs" | "samples" | "onPha
  */
 const warmFactor = 1.25
 const warmExtraBytes = 500_000_000
-const heldBytesMax = 6_000_000_000
-
-const limitWorkerPath = fileURLToPath(new URL("./limit-worker.js", import.meta.url))
 
 /**
  * Warms memory right before a load. The load must end within a few seconds: in measurements, freed pages were still
@@ -63,17 +58,6 @@ const limitWorkerPath = fileURLToPath(new URL("./limit-worker.js", import.meta.u
 export function warm(context: Context, bytes: number): void {
   settleDisk()
   warmMemory(context.directory, bytes * warmFactor + warmExtraBytes)
-}
-
-/**
- * Like `warm`, for a load that starts later. The memory stays allocated and warm until the returned function is called.
- */
-export async function keepWarm(context: Context, bytes: number): Promise<() => void> {
-  settleDisk()
-  const held = Math.min(bytes * warmFactor + warmExtraBytes, heldBytesMax)
-  const holder = context.processes.start(process.execPath, [limitWorkerPath, "hold", String(held)])
-  await once(holder.stdout!, "data")
-  return () => void holder.kill("SIGKILL")
 }
 
 /** V8 writes a profile only at a clean stop. Otherwise the faster way is enough. */

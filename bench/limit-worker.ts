@@ -2,8 +2,7 @@
  * Measures the limits of Node.js without a broker: a socket that is only read, and syncs of a growing file.
  *
  * `send` prints its port and sends data to the process that connects. `receive` connects and prints seconds and CPU
- * seconds. `sync` prints quantiles. `hold` allocates and writes the given amount of memory, reports that it is done,
- * and keeps the memory.
+ * seconds. `sync` prints quantiles.
  */
 import { closeSync, fdatasync, openSync, unlinkSync, write } from "node:fs"
 import { connect, createServer } from "node:net"
@@ -13,7 +12,6 @@ import { quantile } from "../verify/harness/statistics.js"
 import { host } from "./systems.js"
 
 const chunkBytes = 1 << 20
-const holdBytes = 64 << 20
 
 function receive(): void {
   const target = Buffer.allocUnsafe(chunkBytes)
@@ -60,13 +58,6 @@ function send(): void {
   server.listen(0, host, () => process.stdout.write(`${(server.address() as { port: number }).port}\n`))
 }
 
-function hold(): void {
-  const held: Buffer[] = []
-  for (let left = Number(process.argv[3]); left > 0; left -= holdBytes) held.push(Buffer.alloc(holdBytes, 1))
-  process.stdout.write("held\n")
-  setInterval(() => held.length, 1000)
-}
-
 async function sync(): Promise<void> {
   const [groupBytes, rounds] = process.argv.slice(4).map(Number) as [number, number]
   const path = join(process.argv[3]!, `.sync-${groupBytes}`)
@@ -98,5 +89,4 @@ async function sync(): Promise<void> {
 const task = process.argv[2]
 if (task === "receive") receive()
 else if (task === "send") send()
-else if (task === "hold") hold()
 else await sync()

@@ -4,8 +4,6 @@
  *   limits write BYTES              one process writes from memory to a loopback socket, another only reads
  *   limits sendfile BYTES FILE ADDRESS [COMMAND...]
  *                                   sends the file repeatedly from ADDRESS; COMMAND runs the reader on another host
- *   limits copy BYTES FILE TARGET   as sendfile; the reader writes to a new file, which
- *                                   a third process keeps syncing
  *   limits buffered BYTES FILE...   one process for each file appends and syncs
  *   limits direct BYTES FILE...     the same with O_DIRECT, if the file system has it
  *   limits relay ROUNDS FILE        a record goes to another process, which appends it, syncs and sends it back
@@ -57,30 +55,6 @@ static void read_only(int in, char *buffer, size_t chunk) {
   }
 }
 
-/* The copy is on the medium when it returns. Reading goes on under a sync, as it does in a broker. */
-static void read_and_write(int in, char *buffer, size_t chunk, const char *path) {
-  int target = open(path, O_CREAT | O_TRUNC | O_WRONLY, 0600), news[2];
-  if (target < 0 || pipe(news) < 0) fail(path);
-  pid_t syncer = fork();
-  if (syncer == 0) {
-    char notices[1 << 12];
-    close(news[1]);
-    while (read(news[0], notices, sizeof notices) > 0)
-      if (fdatasync(target) < 0) fail(path);
-    _exit(0);
-  }
-  close(news[0]);
-  for (;;) {
-    size_t have = 0;
-    ssize_t got = 0;
-    while (have < chunk && (got = read(in, buffer + have, chunk - have)) > 0) have += (size_t)got;
-    if (have > 0 && (write(target, buffer, have) != (ssize_t)have || write(news[1], "", 1) != 1)) fail(path);
-    if (got <= 0) break;
-  }
-  close(news[1]);
-  waitpid(syncer, 0, 0);
-}
-
 static char *filled(size_t bytes) {
   /* O_DIRECT is much faster from large pages. */
   const size_t large_page_bytes = 2 << 20, rounded = (bytes / large_page_bytes + 1) * large_page_bytes;
@@ -124,8 +98,8 @@ static void read_elsewhere(char **command, char *program, char *host, int port_n
   fail(words[0]);
 }
 
-/* Without `path` it sends from memory. With `target` the reader stores the bytes. */
-static void transfer(long long total, char *path, char *target, char *host, char **command, char *program) {
+/* Without `path` it sends from memory. */
+static void transfer(long long total, char *path, char *host, char **command, char *program) {
   struct stat s = {0};
   int file = path ? open(path, O_RDONLY) : -1;
   if (path && (file < 0 || fstat(file, &s) < 0 || s.st_size == 0)) fail(path);
@@ -136,8 +110,7 @@ static void transfer(long long total, char *path, char *target, char *host, char
   char *buffer = filled(chunk_bytes);
   if (fork() == 0) {
     if (command && *command) read_elsewhere(command, program, host, ntohs(address.sin_port));
-    if (target) read_and_write(connect_to(&address), buffer, chunk_bytes, target);
-    else read_only(connect_to(&address), buffer, chunk_bytes);
+    read_only(connect_to(&address), buffer, chunk_bytes);
     _exit(0);
   }
   int out = accept(listener, 0, 0);
@@ -254,9 +227,8 @@ int main(int argc, char **argv) {
   if (argc < 3) return 2;
   const char *mode = argv[1];
   long long amount = atoll(argv[2]);
-  if (strcmp(mode, "write") == 0) transfer(amount, 0, 0, "127.0.0.1", 0, 0);
-  else if (strcmp(mode, "sendfile") == 0 && argc >= 5) transfer(amount, argv[3], 0, argv[4], argv + 5, argv[0]);
-  else if (strcmp(mode, "copy") == 0 && argc == 5) transfer(amount, argv[3], argv[4], "127.0.0.1", 0, 0);
+  if (strcmp(mode, "write") == 0) transfer(amount, 0, "127.0.0.1", 0, 0);
+  else if (strcmp(mode, "sendfile") == 0 && argc >= 5) transfer(amount, argv[3], argv[4], argv + 5, argv[0]);
   else if (strcmp(mode, "buffered") == 0 && argc >= 4) append(amount, argv + 3, argc - 3, 0);
   else if (strcmp(mode, "direct") == 0 && argc >= 4) append(amount, argv + 3, argc - 3, O_DIRECT);
   else if (strcmp(mode, "relay") == 0 && argc == 4) relay(amount, argv[3]);

@@ -8,17 +8,12 @@ import { ownValue } from "../src/core/base/own-value.js"
 const suites: Readonly<Record<string, () => Promise<unknown>>> = {
   beside: () => import("./beside/main.js"),
   clients: () => import("./clients/main.js"),
-  console: () => import("./console/main.js"),
   http: () => import("./http/main.js"),
-  mirror: () => import("./mirror/main.js"),
   postgres: () => import("./postgres/main.js"),
-  queries: () => import("./queries/main.js"),
   queues: () => import("./queues/main.js"),
-  registry: () => import("./registry/main.js"),
   regression: () => import("./regression/main.js"),
   screenshots: () => import("./console/screenshots.js"),
   streams: () => import("./streams/main.js"),
-  tiered: () => import("./tiered/main.js"),
 }
 
 const suite = ownValue(suites, process.argv[2] ?? "")

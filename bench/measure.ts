@@ -29,8 +29,6 @@ export async function inPhase<T>(context: Context, phase: Phase, work: () => Pro
 export interface MeasuredLoad extends Required<Phase> {
   readonly system: System["name"]
   readonly servers: readonly Server[]
-  /** Further rows that get the same figures. */
-  readonly alsoRows?: readonly string[]
 }
 
 /** Adds one run of a row to the samples. `work` resolves after the processes of its load have ended. */
@@ -39,12 +37,11 @@ export async function measureLoad(
   load: MeasuredLoad,
   work: () => Promise<LoadResult>,
 ): Promise<void> {
-  const { row, system, servers, bytes, alsoRows = [] } = load
+  const { row, system, servers, bytes } = load
   const before = endedChildrenCpuSeconds()
   const { result, cpu } = await inPhase(context, load, () => withCpuOf(servers, work))
   const generatorCpu = (endedChildrenCpuSeconds() ?? Number.NaN) - (before ?? Number.NaN)
-  for (const each of [row, ...alsoRows].filter((name) => context.rows.has(name))) {
-    context.samples.addLoad(each, system, result.rate, cpu, bytes)
-    context.samples.add(`${each}/generator-cpu`, system, generatorCpu / (bytes / 1e9))
-  }
+  if (!context.rows.has(row)) return
+  context.samples.addLoad(row, system, result.rate, cpu, bytes)
+  context.samples.add(`${row}/generator-cpu`, system, generatorCpu / (bytes / 1e9))
 }

@@ -109,7 +109,7 @@ test("each table names its own machine and date, and has the texts of its rows b
 
 test("every figure has a unique id, and a name selects its row or its group", () => {
   assert.equal(new Set(figures.map(({ id }) => id)).size, figures.length)
-  assert.deepEqual([...selectRows(["drain-cold"]).rows], ["drain-cold"])
+  assert.deepEqual([...selectRows(["drain-cached"]).rows], ["drain-cached"])
   assert.ok(selectRows(["stream"]).rows.has("consume-cold"))
   assert.deepEqual(selectRows(["speed"]).unknown, ["speed"])
 })

@@ -52,19 +52,6 @@ export const replicating = (replicas: number): LoadLimits => ({
   ),
 })
 
-export const storingAndSending = (groups: number): LoadLimits => ({
-  rate: limit(
-    `the slower of the disk and of loopback, which carries each byte ${groups + 1} times`,
-    ["sendfile/rate", ...diskRates],
-    (socket, ...rates) => recordsPerSecond(Math.min(socket / (groups + 1), Math.max(...rates))),
-  ),
-  cpu: limit(
-    `one read of a socket, one synced append, and ${groups} times sendfile(2)`,
-    ["sink-node/cpu", "sendfile/cpu", ...diskCpus],
-    (read, send, ...appends) => read + Math.min(...appends) + groups * send,
-  ),
-})
-
 /** `program`: the figures of a sender in C. */
 const sending = (program: string, text: string): LoadLimits => ({
   rate: limit(text, [`${program}/rate`], (rate) => recordsPerSecond(rate)),
@@ -73,21 +60,10 @@ const sending = (program: string, text: string): LoadLimits => ({
 
 export const fromMemory = sending("write", "a loop of write(2) from memory to a reader, in C")
 export const fromCache = sending("sendfile", "a loop of sendfile(2) to a reader, in C")
-export const fromDisk = sending("sendfile-cold", "a loop of sendfile(2) to a reader, in C, page cache dropped")
 export const fromCacheToOtherHost = sending("sendfile-remote", "a loop of sendfile(2) to the other host, in C")
-export const fromDiskToOtherHost = sending(
-  "sendfile-remote-cold",
-  "a loop of sendfile(2) to the other host, in C, page cache dropped",
-)
 
 export const oneRecord = (quantile: "p50" | "p99"): Limit =>
   limit("one append with fdatasync between two trips over loopback, in C", [`relay/${quantile}`])
 export const manyRecords = (figure: "p50" | "p99"): Limit =>
   limit("the same load without Kafka's protocol, and a server in C with one file", [`many/${figure}`])
 export const syncP99 = limit("the sync's p99", ["relay/sync-p99"])
-
-export const catchingUp = limit(
-  "the slowest of the disk, of a socket read by Node, and of both at once in C (for each partition, sendfile from the same disk to a process that writes, while a third syncs)",
-  ["sink-node/rate", "copy/rate", ...diskRates],
-  (socket, both, ...rates) => Math.min(socket, both, Math.max(...rates)),
-)

@@ -5,13 +5,9 @@ export const rowTexts: Readonly<Record<string, string>> = {
   "produce-100": "The load generator decides the rate.",
   "consume-cached": "The load generator decides the rate.",
   "drain-cached": "Both systems use sendfile(2). Ottla sends on one thread.",
-  "drain-cold": "The broker reads several files at once, so it can exceed the limit of one loop.",
   "remote-cached": "The kernel here also does the work of the network card.",
-  "five-groups": "The two cores decide the rate, and the load generator needs more than half of their work.",
   latency: "Ottla syncs each record before a consumer gets it, and Apache Kafka does not.",
   "many-producers":
     "The broker needs most of one core for this load, so the latency rises steeply on a slower processor. With more cores, `--brokers auto` divides the work. But a process with several brokers makes more full garbage collections, and these can raise the p99 above 10 ms.",
   replicated: "Three brokers and the load generator share one disk and two cores.",
-  "catch-up":
-    "All brokers share one disk, where a small sync waits for the large reads and writes. Ottla's records wait for the slowest of three syncs.",
 }

@@ -15,17 +15,13 @@ export interface Figure {
   readonly unit:
     | "records/s"
     | "operations/s"
-    | "commits/s"
-    | "connections/s"
     | "CPU-s/GB"
-    | "CPU-s"
     | "CPU-us"
     | "cores"
     | "ms"
     | "MB"
     | "MB/s"
     | "ratio"
-    | "%"
     | "records"
   readonly better: "more" | "less"
   /** Ottla's value divided by Apache Kafka's: a minimum if more is better, a maximum if less is better. */
@@ -52,7 +48,6 @@ export interface Row {
 
 export const readingGroups = 5
 export const replicas = 3
-export const catchUpBytes = (isQuick: boolean): number => (isQuick ? 2e9 : 10e9)
 
 export const groupNames = [
   "mission",
@@ -61,18 +56,10 @@ export const groupNames = [
   "start",
   "limits",
   "stream",
-  "acls",
   "latency",
-  "recovery",
-  "many-partitions",
-  "consumer-groups",
-  "transactions",
-  "compaction",
   "tls",
-  "quotas",
   "replicated",
   "many-replicas",
-  "catch-up",
   "fail-over",
 ] as const
 export type GroupName = (typeof groupNames)[number]
@@ -125,18 +112,6 @@ const transfer = (name: string, work: string, side: string): Figure[] => [
 const limitRow = (name: string, figures: readonly Figure[]): Row => ({ row: `limit-${name}`, group: "limits", figures })
 const sendfileRow = (name: string, work: string): Row => limitRow(name, transfer(name, work, "sender"))
 
-const commits = (id: string, work: string, rest: Partial<Figure> = {}): Figure[] => [
-  { id: `${id}/rate`, work, unit: "commits/s", better: "more", ...rest },
-  { id: `${id}/cpu`, work: `${work}: broker's CPU for one`, unit: "CPU-us", better: "less" },
-]
-const idle = (id: string, protocol: string): Figure => ({
-  id: `${id}/cores`,
-  work: `1,000 ${protocol} groups, 10,000 members, heartbeats every 5 s`,
-  unit: "cores",
-  better: "less",
-  absolute: 0.3,
-})
-
 const manyReplicas = (id: string, work: string, unit: "ms" | "MB" | "cores", absolute?: number): Figure => ({
   id: `many-replicas/${id}`,
   work,
@@ -174,7 +149,6 @@ const declaredRows: readonly Row[] = [
   load("produce-1k", "stream", "produce 1 KB, acks=1; Ottla syncs before every ack, Kafka never", {
     limits: limits.storing(1000),
   }),
-  load("produce-1k-synced", "stream", "produce 1 KB, Kafka with flush.messages=1", { rate: { ratio: 4 } }),
   load("produce-100", "stream", "produce 100 B, acks=1; Ottla synced, Kafka not", {
     limits: limits.storing(100),
   }),
@@ -192,37 +166,10 @@ const declaredRows: readonly Row[] = [
     ...toThisHost,
     limits: limits.fromCache,
   }),
-  load("drain-cold", "stream", "read 1 KB, page cache dropped, not decoded", {
-    ...toThisHost,
-    limits: limits.fromDisk,
-  }),
   load("remote-cached", "stream", "read 1 KB from another host, old data in the page cache, not decoded", {
     rate: { ofLimit: 0.8 },
     limits: limits.fromCacheToOtherHost,
   }),
-  load("remote-cold", "stream", "read 1 KB from another host, page cache dropped, not decoded", {
-    rate: { ratio: 1.2, ofLimit: 0.8 },
-    limits: limits.fromDiskToOtherHost,
-  }),
-  load("five-groups", "stream", "produce 1 KB while five groups read everything, not decoded", {
-    limits: limits.storingAndSending(readingGroups),
-  }),
-  {
-    row: "produce-acls",
-    group: "acls",
-    figures: [
-      rate("produce-acls", "produce 1 KB with 100,000 ACLs"),
-      {
-        id: "produce-acls/ratio",
-        work: "the same, divided by the rate without an authorizer",
-        unit: "ratio",
-        better: "more",
-        absolute: 0.98,
-      },
-      cpu("produce-acls", "produce 1 KB with 100,000 ACLs"),
-      cpu("produce-no-acls", "the same without an authorizer"),
-    ],
-  },
   {
     row: "latency",
     group: "latency",
@@ -268,156 +215,6 @@ const declaredRows: readonly Row[] = [
       },
     ],
   },
-  {
-    row: "recovery",
-    group: "recovery",
-    figures: [
-      {
-        id: "recovery/time",
-        work: "1,000 partitions x 100 segments, start after kill -9 until every partition answers",
-        unit: "ms",
-        better: "less",
-        absolute: 5000,
-      },
-    ],
-  },
-  {
-    row: "many-partitions",
-    group: "many-partitions",
-    figures: [
-      rate("many-partitions/4", "4 partitions, 10 producers, 1 KB"),
-      rate("many-partitions/1000", "1,000 partitions written in turn by 10 producers, 1 KB"),
-      { id: "many-partitions/ratio", work: "1,000 partitions to 4", unit: "ratio", better: "more", absolute: 0.7 },
-    ],
-  },
-  {
-    row: "heartbeats-classic",
-    group: "consumer-groups",
-    figures: [idle("heartbeats-classic", "classic")],
-  },
-  {
-    row: "heartbeats-consumer",
-    group: "consumer-groups",
-    figures: [idle("heartbeats-consumer", "consumer protocol")],
-  },
-  {
-    row: "group-settles",
-    group: "consumer-groups",
-    figures: [
-      {
-        id: "group-settles/first",
-        work: "999 members join at once, 1,000 partitions, consumer protocol: until stable",
-        unit: "ms",
-        better: "less",
-      },
-      {
-        id: "group-settles/time",
-        work: "one more member joins them: until all have the new assignment, and the group is stable",
-        unit: "ms",
-        better: "less",
-        absolute: 1000,
-      },
-    ],
-  },
-  {
-    row: "commits-1",
-    group: "consumer-groups",
-    figures: commits("commits-1", "commits of one partition; Ottla syncs before every answer, Kafka never", {
-      absolute: 50_000,
-    }),
-  },
-  {
-    row: "commits-10",
-    group: "consumer-groups",
-    figures: commits("commits-10", "commits of ten partitions each"),
-  },
-  {
-    row: "load-offsets",
-    group: "consumer-groups",
-    figures: [
-      {
-        id: "load-offsets/time",
-        work: "start with 1,000,000 stored offsets, until every partition of them answers",
-        unit: "ms",
-        better: "less",
-        absolute: 3000,
-      },
-      { id: "load-offsets/cpu", work: "the broker's CPU until then", unit: "CPU-s", better: "less" },
-      { id: "load-offsets/resident", work: "resident memory then", unit: "MB", better: "less" },
-    ],
-  },
-  {
-    row: "commit-transactions",
-    group: "transactions",
-    figures: [
-      {
-        id: "commit-transactions/rate",
-        work: "transactions of one record from 16 producers; Ottla synced, Kafka not",
-        unit: "commits/s",
-        better: "more",
-        ratio: 2,
-      },
-      { id: "commit-transactions/p99", work: "their commits, p99", unit: "ms", better: "less", ratio: 0.5 },
-      { id: "commit-transactions/cpu", work: "the broker's CPU for one", unit: "CPU-us", better: "less" },
-    ],
-  },
-  {
-    row: "load-transactions",
-    group: "transactions",
-    figures: [
-      {
-        id: "load-transactions/time",
-        work: "start with 1,000,000 transactional ids, until every partition of them answers",
-        unit: "ms",
-        better: "less",
-        absolute: 3000,
-      },
-      { id: "load-transactions/resident", work: "resident memory then", unit: "MB", better: "less" },
-    ],
-  },
-  {
-    row: "exactly-once",
-    group: "transactions",
-    figures: [
-      rate("exactly-once", "records of 1 KB copied exactly once, a commit every 100 ms", { ratio: 1.5 }),
-      {
-        id: "exactly-once/ratio",
-        work: "to copying without transactions",
-        unit: "ratio",
-        better: "more",
-        absolute: 0.9,
-      },
-    ],
-  },
-  {
-    row: "read-committed",
-    group: "transactions",
-    figures: [
-      rate("read-committed", "committed records of 1 KB are read, 5 % of all are aborted"),
-      { id: "read-committed/ratio", work: "to reading all records", unit: "ratio", better: "more", absolute: 0.95 },
-    ],
-  },
-  {
-    row: "compact",
-    group: "compaction",
-    figures: [
-      {
-        id: "compact/cpu",
-        work: "compact 10 GB with 10,000,000 keys",
-        unit: "CPU-s/GB",
-        better: "less",
-        ratio: 1,
-      },
-      { id: "compact/time", work: "the same, until the last segment is reached", unit: "ms", better: "less" },
-      {
-        id: "compact/p99",
-        work: "p99 of other records meanwhile, to the time before",
-        unit: "ratio",
-        better: "less",
-        absolute: 2,
-      },
-    ],
-  },
   load(
     "replicated",
     "replicated",
@@ -442,32 +239,6 @@ const declaredRows: readonly Row[] = [
     ],
   },
   {
-    row: "catch-up",
-    group: "catch-up",
-    figures: [
-      {
-        id: "catch-up/rate",
-        work: "a broker comes back and is behind by 10 GB (quick: 2 GB): until it is in sync everywhere",
-        unit: "MB/s",
-        better: "more",
-        ofLimit: 0.8,
-        limit: limits.catchingUp,
-      },
-      {
-        id: "catch-up/alone/p99",
-        work: "one record at a time, acks=all, without it: p99",
-        unit: "ms",
-        better: "less",
-      },
-      {
-        id: "catch-up/beside/p99",
-        work: "one record at a time, acks=all, meanwhile: p99",
-        unit: "ms",
-        better: "less",
-      },
-    ],
-  },
-  {
     row: "fail-over",
     group: "fail-over",
     figures: [
@@ -487,51 +258,12 @@ const declaredRows: readonly Row[] = [
       cpu("tls-consume", "consume 1 KB over TLS 1.3", { ratio: 0.8 }),
     ],
   },
-  {
-    row: "tls-logins",
-    group: "tls",
-    figures: [
-      rate("tls-logins", "new connections with TLS 1.3 and SCRAM-SHA-512, 8 at a time", {
-        unit: "connections/s",
-        ratio: 2,
-      }),
-      cpu("tls-logins", "new connections: broker's CPU for one", { unit: "CPU-us" }),
-      {
-        id: "tls-logins/p99",
-        work: "new connections: p99 of another client's fetch",
-        unit: "ms",
-        better: "less",
-        ratio: 2,
-      },
-      { id: "tls-logins/quiet-p99", work: "the same p99 without new connections", unit: "ms", better: "less" },
-    ],
-  },
-  {
-    row: "quota",
-    group: "quotas",
-    figures: [
-      {
-        id: "quota/error",
-        work: "quota of 10 MB/s, four producers that want more: deviation over 10 s",
-        unit: "%",
-        better: "less",
-        absolute: 5,
-      },
-      { id: "quota/p99", work: "quota: p99 of another client's fetch", unit: "ms", better: "less", ratio: 1.3 },
-      { id: "quota/quiet-p99", work: "the same p99 without the producers", unit: "ms", better: "less" },
-    ],
-  },
   limitRow("socket", [
     ...transfer("sink-node", "socket, read by Node", "reader"),
     ...transfer("write", "socket, written from memory in C", "writer"),
   ]),
   sendfileRow("sendfile", "sendfile loop in C"),
-  sendfileRow("sendfile-cold", "sendfile loop, page cache dropped"),
   sendfileRow("sendfile-remote", "sendfile loop to another host"),
-  sendfileRow("sendfile-remote-cold", "sendfile loop to another host, page cache dropped"),
-  limitRow("copy", [
-    rate("limits/copy", "six sendfile loops from the disk to writers that are synced, in C: rate", { unit: "MB/s" }),
-  ]),
   limitRow("disk", [
     ...transfer("disk-buffered", "append 8 MiB + fdatasync, four files at once, in C", "writers"),
     ...transfer("disk-direct", "the same with O_DIRECT", "writers"),

@@ -107,10 +107,9 @@ ${table(results, latencies)}
 ${table(results, others)}`
 }
 
-/** Returns whether it has written them. */
-export function writeSummary(root: string, results: Results): boolean {
+export function writeSummary(root: string, results: Results): void {
   const text = summaryText(results)
-  if (text === undefined) return false
+  if (text === undefined) return
   const page = join(root, "docs", "reference", "performance.md")
   writeFileSync(page, withSection(readFileSync(page, "utf8"), "Beside Apache Kafka", text))
   const bars = floods.map(([id, label]) => {
@@ -119,5 +118,4 @@ export function writeSummary(root: string, results: Results): boolean {
   })
   const title = "Records per second that Ottla stores, divided by those of Apache Kafka"
   writeFileSync(join(root, "docs", "images", "performance.svg"), ratioChart(title, bars))
-  return true
 }

@@ -1,7 +1,7 @@
 /**
  * `npm run bench -- beside`: measures the latency of a light stream while the broker does other work.
  *
- * It prints a table and stores nothing. `usage` has the options, and `rows.ts` the other work.
+ * It prints a table. With no option but `--runs`, it also stores the figures. `rows.ts` has the other work.
  */
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { join, resolve } from "node:path"
@@ -12,16 +12,18 @@ import { kafkaCluster, ottlaCluster } from "../clusters.js"
 import { UsageError } from "../options.js"
 import { Processes } from "../processes.js"
 import { Samples } from "../report.js"
+import { occasionOn, readResults, storeResults } from "../stored.js"
 import { kafka, ottla } from "../systems.js"
 import { compiledWithRdkafka, kafkaJars, nodeProgram, type Tool } from "../tools.js"
 import type { Suite } from "./contract.js"
 import { type Candidate, type Figures, light, measureRow, probeOptions } from "./measure.js"
 import { rows } from "./rows.js"
+import { windowSeconds } from "./section.js"
 
 const usage = `npm run bench -- beside [rows...] [options]
 
---runs N         runs of each system, in turn (5)
---seconds S      the length of a window of the light stream (6)
+--runs N         runs of each system, in turn (3)
+--seconds S      the length of a window of the light stream (${windowSeconds})
 --scale SHARE    multiplies the records, partitions and TLS clients of the other work (1)
 --no-warm-up     measures new brokers at once
 --peer DIR|none  the folder with the jars of Apache Kafka; none: Ottla runs alone
@@ -68,6 +70,14 @@ function candidatesOf(suite: Suite, builds: ReadonlyMap<string, string>, node: s
   return own
 }
 
+/** `systems`: the runs of Ottla, and then those of Apache Kafka. */
+function store(name: string, machine: string, systems: readonly (readonly Figures[])[]): void {
+  const [own, peer] = systems.map((runs) => median(runs.flatMap(({ p99Ms }) => p99Ms ?? [])))
+  if (own === undefined) return
+  const medians = { ...occasionOn(machine), runs: systems[0]!.length, ottla: own, ...(peer && { kafka: peer }) }
+  storeResults(process.cwd(), { ...readResults(process.cwd()), [`beside/${name}`]: medians })
+}
+
 async function main(): Promise<void> {
   const [text, flag] = [{ type: "string" }, { type: "boolean" }] as const
   const { values, positionals } = parseArgs({
@@ -93,8 +103,8 @@ async function main(): Promise<void> {
   const work = resolve("bench", ".work")
   mkdirSync(work, { recursive: true })
   const suite: Suite = {
-    runs: Math.ceil(positive("runs", values.runs ?? "5")),
-    seconds: positive("seconds", values.seconds ?? "6"),
+    runs: Math.ceil(positive("runs", values.runs ?? "3")),
+    seconds: positive("seconds", values.seconds ?? String(windowSeconds)),
     scale: positive("scale", values.scale ?? "1"),
     warmsUp: !values["no-warm-up"],
     latencyProgram: pathOf(await compiledWithRdkafka(processes, work, resolve("bench", "mission", "latency.c"), say)),
@@ -107,14 +117,17 @@ async function main(): Promise<void> {
   const node = values.node ?? pathOf(await nodeProgram())
   const jars = await kafkaJars(processes, work, values.peer ?? process.env.OTTLA_KAFKA, say)
   const candidates = candidatesOf(suite, builds, node, jars)
-  print(`${machineLine(suite.directory, (await processes.run(node, ["--version"])).trim())}
+  const machine = machineLine(suite.directory, (await processes.run(node, ["--version"])).trim())
+  print(`${machine}
 librdkafka sends ${light.rate} records/s to ${light.partitions} partitions. Latency is from the planned send to the consumer, in the worst window of ${suite.seconds} s. Figures are medians. The other work has the scale ${suite.scale}.
 
 | row | system | p50, ms | p99, ms | p99 of each run | longest turn, ms | full collections | other work |
 |---|---|---|---|---|---|---|---|`)
-  for (const name of positionals.length > 0 ? positionals : Object.keys(rows))
-    for (const [title, runs] of await measureRow(suite, name, rows[name]!, candidates))
-      print(tableLine(name, title, runs))
+  for (const name of positionals.length > 0 ? positionals : Object.keys(rows)) {
+    const measured = await measureRow(suite, name, rows[name]!, candidates)
+    for (const [title, runs] of measured) print(tableLine(name, title, runs))
+    if (Object.keys(values).every((option) => option === "runs")) store(name, machine, [...measured.values()])
+  }
   for (const [what, why] of suite.samples.skipped) say(`not measured: ${what}: ${why}`)
   if (suite.samples.skipped.size > 0) process.exitCode = 1
 }

@@ -10,10 +10,6 @@ export const versions = {
   kafkajs: "2.2.4",
   "@platformatic/kafka": "1.35.0",
   "node-rdkafka": "3.6.1",
-  "@confluentinc/kafka-javascript": "1.10.1",
-  snappy: "7.4.4",
-  "lz4-napi": "2.10.0",
-  "@mongodb-js/zstd": "1.2.2",
 } as const
 export type Library = keyof typeof versions
 

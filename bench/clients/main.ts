@@ -2,9 +2,8 @@
  * `npm run bench -- clients`: compares Ottla's client with other TypeScript clients, against Ottla and against Apache
  * Kafka.
  *
- * The libraries run alternately, and the first run of each is a warm-up. Writes three sections of
- * bench/RESULTS.md, unless `--no-write` is given; `--only throughput`, `codecs` or `rebalances` selects
- * one, and `--codec NAME` one codec. `worker.ts` has the settings of each library.
+ * The libraries run alternately, and the first run of each is a warm-up. Writes a section of bench/RESULTS.md, unless
+ * `--no-write` is given. `worker.ts` has the settings of each library.
  */
 import { readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
@@ -15,9 +14,7 @@ import { Processes } from "../processes.js"
 import { median } from "../../verify/harness/statistics.js"
 import { host, kafka, ottla, type System } from "../systems.js"
 import { kafkaJars } from "../tools.js"
-import { codecSection } from "./codecs.js"
 import { install, type Library, type Result, runWorker, versions } from "./libraries.js"
-import { rebalanceSection } from "./rebalances.js"
 
 const libraries: readonly Library[] = ["ottla", "kafkajs", "@platformatic/kafka", "node-rdkafka"]
 const partitions = 4
@@ -131,26 +128,13 @@ function optionOf(name: string): string | undefined {
 }
 
 async function main(): Promise<void> {
-  const only = optionOf("--only")
-  if (only !== undefined && !["throughput", "codecs", "rebalances"].includes(only))
-    throw new Error(`--only ${only}: use throughput, codecs or rebalances`)
-  const isWanted = (section: string): boolean => only === undefined || only === section
   const processes = new Processes()
   const modules = join(work, "clients")
-  const jars = await kafkaJars(processes, work, only === "codecs" ? "none" : optionOf("--peer"), say)
+  const jars = await kafkaJars(processes, work, optionOf("--peer"), say)
   const systems = [ottla(root), ...("path" in jars ? [kafka(jars.path)] : [])]
-  const write = (title: string, text: string): void => {
-    if (!process.argv.includes("--no-write")) writeSection(root, title, text)
-    process.stdout.write(`\n${text}`)
-  }
-  if (isWanted("throughput")) write("Clients", await throughputSection(processes, systems, modules))
-  if (isWanted("codecs"))
-    write(
-      "Clients with compression",
-      await codecSection({ processes, work, say, runs, codec: optionOf("--codec") }, systems[0]!),
-    )
-  if (isWanted("rebalances") && install(modules, ["kafkajs"], say).length > 0)
-    write("Rebalances", await rebalanceSection({ processes, work, modules, say }, systems))
+  const text = await throughputSection(processes, systems, modules)
+  if (!process.argv.includes("--no-write")) writeSection(root, "Clients", text)
+  process.stdout.write(`\n${text}`)
 }
 
 await main()

@@ -1,6 +1,6 @@
 /**
  * Runs one load with one client library, in its own process: `worker.js LIBRARY produce|consume PORT TOPIC RECORDS
- * BYTES MODULES [CODEC]`. With a codec, the records are orders in JSON with keys.
+ * BYTES MODULES`.
  *
  * Each library has the settings that its documentation recommends for throughput: acks from all replicas and, where the
  * library supports them, a linger of 5 ms and requests of up to 1 MB. Prints one line of JSON: the rate and the
@@ -11,11 +11,8 @@ import { createRequire } from "node:module"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { Client } from "../../src/client/index.js"
-import { order } from "../ordinary/orders.js"
-import { type Codec, codecPartitions } from "./codec-load.js"
-import { addKafkajsCodecs } from "./kafkajs-codecs.js"
 
-const [library, operation, port, topic, recordsText, bytesText, modules, codec] = process.argv.slice(2) as [
+const [library, operation, port, topic, recordsText, bytesText, modules] = process.argv.slice(2) as [
   string,
   "produce" | "consume",
   string,
@@ -23,9 +20,7 @@ const [library, operation, port, topic, recordsText, bytesText, modules, codec] 
   string,
   string,
   string,
-  Codec?,
 ]
-const compression = codec ?? "none"
 const records = Number(recordsText)
 /**
  * Warm-up records, sent before the measured ones in the same process. The result is then the rate of a program that
@@ -49,19 +44,7 @@ interface Run {
 }
 
 const value = Buffer.alloc(Number(bytesText), "0123456789abcdef")
-/** So many that no batch contains an order twice. */
-const differentOrders = 20_000
-const orders = Array.from(
-  { length: codec !== undefined && operation === "produce" ? differentOrders : 0 },
-  (_, number) => ({ key: Buffer.from(`user_${number}`), value: Buffer.from(order(number, value.length)) }),
-)
-let createdRecords = 0
-
-function nextRecord(): { topic: string; key?: Buffer; value: Buffer } {
-  if (codec === undefined) return { topic, value }
-  const next = orders[createdRecords++ % differentOrders]!
-  return { topic, key: next.key, value: next.value }
-}
+const nextRecord = (): { topic: string; value: Buffer } => ({ topic, value })
 
 /** Calls `send(count)` repeatedly, several calls at once, until all records are sent. */
 async function sendAll(records: number, send: (count: number) => Promise<unknown>): Promise<void> {
@@ -81,7 +64,7 @@ const installed = createRequire(join(modules, "package.json"))
 const libraries: Record<string, () => Promise<Run>> = {
   ottla: async () => {
     const client = new Client({ bootstrap })
-    const producer = client.producer({ batchBytes: 1_000_000, maxRequestBytes: 1_000_000, compression })
+    const producer = client.producer({ batchBytes: 1_000_000, maxRequestBytes: 1_000_000 })
     return {
       produce: (records) => sendAll(records, (count) => producer.sendAll(Array.from({ length: count }, nextRecord))),
       consume: async (took) => {
@@ -93,7 +76,6 @@ const libraries: Record<string, () => Promise<Run>> = {
   },
   kafkajs: async () => {
     const { Kafka, logLevel } = installed("kafkajs")
-    const codecId = codec === undefined ? 0 : addKafkajsCodecs(installed)[codec]
     const kafka = new Kafka({ brokers: [bootstrap], logLevel: logLevel.NOTHING })
     const producer = kafka.producer({ idempotent: false, maxInFlightRequests: 5 })
     const consumer = kafka.consumer({
@@ -105,7 +87,7 @@ const libraries: Record<string, () => Promise<Run>> = {
     return {
       produce: (records) =>
         sendAll(records, (count) =>
-          producer.send({ topic, acks: -1, compression: codecId, messages: Array.from({ length: count }, nextRecord) }),
+          producer.send({ topic, acks: -1, messages: Array.from({ length: count }, nextRecord) }),
         ),
       consume: async (took) => {
         await consumer.subscribe({ topic, fromBeginning: true })
@@ -127,9 +109,7 @@ const libraries: Record<string, () => Promise<Run>> = {
       const producer = new Producer({ clientId: "bench", bootstrapBrokers: [bootstrap] })
       return {
         produce: (records) =>
-          sendAll(records, (count) =>
-            producer.send({ acks: -1, compression, messages: Array.from({ length: count }, nextRecord) }),
-          ),
+          sendAll(records, (count) => producer.send({ acks: -1, messages: Array.from({ length: count }, nextRecord) })),
         consume: async () => {},
         close: () => producer.close(),
       }
@@ -156,10 +136,8 @@ const libraries: Record<string, () => Promise<Run>> = {
     }
   },
   "node-rdkafka": librdkafka,
-  "@confluentinc/kafka-javascript": librdkafka,
 }
 
-/** Both packages have this interface. Confluent's interface for kafkajs programs is a layer above it. */
 async function librdkafka(): Promise<Run> {
   const kafka = installed(library)
   if (operation === "produce") {
@@ -170,7 +148,6 @@ async function librdkafka(): Promise<Run> {
         "batch.size": 1_000_000,
         "batch.num.messages": 10_000,
         "queue.buffering.max.messages": 500_000,
-        "compression.codec": compression,
         dr_cb: true,
       },
       { acks: -1 },
@@ -188,8 +165,7 @@ async function librdkafka(): Promise<Run> {
         })
         for (let sent = 0; sent < records; ) {
           try {
-            const { key, value } = nextRecord()
-            producer.produce(topic, null, value, key)
+            producer.produce(topic, null, value)
             // The library empties its queue only when this thread returns to the event loop.
             if (++sent % 10_000 === 0) await new Promise(setImmediate)
           } catch {
@@ -217,8 +193,7 @@ async function librdkafka(): Promise<Run> {
   return {
     produce: async () => {},
     consume: async (took) => {
-      if (codec === undefined) consumer.subscribe([topic])
-      else consumer.assign(Array.from({ length: codecPartitions }, (_, partition) => ({ topic, partition, offset: 0 })))
+      consumer.subscribe([topic])
       for (let isOver = false; !isOver; )
         isOver = await new Promise<boolean>((resolve, reject) =>
           consumer.consume(1000, (error: Error | null, messages: unknown[]) =>
@@ -232,7 +207,7 @@ async function librdkafka(): Promise<Run> {
 
 const start = libraries[library]
 if (start === undefined) throw new Error(`no library ${library}; there are ${Object.keys(libraries).join(", ")}`)
-let run = await start()
+const run = await start()
 let usedBefore = process.cpuUsage()
 let began = performance.now()
 const begin = () => {
@@ -244,15 +219,6 @@ if (operation === "produce") {
   await run.produce(warming)
   begin()
   await run.produce(records)
-} else if (codec !== undefined) {
-  // Some libraries decompress far ahead of the program. So a second consumer is measured, from its start.
-  const read = (left: number): Promise<void> => run.consume((count) => (left -= count) <= 0)
-  await read(warming)
-  await run.close()
-  run = await start()
-  measured = warming + records
-  begin()
-  await read(measured)
 } else {
   let read = 0
   await run.consume((count) => {

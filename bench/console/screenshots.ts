@@ -1,9 +1,9 @@
 /** `npm run bench -- screenshots [-- SECONDS]`: writes the pictures in docs/images, after a load of this duration. */
 import { join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
+import type { Page } from "playwright-core"
 import { launchChromium, settled } from "../../src/services/console/browser/fixtures/chromium.js"
 import { startBroker } from "../../src/services/console/browser/fixtures/servers.js"
-import { openRecord } from "./browsing.js"
 import { runShop } from "./shop.js"
 
 const pictures = [
@@ -14,6 +14,12 @@ const pictures = [
 ] as const
 /** Time for the calls that follow the first one of a page. */
 const completeMs = 3000
+
+/** Opens the first record of the list beside it. */
+async function openRecord(page: Page): Promise<void> {
+  await page.locator(".record-list tbody a").first().click()
+  await page.locator(".record-panel .record-content").first().waitFor()
+}
 
 const [broker, browser] = await Promise.all([startBroker(), launchChromium()])
 try {

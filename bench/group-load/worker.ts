@@ -3,10 +3,6 @@
  *
  * Any error ends the process.
  */
-import { commits, store } from "./commits.js"
-import { keepAlive } from "./heartbeats.js"
-import { readAll } from "./read-all.js"
-import { settle } from "./settle.js"
 import { bareRecords, singleRecords } from "./single-records.js"
 import type { GroupEvent, GroupTask } from "./tasks.js"
 
@@ -15,27 +11,5 @@ const report = (event: GroupEvent): void => {
 }
 
 const task = JSON.parse(process.argv[2]!) as GroupTask
-switch (task.task) {
-  case "heartbeats":
-    await keepAlive(task, report)
-    break
-  case "settle":
-    await settle(task, report)
-    break
-  case "commits":
-    await commits(task, report)
-    break
-  case "read-all":
-    await readAll(task, report)
-    break
-  case "single-records":
-    await singleRecords(task, report)
-    break
-  case "bare-records":
-    await bareRecords(task, report)
-    break
-  case "store":
-    await store(task)
-    break
-}
+await (task.task === "single-records" ? singleRecords(task, report) : bareRecords(task, report))
 process.exit(0)

@@ -8,15 +8,13 @@ import { once } from "node:events"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
-import { type Context, keepWarm, reportFailure, warm } from "../context.js"
+import { type Context, reportFailure, warm } from "../context.js"
 import { runGroupLoad } from "../group-load/start-worker.js"
-import { cpuSeconds, dropCaches, settleDisk, warmMemory, writeFile } from "../../verify/harness/machine.js"
+import { cpuSeconds, settleDisk, warmMemory, writeFile } from "../../verify/harness/machine.js"
 import { stop } from "../processes.js"
-import { catchUpBytes } from "../rows.js"
 import { quantile } from "../../verify/harness/statistics.js"
 import { host } from "../systems.js"
 import { manyLoad } from "./latency.js"
-import { replicatedPartitions } from "./replicated.js"
 
 const workerPath = fileURLToPath(new URL("../limit-worker.js", import.meta.url))
 const bareServerPath = fileURLToPath(new URL("../bare-server.js", import.meta.url))
@@ -37,21 +35,13 @@ const programs: readonly { readonly row: string; readonly readsFile?: true; read
   { row: "limit-relay", run: relay },
   { row: "limit-many", run: many },
   { row: "limit-syncs", run: syncs },
-  { row: "limit-copy", run: copyLimit },
   { row: "limit-sendfile", readsFile: true, run: sendfile("sendfile", {}) },
   { row: "limit-sendfile-remote", readsFile: true, run: sendfile("sendfile-remote", { isRemote: true }) },
-  { row: "limit-sendfile-cold", readsFile: true, run: sendfile("sendfile-cold", { isCold: true }) },
-  {
-    row: "limit-sendfile-remote-cold",
-    readsFile: true,
-    run: sendfile("sendfile-remote-cold", { isRemote: true, isCold: true }),
-  },
 ]
 
 export async function limits(context: Context): Promise<void> {
   const { rows } = context
-  // The catch-up measures its limit itself.
-  const selected = programs.filter(({ row, run }) => rows.has(row) && !(run === copyLimit && rows.has("catch-up")))
+  const selected = programs.filter(({ row }) => rows.has(row))
   const file = join(context.directory, "sendfile")
   try {
     if (selected.some(({ readsFile }) => readsFile)) writeFile(file, fileBytes)
@@ -93,43 +83,15 @@ async function socket(context: Context): Promise<void> {
   addTransfer(context, "write", bytes, await inC(context, "write", bytes))
 }
 
-function sendfile(name: string, { isRemote, isCold }: { readonly isRemote?: true; readonly isCold?: true }): Program {
+function sendfile(name: string, { isRemote }: { readonly isRemote?: true }): Program {
   return async (context, file) => {
     const otherHost = isRemote ? await context.otherHost?.() : undefined
     if (otherHost !== undefined && "missing" in otherHost) throw new Missing(otherHost.missing)
     const reader = otherHost === undefined ? [host] : [otherHost.brokerAddress, ...otherHost.commandPrefix]
     const send = (bytes: number) => inC(context, "sendfile", bytes, file, ...reader)
-    const reason = isCold ? dropCaches() : undefined
-    if (reason !== undefined) throw new Missing(reason)
-    if (!isCold) await send(fileBytes)
-    const bytes = isCold ? fileBytes : sentBytes(context)
+    await send(fileBytes)
+    const bytes = sentBytes(context)
     addTransfer(context, name, bytes, await send(bytes))
-  }
-}
-
-/**
- * Copies the bytes of the catch-up with the same preparation of the memory. One loop does not keep the disk busy,
- * so there is one for each partition.
- */
-export async function copyLimit(context: Context): Promise<void> {
-  const bytes = catchUpBytes(context.quick)
-  const bytesEach = Math.round(bytes / replicatedPartitions)
-  const pathsOf = (name: string): string[] =>
-    Array.from({ length: replicatedPartitions }, (_, index) => join(context.directory, `${name}-${index}`))
-  const [sources, targets] = [pathsOf("source"), pathsOf("copy")]
-  try {
-    for (const source of sources) writeFile(source, bytesEach)
-    const reason = dropCaches()
-    if (reason !== undefined) throw new Missing(reason)
-    const release = await keepWarm(context, bytes)
-    release()
-    const copies = await Promise.all(
-      sources.map((source, index) => inC(context, "copy", bytesEach, source, targets[index]!)),
-    )
-    addTransfer(context, "copy", bytes, [Math.max(...copies.map(([seconds]) => seconds!))])
-  } finally {
-    for (const path of [...sources, ...targets]) rmSync(path, { force: true })
-    settleDisk()
   }
 }
 

@@ -1,6 +1,6 @@
 /**
  * Measures how fast one broker stores records and sends them: the newest ones, from the page cache and from the disk,
- * to this host and to another one, and to five groups while they are written.
+ * to this host and to another one.
  *
  * One broker of each system serves all rows and all runs. It first gets every selected load without measurement.
  */
@@ -8,13 +8,10 @@ import { freePort } from "../../verify/harness/free-port.js"
 import type { WireClient } from "../../verify/harness/wire-client.js"
 import { type Context, onFreshServer, warm } from "../context.js"
 import { drain, drainInC, type Load, type LoadResult } from "../generator.js"
-import { coordinatorReady } from "../group-load/coordinator.js"
-import { runGroupLoad } from "../group-load/start-worker.js"
 import { dropCaches, settleDisk } from "../../verify/harness/machine.js"
 import { measureLoad } from "../measure.js"
 import type { OtherHost } from "../other-host.js"
 import { Samples } from "../report.js"
-import { readingGroups } from "../rows.js"
 import { deletesSoon, type Extras, type Server, type System } from "../systems.js"
 import { deleteTopic, onWarmBrokers } from "../warm-brokers.js"
 
@@ -43,8 +40,6 @@ const reads: readonly {
   { row: "drain-cached", reader: "headers" },
   { row: "remote-cached", reader: "other host" },
   { row: "consume-cold", reader: "client", isCold: true },
-  { row: "drain-cold", reader: "headers", isCold: true },
-  { row: "remote-cold", reader: "other host", isCold: true },
 ]
 
 interface Run {
@@ -95,22 +90,19 @@ const extrasFor = (remote: Run["remote"]): Extras =>
 
 async function allRows(run: Run): Promise<void> {
   const { rows } = run.context
-  if (["produce-1k", "produce-1k-synced", ...reads.map(({ row }) => row)].some((row) => rows.has(row)))
-    await produceAndRead(run)
-  if (rows.has("produce-1k-synced") && run.system === "kafka") await produceSynced(run)
+  if (["produce-1k", ...reads.map(({ row }) => row)].some((row) => rows.has(row))) await produceAndRead(run)
   if (rows.has("produce-100")) await produceSmall(run)
-  if (rows.has("five-groups")) await produceForGroups(run)
 }
 
 /** Creates a topic for `work` and deletes it afterwards. */
 async function withTopic(
   { server, client, logDirectory, name }: Run,
-  shape: Pick<Load, "topic" | "records" | "recordBytes"> & { readonly configs?: Readonly<Record<string, string>> },
+  shape: Pick<Load, "topic" | "records" | "recordBytes">,
   work: (load: Load) => Promise<void>,
 ): Promise<void> {
-  const { records, recordBytes, configs } = shape
+  const { records, recordBytes } = shape
   const topic = `${shape.topic}.${name}`
-  await client.createTopic(topic, partitions, configs)
+  await client.createTopic(topic, partitions)
   await work({ port: server.port, topic, partitions, records, recordBytes })
   await deleteTopic(client, topic, [logDirectory])
 }
@@ -119,21 +111,19 @@ const bytesOf = ({ records, recordBytes }: Load): number => records * recordByte
 
 function measure(
   { context, system, server }: Run,
-  [row, ...alsoRows]: readonly [string, ...string[]],
+  row: string,
   load: Load,
   work: () => Promise<LoadResult>,
 ): Promise<void> {
-  return measureLoad(context, { row, alsoRows, system, servers: [server], bytes: bytesOf(load) }, work)
+  return measureLoad(context, { row, system, servers: [server], bytes: bytesOf(load) }, work)
 }
 
 function produceAndRead(run: Run): Promise<void> {
-  const { context, system } = run
+  const { context } = run
   const shape = { topic: "large", records: context.quick ? 1_000_000 : 2_000_000, recordBytes: 1000 }
   return withTopic(run, shape, async (load) => {
     warm(context, bytesOf(load))
-    // Ottla syncs before every acknowledgement by default, so one run gives the figures of both rows.
-    const alsoRows = system === "ottla" ? ["produce-1k-synced"] : []
-    await measure(run, ["produce-1k", ...alsoRows], load, () => context.generator.produce(load))
+    await measure(run, "produce-1k", load, () => context.generator.produce(load))
     settleDisk()
     for (const { row, reader, isCold } of reads) {
       const read = context.rows.has(row) ? readerOf(run, reader, load) : undefined
@@ -147,7 +137,7 @@ function produceAndRead(run: Run): Promise<void> {
       if (!isCold) await read()
       const passes = isCold || context.quick || reader === "client" ? 1 : cachedPasses
       const records = load.records * passes
-      await measure(run, [row], { ...load, records }, async () => {
+      await measure(run, row, { ...load, records }, async () => {
         let seconds = 0
         for (let pass = 0; pass < passes; pass++) seconds += (await read()).seconds
         return { rate: records / seconds, seconds }
@@ -176,15 +166,6 @@ function readerOf(
   }
 }
 
-function produceSynced(run: Run): Promise<void> {
-  const { context } = run
-  const records = context.quick ? 500_000 : 1_000_000
-  return withTopic(run, { topic: "synced", records, recordBytes: 1000, configs: { "flush.messages": "1" } }, (load) => {
-    warm(context, bytesOf(load))
-    return measure(run, ["produce-1k-synced"], load, () => context.generator.produce(load))
-  })
-}
-
 function produceSmall(run: Run): Promise<void> {
   const { context } = run
   return withTopic(
@@ -192,30 +173,7 @@ function produceSmall(run: Run): Promise<void> {
     { topic: "small", records: context.quick ? 3_000_000 : 8_000_000, recordBytes: 100 },
     (load) => {
       warm(context, bytesOf(load) * smallRecordsSpaceFactor)
-      return measure(run, ["produce-100"], load, () => context.generator.produce(load))
+      return measure(run, "produce-100", load, () => context.generator.produce(load))
     },
   )
-}
-
-/** The rate counts until the last group has read the last record. */
-function produceForGroups(run: Run): Promise<void> {
-  const { context, client } = run
-  const shape = { topic: "shared", records: context.quick ? 500_000 : 1_500_000, recordBytes: 1000 }
-  return withTopic(run, shape, async (load) => {
-    await coordinatorReady(client)
-    const ready = { resolve: () => {} }
-    const haveJoined = new Promise<void>((resolve) => (ready.resolve = resolve))
-    let readSeconds = Number.NaN
-    const reading = runGroupLoad(context.processes, { ...load, task: "read-all", groups: readingGroups }, (event) => {
-      if (event.event === "steady") ready.resolve()
-      if (event.event === "done") readSeconds = event.seconds
-    })
-    await Promise.race([haveJoined, reading])
-    warm(context, bytesOf(load))
-    await measure(run, ["five-groups"], load, async () => {
-      const [produced] = await Promise.all([context.generator.produce(load), reading])
-      const seconds = Math.max(produced.seconds, readSeconds)
-      return { rate: load.records / seconds, seconds }
-    })
-  })
 }

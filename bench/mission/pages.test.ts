@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { Samples } from "../report.js"
-import { missionTexts, withGenerated } from "./pages.js"
+import { missionText, withGenerated } from "./pages.js"
 import { missionRows } from "./rows.js"
 
 const samples = new Samples()
@@ -14,15 +14,15 @@ samples.addNote("mission/200", "Not yet flat.")
 const results = samples.results({}, { date: "2026-01-01", machine: "Node of the benchmark", commit: "abc" })
 
 test("the table has the model's figures in brackets, and the page names the brokers' Node and their warm-up", () => {
-  const { readme, page } = missionTexts(results)!
-  assert.ok(readme.includes("| steady | 200 | 3.0 (1.5) | 3.0 (1.5) | 1,230 (617) |"))
+  const page = missionText(results)!
+  assert.ok(page.includes("| steady | 200 | 3.0 (1.5) | 3.0 (1.5) | 1,230 (617) |"))
   assert.match(page, /Commit abc, on 2026-01-01: Node of the image\..*- steady: Not yet flat\./s)
 })
 
 test("the table is not written from several commits, or without the model", () => {
   const { limit: _, ...alone } = results["mission/start/p99"]!
   for (const other of [alone, { ...results["mission/start/p99"]!, commit: "def" }])
-    assert.equal(missionTexts({ ...results, "mission/start/p99": other }), undefined)
+    assert.equal(missionText({ ...results, "mission/start/p99": other }), undefined)
 })
 
 test("only the generated part of a page is replaced", () => {

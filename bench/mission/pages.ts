@@ -1,4 +1,4 @@
-/** Writes the table of the group `mission` into docs/reference/performance.md and the README. */
+/** Writes the table of the group `mission` into docs/reference/performance.md. */
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import type { Medians, Results } from "../report.js"
@@ -37,7 +37,7 @@ function notes(results: Results): string[] {
 const firstOf = (results: Results, { row }: Load): Medians => results[`${row}/cpu`]!
 
 /** Undefined: a figure of Ottla or of the model is missing, or is from another commit or day than the others. */
-export function missionTexts(results: Results): { readonly readme: string; readonly page: string } | undefined {
+export function missionText(results: Results): string | undefined {
   const occasions = missionRows.flatMap(({ figures }) =>
     figures.map(({ id }) => {
       const { ottla, limit, commit, date } = results[id] ?? {}
@@ -47,7 +47,7 @@ export function missionTexts(results: Results): { readonly readme: string; reado
   if (occasions[0] === undefined || new Set(occasions).size > 1) return undefined
   const { machine, runs } = firstOf(results, loads[0]!)
   const occasion = `${occasions[0]}: ${machine}. Figures are medians of ${runs} ${runs === 1 ? "run" : "runs"}.`
-  return { readme: table(results), page: [table(results), occasion, notes(results).join("\n")].join("\n\n") }
+  return [table(results), occasion, notes(results).join("\n")].join("\n\n")
 }
 
 /** Replaces the generated part of a page. */
@@ -57,12 +57,7 @@ export function withGenerated(page: string, text: string): string {
   return `${page.slice(0, from)}${begin}\n\n${text.trim()}\n\n${page.slice(to)}`
 }
 
-/** Returns whether it has written them. */
-export function writeMissionPages(root: string, results: Results): boolean {
-  const texts = missionTexts(results)
-  if (texts === undefined) return false
-  const write = (file: string, text: string) => writeFileSync(file, withGenerated(readFileSync(file, "utf8"), text))
-  write(join(root, "README.md"), texts.readme)
-  write(join(root, "docs", "reference", "performance.md"), texts.page)
-  return true
+export function writeMissionPage(root: string, results: Results): void {
+  const [file, text] = [join(root, "docs", "reference", "performance.md"), missionText(results)]
+  if (text !== undefined) writeFileSync(file, withGenerated(readFileSync(file, "utf8"), text))
 }

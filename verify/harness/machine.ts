@@ -91,8 +91,6 @@ export function childCommands(): Map<number, readonly string[]> {
 
 export const residentBytes = (pid: number): number | undefined => statusBytes(pid, /^VmRSS:\s+(\d+) kB/m)
 
-export const peakResidentBytes = (pid: number): number | undefined => statusBytes(pid, /^VmHWM:\s+(\d+) kB/m)
-
 /** Resident memory without mapped files. */
 export const anonymousBytes = (pid: number): number | undefined => statusBytes(pid, /^RssAnon:\s+(\d+) kB/m)
 
