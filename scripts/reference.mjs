@@ -1,6 +1,7 @@
 // `npm run reference [-- --check]`: writes the files that come from declarations and measurements, or compares them.
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { apiPages } from "./api-reference.mjs"
 import { commandsPage } from "./commands-reference.mjs"
 import { prepare, root } from "./prepare.mjs"
 import { sizingFiles } from "./sizing-reference.mjs"
@@ -200,6 +201,7 @@ const pages = {
   "docs/operate/monitoring.md": monitoringPage(),
   "docs/reference/metrics.md": metricsPage(),
   "docs/reference/commands.md": await commandsPage({ built, generated, table, code }),
+  ...(await apiPages({ generated, table, code })),
   ...(await sizingFiles({ built, generated, table, code })),
 }
 let outdated = 0

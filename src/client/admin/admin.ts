@@ -98,7 +98,7 @@ export class Admin {
 
   /** Returns settings of topics, brokers and groups with their sources. */
   readonly describeConfigs = this.#method(configs.describeConfigs)
-  /** Applies either all changes of a resource or none. */
+  /** Changes settings of topics, brokers and groups. Applies either all changes of a resource or none. */
   readonly incrementalAlterConfigs = this.#method(configs.incrementalAlterConfigs)
   /** Returns the resources of these types. Default: all types. */
   readonly listConfigResources = this.#method(configs.listConfigResources)

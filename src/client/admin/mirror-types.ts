@@ -137,7 +137,9 @@ export interface Mirrors {
   alter(name: string, settings: Readonly<Record<string, string | null>>): Promise<void>
   /** Copies the topics that match, also those that are created later. Default: all that are not internal. */
   start(name: string, selection?: MirrorSelection): Promise<MirrorDescription>
+  /** Stops copying until `resume`. */
   pause(name: string, selection?: MirrorSelection): Promise<MirrorDescription>
+  /** Continues copying after `pause`. */
   resume(name: string, selection?: MirrorSelection): Promise<MirrorDescription>
   /** A planned move: waits until nothing is missing, compares the clusters, and stops. It needs the source. */
   promote(name: string, selection?: MirrorSelection): Promise<MirrorDescription>
@@ -147,7 +149,9 @@ export interface Mirrors {
   recover(name: string, selection?: MirrorSelection): Promise<MirrorDescription>
   /** Removes a mirror whose topics are all stopped. The topics stay. */
   delete(name: string): Promise<void>
+  /** Lists the mirrors of the cluster. */
   list(): Promise<readonly MirrorSummary[]>
+  /** Returns the state of a mirror and of its topics. */
   describe(name: string): Promise<MirrorDescription>
 }
 

@@ -108,11 +108,13 @@ export class ExactMirrors implements ComparingMirrors {
     await this.#change(await this.#begin(), name, "delete")
   }
 
+  /** Lists the mirrors of the cluster. */
   async list(): Promise<MirrorSummary[]> {
     const found = await mirrorMetadata(this.#routing(), await this.#begin(), { mirrors: null, topics: null })
     return found.mirrors.map((mirror) => summaryOf(mirror, found)).sort((a, b) => (a.name < b.name ? -1 : 1))
   }
 
+  /** Returns the state of a mirror and of its topics. */
   async describe(name: string): Promise<MirrorDescription> {
     return this.#describe(await this.#begin(), name)
   }
@@ -140,10 +142,12 @@ export class ExactMirrors implements ComparingMirrors {
     return this.#leave(call, name, { ...selection, topics }, ["LOG_ALIGNMENT", "EPOCH_FENCING"])
   }
 
+  /** Stops copying until `resume`. */
   pause(name: string, selection: MirrorSelection = {}): Promise<MirrorDescription> {
     return this.#act(name, "pause", selection, ["PAUSING"])
   }
 
+  /** Continues copying after `pause`. */
   resume(name: string, selection: MirrorSelection = {}): Promise<MirrorDescription> {
     return this.#act(name, "resume", selection, [])
   }

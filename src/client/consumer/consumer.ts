@@ -87,6 +87,7 @@ export class Consumer<R = ConsumerRecord> extends RecordReader<R> {
 
   protected override waitsForRecords(): void {}
 
+  /** Stops fetching, and ends the loops over this consumer. */
   async close(): Promise<void> {
     if (this.isClosed) return
     this.#timer?.cancel()

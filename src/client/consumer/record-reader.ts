@@ -324,6 +324,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     this.fetcher.stir()
   }
 
+  /** Continues to read a partition after `pause`. */
   resume(topic: string, partition: number): void {
     this.positionOf(topic, partition).isPaused = false
     this.fetcher.stir()

@@ -20,6 +20,7 @@ export interface RelayStatus extends Status {
 }
 
 export interface Relay extends AsyncDisposable {
+  /** What the relay is doing, and why it is not working. */
   readonly status: RelayStatus
   /**
    * Sends the rows of the outbox until `signal` aborts, or the relay or its client is closed. It waits while the

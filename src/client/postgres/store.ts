@@ -37,7 +37,7 @@ export interface PostgresStore<Tx> {
   createTables(): Promise<void>
   /** Runs `work` in a transaction of the database. It rolls back if `work` or one of its statements fails. */
   transaction<T>(work: (tx: Tx) => T | PromiseLike<T>): Promise<T>
-  /** Its records are published if and only if this transaction commits. */
+  /** Returns a sender whose records are published if and only if this transaction commits. */
   outbox(tx: Tx): Outbox
   /** Creates a relay, which moves the rows of the outbox to their topics. Run one in each instance. */
   relay(): Relay

@@ -136,14 +136,17 @@ export class RegistryClient {
     this.#transport = transport
   }
 
+  /** Lists the subjects. With `deleted`, also those that are soft-deleted. */
   async subjects({ deleted }: Flag<"deleted"> = {}): Promise<string[]> {
     return this.#call("GET", withQuery("/subjects", { deleted }), listOf(stringOf))
   }
 
+  /** Lists the version numbers of a subject. With `deleted`, also those that are soft-deleted. */
   async versions(subject: string, { deleted }: Flag<"deleted"> = {}): Promise<number[]> {
     return this.#call("GET", withQuery(`${subjectPath(subject)}/versions`, { deleted }), listOf(numberOf))
   }
 
+  /** Returns one version of a subject, with its schema and id. */
   async version(
     subject: string,
     version: VersionChoice = "latest",
@@ -152,7 +155,10 @@ export class RegistryClient {
     return this.#call("GET", withQuery(versionPath(subject, version), { deleted }), versionOf)
   }
 
-  /** The result is cached. `subject` selects the context, as in `:.test:orders`; each context has its own ids. */
+  /**
+   * Returns the schema with this id. The result is cached. `subject` selects the context, as in `:.test:orders`; each
+   * context has its own ids.
+   */
   async byId(id: number, subject = ""): Promise<SchemaText> {
     const query = { subject: contextOf(subject) && subject }
     return this.#cached(withQuery(`/schemas/ids/${segment(String(id))}`, query))
@@ -169,12 +175,12 @@ export class RegistryClient {
     return this.#call("GET", `${versionPath(subject, version)}/referencedby`, listOf(numberOf))
   }
 
-  /** The result is cached. */
+  /** Returns the schema with this GUID. The result is cached. */
   async byGuid(guid: string): Promise<SchemaText> {
     return this.#cached(`/schemas/guids/${segment(guid)}`)
   }
 
-  /** Returns the id. If the subject already has the schema, nothing changes. */
+  /** Adds a schema to a subject, and returns its id. If the subject already has the schema, nothing changes. */
   async register(subject: string, schema: NewSchema, { normalize }: Flag<"normalize"> = {}): Promise<number> {
     const path = withQuery(`${subjectPath(subject)}/versions`, { normalize })
     return this.#call("POST", path, (json) => numberOf(objectOf(json)?.id), requestOf(schema))
@@ -211,34 +217,41 @@ export class RegistryClient {
     return this.#call("GET", path, objectOf)
   }
 
-  /** Absent fields keep their values. */
+  /** Changes the config. Absent fields keep their values. */
   async setConfig({ compatibilityLevel, ...rest }: RegistryConfig, subject?: string): Promise<void> {
     await this.#call("PUT", scopePath("/config", subject), objectOf, { compatibility: compatibilityLevel, ...rest })
   }
 
+  /** Removes the own config of a subject, or resets that of the registry. */
   async deleteConfig(subject?: string): Promise<void> {
     await this.#call("DELETE", scopePath("/config", subject), () => true)
   }
 
+  /** Returns the mode that applies to a subject, or to the registry. */
   async mode(subject?: string): Promise<RegistryMode> {
     const path = withQuery(scopePath("/mode", subject), { defaultToGlobal: subject !== undefined })
     return this.#call("GET", path, (json) => stringOf(objectOf(json)?.mode) as RegistryMode | undefined)
   }
 
-  /** `force` allows IMPORT although there are schemas. */
+  /** Changes the mode. `force` allows IMPORT although there are schemas. */
   async setMode(mode: RegistryMode, subject?: string, { force }: Flag<"force"> = {}): Promise<void> {
     await this.#call("PUT", withQuery(scopePath("/mode", subject), { force }), objectOf, { mode })
   }
 
+  /** Removes the own mode of a subject, or resets that of the registry. */
   async deleteMode(subject?: string): Promise<void> {
     await this.#call("DELETE", scopePath("/mode", subject), () => true)
   }
 
-  /** Returns the deleted versions. Their ids can still be read. `permanent` removes what was deleted before. */
+  /**
+   * Deletes a subject. Returns the deleted versions. Their ids can still be read. `permanent` removes what was deleted
+   * before.
+   */
   async deleteSubject(subject: string, { permanent }: Flag<"permanent"> = {}): Promise<number[]> {
     return this.#call("DELETE", withQuery(subjectPath(subject), { permanent }), listOf(numberOf))
   }
 
+  /** Deletes one version of a subject, and resolves with its number. */
   async deleteVersion(subject: string, version: VersionChoice, { permanent }: Flag<"permanent"> = {}): Promise<number> {
     return this.#call("DELETE", withQuery(versionPath(subject, version), { permanent }), numberOf)
   }

@@ -13,8 +13,12 @@ import { validateStored } from "./stored-dates.js"
 
 /** `T` is the type that is read. `Sent` is the type that is sent, if it differs. */
 export interface Codec<T, Sent = T> {
-  /** An error that is thrown here becomes a CodecError that names the record. */
+  /**
+   * Converts a value to the bytes that are stored. An error that is thrown here becomes a CodecError that names the
+   * record.
+   */
   encode(value: Sent): Uint8Array | string | Promise<Uint8Array | string>
+  /** Converts stored bytes to a value. */
   decode(bytes: Buffer): T | Promise<T>
   /**
    * For a codec that needs the topic or the headers. A topic calls it once, and uses the result in place of this codec.
@@ -30,7 +34,9 @@ export interface CodecContext {
 
 /** A codec for the keys or the values of one topic. It also gets the headers of the record. */
 export interface TopicCodec<T, Sent = T> {
+  /** Converts a value to the bytes that are stored. */
   encode(value: Sent, headers: Headers | undefined): Uint8Array | string | Promise<Uint8Array | string>
+  /** Converts stored bytes to a value. */
   decode(bytes: Buffer, headers: ConsumerRecord["headers"]): T | Promise<T>
 }
 

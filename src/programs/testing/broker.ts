@@ -111,9 +111,13 @@ export interface CrashOptions {
 const clientCloseMsMax = 300_000
 
 export class Broker implements AsyncDisposable {
+  /** The clock of the brokers, a `BrokerClock`. */
   readonly clock: BrokerClock
+  /** Makes requests fail or wait; see `Faults`. */
   readonly faults: Faults
+  /** The disks of all brokers, a `BrokerDisk`. */
   readonly disk: BrokerDisk
+  /** Waits for a state of the brokers; see `Until`. */
   readonly until: Until
   readonly #observer: Observer
   #own: { readonly client: ClientCore; readonly producer: Producer } | undefined
@@ -264,6 +268,7 @@ export class Broker implements AsyncDisposable {
     return this.#own.producer.sendAll(complete)
   }
 
+  /** Returns the disk of one broker, to give it faults. */
   diskOf(broker?: number): BrokerDisk {
     const { cluster } = this.parts
     const each = (change: (disk: SimulatedDisk) => void) => {

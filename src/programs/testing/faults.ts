@@ -42,6 +42,7 @@ export type FaultAction =
 export interface Fault {
   /** Number of requests that the fault has affected. */
   readonly count: number
+  /** Ends this fault. */
   off(): void
 }
 

@@ -63,11 +63,12 @@ function checkedWindows(windows: Windows): Windows {
 export class GroupedStream<K, V> {
   constructor(readonly grouping: Grouping) {}
 
+  /** Counts the records of each key. */
   count(options: TableOptions<K, number> = {}): Table<K, number, never> {
     return new Table(aggregateGroups([this.grouping], undefined, countCall(options)))
   }
 
-  /** The first value of a key is its first aggregate. */
+  /** Combines the values of each key with `reducer`. The first value of a key is its first aggregate. */
   reduce(
     reducer: Aggregator<K, NonNullable<V>, NonNullable<V>>,
     options: TableOptions<K, V> = {},
@@ -75,6 +76,7 @@ export class GroupedStream<K, V> {
     return new Table(aggregateGroups([this.grouping], undefined, reduceCall(reducer, options)))
   }
 
+  /** Keeps one aggregate for each key. It starts as `initial()`, and `add` adds each value. */
   aggregate<A>(
     initial: () => A,
     add: Aggregator<K, NonNullable<V>, A>,
@@ -83,6 +85,7 @@ export class GroupedStream<K, V> {
     return new Table(aggregateGroups([this.grouping], undefined, aggregateCall(initial, [add], undefined, options)))
   }
 
+  /** Divides the records of each key into windows of time, which are aggregated separately. */
   windowedBy(windows: Windows<"session">): SessionStream<K, V>
   windowedBy(windows: Windows<"sliding">): WindowedStream<K, NonNullable<V>>
   windowedBy(windows: Windows<"tumbling" | "hopping" | "sliding" | "unlimited">): WindowedStream<K, V>
@@ -109,16 +112,19 @@ abstract class InWindows<K, V, Deleted> {
     return new Table(aggregateGroups([this.grouping], this.windows, call))
   }
 
+  /** Counts the records of each key and window. */
   count(options: WindowedTableOptions<K, number> = {}): Table<Windowed<K>, number, Deleted> {
     return this.table(countCall(options))
   }
 
+  /** Combines the values of each key and window with `reducer`. */
   reduce(reducer: Aggregator<K, V, V>, options: WindowedTableOptions<K, V> = {}): Aggregated<Windowed<K>, V, Deleted> {
     return this.table(reduceCall(reducer, options))
   }
 }
 
 export class WindowedStream<K, V> extends InWindows<K, V, never> {
+  /** Keeps one aggregate for each key and window. It starts as `initial()`, and `add` adds each value. */
   aggregate<A>(
     initial: () => A,
     add: Aggregator<K, V, A>,
@@ -130,6 +136,7 @@ export class WindowedStream<K, V> extends InWindows<K, V, never> {
 
 /** When sessions are merged, the old ones are deleted. */
 export class SessionStream<K, V> extends InWindows<K, V, null> {
+  /** Keeps one aggregate for each key and session. `merge` combines those of sessions that become one. */
   aggregate<A>(
     initial: () => A,
     add: Aggregator<K, V, A>,
@@ -147,10 +154,12 @@ export class Cogroup<K, A> {
     private readonly adders: readonly unknown[],
   ) {}
 
+  /** Adds another grouped stream, whose values change the same aggregate with `add`. */
   cogroup<V>(grouped: GroupedStream<K, V>, add: Aggregator<K, NonNullable<V>, A>): Cogroup<K, A> {
     return new Cogroup(this.initial, [...this.groupings, grouped.grouping], [...this.adders, add])
   }
 
+  /** Returns the table with the aggregate of each key. */
   aggregate(options: TableOptions<K, A> = {}): Aggregated<K, A> {
     return new Table(
       aggregateGroups(this.groupings, undefined, aggregateCall(this.initial, this.adders, undefined, options)),
@@ -174,10 +183,12 @@ export class Cogroup<K, A> {
 export class GroupedTable<K, V> {
   constructor(private readonly regrouping: Regrouping) {}
 
+  /** Counts the rows of each group. */
   count(options: TableOptions<K, number> = {}): Table<K, number, never> {
     return new Table(this.regrouping.aggregate(countCall(options), (count) => (count as number) - 1))
   }
 
+  /** Combines the values of each group. When a row changes, its old value is subtracted and its new one is added. */
   reduce(
     add: Aggregator<K, V, V>,
     subtract: Aggregator<K, V, V | null>,
@@ -186,6 +197,7 @@ export class GroupedTable<K, V> {
     return new Table(this.regrouping.aggregate(reduceCall(add, options), subtract as Adder))
   }
 
+  /** Like `reduce`, but the aggregate starts as `initial()` and can have another type. */
   aggregate<A>(
     initial: () => A,
     add: Aggregator<K, V, A>,

@@ -152,6 +152,7 @@ export class Stream<K, V> {
     return new Stream({ ...this.flow, ...changes, node, path: options.name ?? this.flow.path })
   }
 
+  /** Keeps the records for which `predicate` returns true. */
   filter<Narrow extends V>(
     predicate: (value: V, key: K, record: StreamRecord<K, V>) => value is Narrow,
     options?: CallOptions,
@@ -161,6 +162,7 @@ export class Stream<K, V> {
     return this.#each("filter", predicate, options, {}, (step, record, matches) => matches && step.forward(record))
   }
 
+  /** Drops the records for which `predicate` returns true. */
   filterNot(predicate: RecordFunction<K, V, boolean>, options: CallOptions = {}): Stream<K, V> {
     return this.#each("filterNot", predicate, options, {}, (step, record, matches) => matches || step.forward(record))
   }
@@ -176,12 +178,14 @@ export class Stream<K, V> {
     )
   }
 
+  /** Replaces the value of each record. The key stays. */
   mapValues<R>(mapper: RecordFunction<K, V, R>, options: CallOptions = {}): Stream<K, Defined<R>> {
     return this.#each("mapValues", mapper, options, newValues, (step, record, value) =>
       step.forward(withValue(record, value)),
     )
   }
 
+  /** Replaces each record with one record for each value that `mapper` returns. The key stays. */
   flatMapValues<R>(
     mapper: RecordFunction<K, V, Iterable<R> & object>,
     options: CallOptions = {},
@@ -191,7 +195,10 @@ export class Stream<K, V> {
     })
   }
 
-  /** The next join or grouping repartitions the result. If the keys stay, use `mapValues`. */
+  /**
+   * Replaces the key and value of each record. The next join or grouping repartitions the result. If the keys stay, use
+   * `mapValues`.
+   */
   map<NewK, NewV>(
     mapper: RecordFunction<K, V, { readonly key: NewK; readonly value: NewV }>,
     options: CallOptions = {},
@@ -199,6 +206,7 @@ export class Stream<K, V> {
     return this.#each("map", mapper, options, { ...newKeys, ...newValues }, forwardPair)
   }
 
+  /** Replaces each record with the records that `mapper` returns. */
   flatMap<NewK, NewV>(
     mapper: RecordFunction<K, V, Iterable<{ readonly key: NewK; readonly value: NewV }>>,
     options: CallOptions = {},
@@ -208,21 +216,27 @@ export class Stream<K, V> {
     })
   }
 
+  /** Replaces the key of each record. */
   selectKey<NewK>(selector: RecordFunction<K, V, NewK>, options: CallOptions = {}): Stream<Defined<NewK>, V> {
     return this.#each("selectKey", selector, options, newKeys, (step, { value, timestamp, headers }, key) =>
       step.forward(message(key, value, timestamp, headers)),
     )
   }
 
-  /** After a failure the action may run again for a record. Exactly-once covers only topics and stores. */
+  /**
+   * Calls `action` for each record, and passes the record on. After a failure the action may run again for a record.
+   * Exactly-once covers only topics and stores.
+   */
   peek(action: RecordFunction<K, V, unknown>, options: CallOptions = {}): Stream<K, V> {
     return this.#each("peek", action, options, {}, (step, record) => step.forward(record))
   }
 
+  /** Calls `action` for each record, and passes nothing on. */
   forEach(action: RecordFunction<K, V, unknown>, options: CallOptions = {}): void {
     this.#each("forEach", action, options, {}, () => {})
   }
 
+  /** Returns one stream with the records of both. */
   merge<OtherK, W>(other: Stream<OtherK, W>, options: Named = {}): Stream<K | OtherK, V | W> {
     checkOptions("merge", options, ["name"])
     const [one, two] = [this.flow, other.flow]
@@ -312,11 +326,13 @@ export class Stream<K, V> {
     return new Table(tableOfRecords(byKey(this.flow, name, { key, value }), name, options as AnyTableOptions))
   }
 
+  /** Groups the records by their keys, for an aggregation. */
   groupByKey(options: Named & Codecs<K, V> = {}): GroupedStream<Present<K>, V> {
     checkOptions("groupByKey", options, ["name", "key", "value"])
     return new GroupedStream(new Grouping(this.flow, options as GroupingOptions))
   }
 
+  /** Groups the records by the key that `selector` returns, for an aggregation. */
   groupBy<NewK>(
     selector: RecordFunction<K, V, NewK>,
     options: Named & Codecs<NoInfer<NewK>, V> = {},
@@ -325,7 +341,10 @@ export class Stream<K, V> {
     return new GroupedStream(new Grouping(this.selectKey(selector).flow, options as GroupingOptions))
   }
 
-  /** Records without a value are dropped. A stream or a table needs the same number of partitions as this stream. */
+  /**
+   * Combines each record with its partners in a stream, a table or a global table. Records without a value are dropped.
+   * A stream or a table needs the same number of partitions as this stream.
+   */
   join<W, R>(
     other: StreamOf<K | null, W | null>,
     joiner: (left: Present<V>, right: Present<W>, key: Present<K>) => R,
@@ -345,6 +364,7 @@ export class Stream<K, V> {
     return this.#join("join", other, joiner, options)
   }
 
+  /** Like `join`, but a record of this stream without a partner also has a result. */
   leftJoin<W, R>(
     other: StreamOf<K | null, W | null>,
     joiner: (left: Present<V>, right: W | null, key: K) => R,
@@ -364,6 +384,7 @@ export class Stream<K, V> {
     return this.#join("leftJoin", other, joiner, options)
   }
 
+  /** Like `join` with a stream, but a record of either stream without a partner also has a result. */
   outerJoin<W, R>(
     other: StreamOf<K | null, W | null>,
     joiner: (left: V | null, right: W | null, key: K | null) => R,

@@ -39,7 +39,7 @@ export class Table<K, V, Deleted = null> {
 
   constructor(readonly table: TableNode) {}
 
-  /** A row that does not match is deleted in the result. */
+  /** Keeps the rows for which `predicate` returns true. A row that does not match is deleted in the result. */
   filter<Narrow extends V>(
     predicate: (value: V, key: K) => value is Narrow,
     options?: TableOptions<K, Narrow>,
@@ -50,12 +50,16 @@ export class Table<K, V, Deleted = null> {
     return new Table(derivedTable(this.table, "filter", predicate as Mapper, options))
   }
 
+  /** Removes the rows for which `predicate` returns true. */
   filterNot(predicate: (value: V, key: K) => boolean, options?: TableOptions<K, V>): Table<K, V> {
     const checked = synchronous("filterNot", predicate)
     return this.filter((value, key) => !checked(value, key), options)
   }
 
-  /** The function may be called again for a row that has not changed, unless the result has the option `store`. */
+  /**
+   * Replaces the value of each row. The function may be called again for a row that has not changed, unless the result
+   * has the option `store`.
+   */
   mapValues<R>(
     mapper: (value: V, key: K) => R,
     options: TableOptions<K, NoInfer<R>> = {},
@@ -98,7 +102,7 @@ export class Table<K, V, Deleted = null> {
     return new Table(suppressed(this.table, until, options))
   }
 
-  /** A row whose new key or value is null belongs to no group. */
+  /** Groups the rows by a new key, for an aggregation. A row whose new key or value is null belongs to no group. */
   groupBy<NewK, NewV>(
     selector: (value: V, key: K) => { readonly key: NewK; readonly value: NewV },
     options: Named & Codecs<NoInfer<NewK>, NoInfer<NewV>> = {},
@@ -107,7 +111,10 @@ export class Table<K, V, Deleted = null> {
     return new GroupedTable(new Regrouping(this.table, selector as Mapper, options as GroupingOptions))
   }
 
-  /** With the option `on`, a join by foreign key. Without, both tables need the same number of partitions. */
+  /**
+   * Combines each row with its partner in another table. With the option `on`, a join by foreign key. Without, both
+   * tables need the same number of partitions.
+   */
   join<OtherK, W, R>(
     other: TableOf<OtherK, W>,
     joiner: (left: V, right: W, key: K) => R,
@@ -122,6 +129,7 @@ export class Table<K, V, Deleted = null> {
     return this.#join("join", other, joiner, options)
   }
 
+  /** Like `join`, but a row of this table without a partner also has a result. */
   leftJoin<OtherK, W, R>(
     other: TableOf<OtherK, W>,
     joiner: (left: V, right: W | null, key: K) => R,
@@ -136,6 +144,7 @@ export class Table<K, V, Deleted = null> {
     return this.#join("leftJoin", other, joiner, options)
   }
 
+  /** Like `join` by key, but a row of either table without a partner also has a result. */
   outerJoin<W, R>(
     other: TableOf<K, W>,
     joiner: (left: V | null, right: W | null, key: K) => R,

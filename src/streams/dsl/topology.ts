@@ -102,7 +102,7 @@ export class Topology {
     return new GlobalTable(this.#graph, store)
   }
 
-  /** Errors: TopologyError. */
+  /** Describes the operators, topics and stores, as text and as a Mermaid diagram. Errors: TopologyError. */
   describe(applicationId = "app"): TopologyDescription {
     return describe(this.plan(applicationId))
   }

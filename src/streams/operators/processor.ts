@@ -35,6 +35,7 @@ export interface Punctuation<T> {
    * also without records.
    */
   readonly clock: "stream" | "wall"
+  /** Is called at each interval, and returns the records to pass on. */
   run(time: number): MaybePromise<Outputs<T>>
 }
 
@@ -44,8 +45,9 @@ export interface ProcessorContext {
   readonly streamTime: number
   /** Where the record in work was read. Undefined in a schedule. Read it before the first `await`. */
   readonly source: { readonly topic: string; readonly partition: number; readonly offset: bigint } | undefined
+  /** Returns the time of the machine's clock, in milliseconds since 1970. */
   wallMs(): number
-  /** The store must be in the option `stores`. */
+  /** Returns a store of this task. It must be in the option `stores`. */
   store<Store>(definition: StoreSpec<Store>): Store
 }
 

@@ -5,6 +5,7 @@ import type { Plan } from "./plan.js"
 export interface TopologyDescription {
   readonly text: string
   readonly mermaid: string
+  /** Returns the description as text. */
   toString(): string
 }
 

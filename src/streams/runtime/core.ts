@@ -90,6 +90,7 @@ export class StreamsCore implements AsyncDisposable {
     })
   }
 
+  /** The step of its life cycle that the application is in. */
   get state(): StreamsState {
     return this.#state
   }
@@ -117,13 +118,13 @@ export class StreamsCore implements AsyncDisposable {
     return this.#failure?.error
   }
 
-  /** Undefined until the brokers have responded. */
+  /** The guarantee in use. Undefined until the brokers have responded. */
   get processingGuarantee(): "exactly_once" | "at_least_once" | undefined {
     const { features } = this.#thread
     return features && (features.isTransactional ? "exactly_once" : "at_least_once")
   }
 
-  /** Undefined until the brokers have responded. */
+  /** The group protocol in use. Undefined until the brokers have responded. */
   get groupProtocol(): "streams" | "classic" | undefined {
     return this.#thread.parts?.group.protocol
   }
@@ -157,7 +158,10 @@ export class StreamsCore implements AsyncDisposable {
     return this.#thread.parts?.group.owners ?? []
   }
 
-  /** Undefined: the topology has no such topic, or the application has not started. */
+  /**
+   * Returns the number of partitions of a topic. Undefined: the topology has no such topic, or the application has not
+   * started.
+   */
   partitionCount(topic: string): number | undefined {
     return this.#thread.topics.partitionCount(topic)
   }
@@ -167,7 +171,7 @@ export class StreamsCore implements AsyncDisposable {
     return this.#served && `http://${addressOf(this.#served.endpoint)}`
   }
 
-  /** Of this process. The numbers of worker threads are up to a second old. */
+  /** Returns the metrics of this process. The numbers of worker threads are up to a second old. */
   metrics(): StreamsMetrics {
     const threads = [this.#meter.take(), ...this.#workers.all.flatMap(({ metrics }) => metrics ?? [])]
     return { applicationId: this.plan.applicationId, state: this.#state, ...addUp(threads) }

@@ -24,15 +24,21 @@ export interface KeyRange<K> {
 }
 
 export interface KeyValueReader<K, V> {
+  /** Returns the value of a key, or undefined if it has none. */
   get(key: K): V | undefined
-  /** With `asOf`, the version that was valid at that time. It needs a versioned store. */
+  /**
+   * Returns the value of a key with its time. With `asOf`, the version that was valid at that time. It needs a
+   * versioned store.
+   */
   entry(key: K, asOf?: number): StoreEntry<K, V> | undefined
+  /** Returns the entries in a range of keys, or all of them. */
   range(range?: KeyRange<K>): Iterable<StoreEntry<K, V>>
 }
 
 export interface KeyValueStore<K, V> extends KeyValueReader<K, V> {
-  /** null deletes the key. The default of `timestamp` is the time of the record in work. */
+  /** Stores a value. null deletes the key. The default of `timestamp` is the time of the record in work. */
   put(key: K, value: V | null, timestamp?: number): void
+  /** Removes a key with its value. */
   delete(key: K): void
 }
 

@@ -25,6 +25,7 @@ export interface TimeRange {
 }
 
 export interface WindowReader<K, V> {
+  /** Returns the value of a key in one window, or undefined if it has none. */
   get(key: Windowed<K>): V | undefined
   /** The windows of one key, oldest first. */
   fetch(key: K, range?: TimeRange): Iterable<StoreEntry<Windowed<K>, V>>
@@ -33,12 +34,12 @@ export interface WindowReader<K, V> {
 }
 
 export interface WindowStore<K, V> extends WindowReader<K, V> {
-  /** null deletes the window. */
+  /** Stores a value. null deletes the window. */
   put(key: K, value: V | null, start: number): void
 }
 
 export interface SessionStore<K, V> extends WindowReader<K, V> {
-  /** null deletes the session. */
+  /** Stores a value. null deletes the session. */
   put(key: Windowed<K>, value: V | null): void
 }
 

@@ -35,7 +35,9 @@ export class Decimal {
     readonly scale: number,
   ) {}
 
-  /** Keeps the zeros at the end. Undefined: the text is no number, or has too many digits. */
+  /**
+   * Reads a decimal from a text. Keeps the zeros at the end. Undefined: the text is no number, or has too many digits.
+   */
   static parse(text: string): Decimal | undefined {
     const match = text.length <= decimalDigitsMax ? /^([+-]?)(\d*)(?:\.(\d*))?(?:e([+-]?\d+))?$/i.exec(text) : null
     const [, sign = "", whole = "", fraction = "", power = "0"] = match ?? []
@@ -44,7 +46,7 @@ export class Decimal {
     return new Decimal(BigInt(sign + whole + fraction), scale)
   }
 
-  /** A number counts as the digits that JavaScript prints for it. Errors: RangeError. */
+  /** Converts a text or a number. A number counts as the digits that JavaScript prints for it. Errors: RangeError. */
   static from(value: DecimalInput): Decimal {
     if (value instanceof Decimal) return value
     const decimal = typeof value === "bigint" ? new Decimal(value, 0) : Decimal.parse(String(value))
@@ -57,22 +59,25 @@ export class Decimal {
     return String(magnitude(this.unscaled)).length
   }
 
+  /** Returns the exact sum. */
   plus(other: DecimalInput): Decimal {
     const added = Decimal.from(other)
     const scale = Math.max(this.scale, added.scale)
     return new Decimal(this.round(scale).unscaled + added.round(scale).unscaled, scale)
   }
 
+  /** Returns the exact difference. */
   minus(other: DecimalInput): Decimal {
     return this.plus(Decimal.from(other).negated())
   }
 
+  /** Returns the exact product. */
   times(other: DecimalInput): Decimal {
     const { unscaled, scale } = Decimal.from(other)
     return new Decimal(this.unscaled * unscaled, this.scale + scale)
   }
 
-  /** Errors: RangeError, for a divisor of zero. */
+  /** Returns the quotient, rounded to `scale`. Errors: RangeError, for a divisor of zero. */
   dividedBy(other: DecimalInput, scale: number, rounding: Rounding = "halfUp"): Decimal {
     const divisor = Decimal.from(other)
     const shift = scale + divisor.scale - this.scale
@@ -80,6 +85,7 @@ export class Decimal {
     return new Decimal(quotient(dividend, divisor.unscaled * tenTo(Math.max(-shift, 0)), rounding), scale)
   }
 
+  /** Returns the number with the opposite sign. */
   negated(): Decimal {
     return new Decimal(-this.unscaled, this.scale)
   }
@@ -102,7 +108,7 @@ export class Decimal {
     return new Decimal(unscaled, scale)
   }
 
-  /** -1, 0 or 1. The scale does not matter. */
+  /** Returns -1 if this number is less than `other`, 1 if it is greater, and otherwise 0. */
   compare(other: DecimalInput): number {
     return Math.sign(Number(this.minus(other).unscaled))
   }
@@ -112,18 +118,19 @@ export class Decimal {
     return Number(`${this.unscaled}e${-this.scale}`)
   }
 
-  /** Without an exponent. */
+  /** Returns the digits, without an exponent. */
   toString(): string {
     if (this.scale <= 0) return String(this.round(0).unscaled)
     const digits = String(magnitude(this.unscaled)).padStart(this.scale + 1, "0")
     return `${this.unscaled < 0n ? "-" : ""}${digits.slice(0, -this.scale)}.${digits.slice(-this.scale)}`
   }
 
+  /** Returns the same text as `toString`. */
   toJSON(): string {
     return this.toString()
   }
 
-  /** `+` would join the texts, and `<` would compare them. */
+  /** Throws, because `+` would join the texts, and `<` would compare them. */
   valueOf(): never {
     throw new TypeError("a Decimal does not work with operators: use plus(), compare() or toNumber()")
   }

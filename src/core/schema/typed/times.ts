@@ -14,6 +14,7 @@ const padded = (value: number | bigint, length: number): string => String(value)
 export abstract class TimeValue {
   abstract toString(): string
 
+  /** Returns the same text as `toString`. */
   toJSON(): string {
     return this.toString()
   }
@@ -40,10 +41,12 @@ export class CalendarDate extends TimeValue {
     return date.getUTCMonth() === month - 1 ? new CalendarDate(date.getTime() / dayMs + cycles * cycle.days) : undefined
   }
 
+  /** Returns -1 if this one is earlier than `other`, 1 if it is later, and otherwise 0. */
   compare(other: CalendarDate): number {
     return Math.sign(this.days - other.days)
   }
 
+  /** Returns the date in the format of ISO 8601. */
   toString(): string {
     const cycles = Math.floor(this.days / cycle.days)
     const date = new Date((this.days - cycles * cycle.days) * dayMs)
@@ -72,11 +75,12 @@ export class TimeOfDay extends TimeValue {
     return nanos > dayNanos ? undefined : new TimeOfDay(nanos, fraction.length > 6 ? 9 : fraction.length > 3 ? 6 : 3)
   }
 
+  /** Returns -1 if this one is earlier than `other`, 1 if it is later, and otherwise 0. */
   compare(other: TimeOfDay): number {
     return Math.sign(Number(this.nanos - other.nanos))
   }
 
-  /** Other writers also store times outside of a day, such as MySQL's "-100:00:00". */
+  /** Returns a text like "10:00:00". Other writers also store times outside of a day, such as MySQL's "-100:00:00". */
   toString(): string {
     if (this.nanos < 0n) return `-${new TimeOfDay(-this.nanos, this.digits)}`
     const seconds = this.nanos / 1_000_000_000n
@@ -108,7 +112,7 @@ export class Timestamp extends TimeValue {
     return new Timestamp(BigInt(date.days) * dayNanos + time.nanos - offset, time.digits, zone === undefined)
   }
 
-  /** Errors: RangeError, unless `ms` is an integer. */
+  /** Converts milliseconds since 1970. Errors: RangeError, unless `ms` is an integer. */
   static fromMs(ms: number | bigint): Timestamp {
     return new Timestamp(BigInt(ms) * 1_000_000n)
   }
@@ -118,14 +122,17 @@ export class Timestamp extends TimeValue {
     return Number(new Decimal(this.nanos, 6).round(0, "floor").unscaled)
   }
 
+  /** Returns a `Date`, which has only whole milliseconds. */
   toDate(): Date {
     return new Date(this.ms)
   }
 
+  /** Returns -1 if this one is earlier than `other`, 1 if it is later, and otherwise 0. */
   compare(other: Timestamp): number {
     return Math.sign(Number(this.nanos - other.nanos))
   }
 
+  /** Returns the time in the format of ISO 8601. */
   toString(): string {
     const ofDay = ((this.nanos % dayNanos) + dayNanos) % dayNanos
     const date = new CalendarDate(Number((this.nanos - ofDay) / dayNanos))

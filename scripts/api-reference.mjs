@@ -1,0 +1,100 @@
+// Generates a page for each entry of the package, with the methods of its classes and interfaces and their comments.
+import { createRequire } from "node:module"
+import { relative } from "node:path"
+import { root } from "./prepare.mjs"
+
+/** Each entry with the name of the page that has its options and rules. kafkajs has its own manual. */
+const rulePages = {
+  "ottla/client": "client",
+  "ottla/postgres": "postgres",
+  "ottla/streams": "streams",
+  "ottla/testing": "testing",
+}
+/** These interfaces describe objects of other libraries. */
+const ofOtherLibraries = ["ClientLogger", "PgClient", "PGliteDatabase", "PgPool", "Queryable"]
+
+/** Errors: a public method has no comment. */
+export async function apiPages({ generated, table, code }) {
+  // Both exist only after `prepare`.
+  const ts = createRequire(import.meta.url)("typescript")
+  const { entriesOf, exportsOf, isForeign, membersOf, programOf, signaturesOf } = await import(
+    "../build/verify/promises/declarations.js"
+  )
+  const entries = entriesOf(root)
+  const program = programOf(entries.map(({ source }) => source))
+  const checker = program.getTypeChecker()
+  const [written, withoutComment] = [new Set(), new Set()]
+
+  const commentOf = (item) => ts.displayPartsToString(item.getDocumentationComment(checker)).replace(/\s+/g, " ")
+  const deprecationOf = (item) => item.getJsDocTags(checker).find(({ name }) => name === "deprecated")
+
+  /** The compiler expands a rest parameter whose type is a tuple, as in the methods of Admin. */
+  function parametersText(signature) {
+    const flags = ts.NodeBuilderFlags.NoTruncation | ts.NodeBuilderFlags.IgnoreErrors
+    const { parameters } = checker.signatureToSignatureDeclaration(
+      signature,
+      ts.SyntaxKind.CallSignature,
+      undefined,
+      flags,
+    )
+    const texts = parameters.map(({ name, dotDotDotToken, questionToken }) => {
+      // A destructured parameter has no name.
+      const isNamed = ts.isIdentifier(name) && !/_\d+$/.test(name.text)
+      const shown = isNamed ? name.text : questionToken ? "options" : "{ … }"
+      return dotDotDotToken ? `...${shown}` : questionToken ? `${shown}?` : shown
+    })
+    return texts.join(", ")
+  }
+
+  /** A method has a row for each overload with a comment of its own. A property without a comment has none. */
+  function rowsOf(name, member) {
+    const overloads = signaturesOf(checker.getTypeOfSymbol(member).getNonNullableType())
+    const isMethod = overloads.length > 0
+    const forms = isMethod ? overloads : [member]
+    const current = forms.filter((form) => !deprecationOf(form))
+    const calls = new Map()
+    for (const form of current) {
+      const text = commentOf(form)
+      if (text !== "" && !calls.has(text)) calls.set(text, form)
+    }
+    if (calls.size === 0 && current.length > 0) calls.set(commentOf(member), current[0])
+    if (isMethod && calls.has("")) {
+      const [declaration] = member.declarations
+      const file = declaration.getSourceFile()
+      const { line } = file.getLineAndCharacterOfPosition(declaration.getStart())
+      withoutComment.add(`${relative(root, file.fileName)}:${line + 1}: ${name}`)
+    }
+    calls.delete("")
+    return [...calls].map(([text, form]) => [
+      code(isMethod ? `${name}(${parametersText(form)})` : name),
+      text.replaceAll("|", "\\|"),
+    ])
+  }
+
+  /** Returns nothing for a type without methods, and for one that an earlier entry has. */
+  function sectionsOf([name, { type }]) {
+    if (!type?.isClassOrInterface() || written.has(type) || ofOtherLibraries.includes(name)) return []
+    written.add(type)
+    const ofClass = type.isClass() ? [...membersOf(checker.getTypeOfSymbol(type.symbol))] : []
+    const members = [...ofClass.map(([key, member]) => [`${name}.${key}`, member]), ...membersOf(type)].filter(
+      ([key, member]) => !isForeign(member) && !key.startsWith("@"),
+    )
+    if (!members.some(([, { flags }]) => flags & ts.SymbolFlags.Method)) return []
+    const rows = members.flatMap(([key, member]) => rowsOf(key, member))
+    return [`## ${name}`, commentOf(type.symbol), table(["member", "meaning"], rows)].filter(Boolean)
+  }
+
+  const pages = Object.entries(rulePages).map(([entry, page]) => {
+    const { source } = entries.find(({ name }) => name === entry)
+    const exported = [...exportsOf(program, source, {})].sort(([a], [b]) => (a < b ? -1 : 1))
+    const parts = [
+      `# Methods of ${code(entry)}`,
+      `[Another page](../${page}.md) has the options and rules. Your editor shows the types of arguments and results.`,
+      generated("the comments in the source"),
+      ...exported.flatMap(sectionsOf),
+    ]
+    return [`docs/reference/api/${page}.md`, `${parts.join("\n\n")}\n`]
+  })
+  if (withoutComment.size > 0) throw new Error(`public methods need a comment:\n${[...withoutComment].join("\n")}`)
+  return Object.fromEntries(pages)
+}
