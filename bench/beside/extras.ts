@@ -25,7 +25,7 @@ export async function tlsListener({ processes, directory }: Suite): Promise<Extr
 /** The store discards the objects, because a real one does not use the broker's disk. It ends with the benchmark. */
 export async function objectStore({ processes }: Suite): Promise<Extras> {
   const port = await freePort()
-  const program = fileURLToPath(new URL("../tiered/discarding-store.js", import.meta.url))
+  const program = fileURLToPath(new URL("./discarding-store.js", import.meta.url))
   const output = collect(processes.start(process.execPath, [program, String(port)]))
   await until("the object store listens", () => output().includes("ready\n"))
   const store = [

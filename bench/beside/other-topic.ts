@@ -1,5 +1,5 @@
 /** Fills and changes the topic of the other work, and looks at its files. */
-import { readdirSync } from "node:fs"
+import { existsSync, readdirSync, readFileSync } from "node:fs"
 import { readdir, readlink } from "node:fs/promises"
 import { join } from "node:path"
 import { incrementalAlterConfigs } from "../../src/core/protocol/messages/incremental-alter-configs.js"
@@ -65,4 +65,12 @@ export async function untilFreed({ cluster, server }: Site): Promise<void> {
       const paths = await Promise.all(descriptors.map((fd) => readlink(`/proc/${pid}/fd/${fd}`).catch(() => "")))
       return !paths.some((path) => path.includes(`/${topic}-`) && path.endsWith("(deleted)"))
     })
+}
+
+/** The offset up to which the first partition is compacted. 0: it is not. */
+export function cleanedTo(logDirectory: string, topic: string): number {
+  const path = join(logDirectory, "cleaner-offset-checkpoint")
+  if (!existsSync(path)) return 0
+  const [, offset = "0"] = new RegExp(`^${topic} 0 (\\d+)$`, "m").exec(readFileSync(path, "utf8")) ?? []
+  return Number(offset)
 }

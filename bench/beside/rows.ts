@@ -7,14 +7,13 @@ import { settleDisk } from "../../verify/harness/machine.js"
 import { median } from "../../verify/harness/statistics.js"
 import { until } from "../../verify/harness/until.js"
 import { drain } from "../generator.js"
-import { cleanedTo } from "../groups/compaction.js"
 import type { Outcome, Shape } from "../ordinary/shape.js"
 import { host, type OttlaServer } from "../systems.js"
-import { timedMs } from "../tiered/loads.js"
 import { removeTopic } from "../warm-brokers.js"
 import { type Beside, type Row, type Site, scaled } from "./contract.js"
 import { objectStore, tlsListener } from "./extras.js"
 import {
+  cleanedTo,
   configure,
   fill,
   floodOf,
@@ -26,6 +25,12 @@ import {
   topic,
   untilFreed,
 } from "./other-topic.js"
+
+async function timedMs(work: () => Promise<unknown>): Promise<number> {
+  const startMs = performance.now()
+  await work()
+  return performance.now() - startMs
+}
 
 const segmentBytesMin = 1 << 20
 /** Linux reports freed memory to the host of a virtual machine every 2 s, which can stop the disk for 100 ms. */
