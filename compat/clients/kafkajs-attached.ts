@@ -7,6 +7,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { createRequire } from "node:module"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { pack } from "./packed.js"
 import * as facade from "../../src/client/kafkajs/index.js"
 import type { Check, CheckContext } from "../check.js"
 import { npmPackages, repository, run, runOk } from "../work.js"
@@ -45,11 +46,7 @@ async function compare(context: CheckContext, cwd: string): Promise<string> {
   const expected = new Map<string, Outcome>()
   for (const program of programs) expected.set(program, await outcomeOf(context, cwd, program, "kafkajs"))
 
-  const packing = ["pack", "--loglevel=error", "--pack-destination", cwd]
-  const file = join(
-    cwd,
-    (await runOk("npm", packing, { cwd: repository, timeoutMs: 600_000 })).trim().split("\n").at(-1)!,
-  )
+  const { file } = await pack()
   await shell(`npm pkg set 'overrides.kafkajs=$kafkajs'; npm install 'kafkajs@file:${file}'`)
   for (const program of tracers)
     assert.equal((await outcomeOf(context, cwd, program, "renamed")).warnings, 1, `${program}: warnings`)

@@ -5,7 +5,8 @@ import { expect, installer, repository, run, runOk, Skip, tail, temporaryDirecto
 
 const timeoutMs = 300_000
 
-const pack = installer(async (): Promise<{ file: string; content: string }> => {
+/** Packs once for all checks. Two calls of `npm pack` at the same time would write the same files in `dist`. */
+export const pack = installer(async (): Promise<{ file: string; content: string }> => {
   const packed = temporaryDirectory("packed")
   const args = ["pack", "--loglevel=error", "--pack-destination", packed]
   const file = (await runOk("npm", args, { cwd: repository, timeoutMs })).trim().split("\n").at(-1)!

@@ -1,6 +1,7 @@
 /** Runs the smoke test of the packed package on each runtime, under Wine, and in a build of Next. */
-import { readdirSync, readFileSync, writeFileSync } from "node:fs"
+import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { pack } from "../clients/packed.js"
 import type { Check } from "../check.js"
 import {
   expect,
@@ -19,18 +20,12 @@ import { inNext, nextPackages } from "./next.js"
 const smoke = join(repository, "compat/platforms/smoke.mjs")
 const timeoutMs = 900_000
 
-const packed = installer(async (): Promise<string> => {
-  const folder = temporaryDirectory("packed")
-  await runOk("npm", ["pack", "--loglevel=error", "--pack-destination", folder], { cwd: repository, timeoutMs })
-  return join(folder, readdirSync(folder)[0]!)
-})
-
 /** Returns a folder in which the packed package and these others are installed. */
 const project = installer(async (...others: string[]): Promise<string> => {
   const cwd = temporaryDirectory("platform")
   writeFileSync(join(cwd, "package.json"), "{}")
   const flags = ["--no-audit", "--no-fund", "--ignore-scripts"]
-  await runOk("npm", ["install", ...flags, await packed(), ...others], { cwd, timeoutMs })
+  await runOk("npm", ["install", ...flags, (await pack()).file, ...others], { cwd, timeoutMs })
   return cwd
 })
 
