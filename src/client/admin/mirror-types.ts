@@ -156,6 +156,6 @@ export interface Mirrors {
 }
 
 export interface ComparingMirrors extends Mirrors {
-  /** Lists what clients would notice after a move. It reads records for at most half of `timeoutMs`. */
+  /** Lists what clients would notice after a move. It reads records for at most half of `timeout`. */
   compare(name: string, selection?: MirrorSelection): Promise<MirrorComparison>
 }

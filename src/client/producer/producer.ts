@@ -164,7 +164,7 @@ export class Producer implements AsyncDisposable {
 
   /**
    * Resolves when the record is stored, as `acks` requires. While `bufferBytes` are in use, the record waits for at
-   * most `maxBlockMs`. To send no faster than the brokers store, await each call, or a number of calls together.
+   * most `maxBlock`. To send no faster than the brokers store, await each call, or a number of calls together.
    *
    * `signal` ends the wait. The record is then withdrawn, unless a broker may already have it.
    *
@@ -515,7 +515,7 @@ export class Producer implements AsyncDisposable {
   }
 
   /**
-   * Resolves when all records that were sent before are stored or have failed. Batches are sent without `lingerMs` in
+   * Resolves when all records that were sent before are stored or have failed. Batches are sent without `linger` in
    * the meantime. Errors: the signal's reason. The records are sent in any case.
    */
   async flush(options: Abortable = {}): Promise<void> {

@@ -90,7 +90,7 @@ export class StreamsCore implements AsyncDisposable {
     })
   }
 
-  /** The step of its life cycle that the application is in. */
+  /** Such as "running" or "rebalancing". */
   get state(): StreamsState {
     return this.#state
   }

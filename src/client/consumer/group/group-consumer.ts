@@ -246,7 +246,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
 
   /**
    * Tells the consumer that the records of the last `poll` are still being processed. The time limit
-   * `maxPollIntervalMs` starts again.
+   * `maxPollInterval` starts again.
    */
   keepAlive(): void {
     this.#active()
