@@ -32,7 +32,7 @@ test("all promises of the client that are not awaited go through inBackground", 
     (name) => name.endsWith(".ts") && !name.endsWith(".test.ts") && !name.startsWith("kafkajs"),
   )
   // Both settle a promise that another part of the code handles.
-  const allowed = ["abort.ts", "topic.ts"]
+  const allowed = ["abort.ts", "typed/topic.ts"]
   const found = files
     .filter((name) => !allowed.includes(name))
     .filter((name) => unawaited.test(readFileSync(join(root, name), "utf8")))

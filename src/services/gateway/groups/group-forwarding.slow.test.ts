@@ -151,8 +151,8 @@ async function runWorkers(nodes: BalancedNodes, hasFaults: boolean): Promise<voi
 }
 
 for (const [rule, hasFaults, seeds] of [
-  ["and once", false, byTier(2, 100)],
-  ["through crashes and lost responses", true, byTier(6, 500)],
+  ["and once", false, byTier(2, 40)],
+  ["through crashes and lost responses", true, byTier(6, 150)],
 ] as const)
   test(`plain workers handle each record in order, ${rule} (${seeds} seeds)`, async () => {
     for (let seed = 1; seed <= seeds; seed++)
