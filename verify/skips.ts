@@ -29,8 +29,8 @@ const allowedSkips: readonly AllowedSkip[] = [
     because: "a controller that runs late waits longer on purpose, so the measured time says nothing",
   },
   {
-    name: /^src\/services\/console\/browser\/(overview|operations|sql)\./,
-    says: /other tests have created topics|it starts (its own|a second) broker|has no (exact mirrors|query service)/,
+    name: /^src\/services\/console\/browser\/(overview|operations|queues|sql)\./,
+    says: /other tests have created topics|it starts (its own|a second) broker|has no (exact mirrors|query service)|does not count jobs/,
     because: "these tests do not apply when the check console-kafka runs them with Apache Kafka",
   },
 ]

@@ -29,7 +29,7 @@ export const journalMutants: readonly Mutant[] = [
   ),
   one(
     "takes an append after unsynced records",
-    "log-writer",
+    "log/log-writer",
     "return Math.max(this.#common.flushedOffset, this.#journaledOffset) >= this.#common.writtenOffset;",
     "return true;",
   ),
@@ -41,15 +41,19 @@ export const journalMutants: readonly Mutant[] = [
     "for (const { lastRound } of going)",
     "for (const { lastRound } of [...this.files.full])",
   ),
-  one("a truncation cancels no entries", "log-writer", "await journal.cancel(this.folder);"),
+  one("a truncation cancels no entries", "log/log-writer", "await journal.cancel(this.folder);"),
   one(
     "a removed segment keeps its entries",
-    "segment-deletion",
+    "deletion/segment-deletion",
     "await this.#common.journal?.cancel(this.#common.folder, going);",
   ),
-  one("a new log gets the entries of a deleted one", "log-directory", "await this.journal?.cancel(folderOf(path));"),
-  one("a moved log gets the entries of an earlier one", "log-directory", "await this.journal?.cancel(name);"),
-  one("a deleted folder keeps its entries", "log-directory", "await this.#cancelFormer(former);", ";"),
+  one(
+    "a new log gets the entries of a deleted one",
+    "directory/log-directory",
+    "await this.journal?.cancel(folderOf(path));",
+  ),
+  one("a moved log gets the entries of an earlier one", "directory/log-directory", "await this.journal?.cancel(name);"),
+  one("a deleted folder keeps its entries", "directory/log-directory", "await this.#cancelFormer(former);", ";"),
   one(
     "accepts a torn round",
     "journal/format",
