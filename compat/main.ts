@@ -82,7 +82,7 @@ npm run compat -- production [--seed N] [--steps upgrade,kill,...]
 npm run compat -- churn [--minutes N]
 npm run compat -- cluster-tools [--only WORDS]
 npm run compat -- kafka-suite [--against kafka] [--groups quick,share | --except quick] [--classes TransactionsTest] [--methods REGEX] [--continue] [--once] [--jobs N] [--list] [--logs DIR]
-npm run compat -- librdkafka-suite [--against kafka] [--groups core,admin,cluster | --except core] [--tests 0001,0002] [--list] [--update] [--logs DIR] [--seconds S]
+npm run compat -- librdkafka-suite [--against kafka] [--groups core,admin,cluster | --except core] [--tests 0001,0002] [--jobs N] [--list] [--update] [--logs DIR] [--seconds S]
 
 checks: ${checks.map(({ name }) => name).join(", ")}
 `

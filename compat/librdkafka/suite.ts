@@ -325,12 +325,12 @@ export async function librdkafkaSuite(options: Readonly<Record<string, string>>)
   const earlier = Passed.ofThisStep()
   let chosen = 0
   const [regressed, fresh]: [string[], string[]] = [[], []]
-  for (const group of everyGroup.filter(({ name }) => only?.includes(name) ?? name !== options.except)) {
+  const runGroup = async (group: Group): Promise<void> => {
     const ofGroup = group.tests.filter((test) => wanted?.includes(test) ?? true)
     const selected = ofGroup.filter((test) => !earlier.has(idOf(group, test)))
     chosen += ofGroup.length
-    if (selected.length === 0) continue
-    if (group.login !== undefined && options.bootstrap !== undefined) continue
+    if (selected.length === 0) return
+    if (group.login !== undefined && options.bootstrap !== undefined) return
     const secured = group.login && (await startSecured(isOttla ? "ottla" : "kafka", group.login, brokerSettings))
     const broker = options.bootstrap === undefined && !secured ? await startBroker(isOttla, group) : undefined
     const bootstrap = secured?.bootstrap ?? broker?.bootstrap ?? options.bootstrap
@@ -360,6 +360,13 @@ export async function librdkafkaSuite(options: Readonly<Record<string, string>>)
     }
     await (secured ?? broker)?.stop()
   }
+  // Each group has its own broker, and its tests mostly wait.
+  const waiting = everyGroup.filter(({ name }) => only?.includes(name) ?? name !== options.except)
+  await Promise.all(
+    Array.from({ length: positive(options, "jobs", options.bootstrap === undefined ? 3 : 1) }, async () => {
+      while (waiting.length > 0) await runGroup(waiting.shift()!)
+    }),
+  )
   if (fresh.length > 0) {
     process.stdout.write(`newly passing: ${fresh.join(" ")}\n`)
     if (isOttla && options.update === "true") {
