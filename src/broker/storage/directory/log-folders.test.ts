@@ -63,6 +63,24 @@ for (const syncFileSystem of [true, false])
     assert.ok(kept > 2, `${kept} of them had started`)
   })
 
+test("a start writes a topic id again whose sync has failed, also if an earlier start was killed while it did so", () =>
+  inLogWorld(
+    async (t) => {
+      t.disk.intercept = ({ kind, path }) => {
+        if (kind === "write" && path.endsWith("partition.metadata")) t.disk.options.syncErrorChance = 1
+        return undefined
+      }
+      await assert.rejects(makeMany(t, 1), DiskError)
+      t.disk.intercept = undefined
+      t.disk.heal()
+      await (await t.node.env.disk.open("/data/many-0/partition.metadata.tmp", { create: true })).close()
+      await t.crash("kill")
+      assert.equal(t.manager.directories[0]!.failureReason, undefined)
+      assert.equal(t.manager.get("many", 0)?.topicId, idOf(0))
+    },
+    { disk: { syncFileSystem: false, writeBackChance: 0, keepsUnwritten: true } },
+  ))
+
 test("logs that are created together share their syncs", () =>
   inLogWorld(async (t) => {
     const kinds = new Map<string, number>()

@@ -5,6 +5,7 @@
  * reports the reason. Above the recovery point, a crash may leave an incomplete batch, where the log is truncated.
  * After a clean stop the recovery point is the log's end, so almost nothing is scanned.
  */
+import { isMissing } from "../log/log-common.js"
 import type { Uuid } from "../../../core/base/ids.js"
 import type { LogConfig } from "../../../core/config/log-config.js"
 import type { File } from "../../../core/env/env.js"
@@ -316,7 +317,11 @@ class LogOpening {
     // An interrupted removal can leave indexes. Without the file `.deleted`, they would look like a lost segment.
     for (const name of names.filter(isStray)) await disk.unlink(`${path}/${name}`)
     if (names.some(isStray)) await disk.syncDirectory(path)
-    for (const name of names.filter(isLeftOver)) await disk.unlink(`${path}/${name}`)
+    for (const name of names.filter(isLeftOver))
+      await disk.unlink(`${path}/${name}`).catch((error: unknown) => {
+        // A temporary file is gone if this start has written its target again since it listed the folder.
+        if (!isMissing(error)) throw error
+      })
     return names.filter((name) => !isStray(name) && !isLeftOver(name))
   }
 
