@@ -12,6 +12,8 @@ const rulePages = {
 }
 /** These interfaces describe objects of other libraries. */
 const ofOtherLibraries = ["ClientLogger", "PgClient", "PGliteDatabase", "PgPool", "Queryable"]
+/** Members that only Ottla uses. They cannot be marked as internal, because releases have declared them. */
+const notForUsers = ["meet", "transactional", "types"]
 
 /** Errors: a public method has no comment. */
 export async function apiPages({ generated, table, code }) {
@@ -46,29 +48,22 @@ export async function apiPages({ generated, table, code }) {
     return texts.join(", ")
   }
 
-  /** A method has a row for each overload with a comment of its own. A property without a comment has none. */
+  /** A method has the first comment of its overloads, and the shortest call. A property needs a comment to appear. */
   function rowsOf(name, member) {
     const overloads = signaturesOf(checker.getTypeOfSymbol(member).getNonNullableType())
     const isMethod = overloads.length > 0
-    const forms = isMethod ? overloads : [member]
-    const current = forms.filter((form) => !deprecationOf(form))
-    const calls = new Map()
-    for (const form of current) {
-      const text = commentOf(form)
-      if (text !== "" && !calls.has(text)) calls.set(text, form)
-    }
-    if (calls.size === 0 && current.length > 0) calls.set(commentOf(member), current[0])
-    if (isMethod && calls.has("")) {
+    const current = (isMethod ? overloads : [member]).filter((form) => !deprecationOf(form))
+    if (current.length === 0 || notForUsers.includes(name)) return []
+    const text = [...current, member].map(commentOf).find(Boolean)
+    if (isMethod && text === undefined) {
       const [declaration] = member.declarations
       const file = declaration.getSourceFile()
       const { line } = file.getLineAndCharacterOfPosition(declaration.getStart())
       withoutComment.add(`${relative(root, file.fileName)}:${line + 1}: ${name}`)
     }
-    calls.delete("")
-    return [...calls].map(([text, form]) => [
-      code(isMethod ? `${name}(${parametersText(form)})` : name),
-      text.replaceAll("|", "\\|"),
-    ])
+    if (text === undefined) return []
+    const [shortest] = current.toSorted((a, b) => a.minArgumentCount - b.minArgumentCount)
+    return [[code(isMethod ? `${name}(${parametersText(shortest)})` : name), text.replaceAll("|", "\\|")]]
   }
 
   /** Returns nothing for a type without methods, and for one that an earlier entry has. */

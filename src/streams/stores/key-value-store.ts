@@ -26,10 +26,7 @@ export interface KeyRange<K> {
 export interface KeyValueReader<K, V> {
   /** Returns the value of a key, or undefined if it has none. */
   get(key: K): V | undefined
-  /**
-   * Returns the value of a key with its time. With `asOf`, the version that was valid at that time. It needs a
-   * versioned store.
-   */
+  /** Returns the value of a key with its time. In a versioned store, `asOf` selects the version of an earlier time. */
   entry(key: K, asOf?: number): StoreEntry<K, V> | undefined
   /** Returns the entries in a range of keys, or all of them. */
   range(range?: KeyRange<K>): Iterable<StoreEntry<K, V>>
