@@ -214,7 +214,7 @@ async function runChecks(): Promise<boolean> {
       broker = await startBroker(kind, dataDirectory!, broker.port)
     }
     counts[verdict] += 1
-    if (verdict !== "FAIL") passed.add(check.name, Date.now() - startedMs)
+    if (verdict === "PASS") passed.add(check.name, Date.now() - startedMs)
     const seconds = ((Date.now() - startedMs) / 1000).toFixed(1)
     const suffix = note === undefined ? "" : `  ${note.replaceAll("\n", "\n      ")}`
     process.stdout.write(`${verdict} ${check.name} (${check.about}) ${seconds} s${suffix}\n`)

@@ -24,15 +24,6 @@ function nodeOfImage() {
   return program
 }
 
-/** Undefined: the checkout differs from its commit, so no result is stored. */
-function checkedCommit() {
-  const git = (...args) => spawnSync("git", args, { cwd: root, encoding: "utf8" }).stdout?.trim()
-  const commit = git("rev-parse", "--short=8", "HEAD")
-  if (commit && git("status", "--porcelain", "--", ".", ":!verify/results") === "") return commit
-  say("there are changes without a commit, so no result is stored")
-  return undefined
-}
-
 async function runStep(name, variables) {
   const node = name.endsWith("-new-node") ? nodeOfImage() : process.execPath
   const env = { ...process.env, ...variables, PATH: `${dirname(node)}${delimiter}${process.env.PATH}` }
@@ -44,7 +35,6 @@ async function runStep(name, variables) {
 
 /** Returns the steps that failed. With a commit, `fileOf(step)` has what has passed, and that is left out. */
 async function runLanes(lanes, { minutes, commit, fileOf } = {}) {
-  const { Passed } = await import("../build/verify/harness/passed.js")
   const [times, failed, beganMs] = [[], [], performance.now()]
   const run = async (name) => {
     const file = commit && fileOf(name)
@@ -56,8 +46,8 @@ async function runLanes(lanes, { minutes, commit, fileOf } = {}) {
     const ms = performance.now() - startedMs
     times.push({ name, ms })
     say(`${name} ${isOk ? "ok" : "FAILED"} (${seconds(ms)})`)
-    if (isOk) passed.add(`step ${name}`, ms)
-    else failed.push(name)
+    passed.add(`${isOk ? "step" : "FAILED step"} ${name}`, ms)
+    if (!isOk) failed.push(name)
   }
   await Promise.all(
     lanes.map(async (lane) => {
@@ -88,7 +78,9 @@ function runRelease(lane) {
   const commit = checkedCommit()
   const folder = join(root, "compat/.work/release", commit ?? "")
   mkdirSync(folder, { recursive: true })
-  return runLanes([lane], { minutes: budgetMinutes.release, commit, fileOf: (step) => join(folder, `${step}.tsv`) })
+  // The stored results can change without a new commit.
+  const fileOf = (step) => (step === "stored-results" ? undefined : join(folder, `${step}.tsv`))
+  return runLanes([lane], { minutes: budgetMinutes.release, commit, fileOf })
 }
 
 const wanted = process.argv.slice(2)
@@ -105,6 +97,8 @@ if (unknown.length > 0) {
   process.exit(2)
 }
 prepare()
+const { Passed } = await import("../build/verify/harness/passed.js")
+const { checkedCommit } = await import("../build/verify/harness/since-release.js")
 const chosen = [...new Set(wanted.length === 0 ? local : wanted.flatMap((name) => groups[name] ?? name))]
 // Commands must not reach the cluster of a developer's profile.
 process.env.OTTLA_PROFILE = ""

@@ -4,8 +4,8 @@ import { test } from "node:test"
 import { unlistedSkip } from "./skips.js"
 
 test("a skip is allowed only with the listed name and the listed reason", () => {
-  assert.equal(unlistedSkip("unreachable-broker", "network namespaces are not available: not root"), undefined)
-  assert.match(unlistedSkip("unreachable-broker", "ip is missing")!, /does not allow/)
+  assert.equal(unlistedSkip("src/core/env/disk.test.ts", "network namespaces are not available: not root"), undefined)
+  assert.match(unlistedSkip("src/core/env/disk.test.ts", "ip is missing")!, /does not allow/)
   assert.match(unlistedSkip("kcat", "network namespaces are not available")!, /does not allow/)
 })
 

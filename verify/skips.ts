@@ -19,14 +19,9 @@ const allowedSkips: readonly AllowedSkip[] = [
     because: "this depends on the file system of the temporary folder",
   },
   {
-    name: /^(src\/core\/env\/disk\.|unreachable-broker$)/,
+    name: /^src\/core\/env\/disk\./,
     says: /namespaces are not available/,
     because: "most containers cannot create namespaces",
-  },
-  {
-    name: /^unreachable-broker$/,
-    says: /too busy/,
-    because: "a controller that runs late waits longer on purpose, so the measured time says nothing",
   },
   {
     name: /^src\/services\/console\/browser\/(overview|operations|queues|sql)\./,

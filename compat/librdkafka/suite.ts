@@ -344,7 +344,7 @@ export async function librdkafkaSuite(options: Readonly<Record<string, string>>)
       })
       counts[verdict] += 1
       if (verdict !== "passed" && passing.has(id)) regressed.push(id)
-      else earlier.add(id, Date.now() - startedMs)
+      else if (broker?.isAlive !== false) earlier.add(id, Date.now() - startedMs)
       if (verdict === "passed" && !passing.has(id)) fresh.push(id)
       const reason = explained.get(id)
       const listed = passing.has(id)

@@ -9,3 +9,11 @@ export function sinceLastRelease(folder = checkout, release = releases.at(-1)): 
   const hashes = execFileSync("git", ["rev-list", `${release}..HEAD`], { cwd: folder, encoding: "utf8" }).split("\n")
   return (commit) => commit.length >= hashLengthMin && hashes.some((hash) => hash.startsWith(commit))
 }
+
+/** Returns the commit that a new result belongs to. Undefined: the checkout differs from its commit. */
+export function checkedCommit(): string | undefined {
+  const git = (...args: string[]): string => execFileSync("git", args, { cwd: checkout, encoding: "utf8" }).trim()
+  if (git("status", "--porcelain", "--", ".", ":!verify/results") === "") return git("rev-parse", "--short=8", "HEAD")
+  process.stderr.write("there are changes without a commit, so no result is stored\n")
+  return undefined
+}

@@ -10,8 +10,8 @@ import { once } from "node:events"
 import { appendFileSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { parseArgs } from "node:util"
-import { repository, runOk, start } from "../harness/processes.js"
-import { sinceLastRelease } from "../harness/since-release.js"
+import { repository, start } from "../harness/processes.js"
+import { checkedCommit, sinceLastRelease } from "../harness/since-release.js"
 import { type Entry, lineOf, nextTurn, notPassed, openFailures, parseHistory } from "./history.js"
 import { searches } from "./jobs.js"
 
@@ -66,7 +66,8 @@ async function main(): Promise<number> {
   const stop = new AbortController()
   setTimeout(() => stop.abort(), minutes * 60_000).unref()
   for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => stop.abort())
-  const commit = (await runOk("git", ["rev-parse", "--short", "HEAD"], { cwd: repository })).trim()
+  const commit = checkedCommit()
+  if (commit === undefined) return 2
   const summary: string[] = []
   while (!stop.signal.aborted) {
     const { job, seed = randomInt(1, seedMax) } = nextTurn(names, readHistory(), commit)
