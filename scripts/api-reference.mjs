@@ -14,14 +14,16 @@ const rulePages = {
 const ofOtherLibraries = ["ClientLogger", "PgClient", "PGliteDatabase", "PgPool", "Queryable"]
 /** Members that only Ottla uses. They cannot be marked as internal, because releases have declared them. */
 const notForUsers = ["meet", "transactional", "types"]
+/** A program gets these arguments from other calls, so their fields are not shown. */
+const fromOtherCalls = ["headers", "state", "topic", "windows"]
+const fieldsShownMax = 8
 
 /** Errors: a public method has no comment. */
 export async function apiPages({ generated, table, code }) {
   // Both exist only after `prepare`.
   const ts = createRequire(import.meta.url)("typescript")
-  const { entriesOf, exportsOf, isForeign, membersOf, programOf, signaturesOf } = await import(
-    "../build/verify/promises/declarations.js"
-  )
+  const { entriesOf, exportsOf, isForeign, isOptional, membersOf, parametersOf, programOf, signaturesOf } =
+    await import("../build/verify/promises/declarations.js")
   const entries = entriesOf(root)
   const program = programOf(entries.map(({ source }) => source))
   const checker = program.getTypeChecker()
@@ -29,6 +31,28 @@ export async function apiPages({ generated, table, code }) {
 
   const commentOf = (item) => ts.displayPartsToString(item.getDocumentationComment(checker)).replace(/\s+/g, " ")
   const deprecationOf = (item) => item.getJsDocTags(checker).find(({ name }) => name === "deprecated")
+
+  /** Returns a text like `[{ name, count, assignments? }]` for plain data with few fields, and otherwise undefined. */
+  function shapeOf(type, depth) {
+    if (depth === 0 || type === undefined) return undefined
+    if (checker.isArrayType(type)) {
+      const item = shapeOf(type.getNumberIndexType(), depth)
+      return item && `[${item}]`
+    }
+    const fields = type.flags & (ts.TypeFlags.Object | ts.TypeFlags.Intersection) ? [...membersOf(type)] : []
+    const isData = fields.every(
+      ([name, field]) => !(field.flags & ts.SymbolFlags.Method) && !notForUsers.includes(name),
+    )
+    if (!isData || fields.length === 0 || fields.length > fieldsShownMax) return undefined
+    const texts = fields
+      .filter(([, field]) => !deprecationOf(field))
+      .map(([name, field]) =>
+        isOptional(field)
+          ? `${name}?`
+          : [name, shapeOf(checker.getTypeOfSymbol(field), depth - 1) ?? []].flat().join(": "),
+      )
+    return `{ ${texts.join(", ")} }`
+  }
 
   /** The compiler expands a rest parameter whose type is a tuple, as in the methods of Admin. */
   function parametersText(signature) {
@@ -39,11 +63,13 @@ export async function apiPages({ generated, table, code }) {
       undefined,
       flags,
     )
-    const texts = parameters.map(({ name, dotDotDotToken, questionToken }) => {
+    const types = parametersOf(checker, signature).map(({ type }) => type)
+    const texts = parameters.map(({ name, dotDotDotToken, questionToken }, index) => {
       // A destructured parameter has no name.
-      const isNamed = ts.isIdentifier(name) && !/_\d+$/.test(name.text)
-      const shown = isNamed ? name.text : questionToken ? "options" : "{ … }"
-      return dotDotDotToken ? `...${shown}` : questionToken ? `${shown}?` : shown
+      const shown = ts.isIdentifier(name) && !/_\d+$/.test(name.text) ? name.text : "options"
+      if (dotDotDotToken) return `...${shown}`
+      if (questionToken) return `${shown}?`
+      return fromOtherCalls.includes(shown) ? shown : (shapeOf(types[index], 2) ?? shown)
     })
     return texts.join(", ")
   }

@@ -47,6 +47,7 @@ export interface AdminOptions {
 
 type Method<A extends unknown[], R> = (routing: Routing, ...rest: A) => Promise<R>
 
+/** A method for several items resolves with one result for each, also if some have failed. Check their `error`. */
 export class Admin {
   readonly #routing: Routing
   readonly #countLetters: CountLetters | undefined
