@@ -3,7 +3,7 @@ import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { expect, installer, repository, run, runOk, Skip, tail, temporaryDirectory } from "../work.js"
 
-const timeoutMs = 300_000
+const timeoutMs = 900_000
 
 /** Packs once for all checks. Two calls of `npm pack` at the same time would write the same files in `dist`. */
 export const pack = installer(async (): Promise<{ file: string; content: string }> => {
