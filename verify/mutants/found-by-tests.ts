@@ -32,7 +32,10 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
   "src/services/mirror/translated/copying.slow.test.ts": ["translated mirror: gives up a task after an error"],
   "src/core/net/lateness.test.ts": ["quorum: a node that is late itself judges the silence of others as usual"],
   "src/programs/node/directory-lives.test.ts": ["disks: a life of the broker is not written down"],
-  "src/programs/node/groups.test.ts": ["returns assignments before they are written"],
+  "src/programs/node/groups.test.ts": [
+    "returns assignments before they are written",
+    "keeps its state when records were lost",
+  ],
   "src/programs/node/lasting-faults.slow.test.ts": [
     "lasting: a broker without metadata keeps its clients",
     "lasting: health ignores the nodes",

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { offsetCommit } from "../../core/protocol/messages/offset-commit.js"
+import { zeroUuid } from "../../core/base/ids.js"
 import { journalLimits } from "../../broker/storage/journal/contract.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { deleteGroups } from "../../core/protocol/messages/delete-groups.js"
@@ -121,6 +123,22 @@ test("a commit of an earlier generation is refused, and so is one without a memb
     assert.equal(await a.commit(4), Errors.ILLEGAL_GENERATION)
     assert.equal(await commitOffset(t.client, "g", 3), Errors.UNKNOWN_MEMBER_ID)
     assert.equal((await committedOffset(t.client, "g")).offset, 5)
+  }))
+
+test("commits whose write is undone have no effect, and the next one is stored", () =>
+  inGroupWorld(async (t) => {
+    assert.equal(await commitOffset(t.client, "g", 5), Errors.NONE)
+    t.disk.intercept = ({ kind, path }) =>
+      kind === "write" && path.includes("__consumer_offsets") ? { error: "ENOSPC" } : undefined
+    // Only a large append goes directly to its segment, without the journal.
+    const partitions = Array(40).fill({ partitionIndex: 0, committedOffset: 6, committedMetadata: "m".repeat(4000) })
+    const topics = [{ name: "t", topicId: zeroUuid, partitions }]
+    const refused = await t.client.send(offsetCommit, 8, { groupId: "g", memberId: "", topics })
+    assert.notEqual(refused.topics[0]!.partitions[0]!.errorCode, Errors.NONE)
+    t.disk.intercept = undefined
+    await t.passTime(30_000)
+    assert.equal((await committedOffset(t.client, "g")).offset, 5)
+    assert.equal(await commitOffset(t.client, "g", 7), Errors.NONE)
   }))
 
 test("on a full disk commits fail and members stay; with space commits succeed again", () =>
