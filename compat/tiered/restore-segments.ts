@@ -74,6 +74,8 @@ async function countingProxy(s3: S3Server): Promise<{ port: number; requests: nu
       const request = bytes.toString("latin1")
       if (!/^GET [^ ?]*\.seg /.test(request)) return
       counts.requests++
+      // A broker reads one byte to learn whether the store has an object.
+      if (/^range: bytes=0-0\r/im.test(request)) return
       if (Number(/^range: bytes=(\d+)/im.exec(request)?.[1] ?? 0) < recordBytes) counts.forRecords++
     })
     inner.pipe(outer).pipe(inner)
