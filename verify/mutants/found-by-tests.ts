@@ -28,7 +28,10 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
   "src/broker/coordinator/group/classic/traces.test.ts": ["does not fence the former process of an instance"],
   "src/broker/coordinator/share/state-shard.test.ts": ["share: does not fence a replaced leader"],
   "src/broker/coordinator/transaction/marker-sender.test.ts": ["a transaction has ended with its first marker"],
-  "src/broker/metadata/restored.test.ts": ["restore: the old leaders and in-sync sets count"],
+  "src/broker/metadata/restored.test.ts": [
+    "restore: the old leaders and in-sync sets count",
+    "restore: the quorum continues in the old epochs",
+  ],
   "src/services/mirror/translated/copying.slow.test.ts": ["translated mirror: gives up a task after an error"],
   "src/core/net/lateness.test.ts": ["quorum: a node that is late itself judges the silence of others as usual"],
   "src/programs/node/directory-lives.test.ts": ["disks: a life of the broker is not written down"],
@@ -80,6 +83,7 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
   "src/broker/storage/compaction/log-compaction.slow.test.ts": ["restore: compacts beyond a cut"],
   "src/broker/storage/journal/journal.slow.test.ts": [
     "journal: accepts a torn round",
+    "journal: removes the newest file first",
     "journal: uses a new file before its name is synced",
     "journal: a checkpoint gives up files that filled during it",
     "journal: replay trusts the page cache",
