@@ -210,11 +210,12 @@ export const aboutOption = <E extends ClientError>(option: string, error: E): E 
 export const advising = <E extends ClientError>(advice: string, error: E): E =>
   Object.defineProperty(error, "advice", { value: advice })
 
-export const withoutAdvice = ({ message, advice }: ClientError): string =>
-  advice === undefined ? message : message.replace(`. ${advice}`, "")
+export const withoutAdvice = (error: ClientError): string =>
+  error.advice === undefined ? error.message : error.message.replace(`. ${error.advice}`, "")
 
 /** Returns the message with the name that `names` has for the error's option, such as a flag or a field of JSON. */
-export function withOptionRenamed({ message, option = "" }: ClientError, names: ReadonlyMap<string, string>): string {
+export function withOptionRenamed(error: ClientError, names: ReadonlyMap<string, string>): string {
+  const { message, option = "" } = error
   const name = names.get(option)
   if (name === undefined) return message
   if (message.startsWith(option)) return name + message.slice(option.length)
