@@ -16,7 +16,7 @@ import { importFrom, modulePath } from "./releases.js"
 const patterns: Readonly<Record<string, RegExp>> = {
   "diagnostics channels": /(?<=")ottla:\w+:\w+(?=")/g,
   "environment variables": /\bOTTLA_[A-Z_]+/g,
-  "http events": /(?<=^event: |`event: )\w+$/gm,
+  "http events": /(?<=(?:^|`|\\n)event: )\w+(?=$|\\n)/gm,
   "http problems": /(?<=slug: ?")[a-z-]+/g,
   "settings mirror": /(?<=")mirror\.[a-z\d.]+\w(?=")/g,
 }

@@ -9,7 +9,7 @@ import type { SettingReads } from "./fixtures/setting-reads.js"
 
 /** Settings whose readers the observed node does not run, with the folder that must name them. */
 const readElsewhere: Readonly<Record<string, string>> = {
-  "config.providers": "programs/server",
+  "config.providers": "programs/command",
   "follower.replication.throttled.rate": "programs/node",
   "leader.replication.throttled.rate": "programs/node",
   "mirror.replication.throttled.rate": "programs/node",
