@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { GroupCoordinator } from "../../broker/coordinator/group/group-coordinator.js"
 import { offsetCommit } from "../../core/protocol/messages/offset-commit.js"
 import { zeroUuid } from "../../core/base/ids.js"
 import { journalLimits } from "../../broker/storage/journal/contract.js"
@@ -212,6 +213,20 @@ test("the offsets of a deleted topic are deleted, and a new topic with its name 
     assert.equal((await committedOffset(t.client, "g")).offset, -1)
     await t.crash("power")
     assert.equal((await committedOffset(t.client, "g")).offset, -1)
+  }))
+
+test("a new topic keeps its offsets if the coordinator learns late that an earlier one with its name is deleted", (context) =>
+  inGroupWorld(async (t) => {
+    assert.equal(await commitOffset(t.client, "g", 9), Errors.NONE)
+    // The coordinator gets the metadata after the replicas, which a slow disk delays.
+    const held = context.mock.method(GroupCoordinator.prototype, "onMetadata", () => {})
+    await t.deleteTopic("t")
+    await t.createTopic("t")
+    assert.equal(await commitOffset(t.client, "g", 3), Errors.NONE)
+    held.mock.restore()
+    await t.createTopic("other")
+    await t.passTime(100)
+    assert.equal((await committedOffset(t.client, "g")).offset, 3)
   }))
 
 test("offsets expire when their group has been empty for the configured time, and the group with them", () =>

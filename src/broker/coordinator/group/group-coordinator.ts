@@ -131,7 +131,8 @@ export class GroupCoordinator {
       const old = before.topics.get(name)
       if (old !== undefined && old.topicId !== image.topics.get(name)?.topicId) deleted.add(name)
     }
-    if (names.size > 0) this.#shards.submitToAll((state, now) => state.onTopicsChanged(names, deleted, now))
+    const idOf = (name: string): string | undefined => this.options.image().topics.get(name)?.topicId
+    if (names.size > 0) this.#shards.submitToAll((state, now) => state.onTopicsChanged(names, deleted, idOf, now))
   }
 
   joinGroup(request: RequestOf<typeof joinGroup>, client: ClientInfo): Promise<JoinResponse> {

@@ -299,20 +299,37 @@ export class GroupShard implements ShardState<GroupRecord> {
     }
   }
 
-  /** Informs the groups of changed topics, and deletes the offsets of deleted topics. */
-  onTopicsChanged(names: ReadonlySet<string>, deleted: ReadonlySet<string>, now: Now): GroupOutcome {
+  /**
+   * Informs the groups of changed topics, and deletes the offsets of deleted topics. With a slow disk, a new topic of
+   * the same name can have offsets before this call. They stay: `idOf` returns the id that a name has now.
+   */
+  onTopicsChanged(
+    names: ReadonlySet<string>,
+    deleted: ReadonlySet<string>,
+    idOf: (topic: string) => string | undefined,
+    now: Now,
+  ): GroupOutcome {
     this.#consumer.onTopicsChanged(names, now)
+    const isOfNewTopic = (group: string, topic: string, partition: number): boolean => {
+      const topicId = idOf(topic)
+      if (topicId === undefined) return false
+      const committed = this.#offsets.of(group).get(topic)?.get(partition)
+      return committed?.topicId === topicId || this.#pendingOffsets.hasOfTopic({ group, topic, partition }, topicId)
+    }
     const records: GroupRecord[] = []
     for (const { group, topic, partition } of this.#pendingOffsets.keys())
-      if (deleted.has(topic)) records.push(offsetTombstone(group, topic, partition))
+      if (deleted.has(topic) && !isOfNewTopic(group, topic, partition))
+        records.push(offsetTombstone(group, topic, partition))
     if (deleted.size > 0)
       for (const groupId of this.#offsets.groupIds())
         for (const [topic, partitions] of this.#offsets.of(groupId)) {
           if (!deleted.has(topic)) continue
-          for (const partition of partitions.keys()) records.push(offsetTombstone(groupId, topic, partition))
+          const old = [...partitions.keys()].filter((partition) => !isOfNewTopic(groupId, topic, partition))
+          if (old.length === 0) continue
+          for (const partition of old) records.push(offsetTombstone(groupId, topic, partition))
           this.#note(
             groupId,
-            { type: "offsets-deleted", partitions: partitions.size, topic, reason: `topic ${topic} was deleted` },
+            { type: "offsets-deleted", partitions: old.length, topic, reason: `topic ${topic} was deleted` },
             now,
           )
         }

@@ -66,6 +66,12 @@ export class PendingOffsets {
     return false
   }
 
+  hasOfTopic(key: OffsetRecord["key"], topicId: string): boolean {
+    return [...this.#transactions.values()].some(
+      (offsets) => offsets.get(keyOf(key))?.record.value?.topicId === topicId,
+    )
+  }
+
   /** The partitions with pending offsets. A partition can occur several times. */
   *keys(): Generator<OffsetRecord["key"]> {
     for (const offsets of this.#transactions.values()) for (const { record } of offsets.values()) yield record.key
