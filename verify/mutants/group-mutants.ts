@@ -155,7 +155,7 @@ export const groupMutants: readonly Mutant[] = [
     "keeps offsets of a deleted topic for its successor",
     {
       file: "broker/coordinator/group/group-shard.js",
-      find: "for (const partition of partitions.keys()) records.push(offsetTombstone(groupId, topic, partition));",
+      find: "for (const partition of old) records.push(offsetTombstone(groupId, topic, partition));",
       replace: "",
     },
     {
