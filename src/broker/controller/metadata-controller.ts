@@ -18,6 +18,7 @@ import {
 } from "./rules/configs.js"
 import { assignReplicasToDirs } from "./rules/directories.js"
 import {
+  type ElectionOptions,
   type ElectionResult,
   electLeaders,
   everyPartition,
@@ -286,7 +287,7 @@ export class MetadataController {
   /** Null: all partitions. The results have the order of the returned partitions. */
   async electLeaders(
     wanted: readonly WantedElections[] | null,
-    options: { unclean: boolean },
+    options: ElectionOptions,
   ): Promise<{ wanted: readonly WantedElections[]; results: ElectionResult[][] } | { refused: Failure }> {
     if (!options.unclean && this.#brokers.demoted.size > 0)
       this.#brokers.pardon(wanted === null ? this.#brokers.demoted : preferredLeaders(this.#decisions.head, wanted))

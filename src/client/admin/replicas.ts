@@ -194,12 +194,20 @@ export async function listPartitionReassignments(
 export async function electLeaders(
   routing: Routing,
   partitions?: readonly TopicPartition[],
-  { type = "preferred", ...options }: CallOptions & { readonly type?: keyof typeof electionTypes } = {},
+  options: CallOptions & {
+    readonly type?: keyof typeof electionTypes
+    /**
+     * The only broker that an unclean election may choose.
+     * @internal
+     */
+    readonly candidate?: number
+  } = {},
 ): Promise<Result<TopicPartition, { readonly elected: boolean }>[]> {
   const call = routing.begin(options)
   const response = await routing.one(call, async () => {
     const request = {
-      electionType: electionTypes[type],
+      electionType: electionTypes[options.type ?? "preferred"],
+      candidateId: options.candidate ?? -1,
       topicPartitions:
         partitions === undefined
           ? null

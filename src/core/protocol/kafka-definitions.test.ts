@@ -97,6 +97,7 @@ const ownFields = [
   "DescribeClusterResponse.hasQueues",
   "DescribeClusterResponse.principal",
   "DescribeQuorumResponse.clocks",
+  "ElectLeadersRequest.candidateId",
   "EnvelopeRequest.requestId",
   "EnvelopeResponse.metadataOffset",
   "FetchRequest.processId",

@@ -42,15 +42,21 @@ export const preferredLeaders = (image: MetadataImage, wanted: readonly WantedEl
     ),
   )
 
+export interface ElectionOptions {
+  readonly unclean: boolean
+  /** The only broker that may be elected. */
+  readonly candidate?: BrokerId | undefined
+}
+
 /** Results in the order of the request. */
 export function electLeaders(
   view: ControllerView,
   wanted: readonly WantedElections[],
-  options: { readonly unclean: boolean },
+  options: ElectionOptions,
 ): { records: MetadataRecord[]; results: ElectionResult[][] } {
   const records = new Map<string, MetadataRecord>()
   const results = wanted.map(({ topic, partitions }) =>
-    partitions.map((partition) => electOne(view, topic, partition, options.unclean, records)),
+    partitions.map((partition) => electOne(view, topic, partition, options, records)),
   )
   return { records: [...records.values()], results }
 }
@@ -59,7 +65,7 @@ function electOne(
   view: ControllerView,
   name: string,
   partitionId: number,
-  unclean: boolean,
+  { unclean, candidate }: ElectionOptions,
   records: Map<string, MetadataRecord>,
 ): ElectionResult {
   const topic = view.image.topics.get(name)
@@ -73,6 +79,7 @@ function electOne(
   const record = view.change(
     { topic: name, topicId: topic.topicId, partition: partitionId },
     { election: unclean ? "unclean" : "preferred" },
+    candidate === undefined ? undefined : (id) => id === candidate && view.isActive(id),
   )
   if (record === undefined)
     return unclean

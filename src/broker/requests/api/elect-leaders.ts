@@ -12,10 +12,12 @@ import { electLeaders } from "../../../core/protocol/messages/elect-leaders.js"
 import { controllerHandler } from "../services.js"
 
 export const electLeadersHandler = controllerHandler(electLeaders, async (services, request, { version }) => {
-  const { topicPartitions, electionType } = request
+  const { topicPartitions, electionType, candidateId } = request
   if (version >= 1 && electionType !== 0 && electionType !== 1)
     return failed(topicPartitions, Errors.INVALID_REQUEST, `Unknown election type ${electionType}`)
-  const done = await services.controller.electLeaders(topicPartitions, { unclean: version >= 1 && electionType === 1 })
+  const unclean = version >= 1 && electionType === 1
+  const candidate = unclean && candidateId >= 0 ? candidateId : undefined
+  const done = await services.controller.electLeaders(topicPartitions, { unclean, candidate })
   if ("refused" in done) return failed(topicPartitions, done.refused.errorCode, done.refused.errorMessage)
   const { wanted, results } = done
   return {

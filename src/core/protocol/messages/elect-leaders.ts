@@ -20,6 +20,8 @@ export const electLeaders = api({
       { nullableVersions: "0+" },
     ),
     timeoutMs: int32({ default: 60000 }),
+    // Only Ottla: in an unclean election, no other broker may be elected. -1: any broker.
+    candidateId: int32({ versions: "2+", taggedVersions: "2+", tag: 10_000, default: -1 }),
   },
   response: {
     throttleTimeMs: int32({ default: 0 }),

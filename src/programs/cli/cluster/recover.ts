@@ -8,6 +8,7 @@
  * - All logs are empty, and no replica was ever in sync. The disks may have been replaced, and a backup can no longer
  *   be restored when new records have started at offset 0.
  */
+import { groupBy } from "../../../core/base/group-by.js"
 import type { BrokerId } from "../../../core/base/ids.js"
 import type { ReplicaLog } from "../../../client/index.js"
 import { table } from "../../command/text.js"
@@ -58,8 +59,16 @@ export async function recover(session: Session, flags: RecoverFlags): Promise<Co
     if (storeProblem !== undefined) return acceptMissing && best!.wasInSync
     return best !== undefined && ((missing.length === 0 && !isLost) || acceptMissing)
   }
-  const ready = choices.filter(isReady) as (Choice & { readonly best: ReplicaLog })[]
-  const waiting = choices.filter((choice) => !isReady(choice))
+  const chosen = choices.filter(isReady) as Ready[]
+  const unelected = new Set<Ready>()
+  for (let from = 0; !dryRun && from < chosen.length; from += partitionsAtOnce)
+    for (const choice of await elect(admin, chosen.slice(from, from + partitionsAtOnce), registered))
+      unelected.add(choice)
+  const ready = chosen.filter((choice) => !unelected.has(choice))
+  const waiting = [
+    ...choices.filter((choice) => !isReady(choice)),
+    ...[...unelected].map((choice) => ({ ...choice, missing: [choice.best.broker] })),
+  ]
   const rows = ready
     .filter(({ stored }) => stored?.endOffset !== 0n)
     .map((each) => [
@@ -83,8 +92,6 @@ export async function recover(session: Session, flags: RecoverFlags): Promise<Co
   for (const each of ready) for (const note of each.stored?.notes ?? []) text.push(`${nameOf(each)}: ${note}`)
   if (leaderless.length === 0) text.push("each partition has a leader")
   if (!dryRun) {
-    for (let from = 0; from < ready.length; from += partitionsAtOnce)
-      await elect(admin, ready.slice(from, from + partitionsAtOnce), registered)
     if (ready.length > 0) text.push(`${some(ready.length, "partition")} recovered`)
     const shortened = ready.filter(({ stored }) => stored?.isConsistent === false)
     await moveGroupsBack(
@@ -198,8 +205,8 @@ const hasMore = (a: ReplicaLog, b: ReplicaLog): boolean =>
 type Ready = Choice & { readonly best: ReplicaLog }
 
 /**
- * The controller elects the first replica that serves. It refuses to reorder replicas on brokers that are not
- * registered. A partition from the store keeps none there either, so that a smaller cluster accepts records.
+ * Puts the chosen replica first. The controller refuses to reorder replicas on brokers that are not registered. A
+ * partition from the store keeps none there either, so that a smaller cluster accepts records.
  */
 const replicasAfter = (
   { replicas, stored, best: { broker } }: Ready,
@@ -209,11 +216,15 @@ const replicasAfter = (
     ? replicas
     : [broker, ...replicas.filter((id) => id !== broker && registered.has(id))]
 
+/**
+ * Elects the chosen replicas, and returns the choices whose broker has failed since the comparison. No other replica
+ * may take its place, because the chosen one would then truncate its log.
+ */
 async function elect(
   admin: Session["admin"],
   choices: readonly Ready[],
   registered: ReadonlySet<BrokerId>,
-): Promise<void> {
+): Promise<Ready[]> {
   const reordered = choices.flatMap((choice) => {
     const { topic, partition } = choice
     const replicas = replicasAfter(choice, registered)
@@ -222,12 +233,14 @@ async function elect(
       : [{ topic, partition, replicas, isReduced: replicas.length < choice.replicas.length }]
   })
   if (reordered.length > 0) await reassignAll(admin, reordered)
-  const elections = await admin.electLeaders(
-    choices.map(({ topic, partition }) => ({ topic, partition })),
-    { type: "unclean" },
-  )
-  for (const { error } of elections) if (error !== undefined) throw error
+  const unelected = new Set<string>()
+  for (const [candidate, own] of groupBy(choices, ({ best }) => best.broker))
+    for (const result of await admin.electLeaders(own, { type: "unclean", candidate })) {
+      if (result.error?.code === "ELIGIBLE_LEADERS_NOT_AVAILABLE") unelected.add(nameOf(result))
+      else if (result.error !== undefined) throw result.error
+    }
   // Replicas are removed only from a partition with a leader.
-  const reduced = reordered.filter(({ isReduced }) => isReduced)
+  const reduced = reordered.filter((each) => each.isReduced && !unelected.has(nameOf(each)))
   if (reduced.length > 0) await reassignAll(admin, reduced)
+  return choices.filter((choice) => unelected.has(nameOf(choice)))
 }

@@ -352,6 +352,31 @@ story("an unclean election does not replace the records in the store by an empty
   }
 })
 
+story("recover elects no other replica if the chosen one fails before its election", async (t) => {
+  const ids = [1, 2, 3]
+  const first = await t.site({}, ids).up()
+  await first.admin.createTopics([{ name: "t", assignments: [[3, 2]] }])
+  await send(first, 0, 30)
+  await first.passTime(2 * backupIntervalMs)
+  const site = t.site({}, ids)
+  await site.restore()
+  await site.passTime(1000)
+  const { electLeaders } = site.admin
+  const afterCrash: typeof electLeaders = async (...args) => {
+    Object.assign(site.admin, { electLeaders })
+    site.crash(3, "power")
+    await site.passTime(15_000)
+    return electLeaders(...args)
+  }
+  Object.assign(site.admin, { electLeaders: afterCrash })
+  const { isDone, output } = await site.recoverOnce()
+  await site.start(3, site.settings)
+  await site.recover()
+  assert.deepEqual(await values(site), numbers(0, 30))
+  assert.match(output, /must wait for broker 3, which may have more records/)
+  assert.equal(isDone, false)
+})
+
 story("a partition that was added after the backup is restored from its segments", async (t) => {
   const first = await t.filled(tieredTopic)
   await first.set(interval, "3600000")
