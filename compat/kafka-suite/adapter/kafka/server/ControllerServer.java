@@ -45,9 +45,12 @@ public class ControllerServer {
             var folder = config().metadataLogDir();
             Files.deleteIfExists(Path.of(folder, BootstrapDirectory.BINARY_BOOTSTRAP_FILENAME));
             new BootstrapDirectory(folder).writeBinaryFile(records);
-            // A test can give Kafka another directory id than the one in the file.
+            // A test can give Kafka another directory id than the one in the file. A test that uses the folders of an
+            // earlier cluster has a new cluster id too; the file then stays, because the brokers keep theirs.
             var identity = shared.metaPropsEnsemble().logDirProps().get(folder);
-            if (identity != null) PropertiesUtils.writePropertiesFile(identity.toProperties(), folder + "/meta.properties", false);
+            var file = Path.of(folder, "meta.properties");
+            if (identity != null && (!Files.exists(file) || Files.readString(file).contains(clusterId())))
+                PropertiesUtils.writePropertiesFile(identity.toProperties(), file.toString(), false);
         } catch (IOException error) {
             throw new UncheckedIOException(error);
         }
