@@ -1,8 +1,11 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { withSection } from "../verify/harness/page.js"
+import { repository } from "../verify/harness/processes.js"
+import { rows as besideRows } from "./beside/rows.js"
 import { type Occasion, plainTable, resultsText, Samples, verdicts } from "./report.js"
 import { type Figure, figures, rows, selectRows } from "./rows.js"
+import { readResults } from "./stored.js"
 
 const on = (date: string, machine = "2 cores"): Occasion => ({ date, machine })
 const skipped = new Map([["consume-cold", "needs root"]])
@@ -112,6 +115,11 @@ test("every figure has a unique id, and a name selects its row or its group", ()
   assert.deepEqual([...selectRows(["drain-cached"]).rows], ["drain-cached"])
   assert.ok(selectRows(["stream"]).rows.has("consume-cold"))
   assert.deepEqual(selectRows(["speed"]).unknown, ["speed"])
+})
+
+test("each row has stored figures, and each stored figure has a row", () => {
+  const ids = [...figures.map(({ id }) => id), ...Object.keys(besideRows).map((row) => `beside/${row}`)]
+  assert.deepEqual(Object.keys(readResults(repository)).sort(), ids.sort())
 })
 
 test("a row selects only the limits that it is compared with", () => {

@@ -5,7 +5,7 @@
  */
 export const measuredCosts = {
   /** In CPU-s/GB: write records of 1 KB, one in each request. */
-  writeSingle: { figure: "flood/none/100/1/cpu", value: 29.9 },
+  writeSingle: { figure: "flood/none/100/1/cpu", value: 23.8 },
   /** In CPU-s/GB: write records of 1 KB in batches of 16. */
   writeBatch: { figure: "flood/none/10/16/cpu", value: 4.97 },
   /** In CPU-s/GB: write batches of 50 records with lz4, per GB before compression. */
@@ -29,7 +29,7 @@ export const measuredCosts = {
   /** In CPU-s/GB: read records with TLS. */
   readTls: { figure: "tls-consume/cpu", value: 1.71 },
   /** In MB: memory of a broker without partitions. */
-  emptyBroker: { figure: "start/resident", value: 86.3 },
+  emptyBroker: { figure: "start/resident", value: 91.1 },
   /** In MB: memory of a broker with 10,000 replicas. */
   fullBroker: { figure: "many-replicas/resident", value: 187 },
 }
