@@ -3,7 +3,7 @@ import type { Env } from "../../core/env/env.js"
 import { InvalidSchemaError, type SchemaSource, type ValueCodec } from "../../core/schema/format.js"
 import { type LoadedCodec, type LoadRequest, registryCodecs } from "../typed/codec-origins.js"
 import type { Codec, CodecContext, TopicCodec } from "../typed/codecs.js"
-import { SchemaOptionError } from "./errors.js"
+import { ownSchemaErrors, SchemaOptionError, SchemaRegistryError } from "./errors.js"
 import { languageOf } from "./languages.js"
 import { type CodecParts, loadCodec } from "./loaded-codec.js"
 import { checkedLiteral, type Literal, needsRecordName, type SchemaOptions, subjectOf } from "./options.js"
@@ -50,6 +50,7 @@ async function compile(registry: RegistryClient, literal: Literal, options: Sche
     const codec = values.codec(source, { messageName, logicalTypes, readCheck })
     return { source, codec, recordName: recordNameOf(fullName, messageName) }
   } catch (error) {
+    if (error instanceof SchemaRegistryError) ownSchemaErrors.add(error)
     if (!(error instanceof InvalidSchemaError)) throw error
     throw new SchemaOptionError(`${literal.schemaType.toLowerCase()}: ${error.message}`)
   }

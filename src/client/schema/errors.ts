@@ -38,7 +38,7 @@ export class SchemaRegistryError extends ClientError {
 
   /** The registry has no such subject, version, schema or setting. A wrong address is something else. */
   get isNotFound(): boolean {
-    return this.status === 404 && (this.errorCode ?? 0) > 40400
+    return this.status === 404 && (this.errorCode ?? 0) > 40400 && isRegistryCode(404, this.errorCode)
   }
 }
 
@@ -66,6 +66,24 @@ export const schemaName = (id: number | string, subject: string | undefined): st
 /** Pause before a reader asks a registry again that is away. */
 export const registryPauseMs = 1_000
 
-/** The registry does not respond or refuses the login. A reader waits then, because no record is at fault. */
+/** A registry's `error_code` is the HTTP status, or the status followed by two digits. */
+export const isRegistryCode = (status: number, errorCode: unknown): boolean =>
+  status >= 400 && typeof errorCode === "number" && (errorCode === status || Math.floor(errorCode / 100) === status)
+
+/** Something else has responded in place of the registry, such as a proxy with an error page. */
+export const isForeignResponse = (error: unknown): boolean =>
+  error instanceof SchemaRegistryError && error.status !== undefined && !isRegistryCode(error.status, error.errorCode)
+
+/** The request has not been decided by a registry, and no login was refused. So a repetition can succeed. */
+export const isRegistryUnavailable = (error: unknown): boolean =>
+  error instanceof SchemaRegistryError && (error.retriable || (isForeignResponse(error) && error.status !== 401))
+
+/** Errors in loading the program's own schema, which are the same for each record. */
+export const ownSchemaErrors: WeakSet<SchemaRegistryError> = new WeakSet()
+
+/**
+ * The registry has said nothing about the record: it does not respond, something else responds in its place, or it
+ * refuses the program. A reader waits then. Only the registry's own "not found" is a fault of the record.
+ */
 export const isRegistryAway = (error: unknown): boolean =>
-  error instanceof SchemaRegistryError && (error.retriable || error.status === 401)
+  error instanceof SchemaRegistryError && (!error.isNotFound || ownSchemaErrors.has(error))

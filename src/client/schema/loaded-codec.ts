@@ -4,10 +4,16 @@ import { changedUnit } from "../../core/schema/typed/units.js"
 import type { LoadedCodec, LoadRequest } from "../typed/codec-origins.js"
 import { ConfigError } from "../errors.js"
 import { covers } from "./covers.js"
-import { SchemaMismatchError, SchemaRegistryError, schemaName } from "./errors.js"
+import {
+  isForeignResponse,
+  isRegistryUnavailable,
+  SchemaMismatchError,
+  SchemaRegistryError,
+  schemaName,
+} from "./errors.js"
 import type { SchemaOptions } from "./options.js"
 import type { SchemaReader } from "./reader.js"
-import { cachedSchemasMax, contextOf } from "./registry-client.js"
+import { cachedSchemasMax, contextOf, type RegistryClient } from "./registry-client.js"
 import { Serde } from "./serde.js"
 import { idInPrefix, prefixBytes, writePrefix } from "./wire-format.js"
 import type { SchemaWriter } from "./writer.js"
@@ -23,11 +29,30 @@ export interface CodecParts {
 
 /** The newest versions of each subject are loaded in advance. Others are loaded when their first value is read. */
 const versionsMax = 32
+/** Ids begin at 1. So the response for this one is never cached. */
+const unusedId = 0
 
-function unlessRefused(error: unknown): undefined {
+function asRefused(error: unknown): undefined {
   if ((error instanceof SchemaRegistryError && !error.retriable) || error instanceof InvalidSchemaError)
     return undefined
   throw error
+}
+
+/**
+ * Undefined: the request is refused. A proxy can forbid some routes for good, but its error page counts as a refusal
+ * only while the registry itself responds to the route that all readers need.
+ */
+async function unlessRefused<T>(registry: RegistryClient, ask: () => Promise<T>): Promise<T | undefined> {
+  try {
+    return await ask()
+  } catch (error) {
+    if (!isForeignResponse(error) || (error as SchemaRegistryError).retriable) return asRefused(error)
+  }
+  await registry.byId(unusedId).catch((error: unknown) => {
+    if (isForeignResponse(error) || isRegistryUnavailable(error)) throw error
+  })
+  // The registry may have returned since the first attempt.
+  return ask().catch(asRefused)
 }
 
 function unlessMismatch<T>(convert: () => T): T | undefined {
@@ -72,7 +97,7 @@ class Readers {
     if (reader instanceof Error) throw reader
     if (reader !== undefined) return reader.decode(bytes)
     this.load(id).catch((error: Error) => {
-      if (!(error instanceof SchemaRegistryError && error.retriable)) this.#keep(id, error)
+      if (!isRegistryUnavailable(error)) this.#keep(id, error)
     })
     throw new SchemaRegistryError(`${schemaName(id, undefined)} is not loaded yet`)
   }
@@ -81,21 +106,24 @@ class Readers {
 /** Prefers the id that the source topic has: it needs no right to register, and keys keep their partitions. */
 async function findWriter(parts: CodecParts, request: LoadRequest, ownSubject: string) {
   const { id, topic, sources, writing } = request
+  const { registry } = parts.serde
   if (writing === "none") return undefined
   if (id !== undefined) return parts.writerIn(topic, { id })
   for (const source of sources) {
-    const writer = await parts.writerIn(source, { autoRegister: false }).catch(unlessRefused)
+    const writer = await unlessRefused(registry, () => parts.writerIn(source, { autoRegister: false }))
     if (writer !== undefined) return writer
   }
   if (writing === "needed") return parts.writerIn(topic, {})
-  return parts.writerIn(topic, { subject: ownSubject }).catch(unlessRefused)
+  return unlessRefused(registry, () => parts.writerIn(topic, { subject: ownSubject }))
 }
 
 /** The newest first. */
 async function idsOf({ registry }: Serde, subject: string): Promise<number[]> {
-  const versions = (await registry.versions(subject).catch(unlessRefused)) ?? []
+  const versions = (await unlessRefused(registry, () => registry.versions(subject))) ?? []
   const newest = versions.slice(-versionsMax).reverse()
-  const found = await Promise.all(newest.map((version) => registry.version(subject, version).catch(unlessRefused)))
+  const found = await Promise.all(
+    newest.map((version) => unlessRefused(registry, () => registry.version(subject, version))),
+  )
   return found.flatMap((each) => each?.id ?? [])
 }
 
@@ -131,7 +159,7 @@ export async function loadCodec(parts: CodecParts, request: LoadRequest): Promis
   const plainReaders = new Readers(() => plain.reader({ part, subject }))
   const earlier: SchemaWriter[] = []
   for (const id of own === undefined ? [] : ids) {
-    const found = await plain.writer({ id, subject }).catch(unlessRefused)
+    const found = await unlessRefused(serde.registry, () => plain.writer({ id, subject }))
     if (found === undefined) continue
     await plainReaders.load(id)
     earlier.push(found)

@@ -95,13 +95,18 @@ export class SchemaReader {
   }
 
   #unusable(error: unknown, schema: number | string): unknown {
-    const isUnknown = error instanceof SchemaRegistryError && error.code === "SCHEMA_NOT_FOUND"
+    const isUnknown = error instanceof SchemaRegistryError && meansUnknown(error, schema)
     if (!isUnknown && !(error instanceof InvalidSchemaError)) return error
     const name = schemaName(schema, this.#subject)
     const message = isUnknown ? `the registry has no ${name}` : `${name} cannot be read: ${error.message}`
     return new SchemaMismatchError(message, this.#subject, "", error)
   }
 }
+
+/** No schema has a negative id, and registries refuse such a request in different ways. */
+const meansUnknown = (error: SchemaRegistryError, schema: number | string): boolean =>
+  (error.isNotFound && error.code === "SCHEMA_NOT_FOUND") ||
+  (typeof schema === "number" && schema < 0 && !error.retriable)
 
 const asValue = (codec: ValueCodec, { bytes, at }: Framed): unknown => codec.decode(bytes, at)
 const asJson = (codec: ValueCodec, { bytes, at }: Framed): string => codec.decodeJson(bytes, at)

@@ -67,3 +67,12 @@ test("a token function is called for each request", async () => {
     ["Bearer t1", "Bearer t2"],
   )
 })
+
+test("after a page that is not from a registry, the next address is tried", async () => {
+  const { send, sent } = transportWith({ url: "http://a,http://b" }, (url) => (url.startsWith("http://b") ? 200 : 404))
+  for (const path of ["/1", "/2"]) assert.equal((await send("GET", path)).status, 200)
+  assert.deepEqual(
+    sent.map((each) => each.url),
+    ["http://a/1", "http://b/1", "http://b/2"],
+  )
+})

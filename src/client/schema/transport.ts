@@ -4,7 +4,7 @@ import { backoffMs, pause } from "../../core/env/waiting.js"
 import { ConfigError, optionError } from "../errors.js"
 import { checkedOptions } from "../options/option-names.js"
 import { checkTls, type TlsOptions } from "../options/security-options.js"
-import { isRetriableStatus, SchemaRegistryError } from "./errors.js"
+import { isRegistryCode, isRetriableStatus, SchemaRegistryError } from "./errors.js"
 import type { Duration } from "../options/duration.js"
 import type { ReleasedOptionalTimeout } from "../options/released-names.js"
 
@@ -97,6 +97,16 @@ export async function authorizationOf({ username, password, token }: RegistryOpt
   }
 }
 
+/** A page of a proxy, for example. The text of a success is not parsed, because it can be very long. */
+function isFromElsewhere({ status, body }: RegistryResponse): boolean {
+  if (status >= 200 && status < 300) return /^\s*</.test(body)
+  try {
+    return !isRegistryCode(status, JSON.parse(body).error_code)
+  } catch {
+    return true
+  }
+}
+
 /** Errors: ConfigError. The transport rejects with SchemaRegistryError. */
 export function webTransport(
   { web, timers, random }: Pick<Env, "web" | "timers" | "random">,
@@ -116,6 +126,7 @@ export function webTransport(
     const failures = new Map<string, NetworkError>()
     for (let round = 0; round <= retries; round++) {
       if (round > 0) await pause(timers, backoffMs(round, retryMs.first, retryMs.max, random))
+      let page: RegistryResponse | undefined
       for (let step = 0; step < addresses.length; step++) {
         const index = (first + step) % addresses.length
         const { base, authorization: own } = addresses[index]!
@@ -126,12 +137,17 @@ export function webTransport(
           const { status, body: bytes } = await web.request(base + path, request)
           refusal = { status, body: bytes.toString() }
           if (isRetriableStatus(status)) continue
+          if (isFromElsewhere(refusal)) {
+            page ??= refusal
+            continue
+          }
           preferred = index
           return refusal
         } catch (error) {
           failures.set(base, error as NetworkError)
         }
       }
+      if (page !== undefined) return page
     }
     if (refusal !== undefined) return refusal
     const reasons = [...failures].map(([base, { message }]) => `${base}: ${message}`).join("; ")

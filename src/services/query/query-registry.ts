@@ -1,6 +1,6 @@
 /** Finds the schemas of the sources of `ottla query`, registers those of its results, and converts their records. */
 import type { ConsumerRecord } from "../../client/consumer/record.js"
-import { SchemaMismatchError, SchemaRegistryError } from "../../client/schema/errors.js"
+import { isForeignResponse, SchemaMismatchError, SchemaRegistryError } from "../../client/schema/errors.js"
 import { LoadingCache } from "../../client/schema/loading-cache.js"
 import type { SchemaReader } from "../../client/schema/reader.js"
 import { sourceOf } from "../../client/schema/references.js"
@@ -30,6 +30,7 @@ const samplesMax = 100
 /** A schema that is missing, forbidden or unusable leaves the columns without types. Its records report the cause. */
 function asUnknown(error: unknown): undefined {
   if (error instanceof SchemaMismatchError || error instanceof InvalidSchemaError) return undefined
+  if (isForeignResponse(error)) throw error
   if (error instanceof SchemaRegistryError && (error.isNotFound || error.status === 403)) return undefined
   throw error
 }

@@ -1,6 +1,6 @@
 /** Decides whether and when work that could not be committed is tried again. */
 import { AuthenticationError, ClientError } from "../../client/errors.js"
-import { SchemaRegistryError } from "../../client/schema/errors.js"
+import { isRegistryUnavailable } from "../../client/schema/errors.js"
 import { thrownText } from "../../client/thrown-text.js"
 import type { Env } from "../../core/env/env.js"
 import { backoffMs, Pauses } from "../../core/env/waiting.js"
@@ -12,14 +12,15 @@ const pauseMsMax = 1_000
 const attemptMsMax = 300_000
 
 export const isRegistryOutage = (error: unknown): error is StreamsError =>
-  error instanceof StreamsError && error.cause instanceof SchemaRegistryError && error.cause.retriable
+  error instanceof StreamsError && isRegistryUnavailable(error.cause)
 
 /** A repetition would end with the same error. */
 export const isFinal = (error: unknown): boolean =>
-  !(error instanceof ClientError) ||
-  (error instanceof StreamsError && !isRegistryOutage(error)) ||
-  error instanceof AuthenticationError ||
-  /AUTH|^TLS|^UNSUPPORTED|^INVALID_(CONFIG|TRANSACTION_TIMEOUT)|METADATA_TOO_LARGE/.test(error.code)
+  error instanceof StreamsError
+    ? !isRegistryOutage(error)
+    : !(error instanceof ClientError) ||
+      error instanceof AuthenticationError ||
+      /AUTH|^TLS|^UNSUPPORTED|^INVALID_(CONFIG|TRANSACTION_TIMEOUT)|METADATA_TOO_LARGE/.test(error.code)
 
 export class Retries {
   /** Failures since the last commit. */
