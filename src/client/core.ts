@@ -46,6 +46,7 @@ import { Queue } from "./queue/queue.js"
 import { type ReadTopic, type RecordOf, topicsOption } from "./options/read-topics.js"
 import { connectionSecurity } from "./options/security-options.js"
 import { Tracing } from "./tracing/tracing.js"
+import type { Renewable } from "./options/renewable.js"
 
 /** Pauses and timeouts of 0 are accepted, but must not lead to a busy loop. */
 const atLeastOne = (value: number): number => Math.max(1, value)
@@ -97,7 +98,12 @@ export class ClientCore implements AsyncDisposable {
    * Without `logger`, there are no warnings about unreachable brokers, and without `tracing` no spans. `security`
    * replaces `tls` and `sasl`.
    */
-  constructor(env: Env, given: ClientOptions = {}, observer: Observer = unobserved, security?: ConnectionSecurity) {
+  constructor(
+    env: Env,
+    given: Renewable<ClientOptions> = {},
+    observer: Observer = unobserved,
+    security?: ConnectionSecurity,
+  ) {
     const options = checkedOptions("client", given)
     const log = options.logger === undefined ? undefined : linesTo(options.logger)
     this.#log = log

@@ -12,6 +12,7 @@ import type { Codec } from "./typed/codecs.js"
 import { ClientCore } from "./core.js"
 import { channels } from "./tracing/channels.js"
 import type { ClientOptions } from "./options/options.js"
+import type { Renewable } from "./options/renewable.js"
 import { registryOptionsOf, schemaCodec } from "./schema/codec.js"
 import type { SchemaOptions } from "./schema/options.js"
 import { RegistryClient } from "./schema/registry-client.js"
@@ -20,7 +21,7 @@ import { type RegistryOptions, webTransport } from "./schema/transport.js"
 const clientEnv = (): Env => createNodeEnv({ native: false, timersKeepAlive: true })
 
 export class Client extends ClientCore {
-  constructor(options: ClientOptions = {}) {
+  constructor(options: Renewable<ClientOptions> = {}) {
     const env = clientEnv()
     const to = (level: LogLevel) => (message: string, fields?: object) => env.log.log(level, message, { ...fields })
     const logger = options.logger ?? { info: to("info"), warn: to("warn"), error: to("error") }
@@ -30,7 +31,7 @@ export class Client extends ClientCore {
 
 /** The client of a schema registry. It has no connection to close. */
 export class SchemaRegistry extends RegistryClient {
-  constructor(options: RegistryOptions["url"] | RegistryOptions) {
+  constructor(options: RegistryOptions["url"] | Renewable<RegistryOptions>) {
     super(webTransport(clientEnv(), registryOptionsOf(options)))
   }
 }
@@ -40,23 +41,25 @@ export class SchemaRegistry extends RegistryClient {
  * the latest version at the time of its first record. It reads the records of all versions.
  */
 export function schema<const S extends object | AvroPrimitive>(
-  options: SchemaOptions & { readonly avro: S; readonly logicalTypes: true },
+  options: Renewable<SchemaOptions> & { readonly avro: S; readonly logicalTypes: true },
 ): Codec<AvroValue<S, true>, AvroInput<S, true>>
 export function schema<const S extends object>(
-  options: SchemaOptions & { readonly json: S; readonly logicalTypes: true },
+  options: Renewable<SchemaOptions> & { readonly json: S; readonly logicalTypes: true },
 ): Codec<JsonSchemaValue<S, true>>
 export function schema<const S extends object | AvroPrimitive>(
-  options: SchemaOptions & { readonly avro: S },
+  options: Renewable<SchemaOptions> & { readonly avro: S },
 ): Codec<AvroValue<S>, AvroInput<S>>
-export function schema<const S extends object>(options: SchemaOptions & { readonly json: S }): Codec<JsonSchemaValue<S>>
-export function schema<T = unknown, Sent = T>(options: SchemaOptions): Codec<T, Sent>
-export function schema(options: SchemaOptions): Codec<unknown> {
+export function schema<const S extends object>(
+  options: Renewable<SchemaOptions> & { readonly json: S },
+): Codec<JsonSchemaValue<S>>
+export function schema<T = unknown, Sent = T>(options: Renewable<SchemaOptions>): Codec<T, Sent>
+export function schema(options: Renewable<SchemaOptions>): Codec<unknown> {
   return schemaCodec(clientEnv(), options)
 }
 
 type AvroPrimitive = "null" | "boolean" | "int" | "long" | "float" | "double" | "bytes" | "string"
 
-export type { AvroInput, AvroValue, JsonSchemaValue, RegistryOptions, SchemaOptions }
+export type { AvroInput, AvroValue, JsonSchemaValue, RegistryOptions, Renewable, SchemaOptions }
 export type { CompatibilityLevel } from "../core/schema/compatibility.js"
 export type { SchemaReference, SchemaType } from "../core/schema/format.js"
 export { type Closable, closeOnSignal } from "../core/env/node/close-on-signal.js"

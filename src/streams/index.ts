@@ -23,7 +23,7 @@ serveThread((port, loaded) =>
 export class Streams extends StreamsCore {
   readonly #logger: ClientLogger
 
-  constructor(topology: Topology, options: StreamsConfig | StreamsOptions) {
+  constructor(topology: Topology, options: Renewable<StreamsConfig | StreamsOptions>) {
     if (isStartedThread) throw new ConfigError("the module creates an application in a worker thread")
     const env = createNodeEnv({ native: false, timersKeepAlive: true })
     const to = (level: LogLevel) => (message: string, fields?: object) => env.log.log(level, message, { ...fields })
@@ -54,6 +54,7 @@ export const testTopology = (topology: Topology, options?: TestDriverOptions): T
   new TestDriver(createNodeEnv({ native: false, timersKeepAlive: true }).timers, topology, options)
 
 export { bytes, type Codec, json, string } from "../client/typed/codecs.js"
+export type { Renewable }
 export type { Duration } from "../client/options/duration.js"
 export { readiness, type Status, type StuckRecord } from "../client/status.js"
 export { Topic, topic } from "../client/typed/topic.js"
@@ -77,6 +78,7 @@ export {
   type Windows,
   windowed,
 } from "./dsl/windows.js"
+import type { Renewable } from "../client/options/renewable.js"
 export type { DropReason, OperatorCounts } from "./engine/counts.js"
 export { type ErrorDecision, type ErrorPolicy, type Failure, StreamsError, TopologyError } from "./errors.js"
 export type { HttpOptions } from "./http/options.js"

@@ -19,7 +19,7 @@ import type { ClientKind } from "./network-events.js"
 import { plainObject } from "./plain-object.js"
 import { Producer, type ProducerConfig } from "./producer.js"
 import type { RetryOptions } from "./retry.js"
-import { type SASLOptions, type SslOptions, saslOf, tlsOf } from "./security.js"
+import { type SASLOptions, type SslOptions, securityOf } from "./security.js"
 import { TransactionCommits } from "./transaction-commits.js"
 import { channels } from "../tracing/channels.js"
 
@@ -106,14 +106,14 @@ export class KafkaCore {
       const bootstrap = checkBrokers(typeof brokers === "function" ? await brokers() : brokers)
       const options = {
         ...{ bootstrap, clientId, logger: this[rootLogger].namespace("Client") },
-        ...{ tls: tlsOf(ssl), sasl: saslOf(sasl, this[rootLogger]) },
         ...(requestTimeout !== undefined && { requestTimeoutMs: requestTimeout }),
         ...(retry?.initialRetryTime !== undefined && { retryBackoffMs: Math.max(1, retry.initialRetryTime) }),
         ...(allowAutoTopicCreation !== undefined && { allowAutoTopicCreation }),
         ...(metadataMaxAge !== undefined && { metadataMaxAgeMs: metadataMaxAge }),
       }
+      const observed = { ...observer, send: channels.send, batch: channels.batch }
       return translated(
-        () => new ClientCore(this.env, options, { ...observer, send: channels.send, batch: channels.batch }),
+        () => new ClientCore(this.env, options, observed, securityOf(this.env, ssl, sasl, this[rootLogger])),
       )
     }
     const { clock, timers } = this.env

@@ -1,7 +1,9 @@
-/** Converts the options `ssl` and `sasl` of kafkajs to `tls` and `sasl` of Ottla's client. */
+/** Converts the options `ssl` and `sasl` of kafkajs to the steps that secure a connection of Ottla's client. */
 import { tlsOptionNames } from "../options/option-names.js"
-import type { TlsOptions } from "../options/security-options.js"
-import type { SaslOptions } from "../../core/security/sasl/logins.js"
+import { checkTls, connectionSecurity, renewedEncryption, type TlsOptions } from "../options/security-options.js"
+import type { Env } from "../../core/env/env.js"
+import type { ConnectionSecurity } from "../../core/security/connection-security.js"
+import { renewedLogin, type SaslOptions } from "../../core/security/sasl/logins.js"
 import { customLogin, type Mechanism } from "./custom-mechanism.js"
 import { KafkaJSNotImplemented, KafkaJSSASLAuthenticationError } from "./errors.js"
 import type { Logger } from "./logger.js"
@@ -34,8 +36,37 @@ export type SslOptions = TlsOptions | object
 /** They decide whom the client trusts, so they must not be ignored. */
 const refusedTlsOptions = ["crl", "secureContext", "pskCallback"]
 
+/** They are read by name, because the getters of a class are no own properties. */
+const saslNames = [
+  ...["username", "password", "isDelegationToken", "authorizationIdentity"],
+  ...["accessKeyId", "secretAccessKey", "sessionToken", "oauthBearerProvider"],
+]
+
+/**
+ * Reads the fields of `ssl` for each connection and those of `sasl` for each login, as kafkajs does. Errors:
+ * KafkaJSNotImplemented; KafkaJSSASLAuthenticationError; ConfigError.
+ */
+export function securityOf(
+  env: Env,
+  ssl: SslOptions | boolean | null | undefined,
+  sasl: SASLOptions | Mechanism | null | undefined,
+  logger: Logger,
+): ConnectionSecurity {
+  const mechanism = String(sasl?.mechanism).toLowerCase()
+  const { encrypt, login } = connectionSecurity(env, { tls: tlsOf(ssl), sasl: saslOf(sasl, mechanism, logger) })
+  const readTls = (): TlsOptions => {
+    const options = tlsOf(ssl) as TlsOptions
+    checkTls(options)
+    return options
+  }
+  return {
+    encrypt: encrypt && typeof ssl === "object" ? renewedEncryption(env, readTls) : encrypt,
+    login: login && renewedLogin(env, login.mechanism, () => saslOf(sasl, mechanism, logger)!),
+  }
+}
+
 /** Errors: KafkaJSNotImplemented. */
-export function tlsOf(ssl: SslOptions | boolean | null | undefined): TlsOptions | boolean {
+function tlsOf(ssl: SslOptions | boolean | null | undefined): TlsOptions | boolean {
   if (!ssl || typeof ssl !== "object") return Boolean(ssl)
   const options: Record<string, unknown> = {}
   let ownPassphrase: unknown
@@ -54,11 +85,16 @@ export function tlsOf(ssl: SslOptions | boolean | null | undefined): TlsOptions 
 }
 
 /** Errors: KafkaJSSASLAuthenticationError. */
-export function saslOf(given: SASLOptions | Mechanism | null | undefined, logger: Logger): SaslOptions | undefined {
+function saslOf(
+  given: SASLOptions | Mechanism | null | undefined,
+  mechanism: string,
+  logger: Logger,
+): SaslOptions | undefined {
   if (!given) return undefined
   if ("authenticationProvider" in given && typeof given.authenticationProvider === "function")
     return customLogin(given, logger)
-  const sasl = { ...given, mechanism: String(given.mechanism).toLowerCase() } as SASLOptions
+  const fields = Object.fromEntries(saslNames.map((name) => [name, Reflect.get(given, name)]))
+  const sasl = { ...fields, mechanism } as SASLOptions
   const need = <T>(options: T, ...names: (keyof T & string)[]): void => {
     const missing = names.find((name) => !options[name])
     if (missing) throw new KafkaJSSASLAuthenticationError(`SASL ${sasl.mechanism.toUpperCase()}: Missing ${missing}`)

@@ -1,12 +1,14 @@
 /** Converts the options `tls` and `sasl` to the steps that secure a connection. */
 import { X509Certificate } from "node:crypto"
-import type { Env } from "../../core/env/env.js"
-import type { TlsContext, TlsMaterial } from "../../core/env/tls.js"
+import { type Env, NetworkError } from "../../core/env/env.js"
+import type { Tls, TlsMaterial } from "../../core/env/tls.js"
 import type { ConnectionSecurity } from "../../core/security/connection-security.js"
+import { hasFunctions, madeOnChange, presentValues } from "../../core/security/renewal.js"
 import { type SaslOptions, saslLogin } from "../../core/security/sasl/logins.js"
 import { SecuritySettingError } from "../../core/security/settings.js"
 import { ConfigError } from "../errors.js"
 import { refuseUnknownOptions } from "./option-names.js"
+import type { Renewable } from "./renewable.js"
 
 /** The names are those of Node's `tls.connect`. */
 export interface TlsOptions extends TlsMaterial {
@@ -27,8 +29,15 @@ export interface SecurityOptions {
   readonly sasl?: SaslOptions | undefined
 }
 
+type Encrypt = NonNullable<ConnectionSecurity["encrypt"]>
+
+const materialNames = ["ca", "cert", "key", "pfx", "passphrase"] as const
+
+/** After a failure, the source of the certificates is not asked again for this time. */
+const retryPauseMs = 1_000
+
 /** The result keeps keys and passwords out of its properties. Errors: ConfigError. */
-export function connectionSecurity(env: Env, { tls = false, sasl }: SecurityOptions): ConnectionSecurity {
+export function connectionSecurity(env: Env, { tls = false, sasl }: Renewable<SecurityOptions>): ConnectionSecurity {
   try {
     return {
       encrypt: tls === false ? undefined : encryption(env, tls === true ? {} : tls),
@@ -40,7 +49,7 @@ export function connectionSecurity(env: Env, { tls = false, sasl }: SecurityOpti
 }
 
 /** Errors: ConfigError. */
-export function checkTls(options: TlsOptions): void {
+export function checkTls(options: Renewable<TlsOptions>): void {
   if (typeof options !== "object" || options === null) throw new ConfigError("tls: use true, false or an object")
   refuseUnknownOptions("TLS connection", options)
   for (const name of ["ca", "cert", "key"] as const)
@@ -50,16 +59,58 @@ export function checkTls(options: TlsOptions): void {
     throw new ConfigError("tls: a client certificate needs both cert and key")
 }
 
-function encryption({ tls }: Env, options: TlsOptions): ConnectionSecurity["encrypt"] {
-  checkTls(options)
+export const hasTlsFunctions = (options: Renewable<TlsOptions>): boolean => hasFunctions(options, materialNames)
+
+/** Calls the functions of the options, and checks their results. */
+export async function presentTls(options: Renewable<TlsOptions>): Promise<TlsOptions> {
+  const present = await presentValues<TlsOptions, (typeof materialNames)[number]>("tls", options, materialNames)
+  checkTls(present)
+  return present
+}
+
+function encryption(env: Env, given: Renewable<TlsOptions>): Encrypt {
+  checkTls(given)
+  const { tls } = env
   if (tls === undefined) throw new ConfigError("tls: the simulated network has no TLS")
+  const options = { ...given }
+  if (hasTlsFunctions(options)) return renewedEncryption(env, () => presentTls(options))
+  let prepared: Promise<Encrypt> | undefined
+  return async (connection, host) => (await (prepared ??= prepare(tls, options as TlsOptions)))(connection, host)
+}
+
+/**
+ * Calls `read` for each connection, and parses the certificates only if they have changed. After a successful
+ * handshake, a failure to get usable ones is retried: their files may be in the middle of a change.
+ */
+export function renewedEncryption({ tls, clock }: Env, read: () => TlsOptions | Promise<TlsOptions>): Encrypt {
+  const preparedWith = madeOnChange((options: TlsOptions) => prepare(tls!, options))
+  let isProven = false
+  let failure: { readonly error: NetworkError; readonly atMs: number } | undefined
+  const present = async (): Promise<Encrypt> => {
+    if (failure !== undefined && clock.monotonicMs() < failure.atMs + retryPauseMs) throw failure.error
+    try {
+      return await preparedWith(await read())
+    } catch (error) {
+      const message = error instanceof Error ? error.message : String(error)
+      if (!isProven) throw new Error(message)
+      failure = { error: new NetworkError("EAGAIN", message), atMs: clock.monotonicMs() }
+      throw failure.error
+    }
+  }
+  return async (connection, host) => {
+    const secure = await (await present())(connection, host)
+    isProven = true
+    return secure
+  }
+}
+
+async function prepare(tls: Tls, options: TlsOptions): Promise<Encrypt> {
   const { servername, rejectUnauthorized, checkServerIdentity, ...material } = options
   const verify = rejectUnauthorized === false ? "none" : checkServerIdentity === undefined ? "host" : "chain"
-  let context: Promise<TlsContext> | undefined
+  const context = await tls.context(material)
   return async (connection, brokerHost) => {
     const host = servername || brokerHost
-    context ??= tls.context(material)
-    const secure = await (await context).connect(connection, { host, verify })
+    const secure = await context.connect(connection, { host, verify })
     if (verify !== "chain") return secure
     try {
       const problem = checkServerIdentity?.(host, new X509Certificate(secure.peerCertificate!).toLegacyObject())

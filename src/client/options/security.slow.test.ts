@@ -9,6 +9,7 @@ import { errorOf, inAdminWorld } from "../admin/fixtures/admin-world.js"
 import { ClientCore } from "../core.js"
 import { failedPermissionCases } from "../fixtures/permission-cases.js"
 import type { ClientOptions } from "./options.js"
+import type { Renewable } from "./renewable.js"
 
 const alice = { mechanism: "scram-sha-256", username: "alice", password: "canary" } as const
 const principal = "User:alice"
@@ -21,7 +22,7 @@ const sessionMs = 5000
 interface Scene {
   readonly t: BrokerWorld
   readonly root: ClientCore
-  connect(sasl: SaslOptions | undefined, port?: number): ClientCore
+  connect(sasl: Renewable<SaslOptions> | undefined, port?: number): ClientCore
   pass(ms: number): Promise<void>
   nowMs(): number
 }
@@ -140,6 +141,26 @@ for (const lost of ["login", "permission"])
       assert.equal((await consumer.poll().catch(() => consumer.poll()))[0]?.offset, 1n)
     }),
   )
+
+test(
+  "an error of a password function is a refusal at first, and is retried after a successful login",
+  secured(async ({ connect, pass }) => {
+    const fail = (): string => assert.fail("the store is away")
+    let password = fail
+    const producer = connect({ ...alice, password: () => password() }).producer()
+    await assert.rejects(producer.send(record), { code: "SASL_AUTHENTICATION_FAILED", message: /the store is away/ })
+    password = () => alice.password
+    await pass(2_000)
+    await producer.send(record)
+    for (password of [fail, () => ""]) {
+      await pass(2 * sessionMs)
+      const sent = producer.send(record)
+      await pass(sessionMs)
+      password = () => alice.password
+      await sent
+    }
+  }),
+)
 
 test(
   "a custom mechanism logs in, and is given up if it does not continue",

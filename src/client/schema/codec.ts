@@ -14,6 +14,7 @@ import { Serde } from "./serde.js"
 import { type RegistryOptions, webTransport } from "./transport.js"
 import type { RecordHeaders } from "./wire-format.js"
 import { SchemaWriter } from "./writer.js"
+import type { Renewable } from "../options/renewable.js"
 
 /** Runs `load` until it has succeeded once. Concurrent calls share a run. */
 class Once<T> {
@@ -139,18 +140,25 @@ async function load(shared: Shared, request: LoadRequest): Promise<LoadedCodec> 
   return loadCodec(parts, request)
 }
 
-export const registryOptionsOf = (given: RegistryOptions["url"] | RegistryOptions): RegistryOptions =>
+export const registryOptionsOf = (
+  given: RegistryOptions["url"] | Renewable<RegistryOptions>,
+): Renewable<RegistryOptions> =>
   typeof given === "object" && given !== null && !Array.isArray(given)
-    ? (given as RegistryOptions)
+    ? (given as Renewable<RegistryOptions>)
     : { url: given as RegistryOptions["url"] }
 
 /** Nothing is loaded or requested before the first record. Errors: ConfigError. */
-export function schemaCodec(env: Pick<Env, "web" | "timers" | "random">, options: SchemaOptions): Codec<unknown> {
+export function schemaCodec(
+  env: Pick<Env, "web" | "timers" | "random">,
+  given: Renewable<SchemaOptions>,
+): Codec<unknown> {
+  // Only the transport reads the credentials.
+  const options = given as SchemaOptions
   const literal = checkedLiteral(options)
   const registry =
-    options.registry instanceof RegistryClient
-      ? options.registry
-      : new RegistryClient(webTransport(env, registryOptionsOf(options.registry)))
+    given.registry instanceof RegistryClient
+      ? given.registry
+      : new RegistryClient(webTransport(env, registryOptionsOf(given.registry)))
   const own = literal && new Once(() => compile(registry, literal, options))
   const expected = literal && { type: literal.schemaType, source: async () => (await own!.get()).source }
   const shared = { options, literal, own, serde: new Serde(registry, expected) }

@@ -41,7 +41,7 @@ const errorOf = (respond: Respond, options?: Omit<SchemaOptions, "registry">, id
 const load = (respond: Respond) =>
   registryCodecs
     .get(codecWith(respond, { avro: "int" }))!
-    .load({ part: "value", topic: "store", sources: ["t"], samples: [], writing: "optional" })
+    .load({ id: undefined, part: "value", topic: "store", sources: ["t"], samples: [], writing: "optional" })
 
 test("a reader waits after each response that is not from the registry", async () => {
   for (const [name, page] of Object.entries({ ...proxyPages, "200": { ...refusal(40403), status: 200 } }))

@@ -1,12 +1,14 @@
 /** Sends the requests of the registry client by HTTP, with credentials, time limits, retries and several addresses. */
 import type { Env, NetworkError, WebMethod } from "../../core/env/env.js"
 import { backoffMs, pause } from "../../core/env/waiting.js"
+import { hasFunctions, presentValues } from "../../core/security/renewal.js"
 import { ConfigError, optionError } from "../errors.js"
 import { checkedOptions } from "../options/option-names.js"
-import { checkTls, type TlsOptions } from "../options/security-options.js"
+import { checkTls, hasTlsFunctions, presentTls, type TlsOptions } from "../options/security-options.js"
 import { isRegistryCode, isRetriableStatus, SchemaRegistryError } from "./errors.js"
 import type { Duration } from "../options/duration.js"
 import type { ReleasedOptionalTimeout } from "../options/released-names.js"
+import type { Renewable } from "../options/renewable.js"
 
 export interface RegistryResponse {
   readonly status: number
@@ -45,6 +47,7 @@ const timeoutMsMax = 2 ** 31 - 1
 const retriesMax = 1000
 const retryMs = { first: 100, max: 5000 }
 const responseBytesMax = 256 << 20
+const userNames = ["username", "password"] as const
 
 interface Address {
   /** Without credentials, and without a slash at the end. */
@@ -72,7 +75,7 @@ export function registryAddresses(urls: RegistryOptions["url"]): Address[] {
   })
 }
 
-function check(options: RegistryOptions): void {
+function check(options: Renewable<RegistryOptions>): void {
   const { username, password, token, tls, timeoutMs = defaults.timeoutMs, retries = defaults.retries } = options
   if ((username === undefined) !== (password === undefined))
     throw optionError("registry", "give both username and password")
@@ -97,6 +100,17 @@ export async function authorizationOf({ username, password, token }: RegistryOpt
   }
 }
 
+/** Calls the functions for the user and the certificates. Errors: SchemaRegistryError, which is retriable. */
+async function presentOptions(options: Renewable<RegistryOptions>): Promise<RegistryOptions> {
+  try {
+    const tls = options.tls && (await presentTls(options.tls))
+    return await presentValues<RegistryOptions, (typeof userNames)[number]>("registry", { ...options, tls }, userNames)
+  } catch (error) {
+    const message = `there are no credentials for the schema registry: ${error instanceof Error ? error.message : error}`
+    throw new SchemaRegistryError(message, undefined, undefined, error)
+  }
+}
+
 /** A page of a proxy, for example. The text of a success is not parsed, because it can be very long. */
 function isFromElsewhere({ status, body }: RegistryResponse): boolean {
   if (status >= 200 && status < 300) return /^\s*</.test(body)
@@ -110,17 +124,19 @@ function isFromElsewhere({ status, body }: RegistryResponse): boolean {
 /** Errors: ConfigError. The transport rejects with SchemaRegistryError. */
 export function webTransport(
   { web, timers, random }: Pick<Env, "web" | "timers" | "random">,
-  given: RegistryOptions,
+  given: Renewable<RegistryOptions>,
 ): RegistryTransport {
   const options = checkedOptions("schema registry", given)
   check(options)
   if (web === undefined) throw optionError("registry", "the simulated network has no HTTP")
   const { tls, timeoutMs = defaults.timeoutMs, retries = defaults.retries } = options
+  const isRenewed = hasFunctions(options, userNames) || (tls !== undefined && hasTlsFunctions(tls))
   const addresses = registryAddresses(options.url)
   /** The address that has answered last. */
   let preferred = 0
   return async (method, path, body) => {
-    const common = await authorizationOf(options)
+    const present = isRenewed ? await presentOptions(options) : (options as RegistryOptions)
+    const common = await authorizationOf(present)
     const first = preferred
     let refusal: RegistryResponse | undefined
     const failures = new Map<string, NetworkError>()
@@ -133,7 +149,7 @@ export function webTransport(
         const authorization = common ?? own
         const headers = { ...registryHeaders, ...(authorization !== undefined && { authorization }) }
         try {
-          const request = { method, headers, body, tls, timeoutMs, bytesMax: responseBytesMax }
+          const request = { method, headers, body, tls: present.tls, timeoutMs, bytesMax: responseBytesMax }
           const { status, body: bytes } = await web.request(base + path, request)
           refusal = { status, body: bytes.toString() }
           if (isRetriableStatus(status)) continue

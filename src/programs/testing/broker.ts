@@ -30,6 +30,7 @@ import { Until } from "./until.js"
 import type { RegistryClient } from "../../client/schema/registry-client.js"
 import type { TestRegistry } from "./registry.js"
 import type { TestUser } from "./security.js"
+import type { Renewable } from "../../client/options/renewable.js"
 
 /** The HTTP API of a test broker. */
 export interface HttpApi {
@@ -197,7 +198,7 @@ export class Broker implements AsyncDisposable {
    * Creates a client that is connected in memory, without TLS, and uses the broker's clock. Closing the broker closes
    * the client.
    */
-  client(options: Omit<ClientOptions, "bootstrap"> = {}): ClientCore {
+  client(options: Renewable<Omit<ClientOptions, "bootstrap">> = {}): ClientCore {
     this.#mustBeOpen()
     const client = this.#clientOn("clients", { ...options, tls: false, bootstrap: this.bootstrap })
     this.#clients.add(client)
@@ -208,7 +209,7 @@ export class Broker implements AsyncDisposable {
    * Starts a process of a stream application on a machine of its own, with the broker's network and clock. Closing the
    * broker closes it. Errors: those of `new Streams` and of its `start`.
    */
-  async streams(topology: Topology, options: TestStreamsConfig | TestStreamsOptions): Promise<TestStreams> {
+  async streams(topology: Topology, options: Renewable<TestStreamsConfig | TestStreamsOptions>): Promise<TestStreams> {
     this.#mustBeOpen()
     const { cluster, failures, applications } = this.parts
     const streams = new TestStreams(cluster, topology, options, (reason) => failures.push(reason))
@@ -217,7 +218,7 @@ export class Broker implements AsyncDisposable {
     return streams
   }
 
-  #clientOn(machine: "clients" | "observer", options: ClientOptions): ClientCore {
+  #clientOn(machine: "clients" | "observer", options: Renewable<ClientOptions>): ClientCore {
     const { cluster, time } = this.parts
     const forget = (closed: ClientCore) => void this.#clients.delete(closed)
     return new BrokerClient(cluster.envOf(machine), options, time.pauses !== undefined, forget)
@@ -404,7 +405,7 @@ const withDefaults = <T extends object>(options: T, defaults: T): T => ({
 class BrokerClient extends ClientCore {
   constructor(
     env: Env,
-    options: ClientOptions,
+    options: Renewable<ClientOptions>,
     private readonly isManual: boolean,
     private readonly onClosed: (client: BrokerClient) => void,
   ) {

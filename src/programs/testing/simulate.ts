@@ -25,6 +25,7 @@ import { ignoredSettings, type TestSettings, textsOf } from "./settings.js"
 import type { TestStreams } from "./streams.js"
 import { type Misfortune, WorldFaults } from "./world-faults.js"
 import { worldGlobals } from "./world-globals.js"
+import type { Renewable } from "../../client/options/renewable.js"
 
 export interface SimulateOptions {
   /** Number of seeds, beginning with 1 or `seed`. Default: 100; with `minutes`, as many as there is time for. */
@@ -51,7 +52,7 @@ export interface SimulatedWorld {
   /** Faults happen between `begin` and `end`. */
   readonly faults: WorldFaults
   /** Creates a client that is connected to `broker`. */
-  client(options?: Omit<ClientOptions, "bootstrap">): ClientCore
+  client(options?: Renewable<Omit<ClientOptions, "bootstrap">>): ClientCore
   /** Resolves after this virtual time. */
   sleep(duration: Duration): Promise<void>
 }

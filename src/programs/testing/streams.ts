@@ -11,6 +11,7 @@ import type { StreamsCore } from "../../streams/runtime/core.js"
 import type { StreamsConfig, StreamsOptions, StreamsState } from "../../streams/runtime/options.js"
 import type { TestCluster } from "./cluster.js"
 import { manualClientDefaults, manualProducerDefaults } from "./short-pauses.js"
+import type { Renewable } from "../../client/options/renewable.js"
 
 export type TestStreamsConfig = Omit<StreamsConfig, "bootstrap">
 /** @deprecated Use `TestStreamsConfig`, which has `group`. */
@@ -32,7 +33,7 @@ export class TestStreams implements AsyncDisposable {
   constructor(
     private readonly cluster: TestCluster,
     private readonly topology: Topology,
-    private readonly options: TestStreamsConfig | TestStreamsOptions,
+    private readonly options: Renewable<TestStreamsConfig | TestStreamsOptions>,
     /** Called when a process stops by itself. */
     private readonly onFailed: (reason: string) => void,
   ) {

@@ -12,6 +12,7 @@ import { checkOptions, type Named, type TableOptions, tableOptionNames } from ".
 import { Stream } from "./stream.js"
 import { GlobalTable, Table } from "./table.js"
 import { type AnyTableOptions, tableOfRecords, tableSpec } from "./table-node.js"
+import type { Renewable } from "../../client/options/renewable.js"
 
 /** A `Topic` whose codecs return these keys and values. */
 export interface SourceTopic<K, V> {
@@ -113,7 +114,7 @@ export class Topology {
   }
 
   /** @internal For `ottla/testing`, which does not load this code itself. Errors: ConfigError; TopologyError. */
-  application(env: Env, options: StreamsConfig | StreamsOptions): StreamsCore {
+  application(env: Env, options: Renewable<StreamsConfig | StreamsOptions>): StreamsCore {
     return new StreamsCore(env, this, options)
   }
 }

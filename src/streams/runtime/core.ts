@@ -23,6 +23,7 @@ import { type Settings, type StreamsConfig, type StreamsOptions, type StreamsSta
 import type { LocalTask } from "./task-slot.js"
 import { StreamThread, type ThreadEvents } from "./thread.js"
 import { failed, type Status, starting, stopped, waiting, waitingForMembers, working } from "../../client/status.js"
+import type { Renewable } from "../../client/options/renewable.js"
 
 /** What only a real process has. */
 export interface Platform {
@@ -44,7 +45,7 @@ export class StreamsCore implements AsyncDisposable {
   readonly #meter: Meter
   /** @internal */
   readonly router: Router
-  readonly #options: StreamsConfig | StreamsOptions
+  readonly #options: Renewable<StreamsConfig | StreamsOptions>
   readonly #settings: Settings
   readonly #platform: Platform
   #served: Served | undefined
@@ -65,7 +66,7 @@ export class StreamsCore implements AsyncDisposable {
   constructor(
     env: Env,
     topology: Topology,
-    options: StreamsConfig | StreamsOptions,
+    options: Renewable<StreamsConfig | StreamsOptions>,
     loadLmdb?: () => unknown,
     platform: Platform = {},
   ) {

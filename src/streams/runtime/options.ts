@@ -20,6 +20,7 @@ import {
   releasedNames,
   withReleasedNames,
 } from "../../client/options/released-names.js"
+import type { Renewable } from "../../client/options/renewable.js"
 
 /**
  * "restoring": a task waits for its stores or offsets, while the others run. "rebalancing": the group has removed this
@@ -156,7 +157,7 @@ const stopTimeoutMsDefault = 12_000
 export type Settings = ReturnType<typeof settingsOf>
 
 /** Errors: ConfigError, which names the option. */
-export function settingsOf(given: StreamsConfig | StreamsOptions) {
+export function settingsOf(given: Renewable<StreamsConfig | StreamsOptions>) {
   refuseUnknown(given)
   const options = withReleasedNames("stream application", given) as StreamsOptions
   const {
@@ -183,7 +184,7 @@ export function settingsOf(given: StreamsConfig | StreamsOptions) {
   const optional = (name: keyof StreamsOptions, min: number, max?: number): number | undefined =>
     options[name] === undefined ? undefined : limitOption(name, options[name] as number, 0, min, max)
   const clientNames: readonly string[] = [...Object.keys(clientOptionNames), ...Object.values(releasedNames.client)]
-  const client: ClientOptions = Object.fromEntries(
+  const client: Renewable<ClientOptions> = Object.fromEntries(
     Object.entries(options).filter(([name, value]) => value !== undefined && clientNames.includes(name)),
   )
   return {

@@ -12,6 +12,7 @@ import type { Endpoint, StreamsConfig } from "../runtime/options.js"
 import type { ProcessId } from "../runtime/process-id.js"
 import type { StreamThread, ThreadEvents } from "../runtime/thread.js"
 import { type FromWorker, type Preparation, receivedError, shapeOf, type ToWorker, unloadable } from "./messages.js"
+import type { Renewable } from "../../client/options/renewable.js"
 
 /** These options are used only by thread 0. */
 const ownOptions = new Set(["logger", "onStateChange", "onRestore", "http", "threads", "threadModule"])
@@ -127,7 +128,7 @@ export class Workers {
   constructor(
     private readonly env: Env,
     private readonly plan: Plan,
-    private readonly options: Omit<StreamsConfig, "group">,
+    private readonly options: Renewable<Omit<StreamsConfig, "group">>,
     private readonly events: ThreadEvents,
   ) {}
 
