@@ -1,7 +1,8 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { credentialsChange, registryIsAway } from "./fixtures/reader-dependencies.js"
 import { inScene, never, type Scene } from "./fixtures/reader-scene.js"
-import { readers } from "./fixtures/readers.js"
+import { type Reader, readers } from "./fixtures/readers.js"
 
 const conditions: Record<string, (s: Scene) => Promise<void>> = {
   async "a quiet topic gets its turn beside a backlog"(s) {
@@ -72,8 +73,14 @@ const conditions: Record<string, (s: Scene) => Promise<void>> = {
     await s.start("b", undefined, true)
     await s.until("all arrive", () => s.finished.length === s.sent, 70_000)
   },
+
+  "a proxy's error page in place of the schema registry costs no record": registryIsAway,
+  "new credentials are used after a restart of the broker": credentialsChange,
 }
+
+const applies = (rule: string, { cannotPause, hasNoCodecs }: Reader): boolean =>
+  !(cannotPause && rule.includes("paused")) && !(hasNoCodecs && rule.includes("schema registry"))
 
 for (const [name, reader] of Object.entries(readers))
   for (const [rule, story] of Object.entries(conditions))
-    if (!(reader.cannotPause && rule.includes("paused"))) test(`${name}: ${rule}`, () => inScene(reader, story))
+    if (applies(rule, reader)) test(`${name}: ${rule}`, () => inScene(reader, story))
