@@ -8,10 +8,10 @@ import { inspect } from "node:util"
 import type { Env, Logger } from "../core/env/env.js"
 import type { ConnectionSecurity } from "../core/security/connection-security.js"
 import { Admin } from "./admin/admin.js"
-import { isInAwaitedCall, isInRunHandler } from "./awaited-calls.js"
 import { inBackground } from "./background.js"
 import { Cluster, type ClusterOptions } from "./cluster/cluster.js"
 import { ClosedError, ConfigError } from "./errors.js"
+import { Closing } from "./handlers/closing.js"
 import { Consumer, type ConsumerOptions } from "./consumer/consumer.js"
 import { groupConsumerOptions } from "./consumer/group/group-options.js"
 import { GroupConsumer } from "./consumer/group/group-consumer.js"
@@ -90,7 +90,7 @@ export class ClientCore implements AsyncDisposable {
   readonly #otherMembers = new Set<{ close(): Promise<void> }>()
   #acceptsMembers = true
   #isClosed = false
-  #closing: Promise<void> | undefined
+  readonly #closing: Closing
 
   private readonly env: Env
 
@@ -123,6 +123,8 @@ export class ClientCore implements AsyncDisposable {
       security: security ?? connectionSecurity(env, options),
     }
     this.#cluster = new Cluster(this.env, clusterOptions, observer, log)
+    const handlers = () => this.#readers.flatMap(({ closing }) => closing.handlers())
+    this.#closing = new Closing(env.timers, () => this.#close(), handlers)
     if (options.tracing === true) this.tracing = new Tracing(env.clock, clusterOptions.clientId)
   }
 
@@ -345,9 +347,8 @@ export class ClientCore implements AsyncDisposable {
     return () => void this.#otherMembers.delete(part)
   }
 
-  get #members(): { close(): Promise<void> }[] {
-    const readers = [...this.#open].filter((each) => each instanceof GroupConsumer || each instanceof Queue)
-    return [...readers, ...this.#otherMembers]
+  get #readers(): { readonly closing: Closing }[] {
+    return [...this.#open].filter((each) => each instanceof GroupConsumer || each instanceof Queue)
   }
 
   /**
@@ -359,22 +360,22 @@ export class ClientCore implements AsyncDisposable {
     // A handler may be waiting for a record that lingers.
     for (const each of this.#open)
       if (each instanceof Producer) inBackground(this.env, "sending records before a close", each.flush())
-    await Promise.all(this.#members.map((each) => each.close()))
+    const readers = this.#readers.map(({ closing }) => closing.begin())
+    await Promise.all([...readers, ...Array.from(this.#otherMembers, (each) => each.close())])
   }
 
   /**
    * Closes the client in three steps. Consumers of groups and queues finish their running handlers, commit and leave.
    * Then producers send their waiting records, and then the connections are closed.
    *
-   * A further call waits for the first one, unless it comes from a handler that the first one waits for.
+   * Each call waits for the same stop. A handler that awaits it waits at least for the other handlers.
    */
   close(): Promise<void> {
-    if (this.#closing === undefined) return (this.#closing = this.#close())
-    return isInRunHandler() || isInAwaitedCall() ? Promise.resolve() : this.#closing
+    return this.#closing.close()
   }
 
   async #close(): Promise<void> {
-    if (this.#members.length > 0) await this.closeMembers()
+    if (this.#readers.length + this.#otherMembers.size > 0) await this.closeMembers()
     this.#acceptsMembers = false
     this.#isClosed = true
     await Promise.all([...this.#open].map((each) => each.close()))

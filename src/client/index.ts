@@ -156,10 +156,10 @@ export type { Consumer } from "./consumer/consumer.js"
 export type { Until } from "./consumer/fetcher.js"
 export type { OffsetAndMetadata } from "./consumer/group/commits.js"
 export type { RetryOptions } from "./consumer/group/failed-records.js"
-export type { GroupConsumer, RunOptions } from "./consumer/group/group-consumer.js"
+export type { GroupConsumer } from "./consumer/group/group-consumer.js"
 export type { Joined } from "./consumer/group/membership.js"
 export type { RebalanceEvent, RebalanceListener } from "./consumer/group/rebalance-listeners.js"
-export type { HandlerContext, RecordHandler } from "./consumer/group/record-work.js"
+export type { RunOptions } from "./consumer/group/run-options.js"
 export type { ConsumerRecord } from "./consumer/record.js"
 export type { PollOptions, TopicPartition } from "./consumer/record-reader.js"
 export {
@@ -179,6 +179,7 @@ export {
   UnreadableError,
   withSecurityAdvice,
 } from "./errors.js"
+export type { HandlerContext, RecordHandler } from "./handlers/call.js"
 export type { Duration } from "./options/duration.js"
 export type { BatchEvent, RequestEvent, SendEvent } from "./tracing/observer.js"
 export type {

@@ -44,8 +44,8 @@ export const queueMutants: readonly Mutant[] = [
   one(
     "accepts before the handler",
     "queue-run.js",
-    "let result;",
-    "let result; job.delivery.lock.acknowledge(Ack.accept);",
+    "const called =",
+    "job.delivery.lock.acknowledge(Ack.accept); const called =",
   ),
   one(
     "rejects before the dead letter is stored",

@@ -10,6 +10,7 @@ import { metadata } from "../../core/protocol/messages/metadata.js"
 import { offsetCommit } from "../../core/protocol/messages/offset-commit.js"
 import { offsetDelete } from "../../core/protocol/messages/offset-delete.js"
 import { offsetFetch } from "../../core/protocol/messages/offset-fetch.js"
+import { withoutNote } from "../consumer/group/commit-notes.js"
 import { BrokerError } from "../errors.js"
 import {
   type Call,
@@ -101,7 +102,7 @@ function offsetsOf(
         partition: each.partitionIndex,
         offset: BigInt(each.committedOffset),
         leaderEpoch: each.committedLeaderEpoch,
-        metadata: each.metadata ?? "",
+        metadata: withoutNote(each.metadata ?? ""),
       })
     }
   }

@@ -31,7 +31,7 @@ export class Consumer<R = ConsumerRecord> extends RecordReader<R> {
     /** Called once, when the consumer is closed. */
     private readonly closed: () => void,
   ) {
-    super(env, cluster, options)
+    super(env, cluster, options, [...options.topics, ...options.partitions.map(({ topic }) => topic)])
     cluster.interest.add(this.#neededTopics)
     this.#missing = new MissingTopics(env, cluster, options)
     for (const { topic, partition } of options.partitions) this.fetcher.add(topic, partition, options.from)

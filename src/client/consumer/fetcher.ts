@@ -51,6 +51,8 @@ export interface FetcherOptions {
 export type Until = "latest" | { readonly timestamp: number } | { readonly offset: bigint }
 
 export interface FetcherEvents {
+  /** The partition is read from now on. */
+  added?(position: Position): void
   /** There may be records for the program, or a position is known. */
   arrived(): void
   /** Reading starts at the end of these partitions, and their offsets are now known. */
@@ -159,6 +161,7 @@ export class Fetcher {
   #newPosition(topic: string, partition: number): Position {
     const position = new Position(topic, partition, this.#rules)
     this.#turns.add(position)
+    this.events.added?.(position)
     const { until } = this.options
     if (until === undefined) return position
     // The present end comes first. Otherwise records that arrive between the two requests would be read.
@@ -229,13 +232,14 @@ export class Fetcher {
     const resets = new Map<number, Position[]>()
     for (const position of this.#positions.values()) {
       if (position.isAsked || position.isStuck) continue
-      if (isParked(position)) {
+      const isKnown = position.unknown === undefined
+      // The start of a paused partition is looked up at once. A later end would skip the records of the pause.
+      if (isKnown && isParked(position)) {
         // It may be resumed soon, so the request for the other partitions waits only briefly at first.
         const nodeId = this.#nodeFor(position, nowMs)
         if (nodeId !== undefined) isPartial.add(nodeId)
         continue
       }
-      const isKnown = position.unknown === undefined
       if (isKnown && position.fetchOffset! >= position.endOffset && position.isInLog) continue
       if (position.blockedUntilMs > nowMs) {
         this.#wakeAt(position.blockedUntilMs)

@@ -12,6 +12,7 @@ import type { BatchEvent, Observed } from "../tracing/observer.js"
 import { LoopTurn } from "../progress/loop-turn.js"
 import { Fetcher, type FetcherOptions } from "./fetcher.js"
 import type { Position, Reset } from "./position.js"
+import { ProgramPauses } from "./program-pauses.js"
 import type { ConsumerRecord } from "./record.js"
 import type { Duration } from "../options/duration.js"
 import { type ReleasedTimeout, withReleasedNames } from "../options/released-names.js"
@@ -40,6 +41,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   /** @internal */
   readonly turn: LoopTurn
   protected readonly fetcher: Fetcher
+  protected readonly pauses: ProgramPauses
   readonly #observed: Observed<BatchEvent>
   #wake: (() => void) | undefined
   #failure: ClientError | undefined
@@ -54,14 +56,17 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     protected readonly env: Env,
     cluster: Cluster,
     private readonly fetcherOptions: ReaderOptions,
+    topics: readonly string[],
   ) {
     this.#observed = cluster.observer.batch
     this.turn = new LoopTurn(env)
     this.fetcher = new Fetcher(env, cluster, fetcherOptions, {
+      added: (position) => this.pauses.added(position),
       arrived: () => this.wakeUp(),
       foundEnds: (positions) => this.startsAtEnd(positions),
       failed: (error) => this.fail(error),
     })
+    this.pauses = new ProgramPauses(this.fetcher, topics, (position, isPaused) => this.#setPaused(position, isPaused))
   }
 
   protected abstract get groupId(): string | undefined
@@ -132,8 +137,10 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   /** Called when the offsets are known at which reading starts at the end of these partitions. */
   protected startsAtEnd(_positions: readonly Position[]): void {}
 
-  /** A further limit for the records that are returned at a time. */
-  protected recordsMax(_nowMs: number): number {
+  protected pauseChanged(_position: Position): void {}
+
+  /** A further limit for the records of this partition that are returned at a time. */
+  protected recordsMax(_position: Position, _nowMs: number): number {
     return Number.POSITIVE_INFINITY
   }
 
@@ -209,7 +216,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
         const nowMs = this.env.clock.monotonicMs()
         const pause = this.turn.pause(nowMs)
         if (pause !== undefined) await pause
-        const records = this.#takeOut(Math.min(max, this.recordsMax(nowMs)), nowMs)
+        const records = this.#takeOut(max, nowMs)
         if (records.length > 0) return records
         this.waitsForRecords()
         if (isOver || this.isAtEnd) return records
@@ -224,13 +231,14 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     }
   }
 
-  #takeOut(max: number, nowMs: number): ConsumerRecord[] {
+  #takeOut(wanted: number, nowMs: number): ConsumerRecord[] {
     const records: ConsumerRecord[] = []
     if (this.#isClosed) throw new ClosedError("the consumer")
     while (records.length === 0) {
       const position = this.fetcher.ready(nowMs)
       if (position === undefined) break
       const fromOffset = position.offset
+      const max = Math.min(wanted, this.recordsMax(position, nowMs))
       try {
         // Decompressed records may be much larger than the fetched bytes.
         for (let bytes = 0; records.length < max && bytes < this.fetcherOptions.bufferBytes; ) {
@@ -318,17 +326,33 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     this.fetcher.stir()
   }
 
-  /** The program gets no records of the partition until `resume`, or until a rebalance assigns it again. */
-  pause(topic: string, partition: number): void {
-    this.positionOf(topic, partition).isPaused = true
-    this.fetcher.stir()
+  /**
+   * The program gets no records of the topic, or of one partition, until `resume`. The pause of a topic lasts through
+   * rebalances. That of a partition ends when a rebalance takes the partition away.
+   */
+  pause(topic: string, partition?: number): void {
+    this.pauses.set(topic, partition, true)
   }
 
-  /** Continues to read a partition after `pause`. */
-  resume(topic: string, partition: number): void {
-    this.positionOf(topic, partition).isPaused = false
+  /** Ends the pause of a partition, or all pauses of a topic. It does nothing for a partition that has moved. */
+  resume(topic: string, partition?: number): void {
+    this.pauses.set(topic, partition, false)
+  }
+
+  /**
+   * For readers that keep their own list of pauses. It does nothing for a partition that is not read.
+   * @internal
+   */
+  setPaused({ topic, partition }: TopicPartition, isPaused: boolean): void {
+    const position = this.fetcher.position(topic, partition)
+    if (position !== undefined) this.#setPaused(position, isPaused)
+  }
+
+  #setPaused(position: Position, isPaused: boolean): void {
+    position.isPaused = isPaused
     this.fetcher.stir()
-    this.wakeUp()
+    if (!isPaused) this.wakeUp()
+    this.pauseChanged(position)
   }
 
   protected positionOf(topic: string, partition: number): Position {

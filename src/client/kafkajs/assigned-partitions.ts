@@ -53,43 +53,18 @@ export class AssignedPartitions {
     return this.#paused.has(topic, partition)
   }
 
-  /** `beginnings`: for each topic, whether it is read from the beginning if no offset is committed. */
-  async add(core: GroupConsumer, partitions: readonly Place[], beginnings: ReadonlyMap<string, boolean>) {
-    const untouched = partitions.filter(({ topic, partition }) => {
+  add(core: GroupConsumer, partitions: readonly Place[]): void {
+    for (const { topic, partition } of partitions) {
       const key = keyOf(topic, partition)
       const assigned: AssignedPartition = {
         ...{ topic, partition, resolved: undefined, count: 0 },
         ...{ isStale: false, work: undefined, failures: 0 },
       }
       this.#assigned.set(key, assigned)
-      if (this.isPaused(assigned)) core.pause(topic, partition)
+      if (this.isPaused(assigned)) core.setPaused(assigned, true)
       const sought = this.#sought.get(key)
       this.#sought.delete(key)
       if (sought !== undefined) this.#moveTo(core, assigned, sought)
-      return sought === undefined
-    })
-    await this.#applyBeginnings(core, untouched, beginnings)
-  }
-
-  /**
-   * The client has one `from` for all topics, which is "earliest" if any topic starts there. So partitions of the other
-   * topics are moved to their end if no offset is committed.
-   */
-  async #applyBeginnings(
-    core: GroupConsumer,
-    partitions: readonly Place[],
-    beginnings: ReadonlyMap<string, boolean>,
-  ): Promise<void> {
-    const values = [...beginnings.values()]
-    if (values.every(Boolean) || !values.some(Boolean)) return
-    const atEnd = partitions.filter(({ topic }) => beginnings.get(topic) === false)
-    // No records may be returned before the start position is known.
-    for (const { topic, partition } of atEnd) core.pause(topic, partition)
-    const committed = await core.committed()
-    for (const { topic, partition } of atEnd) {
-      if (committed.some((each) => each.topic === topic && each.partition === partition && each.offset < 0n))
-        core.seek(topic, partition, "latest")
-      if (!this.#paused.has(topic, partition)) core.resume(topic, partition)
     }
   }
 
@@ -145,15 +120,14 @@ export class AssignedPartitions {
   pause(core: GroupConsumer | undefined, topics: readonly { topic: string; partitions?: number[] }[]): void {
     this.#paused.add(topics)
     if (core === undefined) return
-    for (const each of this.#assigned.values())
-      if (this.isPaused(each) && isKept(core, each)) core.pause(each.topic, each.partition)
+    for (const each of this.#assigned.values()) if (this.isPaused(each)) core.setPaused(each, true)
   }
 
   resume(core: GroupConsumer | undefined, topics: readonly { topic: string; partitions?: number[] }[]): void {
     this.#paused.remove(topics)
     if (core === undefined) return
     for (const each of this.#assigned.values())
-      if (each.work === undefined && !this.isPaused(each) && isKept(core, each)) core.resume(each.topic, each.partition)
+      if (each.work === undefined && !this.isPaused(each)) core.setPaused(each, false)
   }
 
   paused(): TopicPartitions[] {

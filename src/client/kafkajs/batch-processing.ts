@@ -7,6 +7,7 @@
 import type { GroupConsumer } from "../consumer/group/group-consumer.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import { BrokerError, ClosedError } from "../errors.js"
+import type { Handlers } from "../handlers/handlers.js"
 import type { Clock } from "../../core/env/env.js"
 import { deferred } from "../../core/env/waiting.js"
 import { Errors } from "../../core/protocol/errors.js"
@@ -26,6 +27,7 @@ const batchMessagesMax = 2_000
 
 export interface BatchProcessingParts {
   readonly core: GroupConsumer
+  readonly handlers: Handlers
   readonly config: ConsumerRunConfig
   readonly partitions: AssignedPartitions
   readonly offsets: OffsetCommits
@@ -56,7 +58,7 @@ export class BatchProcessing {
     const concurrency = Math.max(1, config.partitionsConsumedConcurrently ?? 1)
     const inWork = new Set<Promise<void>>()
     let failure: Failure | undefined
-    core.batchesInWork = () =>
+    core.activity.batchesInWork = () =>
       Array.from(this.#running, ([{ topic, partition, resolved = 0n }, { first, sinceMs }]) => ({
         ...{ topic, partition, sinceMs },
         offset: resolved > first ? resolved : first,
@@ -86,7 +88,7 @@ export class BatchProcessing {
       }
       // The next poll must not return this partition before its batch is processed. Without concurrency there is no
       // such poll, and the client can read ahead.
-      if (concurrency > 1) core.pause(assigned.topic, assigned.partition)
+      if (concurrency > 1) core.setPaused(assigned, true)
       // It is set before the program is called, because the program may seek at once.
       const { promise: work, resolve: finished } = deferred()
       assigned.work = work
@@ -162,7 +164,7 @@ export class BatchProcessing {
       assigned.work = undefined
       if (partitions.get(topic, partition) === assigned) {
         assigned.isStale = false
-        if (isKept(core, assigned) && !partitions.isPaused(assigned)) core.resume(topic, partition)
+        if (isKept(core, assigned) && !partitions.isPaused(assigned)) core.setPaused(assigned, false)
       }
     }
   }
@@ -193,7 +195,7 @@ export class BatchProcessing {
     }
     const call = async <Payload>(run: (payload: Payload) => unknown, offset: string | null, payload: Payload) => {
       try {
-        await run(payload)
+        await this.parts.handlers.call(() => run(payload))
       } catch (thrown) {
         const what = `${eachBatch === undefined ? "eachMessage" : "eachBatch"} has failed`
         if (!(thrown instanceof Rebalancing)) logThrown(this.parts.logger, what, thrown, { topic, partition, offset })
@@ -232,7 +234,6 @@ export class BatchProcessing {
         const turned = core.turn.pause(running.sinceMs)
         if (turned !== undefined) await turned
         if (this.#isOver(assigned)) break
-        core.turn.handOut()
         await call(eachMessage, message.offset, { topic, partition, message, heartbeat, pause })
         progressed()
         resolve(message.offset)

@@ -7,11 +7,12 @@ import type { GroupConsumer } from "../consumer/group/group-consumer.js"
 import { type InternalGroupConfig, ownAssignors } from "../consumer/group/group-options.js"
 import type { Joined } from "../consumer/group/membership.js"
 import type { RebalanceEvent } from "../consumer/group/rebalance-listeners.js"
+import { Handlers, stopMsDefault } from "../handlers/handlers.js"
 import { byTopic } from "../../core/base/group-by.js"
 import type { Env } from "../../core/env/env.js"
 import { type Deferred, deferred, pause } from "../../core/env/waiting.js"
 import { checkName, namedPartitions, offsetOf, partitionOf } from "./arguments.js"
-import { AssignedPartitions } from "./assigned-partitions.js"
+import { type AssignedPartition, AssignedPartitions, isKept } from "./assigned-partitions.js"
 import { Cluster } from "./assigner-cluster.js"
 import { assignorsOf } from "./assigners.js"
 import { BatchProcessing } from "./batch-processing.js"
@@ -29,6 +30,7 @@ import type {
 import { asKafkaJSError, contentOf, KafkaJSNonRetriableError, KafkaJSProtocolError, translated } from "./errors.js"
 import { Events } from "./events.js"
 import { clientFailure, type Failure } from "./failures.js"
+import { FetchStarts } from "./fetch-starts.js"
 import { describedGroups, type GroupDescriptions } from "./group-descriptions.js"
 import { IdleFetches } from "./idle-fetches.js"
 import { type Logger, logThrown } from "./logger.js"
@@ -71,6 +73,7 @@ export class Consumer {
   #state: "stopped" | "running" | "restarting" = "stopped"
   /** Also undefined while `run` connects. */
   #core: GroupConsumer | undefined
+  #handlers: Handlers | undefined
   #joined: Joined | undefined
   /** Removes the member's listener for the commits of transactions. */
   #endListening: (() => void) | undefined
@@ -107,7 +110,7 @@ export class Consumer {
         parts.logger.warn(`Offsets were not committed: ${message}`, { groupId: config.groupId }),
     })
     this.#partitions = new AssignedPartitions(this.#offsets)
-    parts.connection.reportTo(this.#events)
+    parts.connection.reportTo(new FetchStarts(this.#events, () => this.#hasReadAll))
     this.#events.on("consumer.network.request", ({ payload }) => {
       if (payload.apiName === "Heartbeat" && this.#state === "running" && this.#joined !== undefined)
         this.#events.emit("consumer.heartbeat", this.#inGeneration())
@@ -121,6 +124,15 @@ export class Consumer {
       heartbeatIntervalMs: heartbeatInterval === 0 ? eagerHeartbeatMs : (heartbeatInterval ?? 3_000),
       rebalanceTimeoutMs: rebalanceTimeout ?? 60_000,
     }
+  }
+
+  /** All messages that the brokers had at their last response are processed. */
+  get #hasReadAll(): boolean {
+    const core = this.#core
+    if (core === undefined || this.#joined === undefined || this.#isRebalancing) return false
+    const isRead = (each: AssignedPartition): boolean =>
+      this.#partitions.isPaused(each) || (isKept(core, each) && core.lag(each.topic, each.partition) === 0)
+    return this.#partitions.all.every((each) => each.work === undefined && isRead(each))
   }
 
   #inGeneration() {
@@ -198,10 +210,14 @@ export class Consumer {
       throw asKafkaJSError(error)
     }
     this.#core = core
-    this.#endListening = this.parts.transactionCommits?.listen(({ groupId, offsets }) => {
-      if (groupId === this.config.groupId) this.#partitions.committedByProgram(offsets)
+    this.#endListening = this.parts.transactionCommits?.add({
+      groupId: this.config.groupId,
+      metadataFor: (topic) => core.starts.metadataFor(topic),
+      committed: (offsets) => this.#partitions.committedByProgram(offsets),
     })
-    core.onRebalance((event) => this.#rebalanced(core, event, beginnings))
+    for (const [topic, isFromBeginning] of beginnings)
+      core.starts.fromByTopic.set(topic, isFromBeginning ? "earliest" : "latest")
+    core.onRebalance((event) => this.#rebalanced(core, event))
     core.onJoin((joined) => this.#hasJoined(core, joined))
   }
 
@@ -265,17 +281,10 @@ export class Consumer {
     this.#events.emit("consumer.rebalancing", { groupId: this.config.groupId, memberId })
   }
 
-  async #rebalanced(
-    core: GroupConsumer,
-    { type, partitions }: RebalanceEvent,
-    beginnings: ReadonlyMap<string, boolean>,
-  ) {
+  async #rebalanced(core: GroupConsumer, { type, partitions }: RebalanceEvent): Promise<void> {
     // The consumer was stopped, which has already committed and removed the partitions.
     if (this.#core !== core) return
-    if (type === "assigned") {
-      await this.#partitions.add(core, partitions, beginnings)
-      return
-    }
+    if (type === "assigned") return this.#partitions.add(core, partitions)
     this.#emitRebalancing(core)
     await this.#partitions.remove(core, partitions, type === "lost")
   }
@@ -314,8 +323,11 @@ export class Consumer {
     const { env, logger } = this.parts
     this.#core!.commitsStarts = this.#offsets.isAutomatic
     const idle = new IdleFetches(env.clock, this.#events, this.config.maxWaitTimeInMs ?? idleFetchMs)
+    // As in kafkajs, `stop` waits without a limit, so it has no late handlers.
+    this.#handlers = new Handlers(env, { ...this.#core!.calling, onLate: undefined })
     return new BatchProcessing({
       core: this.#core!,
+      handlers: this.#handlers,
       config,
       logger,
       clock: env.clock,
@@ -444,6 +456,7 @@ export class Consumer {
     this.#stop.abort()
     // This ends the attempts of `run` to connect.
     if (this.#state !== "stopped" && !this.parts.connection.isOpen) await this.parts.connection.close()
+    if (this.#loop !== undefined) await this.#handlers?.stop(this.#loop, stopMsDefault)
     await this.#loop
     if (this.#state !== "stopped") await this.#end()
   }

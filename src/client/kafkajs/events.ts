@@ -43,9 +43,13 @@ export class Events<Names extends Readonly<Record<string, keyof EventPayloads>>>
     return () => void listeners.delete(listener as Listener)
   }
 
+  hasListeners(name: keyof EventPayloads): boolean {
+    return this.#listeners.has(name)
+  }
+
   /** For events from inside the client, which listeners must not enter again. */
   emitSoon<Name extends keyof EventPayloads>(name: Name, payload: EventPayloads[Name]): void {
-    if (this.#listeners.has(name)) void Promise.resolve().then(() => this.emit(name, payload))
+    if (this.hasListeners(name)) void Promise.resolve().then(() => this.emit(name, payload))
   }
 
   emit<Name extends keyof EventPayloads>(name: Name, payload: EventPayloads[Name]): void {

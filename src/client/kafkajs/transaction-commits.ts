@@ -1,4 +1,4 @@
-/** Tells the running consumers of one `Kafka` object which offsets the transactions of its producers have committed. */
+/** Connects the running consumers of one `Kafka` object with the transactions that commit their offsets. */
 export interface CommittedOffset {
   readonly topic: string
   readonly partition: number
@@ -10,16 +10,27 @@ export interface GroupOffsets {
   readonly offsets: readonly CommittedOffset[]
 }
 
-export class TransactionCommits {
-  readonly #listeners = new Set<(committed: GroupOffsets) => void>()
+export interface CommittingMember {
+  readonly groupId: string
+  /** The metadata that the member would commit for a partition of this topic. */
+  metadataFor(topic: string): string
+  committed(offsets: readonly CommittedOffset[]): void
+}
 
-  /** Returns a function that removes the listener. */
-  listen(listener: (committed: GroupOffsets) => void): () => void {
-    this.#listeners.add(listener)
-    return () => void this.#listeners.delete(listener)
+export class TransactionCommits {
+  readonly #members = new Set<CommittingMember>()
+
+  /** Returns a function that removes the member. */
+  add(member: CommittingMember): () => void {
+    this.#members.add(member)
+    return () => void this.#members.delete(member)
   }
 
-  report(committed: GroupOffsets): void {
-    for (const listener of this.#listeners) listener(committed)
+  metadataFor(groupId: string, topic: string): string {
+    return [...this.#members].find((member) => member.groupId === groupId)?.metadataFor(topic) ?? ""
+  }
+
+  report({ groupId, offsets }: GroupOffsets): void {
+    for (const member of this.#members) if (member.groupId === groupId) member.committed(offsets)
   }
 }

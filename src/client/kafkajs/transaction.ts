@@ -65,6 +65,7 @@ export async function beginTransaction(
           topic,
           partition: partitionOf(partition),
           offset: BigInt(offset),
+          metadata: commits?.metadataFor(consumerGroupId, topic) ?? "",
         })),
       )
       const ofGroup = { groupId: consumerGroupId, offsets }

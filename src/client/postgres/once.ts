@@ -6,9 +6,8 @@
  */
 import type { Env } from "../../core/env/env.js"
 import { resultWithin } from "../../core/env/waiting.js"
-import type { HandlerContext } from "../consumer/group/record-work.js"
 import { ConfigError, ConnectionError } from "../errors.js"
-import { callOf, type HandlerCall } from "../handler-call.js"
+import { type Call, callOf, type HandlerContext } from "../handlers/call.js"
 import { confirmOpen, type Database, reasonOf, rowsOf, sqlStateOf } from "./database.js"
 import { recordIds } from "./record-ids.js"
 import { durably } from "./tables.js"
@@ -68,9 +67,9 @@ export class Once {
     const { signal } = context
     const progress: Progress = { step: "begin", idleEndMs: Number.POSITIVE_INFINITY }
     call.isExcused = (error) => this.#isOutage(error, progress, signal)
-    if (!(await call.readsCommitted())) {
-      const error = new ConfigError(`once: give the reader of group ${call.group} isolationLevel: "read_committed"`)
-      call.endRun(error)
+    if (!(await call.run.readsCommitted())) {
+      const error = new ConfigError(`once: give the reader of group ${call.run.group} isolationLevel: "read_committed"`)
+      call.run.fail(error)
       throw error
     }
     if (call.topicId === undefined) throw new ConnectionError(`the id of topic ${call.record.topic} is not known`)
@@ -92,7 +91,7 @@ export class Once {
     try {
       await this.#expire()
       await this.database.transaction(inTransaction)
-      delete call.isExcused
+      call.isExcused = undefined
     } catch (error) {
       if (progress.step !== "begin") throw error
       throw new ConnectionError(`the database cannot take the record: ${reasonOf(error)}`, error)
@@ -113,8 +112,8 @@ export class Once {
   }
 
   /** False: the group has handled the record before. */
-  async #claim(call: HandlerCall, progress: Progress): Promise<boolean> {
-    const ids = recordIds(call)
+  async #claim(call: Call, progress: Progress): Promise<boolean> {
+    const ids = recordIds({ group: call.run.group, topicId: call.topicId, record: call.record })
     const values = [`{${ids}}`, String(this.keepMs)]
     const beganMs = this.env.clock.monotonicMs()
     const [row] = await rowsOf<Record<string, string>>(this.database, claimSql, values, progress.tx)

@@ -1,13 +1,19 @@
 /** Calculates the ids under which `ottla_handled` remembers a record. They are part of the stored format. */
 import { createHash } from "node:crypto"
 import { headerPrefix } from "../consumer/group/failed-records.js"
-import type { HandlerCall } from "../handler-call.js"
+import type { ConsumerRecord } from "../consumer/record.js"
+
+interface ReadRecord {
+  readonly group: string
+  readonly topicId: string | undefined
+  readonly record: ConsumerRecord
+}
 
 /**
  * Returns the id of the record, and after a redrive also that of the record of which it is a copy. The content is
  * a part of an id, because an offset is used again after an unclean election or a restore.
  */
-export function recordIds({ group, topicId, record }: Pick<HandlerCall, "group" | "topicId" | "record">): string[] {
+export function recordIds({ group, topicId, record }: ReadRecord): string[] {
   const { topic, partition, offset, key, value, headers } = record
   const origin = (name: string): string | undefined =>
     headers.findLast((header) => header.key === headerPrefix + name)?.value?.toString()

@@ -81,7 +81,7 @@ export class RelayTables {
     const running = rowsOf<Row>(this.database, text, values).catch((error: unknown) => {
       throw new ConnectionError(`the database has failed: ${reasonOf(error)}`, error)
     })
-    this.timers.expectEnd?.(running)
+    this.timers.expectEnd?.(running).catch(() => {})
     const rows = await resultWithin(this.timers, statementMsMax, running)
     if (rows === undefined) throw new TimeoutError(`the database has not responded within ${statementMsMax} ms`)
     return rows

@@ -1,11 +1,10 @@
 /** Joins a client and a database, and creates their outboxes, relays and handlers. */
-import type { HandlerContext } from "../consumer/group/record-work.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import type { ClientCore } from "../core.js"
 import type { Duration } from "../options/duration.js"
 import { durationOption } from "../options/released-names.js"
 import { ConfigError } from "../errors.js"
-import { needsCommitted } from "../handler-call.js"
+import { type HandlerContext, needsCommitted } from "../handlers/call.js"
 import { limitOption } from "../options/options.js"
 import {
   type AnyDatabase,

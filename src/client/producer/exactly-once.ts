@@ -9,6 +9,9 @@ import type { GroupConsumer } from "../consumer/group/group-consumer.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import { limitOption } from "../options/options.js"
 import { ClosedError, ConfigError, TransactionError } from "../errors.js"
+import { Handlers } from "../handlers/handlers.js"
+import { CallSizes } from "../progress/call-sizes.js"
+import type { Tracing } from "../tracing/tracing.js"
 import type { Transaction } from "./transaction.js"
 import type { Duration } from "../options/duration.js"
 import { type ReleasedProcessOptions, withReleasedNames } from "../options/released-names.js"
@@ -22,7 +25,10 @@ export interface ProcessOptions extends ReleasedProcessOptions {
    * results are visible later. Default: "100ms".
    */
   readonly commitInterval?: Duration
-  /** Largest number of records per call of the handler. Default: 500. */
+  /**
+   * Largest number of records per call of the handler. Default: as many as fit well into a transaction by the time of
+   * earlier calls, from 1 to 500.
+   */
   readonly max?: number
   /** Ends the loop without an error, after the current transaction. */
   readonly signal?: AbortSignal
@@ -41,6 +47,7 @@ export async function processInTransactions<R>(
   env: Env,
   producer: Transactions,
   pauses: Pauses,
+  { transactionTimeoutMs, tracing }: { readonly transactionTimeoutMs: number; readonly tracing?: Tracing | undefined },
   consumer: GroupConsumer<R>,
   handler: RecordsHandler<R>,
   options: ProcessOptions,
@@ -49,16 +56,17 @@ export async function processInTransactions<R>(
   const intervalMs = limitOption("commitIntervalMs", commitIntervalMs, 100)
   const polling = { ...(max !== undefined && { max }), ...(signal !== undefined && { signal }) }
   if (!("transactional" in consumer)) throw new ConfigError("the consumer has no group, so it cannot commit offsets")
-  const { transactional } = consumer
+  const { transactional, activity } = consumer
+  const handlers = new Handlers(env, { ...consumer.calling, tracing })
+  const limitMs = Math.min(transactionTimeoutMs, activity.options.maxPollIntervalMs)
+  const sizes = max === undefined ? new CallSizes(limitMs) : undefined
 
   /** Processes these records and those that arrive before the time is over. Returns the error of a poll. */
   const processFrom = async (first: R[], transaction: Transaction): Promise<unknown> => {
     const endMs = env.clock.monotonicMs() + intervalMs
     let failure: unknown
     for (let records = first; records.length > 0; ) {
-      const handled = Promise.resolve(handler(records, transaction))
-      env.timers.expectEnd?.(handled)
-      await handled
+      await handlers.withBatch(handler, records, transaction)
       if (signal?.aborted === true || env.clock.monotonicMs() >= endMs) break
       try {
         records = await consumer.poll({ ...polling, timeoutMs: 0 })
@@ -86,20 +94,25 @@ export async function processInTransactions<R>(
     }
   }
 
-  transactional.begin()
+  transactional.beginProcess(handlers)
+  activity.sizes = sizes
   try {
     for (let aborted = 0; signal?.aborted !== true; ) {
       const records = await firstRecords()
       if (records.length === 0 && consumer.isAtEnd) return
       if (records.length === 0 && !transactional.hasUncommittedStart) continue
       let failure: unknown
+      const beganMs = env.clock.monotonicMs()
       try {
         failure = await producer.transaction((transaction) => processFrom(records, transaction))
         aborted = 0
       } catch (error) {
         if (transactional.isClosed && error instanceof TransactionError) throw new ClosedError("the consumer")
         transactional.rewind()
-        if (!(error instanceof TransactionError) || error.nextStep === "new producer" || !error.retriable) throw error
+        if (!(error instanceof TransactionError) || error.nextStep === "new producer") throw error
+        // The coordinator has aborted a transaction that was too slow. The next calls are smaller.
+        const wasTooLarge = (sizes?.lastRecords ?? 0) > 1 && env.clock.monotonicMs() - beganMs >= transactionTimeoutMs
+        if (!error.retriable && !wasTooLarge) throw error
         await pauses.pause(pauses.backoffMs(++aborted))
       }
       if (failure !== undefined) throw failure
@@ -107,6 +120,7 @@ export async function processInTransactions<R>(
   } catch (error) {
     if (!(error instanceof ClosedError)) throw error
   } finally {
+    activity.sizes = undefined
     transactional.end()
   }
 }

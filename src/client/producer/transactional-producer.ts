@@ -7,7 +7,6 @@
 import { within } from "../../core/env/waiting.js"
 import { denialOf } from "../connections/denial.js"
 import type { Env } from "../../core/env/env.js"
-import { callAwaited } from "../awaited-calls.js"
 import { inBackground } from "../background.js"
 import type { Cluster } from "../cluster/cluster.js"
 import type { GroupConsumer } from "../consumer/group/group-consumer.js"
@@ -233,11 +232,8 @@ export class TransactionalProducer implements AsyncDisposable {
   ): Promise<void> {
     this.#check()
     this.#identity ??= await this.#initialize()
-    // Tracing reads only the fields that decoding leaves alone.
-    const awaited: RecordsHandler = (records, transaction) => callAwaited(() => handler(records as R[], transaction))
-    const traced = this.options.tracing?.around(awaited, consumer.transactional?.groupId) ?? awaited
     try {
-      await processInTransactions(this.env, this, this.#requests, consumer, traced as RecordsHandler<R>, options)
+      await processInTransactions(this.env, this, this.#requests, this.options, consumer, handler, options)
     } catch (error) {
       consumer.failedWith?.(error)
       throw error

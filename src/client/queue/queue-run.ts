@@ -5,25 +5,22 @@
  * Invariants: a record is accepted only after its handler has resolved, and rejected only after its dead letter is
  * stored. The run wants as many records as it has free handlers, and those of `fetch-ahead.ts`.
  */
-import { boundedStop } from "../../core/env/bounded-stops.js"
 import type { Env } from "../../core/env/env.js"
 import { deferred, pause, within } from "../../core/env/waiting.js"
 import { unlessAborted } from "../abort.js"
-import { runHandler } from "../awaited-calls.js"
 import { inBackground } from "../background.js"
 import type { Admin } from "../admin/admin.js"
 import { goodbyeMs } from "../consumer/group/commits.js"
 import { FailedRecords, isTooLarge } from "../consumer/group/failed-records.js"
-import { ClientError, ConfigError, TimeoutError } from "../errors.js"
-import type { ConsumerRecord } from "../consumer/record.js"
-import { excusedLine, excusedPauseMs, type HandlerCall, topicIdOf } from "../handler-call.js"
+import { ClientError, ConfigError } from "../errors.js"
+import { excusedLine, excusedPauseMs, type RecordHandler, type RunOfCalls } from "../handlers/call.js"
+import { Handlers, notCalled, stopMsDefault } from "../handlers/handlers.js"
 import { thrownText } from "../thrown-text.js"
 import { checkedOptions } from "../options/option-names.js"
 import { limitOption, numberOption } from "../options/options.js"
 import type { Producer } from "../producer/producer.js"
 import { LoopTurn } from "../progress/loop-turn.js"
 import { StuckRecords } from "../progress/stuck-records.js"
-import { isRegistryAway, registryPauseMs } from "../schema/errors.js"
 import { CodecError } from "../typed/topic.js"
 import { deadLetterTopicOf } from "./dead-letters.js"
 import type { QueueDefiner } from "./define-queue.js"
@@ -35,7 +32,7 @@ import type { CheckedQueueConfig, JobHandler, QueueRunOptions } from "./options.
 import { readsCommitted } from "./new-queue.js"
 import { patiently } from "./patiently.js"
 import { Attempts, attemptsDefault } from "./run-setup.js"
-import { Job, ContextOfJob, RunningJobs } from "./running-jobs.js"
+import { Job, RunningJobs } from "./running-jobs.js"
 import type { ShareMember, Taker } from "./share-member.js"
 import { StartGate } from "./start-gate.js"
 import { storeLetter } from "./store-letter.js"
@@ -55,7 +52,6 @@ export interface RunParts {
 /** Limit for `concurrency`, and for `max` of `receive`. */
 export const recordsMax = 10_000
 const concurrencyDefault = 8
-const stopTimeoutMsDefault = 30_000
 /** Without `timeoutMs`, a job that may have killed a worker runs alone for this time. */
 const aloneMsDefault = 30_000
 /** Pause before a dead letter is sent again, after the producer has given up. */
@@ -69,14 +65,13 @@ export function attemptsUsedUp(deliveryCount: number): ClientError {
 export class QueueRun implements Taker {
   readonly untilMs = Number.POSITIVE_INFINITY
   readonly stuck: StuckRecords
-  readonly #handler: JobHandler<unknown>
-  readonly #turn: LoopTurn
+  readonly handlers: Handlers
+  readonly #ofCalls: RunOfCalls
   readonly #concurrency: number
   readonly #stopTimeoutMs: number
   readonly #deadLetterTopic: NonNullable<QueueRunOptions["deadLetterTopic"]>
   readonly #failures: FailedRecords
   readonly #attempts: Attempts
-  readonly #timeoutMs: number | undefined
   readonly #jobs = new RunningJobs()
   /** Since when and why a job waits after excused failures. */
   readonly #excused = new WeakMap<Lock, { readonly sinceMs: number; readonly error: string }>()
@@ -91,7 +86,7 @@ export class QueueRun implements Taker {
   /** Errors: ConfigError. */
   constructor(
     private readonly parts: RunParts,
-    handler: JobHandler<unknown>,
+    private readonly handler: JobHandler<unknown>,
     private readonly options: QueueRunOptions,
   ) {
     if (typeof handler !== "function") throw new ConfigError("run: the handler is not a function")
@@ -101,13 +96,25 @@ export class QueueRun implements Taker {
     const { retry: given = {}, deadLetterTopic = deadLetterTopicOf(groupId) } = options
     const retry = typeof given === "object" && given ? { ...given, attempts: given.attempts ?? attemptsDefault } : given
     this.#concurrency = numberOption("concurrency", options.concurrency, concurrencyDefault, 1, recordsMax)
-    this.#stopTimeoutMs = limitOption("stopTimeoutMs", stopTimeoutMs, stopTimeoutMsDefault)
+    this.#stopTimeoutMs = limitOption("stopTimeoutMs", stopTimeoutMs, stopMsDefault)
     this.#deadLetterTopic = deadLetterTopic
     this.#failures = new FailedRecords({ env, groupId, topics, producer, retryTopicOf }, { retry, deadLetterTopic })
     this.#attempts = new Attempts(env, admin, groupId, given.attempts)
-    if (timeoutMs !== Number.POSITIVE_INFINITY) this.#timeoutMs = limitOption("timeoutMs", timeoutMs, 0, 1)
-    this.#handler = runHandler(env.timers, handler, this.#timeoutMs)
-    this.#turn = new LoopTurn(env)
+    const limitMs = timeoutMs === Number.POSITIVE_INFINITY ? undefined : limitOption("timeoutMs", timeoutMs, 0, 1)
+    this.handlers = new Handlers(env, {
+      group: groupId,
+      turn: new LoopTurn(env),
+      tracing: parts.tracing,
+      timeoutMs: limitMs,
+      typedTopics: config.typedTopics,
+      onRegistryAway: (record, error) => this.#failures.warn("a job waits for the schema registry", record, error, {}),
+    })
+    this.#ofCalls = {
+      group: groupId,
+      cluster: parts.member.cluster,
+      readsCommitted: async () => (this.#readsCommitted ||= await readsCommitted(admin, config, this.#ended.signal)),
+      fail: (error) => this.fail(error),
+    }
     this.stuck = new StuckRecords(env, groupId, () =>
       Array.from(this.#jobs.all, ({ first, startedMs }) => ({
         sinceMs: startedMs,
@@ -119,7 +126,7 @@ export class QueueRun implements Taker {
     this.#gate = new StartGate({
       member: parts.member,
       attempts: this.#attempts,
-      aloneMs: this.#timeoutMs ?? aloneMsDefault,
+      aloneMs: limitMs ?? aloneMsDefault,
       hasJobStartedAfter: (ms) => [...this.#jobs.all].some(({ startedMs }) => startedMs > ms),
       start: (delivery) => this.#start(delivery),
     })
@@ -181,6 +188,7 @@ export class QueueRun implements Taker {
 
   async #finish(): Promise<void> {
     const { env, member } = this.parts
+    this.handlers.halt()
     this.#gate.giveBack(({ lock }) => lock.partition.isQueue)
     // With Apache Kafka, records of the last fetches are processed too, because a release would cost an attempt.
     const finished = member.when(() => {
@@ -190,7 +198,8 @@ export class QueueRun implements Taker {
       if (this.#jobs.all.size > 0 || !this.#gate.isEmpty) return false
       return member.isQuiet || member.takers.size > (member.takers.has(this) ? 1 : 0)
     })
-    await boundedStop(within(env.timers, this.#stopTimeoutMs, finished))
+    await this.handlers.stop(finished, this.#stopTimeoutMs)
+    this.handlers.end()
     member.takers.delete(this)
     member.attempts = undefined
     this.#ended.abort()
@@ -200,9 +209,9 @@ export class QueueRun implements Taker {
       const fields = { groupId: member.group, jobs: this.#jobs.all.size, stopTimeoutMs: this.#stopTimeoutMs }
       env.log.log("warn", "the run ends before its handlers have finished. Their jobs are released", fields)
     }
-    for (const { delivery, timer } of this.#jobs.all) {
-      timer?.cancel()
-      delivery.abandon("the run has ended before the handler (stopTimeout)")
+    for (const job of this.#jobs.all) {
+      job.isAbandoned = true
+      job.delivery.abandon("the run has ended before the handler (stopTimeout)")
     }
     await this.#failures.close()
     await within(
@@ -226,32 +235,22 @@ export class QueueRun implements Taker {
   }
 
   #start(delivery: LockedRecord): void {
-    const { env, config } = this.parts
-    const job = new Job(delivery, env.clock.monotonicMs())
+    const job = new Job(this.#ofCalls, delivery, this.parts.env.clock.monotonicMs())
     this.#jobs.add(job)
     this.stuck.watch()
-    const { record, deliveryCount, error } = delivery
-    const typed = config.typedTopics.get(record.topic)
-    if (error !== undefined || deliveryCount > this.#attempts.count)
-      this.#failed(job, error ?? attemptsUsedUp(deliveryCount))
-    else if (typed === undefined) this.#call(job, record)
-    else this.#decodeAndCall(job, () => typed.decode(record)).catch((thrown: unknown) => this.#failed(job, thrown))
-  }
-
-  /** Keeps the job while the registry is away or refuses the login. Otherwise all jobs would become letters. */
-  async #decodeAndCall(job: Job, decode: () => Promise<unknown>): Promise<void> {
-    const { signal } = this.#stopping
-    do {
-      try {
-        const decoded = await decode()
-        if (!this.#ended.signal.aborted) return this.#call(job, decoded)
-      } catch (error) {
-        if (!isRegistryAway(error)) throw error
-        this.#failures.warn("a job waits for the schema registry", job.first.record, error, {})
-        await pause(this.parts.env.timers, registryPauseMs, signal)
-      }
-    } while (!signal.aborted && job.delivery.lock.lost === undefined)
-    this.#giveBack(job)
+    const { deliveryCount, error } = delivery
+    if (error !== undefined || deliveryCount > this.#attempts.count) {
+      const failure = error ?? attemptsUsedUp(deliveryCount)
+      this.handlers.failedBefore(job, failure)
+      return void this.#failed(job, failure)
+    }
+    const called = this.handlers.withRecord(job, this.handler as RecordHandler<unknown>, job.startedMs)
+    if (called === undefined) this.#succeeded(job)
+    else
+      called.then(
+        () => this.#succeeded(job),
+        (thrown: unknown) => (thrown === notCalled ? this.#giveBack(job) : this.#failed(job, thrown)),
+      )
   }
 
   /** In a queue this costs no attempt. */
@@ -278,71 +277,13 @@ export class QueueRun implements Taker {
     this.take([delivery.with(delivery.record)])
   }
 
-  #call(job: Job, record: unknown): void {
-    const { timers } = this.parts.env
-    const turned = this.#turn.pause()
-    if (turned !== undefined) {
-      const called = turned.then(() => (this.#ended.signal.aborted ? undefined : this.#call(job, record)))
-      inBackground(this.parts.env, "starting a handler", called)
-      return
-    }
-    this.#turn.handOut()
-    if (this.#timeoutMs !== undefined) job.timer = timers.after(this.#timeoutMs, () => this.#timedOut(job))
-    let result: unknown
-    try {
-      this.#trace(job)
-      const context = new ContextOfJob(job, this.#describe)
-      result = job.operation?.call(this.#handler, record, context) ?? this.#handler(record, context)
-    } catch (thrown) {
-      this.#failed(job, thrown)
-      return
-    }
-    if (result === undefined) this.#succeeded(job)
-    else
-      Promise.resolve(result).then(
-        () => this.#succeeded(job),
-        (thrown: unknown) => this.#failed(job, thrown),
-      )
-  }
-
-  readonly #describe = (record: ConsumerRecord): HandlerCall => {
-    const { admin, config, member } = this.parts
-    return {
-      group: config.group,
-      record,
-      topicId: topicIdOf(member.cluster, record.topic),
-      readsCommitted: async () => (this.#readsCommitted ||= await readsCommitted(admin, config, this.#ended.signal)),
-      endRun: (error) => this.fail(error),
-    }
-  }
-
-  #trace(job: Job): void {
-    const { tracing, config } = this.parts
-    if (tracing?.look()) job.operation ??= tracing.begin([job.first.record], config.group)
-  }
-
   #succeeded(job: Job): void {
-    if (job.hasResult) return
     if (job.laterMs !== undefined) return void this.#giveBack(job, job.laterMs)
     this.#jobs.finish(job, Ack.accept)
     this.#free(job)
   }
 
-  #timedOut(job: Job): void {
-    const error = new TimeoutError(`the handler has not ended within timeout = ${this.#timeoutMs} ms`)
-    const watched = job.watched ?? job.delivery
-    watched.abort(error)
-    this.#failed(job, error)
-  }
-
   #failed(job: Job, error: unknown): void {
-    if (job.hasResult) return
-    job.hasResult = true
-    job.timer?.cancel()
-    // A job can fail before its handler is called.
-    this.#trace(job)
-    job.operation?.fail(error)
-    job.operation?.end()
     const { watched, delivery } = job
     if (watched !== undefined && watched !== delivery && !delivery.lock.isSettled) {
       // The signal of an earlier lock has ended the handler, so the new delivery has not been tried.
@@ -356,7 +297,7 @@ export class QueueRun implements Taker {
 
   async #handleFailure(job: Job, error: unknown): Promise<void> {
     if (job.laterMs !== undefined) return this.#giveBack(job, job.laterMs)
-    if (job.call?.isExcused !== undefined && (await job.call.isExcused(error))) return this.#callAgain(job, error)
+    if (job.isExcused !== undefined && (await job.isExcused(error))) return this.#callAgain(job, error)
     const { lock, record, deliveryCount } = job.delivery
     const isUsedUp = deliveryCount > this.#attempts.count
     try {
@@ -406,7 +347,6 @@ export class QueueRun implements Taker {
   }
 
   #free(job: Job): void {
-    job.timer?.cancel()
     this.#jobs.remove(job)
     this.#ahead.ended(job.first.lock, this.parts.env.clock.monotonicMs() - job.startedMs)
     this.#gate.ended(job.first)

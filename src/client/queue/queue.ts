@@ -14,6 +14,7 @@ import type { Cluster } from "../cluster/cluster.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import { durationMs } from "../options/duration.js"
 import { ClosedError, ConfigError } from "../errors.js"
+import { Closing } from "../handlers/closing.js"
 import { refuseUnknownOptions } from "../options/option-names.js"
 import { numberOption } from "../options/options.js"
 import type { Producer } from "../producer/producer.js"
@@ -43,6 +44,8 @@ export interface QueueOwner {
 export class Queue<R = ConsumerRecord> implements AsyncDisposable {
   /** @internal */
   readonly definer: QueueDefiner
+  /** @internal */
+  readonly closing: Closing
   /**
    * Set it before the first call to leave the group as one of Kafka's share consumers would.
    * @internal
@@ -61,7 +64,6 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
   #run: { readonly run: QueueRun; readonly ended: Promise<void> } | undefined
   /** How the last run has ended, until the program reads again. */
   #runEnd: Status | undefined
-  #closing: Promise<void> | undefined
 
   constructor(
     private readonly env: Env,
@@ -74,6 +76,11 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
     const { group, topics, settings } = options
     const keepsIsolation = "share.isolation.level" in settings
     this.definer = new QueueDefiner(cluster, { group, topics, keepsIsolation }, this.#ended.signal)
+    this.closing = new Closing(
+      env.timers,
+      () => boundedStop(this.#close()).finally(owner.closed),
+      () => (this.#run === undefined ? [] : [this.#run.run.handlers]),
+    )
   }
 
   /** What the queue is doing, and why it is not working. */
@@ -81,7 +88,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
     const { group, topics } = this.options
     const member = this.#member
     if (this.#runEnd?.state === "failed") return this.#runEnd
-    if (this.#closing !== undefined) return stopped("the queue is closed")
+    if (this.closing.hasBegun) return stopped("the queue is closed")
     if (member.refusal !== undefined) return failed(member.refusal)
     if (this.#runEnd !== undefined || this.#run?.run.isStopping) return stopped("the run has ended")
     const problem = this.cluster.problemOf(topics)
@@ -178,7 +185,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
     const { wait = Number.POSITIVE_INFINITY, signal } = options
     const max = numberOption("max", options.max, 1, 1, recordsMax)
     const waitMs = wait === Number.POSITIVE_INFINITY ? wait : durationMs(wait)
-    if (this.#closing !== undefined) throw new ClosedError("the queue")
+    if (this.closing.hasBegun) throw new ClosedError("the queue")
     this.#runEnd = undefined
     // The call fails as a taker, so that `wait` also limits the time for joining.
     if (!this.#hasJoined) this.#join().catch(this.#member.failed)
@@ -196,7 +203,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
    * refuses a record.
    */
   async run(handler: JobHandler<R>, options: QueueRunOptions = {}): Promise<void> {
-    if (this.#closing !== undefined) throw new ClosedError("the queue")
+    if (this.closing.hasBegun) throw new ClosedError("the queue")
     if (this.#run !== undefined) throw new ConfigError("run: this queue already has a running handler")
     const { producer, tracing } = this.owner
     const parts = { env: this.env, member: this.#member, admin: this.#admin, producer, tracing }
@@ -279,8 +286,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
    * leaves the group. All steps have time limits.
    */
   close(): Promise<void> {
-    this.#closing ??= boundedStop(this.#close()).finally(this.owner.closed)
-    return this.#closing
+    return this.closing.close()
   }
 
   async #close(): Promise<void> {

@@ -4,15 +4,12 @@
  * After a lost lock, the broker can deliver such a job again. It then continues with the new lock and is not started
  * twice.
  */
-import type { Timer } from "../../core/env/env.js"
-import type { ConsumerRecord } from "../consumer/record.js"
-import { durationMs } from "../options/duration.js"
 import { ConfigError } from "../errors.js"
-import { type HandlerCall, handlerCall } from "../handler-call.js"
+import { Call, type HandlerContext, type RunOfCalls } from "../handlers/call.js"
+import { type Duration, durationMs } from "../options/duration.js"
 import type { LockedRecord } from "./delivery.js"
 import type { Ack } from "./lock.js"
 import type { JobContext } from "./options.js"
-import type { Operation } from "../tracing/operation.js"
 
 /** Results that no broker has confirmed. The oldest one is forgotten first. */
 const resultsMax = 20_000
@@ -21,64 +18,53 @@ const resultsMax = 20_000
 const keyOf = ({ lock: { partition, offset }, record }: LockedRecord): string =>
   `${offset} ${partition.index} ${record.timestamp} ${partition.topicId}`
 
-export class Job {
-  /** @internal */
-  operation: Operation | undefined
+export class Job extends Call {
   /** The newest one. */
   delivery: LockedRecord
   /** The delivery whose signal the handler has. */
   watched: LockedRecord | undefined
-  /** The handler has ended, or its time is over. */
-  hasResult = false
-  timer: Timer | undefined
-  call: HandlerCall | undefined
   /** The delay that the handler has given to `later`. */
   laterMs: number | undefined
+  /** The run has ended before the job. */
+  isAbandoned = false
   readonly key: string
 
   constructor(
+    run: RunOfCalls,
     readonly first: LockedRecord,
     readonly startedMs: number,
   ) {
+    super(run, first.record, first.deliveryCount)
     this.delivery = first
     this.key = keyOf(first)
   }
-}
 
-/** Creates the signal only for handlers that use it. */
-export class ContextOfJob implements JobContext {
-  readonly #job: Job
-  readonly #describe: (record: ConsumerRecord) => HandlerCall
-
-  constructor(job: Job, describe: (record: ConsumerRecord) => HandlerCall) {
-    this.#job = job
-    this.#describe = describe
+  get isWanted(): boolean {
+    return !this.isAbandoned
   }
 
-  get [handlerCall](): HandlerCall {
-    return (this.#job.call ??= this.#describe(this.#job.first.record))
+  override get mayWait(): boolean {
+    return this.delivery.lock.lost === undefined
   }
 
-  get later(): JobContext["later"] {
-    return (delay) => {
-      const job = this.#job
-      if (!job.delivery.lock.partition.isQueue)
-        throw new ConfigError("later: it needs a queue of Ottla's brokers. Send the job again with a delay instead")
-      job.laterMs = durationMs(delay)
-      this[handlerCall].isPutOff = true
-      // The span of the job has no error.
-      job.operation?.end()
-      throw new Error("the job has called later(), and returns after its delay")
-    }
+  protected newAborter(): LockedRecord {
+    return (this.watched = this.delivery)
   }
 
-  get signal(): AbortSignal {
-    this.#job.watched ??= this.#job.delivery
-    return this.#job.watched.signal
+  override newContext(): JobContext {
+    const context = super.newContext() as HandlerContext & { later: JobContext["later"] }
+    context.later = (delay) => this.#later(delay)
+    return context
   }
 
-  get attempt(): number {
-    return this.#job.first.deliveryCount
+  #later(delay: Duration): never {
+    if (!this.delivery.lock.partition.isQueue)
+      throw new ConfigError("later: it needs a queue of Ottla's brokers. Send the job again with a delay instead")
+    this.laterMs = durationMs(delay)
+    this.isPutOff = true
+    // The span of the job has no error.
+    this.operation?.end()
+    throw new Error("the job has called later(), and returns after its delay")
   }
 }
 

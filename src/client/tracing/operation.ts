@@ -82,9 +82,9 @@ export class Operation {
   }
 
   /** Ends the operation when the handler has ended. */
-  async call<R, C>(handler: (given: R, context: C) => unknown, given: R, context: C): Promise<void> {
+  async call(handler: () => unknown): Promise<void> {
     try {
-      await this.run(() => handler(given, context))
+      await this.run(handler)
     } catch (error) {
       this.fail(error)
       throw error

@@ -94,21 +94,6 @@ export class Tracing {
   }
 
   /**
-   * Traces the calls of a handler of one record, or of a list that a poll has already counted.
-   * @internal
-   */
-  around<R extends ConsumerRecord | ConsumerRecord[], C>(
-    handler: (given: R, context: C) => unknown,
-    groupId: string | undefined,
-  ): (given: R, context: C) => unknown {
-    return (given, context) => {
-      if (!this.isOn) return handler(given, context)
-      const operation = Array.isArray(given) ? this.begin(given, groupId, 0) : this.begin([given], groupId)
-      return operation.call(handler, given, context)
-    }
-  }
-
-  /**
    * Reports a poll that returns records or fails.
    * @internal
    */

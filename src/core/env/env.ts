@@ -120,9 +120,10 @@ export interface Timers {
   expectWork?(inMs: number): void
   /**
    * Announces that a handler of the user's program runs until `ended` settles, or until its `timeoutMs` is over. Only a
-   * clock that jumps has this method: it waits for the handler, which may do real I/O.
+   * clock that jumps has this method: it waits for the handler, which may do real I/O. Listen to the result instead of
+   * `ended`, so that the clock can tell whether the handler is the one that waits.
    */
-  expectEnd?(ended: PromiseLike<unknown>, timeoutMs?: number, attempt?: number): void
+  expectEnd?(ended: PromiseLike<unknown>, timeoutMs?: number, attempt?: number): Promise<void>
 }
 
 export interface Random {

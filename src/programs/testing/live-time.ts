@@ -308,12 +308,14 @@ export class LiveTime {
    * and once, as on a busy machine. Simultaneous calls run one after the other.
    *
    * While a handler runs, the time passes no faster than real time. With `awaitsLast`, the call also waits for the
-   * handlers that run at its end.
+   * handlers that run at its end. Neither holds for a handler that awaits this call.
    */
-  advance(ms: number, awaitsLast = true): Promise<void> {
+  async advance(ms: number, awaitsLast = true): Promise<void> {
     const done = this.#advancing.then(() => this.#holding(() => this.#advance(ms, awaitsLast)))
     this.#advancing = done.catch(() => {})
-    return done
+    // By then the callers that will wait have begun to.
+    await this.#turn()
+    await this.#handlers.exceptCaller(done)
   }
 
   async #advance(ms: number, awaitsLast: boolean): Promise<void> {

@@ -392,7 +392,65 @@ for (const name of ["run", "process", "queue"]) {
       await running
       assert.equal(await openCount, 0)
     }))
+
+  test(`${name}: a close that handlers start and do not await resolves only after them`, () =>
+    deploy(async (d) => {
+      await d.produce("a")
+      const first = d.process("first")
+      const openCounts: Promise<number>[] = []
+      const shutDown = async (): Promise<number> => {
+        await first.client.close()
+        return first.client.openCount
+      }
+      const handle = (): Promise<void> => {
+        openCounts.push(shutDown(), shutDown())
+        return pause(first.env.timers, 1_000)
+      }
+      await (await readerNamed(name).start({ ...first, handle })).running
+      assert.deepEqual(new Set(await Promise.all(openCounts)), new Set([0]))
+    }))
 }
+
+for (const name of ["run, 4", "queue, 4"])
+  for (const how of ["close", "client.close"])
+    test(`${name}: a handler that begins the stop with ${how} and awaits it waits only for the others`, () =>
+      deploy(async (d) => {
+        await d.produce("a")
+        const first = d.process("first")
+        let handledAtClose: number | undefined
+        const handle: Process["handle"] = async (values) => {
+          if (++d.calls < 3) return void d.handled.push(await pause(first.env.timers, 1_000).then(() => values[0]!))
+          await leaving.stops[how]!()
+          handledAtClose = d.handled.length
+        }
+        const leaving: Member = await readerNamed(name).start({ ...first, handle })
+        await d.until(() => handledAtClose !== undefined)
+        assert.equal(handledAtClose, 2)
+      }))
+
+test("a handler that awaits the close of another client waits for all of it", () =>
+  deploy(async (d) => {
+    await d.produce("a", "b", "c")
+    const [first, other] = [d.process("first"), d.process("other")]
+    await readerNamed("queue").start(first)
+    await d.until(() => d.calls > 2)
+    void first.client.close()
+    let openCount: number | undefined
+    void other.client.consumer({ ...source, group: "other" }).run(async () => {
+      await Promise.all([first.client.close(), pause(other.env.timers, 1_000).then(d.released.resolve)])
+      openCount ??= first.client.openCount
+    })
+    await d.until(() => openCount !== undefined)
+    assert.equal(openCount, 0)
+  }))
+
+test("a function of a stream application may await its close", () =>
+  deploy(async (d) => {
+    await d.produce("a")
+    const handle = async (): Promise<void> => void (await leaving.stops.close!())
+    const leaving: Member = await readerNamed("stream").start({ ...d.process("first"), handle })
+    assert.ok((await d.takesMs(() => leaving.running)) < 10_000)
+  }))
 
 for (const name of ["process", "for await of records", "for await of batches"])
   for (const how of ["close", "client.close"])

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import * as changes from "./fixtures/reader-changes.js"
 import { credentialsChange, registryIsAway } from "./fixtures/reader-dependencies.js"
 import { inScene, never, type Scene } from "./fixtures/reader-scene.js"
 import { type Reader, readers } from "./fixtures/readers.js"
@@ -74,6 +75,12 @@ const conditions: Record<string, (s: Scene) => Promise<void>> = {
     await s.until("all arrive", () => s.finished.length === s.sent, 70_000)
   },
 
+  "a partition that is added is read from its start": changes.topicGrows,
+  "a partition that is added while the group is stopped is read from its start": changes.topicGrowsDuringStop,
+  "a member joins, and resume does not throw for a partition that has moved": changes.memberJoins,
+  "a reader that is paused at its start skips no record": changes.pauseAtStart,
+  "a paused topic stays so when a member joins": changes.pauseOfTopic,
+  "a backlog of slow work ends": changes.slowWork,
   "a proxy's error page in place of the schema registry costs no record": registryIsAway,
   "new credentials are used after a restart of the broker": credentialsChange,
 }

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict"
+import { createHook } from "node:async_hooks"
 import { pbkdf2 } from "node:crypto"
 import { test } from "node:test"
 import { promisify } from "node:util"
@@ -51,3 +52,15 @@ test("in a long advance, a handler that hangs times out in each attempt, and the
   await broker.clock.advance("1d")
   assert.deepEqual([calls, (await broker.records("dead")).length], ["aaaab", 1])
 })
+
+for (const clock of ["manual", "real"] as const)
+  test(`a ${clock} clock does not wait for handlers that await its advance`, async () => {
+    await using broker = await createBroker({ clock, topics: { mails: 4 } })
+    for (const partition of [0, 1, 2, 3, 0, 1, 2, 3]) await broker.produce("mails", { partition, value: "x" })
+    // A clock that waits for a handler passes its time in steps of 5 ms, with a real timer for each.
+    let timers = 0
+    const hook = createHook({ init: (_, type) => void (type === "Timeout" && timers++) }).enable()
+    const consumer = broker.client().consumer({ ...mails, until: "latest" })
+    await consumer.run(() => broker.clock.advance(1_000)).finally(() => hook.disable())
+    assert.ok(timers < 150, `${timers} timers`)
+  })

@@ -4,6 +4,7 @@
  * A handler may wait for a real database, or hang because the test wants to see its time-out. Only the time tells them
  * apart. So the limit shrinks after each handler that has exceeded it, and is restored by one that ends within it.
  */
+import { awaiterNames, Mark } from "../../client/handlers/awaiters.js"
 import type { Owner } from "../../core/sim/scheduler.js"
 
 /** The clock waits in steps of this real time. */
@@ -17,24 +18,47 @@ const shrinkFactor = 4
 
 interface Handler {
   readonly owner: Owner
+  readonly mark: Mark
   readonly timeoutMs: number
   readonly waitMsMin: number
   waitedMs: number
 }
 
 export class RunningHandlers {
+  readonly #running = new Set<Handler>()
   readonly #awaited = new Set<Handler>()
   #limitMs = waitMsMax
   /** The latest time of the world at which a handler that was given up reaches its time-out. */
   timeoutNs: number = Number.NEGATIVE_INFINITY
 
-  add(owner: Owner, ended: PromiseLike<unknown>, timeoutMs: number = Number.POSITIVE_INFINITY, attempt = 1): void {
-    const handler: Handler = { owner, timeoutMs, waitMsMin: attempt === 1 ? firstWaitMsMin : waitMsMin, waitedMs: 0 }
-    const remove = (): void => {
-      if (this.#awaited.delete(handler) && handler.waitedMs > 0) this.#limitMs = waitMsMax
-    }
+  /** Returns a promise that settles as `ended` does. */
+  add(
+    owner: Owner,
+    ended: PromiseLike<unknown>,
+    timeoutMs: number = Number.POSITIVE_INFINITY,
+    attempt = 1,
+  ): Promise<void> {
+    const leastMs = attempt === 1 ? firstWaitMsMin : waitMsMin
+    const handler: Handler = { owner, mark: new Mark(), timeoutMs, waitMsMin: leastMs, waitedMs: 0 }
+    this.#running.add(handler)
     this.#awaited.add(handler)
-    ended.then(remove, remove)
+    return handler.mark.wait(ended, () => {
+      this.#running.delete(handler)
+      if (this.#awaited.delete(handler) && handler.waitedMs > 0) this.#limitMs = waitMsMax
+    })
+  }
+
+  /** If a handler awaits the running function, the clock does not wait for that handler until `work` has settled. */
+  async exceptCaller(work: Promise<void>): Promise<void> {
+    const names = this.areAwaited ? awaiterNames() : undefined
+    const caller = [...this.#awaited].find(({ mark }) => names?.has(mark.name))
+    if (caller === undefined) return work
+    this.#awaited.delete(caller)
+    try {
+      await work
+    } finally {
+      if (this.#running.has(caller)) this.#awaited.add(caller)
+    }
   }
 
   get areAwaited(): boolean {

@@ -41,6 +41,18 @@ export function decodeCommitMetadata(metadata: string): CommitMetadata {
   }
 }
 
+/** No store can have this name. The digit is the version. */
+const firstPartitionsName = "@1partitions"
+
+/** The number of partitions that the topic had when the application began to read it. Undefined: it is not noted. */
+export const firstPartitionsIn = (metadata: string): number | undefined =>
+  decodeCommitMetadata(metadata).times.get(firstPartitionsName)
+
+export function withFirstPartitions(metadata: string, count: number): string {
+  const { partitionTime, times } = decodeCommitMetadata(metadata)
+  return encodeCommitMetadata({ partitionTime, times: new Map(times).set(firstPartitionsName, count) })
+}
+
 /** How far a task is in one partition. The tasks behind its repartition topics close their windows by it. */
 export interface Progress {
   readonly time: number

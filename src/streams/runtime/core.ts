@@ -1,4 +1,5 @@
 /** A stream application: runs a topology with the brokers until it is closed. All I/O goes through `env`. */
+import { Closing } from "../../client/handlers/closing.js"
 import { boundedStop } from "../../core/env/bounded-stops.js"
 import type { Abortable } from "../../client/abort.js"
 import { ClosedError, ConfigError } from "../../client/errors.js"
@@ -58,6 +59,7 @@ export class StreamsCore implements AsyncDisposable {
   #hasStarted = false
   #hasWorked = false
   readonly #ended = deferred()
+  readonly #closing: Closing
   #isEnding = false
   #runs = 0
   #tasksTimer: Timer | undefined
@@ -83,6 +85,12 @@ export class StreamsCore implements AsyncDisposable {
     }
     const { security } = platform
     this.#thread = new StreamThread(env, this.plan, settings, { index: 0, loadLmdb, security }, events)
+    this.#closing = new Closing(
+      env.timers,
+      () => this.#close(),
+      () => [this.#thread.handlers],
+      true,
+    )
     this.#workers = new Workers(this.#thread.env, this.plan, options, events)
     this.#meter = new Meter(this.#thread, 0, this.plan)
     this.router = new Router({
@@ -213,7 +221,7 @@ export class StreamsCore implements AsyncDisposable {
 
   /** Starts, and resolves when the application is closed. `signal` closes it. Errors: whatever has stopped it. */
   async run({ signal }: Abortable = {}): Promise<void> {
-    const close = () => void this.close()
+    const close = () => void this.#closing.begin()
     if (signal?.aborted === true) close()
     signal?.addEventListener("abort", close, { once: true })
     this.#runs++
@@ -225,17 +233,19 @@ export class StreamsCore implements AsyncDisposable {
 
   /** Commits, leaves the group and saves the stores. Does not reject. */
   close(): Promise<void> {
-    if (!this.#isEnding) {
-      this.#isEnding = true
-      this.#tasksTimer?.cancel()
-      this.#become("closing")
-      // A function of the topology may have called this, and must return first.
-      void Promise.resolve()
-        .then(() => Promise.all([this.#thread.close().catch((error) => this.#failed(error)), this.#workers.close()]))
-        .then(() => this.#preparing)
-        .then(() => this.#served?.close())
-        .then(() => this.#end())
-    }
+    return this.#closing.close()
+  }
+
+  #close(): Promise<void> {
+    this.#isEnding = true
+    this.#tasksTimer?.cancel()
+    this.#become("closing")
+    // A function of the topology may have called this, and must return first.
+    void Promise.resolve()
+      .then(() => Promise.all([this.#thread.close().catch((error) => this.#failed(error)), this.#workers.close()]))
+      .then(() => this.#preparing)
+      .then(() => this.#served?.close())
+      .then(() => this.#end())
     return boundedStop(this.#ended.promise)
   }
 
@@ -295,7 +305,7 @@ export class StreamsCore implements AsyncDisposable {
 
   #failed(error: unknown): void {
     this.#failure ??= { error }
-    void this.close()
+    void this.#closing.begin()
   }
 
   #end(): void {

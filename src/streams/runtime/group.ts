@@ -8,6 +8,7 @@ import { inBackground } from "../../client/background.js"
 import type { Cluster } from "../../client/cluster/cluster.js"
 import type { Membership, MembershipOptions } from "../../client/consumer/group/membership.js"
 import { MembershipLoop } from "../../client/consumer/group/membership-loop.js"
+import { AddedPartitions } from "../../client/consumer/group/added-partitions.js"
 import { type CommittedOffset, GroupOffsets, type OffsetToCommit } from "../../client/consumer/group/offsets.js"
 import type { OffsetsOfGroup } from "../../client/consumer/group/transactional-reading.js"
 import type { TopicPartition } from "../../client/consumer/record-reader.js"
@@ -19,6 +20,7 @@ import { Errors } from "../../core/protocol/errors.js"
 import { joinGroup } from "../../core/protocol/messages/join-group.js"
 import { leaveGroup } from "../../core/protocol/messages/leave-group.js"
 import { streamsGroupHeartbeat } from "../../core/protocol/messages/streams-group-heartbeat.js"
+import { firstPartitionsIn } from "../engine/commit-metadata.js"
 import { StreamsError } from "../errors.js"
 import { classicMembership, classicProtocolType } from "./classic-protocol.js"
 import type { Features } from "./features.js"
@@ -57,6 +59,7 @@ export class Group {
     | { readonly membership: Membership; readonly loop: MembershipLoop; readonly offsets: GroupOffsets }
     | undefined
   #hasJoined = false
+  readonly added: AddedPartitions = new AddedPartitions(firstPartitionsIn)
   #refusedSinceMs: number | undefined
   #timer: Timer | undefined
   #isClosed = false
@@ -209,6 +212,12 @@ export class Group {
   /** Waits for open transactions with these offsets. Errors: as `GroupOffsets.fetch`. */
   committed(partitions: readonly TopicPartition[], mayGoOn: () => boolean): Promise<CommittedOffset[]> {
     return this.#current!.offsets.fetch(partitions, mayGoOn)
+  }
+
+  /** Finds out which partitions of the topics of `own` are `added`. Errors: as `GroupOffsets.fetch`. */
+  async learnAdded(own: readonly CommittedOffset[], mayGoOn: () => boolean): Promise<void> {
+    for (const { topic } of own) this.added.seen(topic, this.topics.partitionCount(topic) ?? 0)
+    await this.added.learn(own, (topics) => this.#current!.offsets.fetchTopics(topics, mayGoOn))
   }
 
   /** Commits outside of a transaction. Errors: as `GroupOffsets.commit`. */

@@ -9,6 +9,7 @@ import type { Position } from "../../client/consumer/position.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { UnreadableError, withoutAdvice } from "../../client/errors.js"
 import type { Env } from "../../core/env/env.js"
+import { withFirstPartitions } from "../engine/commit-metadata.js"
 import type { RunningTask, TaskHost, TaskOffset, TaskOptions } from "../engine/contract.js"
 import { Task } from "../engine/task.js"
 import type { TaskProgress } from "../engine/task-progress.js"
@@ -133,9 +134,11 @@ export class TaskSlot implements LocalTask {
       const inputs = topics.inputsOf(subtopology, partition).map((topic) => ({ topic, partition }))
       // The offsets come first. When they are stable, no former owner can commit, and so the changelogs are complete.
       const [offsets] = await Promise.all([group.committed(inputs, isCurrent), output.limits.load()])
+      const skipping = offsets.filter(({ topic }) => this.#startOf(topic) === "latest")
+      if (skipping.length > 0) await group.learnAdded(skipping, isCurrent)
       if (!isCurrent()) return
       for (const { topic, offset, metadata } of offsets) {
-        const reset = this.#startOf(topic)
+        const reset = group.added.has({ topic, partition }) ? "earliest" : this.#startOf(topic)
         const position = fetcher.add(topic, partition, offset >= 0 ? offset : (this.#starts.get(topic) ?? reset))
         const committed = offset >= 0 ? { topic, offset: BigInt(offset), metadata } : undefined
         this.#inputs.set(topic, { position, committed, idleSinceMs: undefined })
@@ -236,7 +239,9 @@ export class TaskSlot implements LocalTask {
     })
     let isChanged = this.hasSent || this.needsCommit
     const offsets = [...this.#inputs].map(([topic, { committed }]) => {
-      const { offset, metadata } = own.find((each) => each.topic === topic) ?? committed!
+      const { offset, metadata: times } = own.find((each) => each.topic === topic) ?? committed!
+      const firstPartitions = this.parts.group.added.firstCountOf(topic)
+      const metadata = firstPartitions === undefined ? times : withFirstPartitions(times, firstPartitions)
       isChanged ||= offset !== committed!.offset || (task.progress !== undefined && metadata !== committed!.metadata)
       return { topic, partition: this.partition, offset: Number(offset), leaderEpoch: -1, metadata }
     })

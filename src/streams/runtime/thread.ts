@@ -7,6 +7,7 @@ import { inputTopicsOf } from "../../core/assignment/streams-topology.js"
 import type { Admin } from "../../client/admin/admin.js"
 import { Fetcher } from "../../client/consumer/fetcher.js"
 import { ClientCore } from "../../client/core.js"
+import { Handlers } from "../../client/handlers/handlers.js"
 import { StuckRecords } from "../../client/progress/stuck-records.js"
 import { thrownText } from "../../client/thrown-text.js"
 import type { Env, Timer } from "../../core/env/env.js"
@@ -71,6 +72,7 @@ export class StreamThread {
   readonly counts = new Map<string, OperatorCounts>()
   readonly topics: Topics
   readonly stuck: StuckRecords
+  readonly handlers: Handlers
   /** They are set during `start`. */
   features: Features | undefined
   parts: SlotParts | undefined
@@ -109,6 +111,7 @@ export class StreamThread {
     this.#admin = this.#client.admin({ timeoutMs: Math.min(settings.taskTimeoutMs, 60_000) })
     this.#globalRetries = new Retries(this.env, settings.taskTimeoutMs, "a global table could not be updated")
     this.#startRetries = new Retries(this.env, settings.taskTimeoutMs, "the application could not start")
+    this.handlers = new Handlers(this.env, { group: settings.applicationId })
     this.stuck = new StuckRecords(this.env, settings.applicationId, () =>
       (this.tasks?.all ?? []).flatMap(({ task }) => task?.inWork ?? []),
     )
@@ -232,7 +235,7 @@ export class StreamThread {
         expectWork: env.timers.expectWork?.bind(env.timers),
         called: (ended, timeoutMs, attempt) => {
           this.stuck.watch()
-          env.timers.expectEnd?.(ended, timeoutMs, attempt)
+          void this.handlers.follow(ended, timeoutMs, attempt)
         },
         awaitsOthers: () => upstream.stir(),
         wake: () => loop.woken(),

@@ -13,6 +13,7 @@ import type { TopicPartition } from "../record-reader.js"
 import type { Membership } from "./membership.js"
 import type { GroupOffsets, OffsetToCommit } from "./offsets.js"
 import type { Assigned, Processed, Start } from "./processed.js"
+import type { Starts } from "./starts.js"
 
 export interface OffsetAndMetadata extends TopicPartition {
   /** Offset of the next record to read. */
@@ -40,6 +41,9 @@ const idleMs = 50
 /** Shortest time between two commits of an idle consumer. It limits the load that occasional records cause. */
 const idleCommitGapMs = 500
 
+const isTooLarge = (error: unknown): boolean =>
+  error instanceof BrokerError && error.errorCode === Errors.OFFSET_METADATA_TOO_LARGE
+
 export class Commits {
   /** Resolves when the last call of `commitStarts` has ended. */
   starting: Promise<void> | undefined
@@ -56,6 +60,7 @@ export class Commits {
     private readonly offsets: GroupOffsets,
     private readonly processed: Processed,
     private readonly membership: Membership,
+    private readonly starts: Starts,
     private readonly options: CommitsOptions,
   ) {
     this.#commitLater()
@@ -100,7 +105,10 @@ export class Commits {
     await this.#orLog(this.#commitProcessed(assigned, Math.min(requestTimeoutMs, goodbyeMs)), "warn")
   }
 
-  /** Errors are logged. */
+  /**
+   * Errors are logged. Without automatic commits of its own, the consumer only marks a first start, so that a later
+   * start at the beginning still gets all records.
+   */
   commitStarts(starts: readonly Start[]): void {
     const collect = (): OffsetToCommit[] =>
       starts
@@ -112,7 +120,10 @@ export class Commits {
           leaderEpoch: -1,
           metadata: "",
         }))
-    this.starting = this.#orLog(this.#commit(collect, Math.min(this.options.requestTimeoutMs, goodbyeMs)), "warn")
+    const { autoCommitIntervalMs, requestTimeoutMs } = this.options
+    const isMark = ({ topic, partition }: TopicPartition): boolean =>
+      autoCommitIntervalMs === undefined && this.processed.of(topic, partition)!.committed < 0
+    this.starting = this.#orLog(this.#commit(collect, Math.min(requestTimeoutMs, goodbyeMs), isMark), "warn")
   }
 
   #commitLater(): void {
@@ -179,7 +190,7 @@ export class Commits {
     try {
       await commit()
     } catch (error) {
-      if (!(error instanceof BrokerError) || error.errorCode !== Errors.OFFSET_METADATA_TOO_LARGE) throw error
+      if (!isTooLarge(error)) throw error
       const message =
         "offset.metadata.max.bytes of the brokers is below 4096, so records that are finished out of order are processed again after a rebalance"
       if (processed.commitsFinished) env.log.log("warn", message, { groupId: options.groupId })
@@ -188,16 +199,25 @@ export class Commits {
     }
   }
 
-  async #commit(collect: () => readonly OffsetToCommit[], withinMs: number): Promise<void> {
+  async #commit(
+    collect: () => readonly OffsetToCommit[],
+    withinMs: number,
+    isMark?: (partition: TopicPartition) => boolean,
+  ): Promise<void> {
     const before = this.processed.all
     const isOurs = (offsets: readonly OffsetToCommit[]) =>
       offsets.every(({ topic, partition }) => {
         const assigned = this.processed.of(topic, partition)
         return assigned !== undefined && before.includes(assigned)
       })
-    for (const { topic, partition, offset, metadata } of await this.offsets.commit(collect, withinMs, isOurs)) {
-      const assigned = this.processed.of(topic, partition)
-      if (assigned !== undefined) this.processed.committed(assigned, offset, metadata)
+    const noted = (): OffsetToCommit[] => collect().map((each) => this.starts.noted(each, isMark?.(each)))
+    const committed = await this.offsets.commit(noted, withinMs, isOurs).catch((error: unknown) => {
+      if (!isTooLarge(error)) throw error
+      return this.offsets.commit(collect, withinMs, isOurs)
+    })
+    for (const each of committed) {
+      const assigned = this.processed.of(each.topic, each.partition)
+      if (assigned !== undefined) this.processed.committed(assigned, each)
     }
   }
 

@@ -3,7 +3,7 @@ import { test } from "node:test"
 import { byTier } from "../../../../verify/harness/series.js"
 import { simulate, type SimulatedWorld } from "../../../programs/testing/index.js"
 import type { ConsumerRecord } from "../record.js"
-import type { RunOptions } from "./group-consumer.js"
+import type { RunOptions } from "./run-options.js"
 
 const inWorld = async (story: (world: SimulatedWorld) => Promise<void>, partitions = 1) => {
   const topics = { t: partitions, dead: 1, small: { configs: { "max.message.bytes": 100 } } }

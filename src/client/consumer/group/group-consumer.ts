@@ -6,42 +6,38 @@
  * or calls `commit`. Records of `run` are processed when their handler has resolved.
  */
 import { boundedStop } from "../../../core/env/bounded-stops.js"
-import type { Env, Timer } from "../../../core/env/env.js"
-import { deferred, resultWithin, within } from "../../../core/env/waiting.js"
+import type { Env } from "../../../core/env/env.js"
+import { within } from "../../../core/env/waiting.js"
 import { type Abortable, unlessAborted } from "../../abort.js"
-import { isInAwaitedCall, runHandler } from "../../awaited-calls.js"
-import type { Cluster } from "../../cluster/cluster.js"
-import { type HandlerCall, needsCommitted, topicIdOf } from "../../handler-call.js"
 import { inBackground } from "../../background.js"
-import { ClientError, ClosedError, ConfigError, UnreadableError } from "../../errors.js"
+import type { Cluster } from "../../cluster/cluster.js"
+import { Coordinator } from "../../cluster/coordinator.js"
+import { type ClientError, ClosedError, ConfigError } from "../../errors.js"
+import type { RecordHandler } from "../../handlers/call.js"
+import { Closing } from "../../handlers/closing.js"
+import { type Handlers, stopMsDefault } from "../../handlers/handlers.js"
 import type { Producer } from "../../producer/producer.js"
-import { BatchLimit } from "../../progress/batch-limit.js"
-import { placeText, type RecordInWork, StuckRecords } from "../../progress/stuck-records.js"
-import { thrownText } from "../../thrown-text.js"
-import { MissingTopics } from "../missing-topics.js"
+import { failed, type Status, stopped } from "../../status.js"
 import type { Position, Reset } from "../position.js"
 import type { ConsumerRecord } from "../record.js"
 import { type PollOptions, type ReaderOptions, RecordReader, type TopicPartition } from "../record-reader.js"
+import { Activity } from "./activity.js"
+import { Assignment } from "./assignment.js"
 import { ClassicMembership, type ClassicMembershipOptions } from "./classic-membership.js"
+import { withoutNote } from "./commit-notes.js"
 import { Commits, type CommitsOptions, goodbyeMs, type OffsetAndMetadata } from "./commits.js"
 import { ConsumerMembership, type ConsumerMembershipOptions } from "./consumer-membership.js"
-import { Coordinator } from "../../cluster/coordinator.js"
-import { FailedRecords, type FailureOptions } from "./failed-records.js"
-import { finishedIn } from "./finished-records.js"
-import { HandedOver } from "./handed-over.js"
 import type { Joined, Membership, MembershipOptions, MembershipOwner } from "./membership.js"
-import { MembershipLoop } from "./membership-loop.js"
+import { type MembershipHost, MembershipLoop } from "./membership-loop.js"
 import { GroupOffsets } from "./offsets.js"
-import { type Assigned, Processed } from "./processed.js"
-import { type RebalanceListener, RebalanceListeners } from "./rebalance-listeners.js"
-import { type RecordHandler, RecordWork, type RecordWorkOptions } from "./record-work.js"
-import { TransactionalReading } from "./transactional-reading.js"
-import type { Duration } from "../../options/duration.js"
-import { limitOption } from "../../options/options.js"
-import { durationOption } from "../../options/released-names.js"
-import { failed, type Status, stopped } from "../../status.js"
-import { decoding, limited } from "./handler-steps.js"
+import { Processed } from "./processed.js"
+import type { RebalanceListener } from "./rebalance-listeners.js"
+import { ConsumerRun, type RunParts } from "./run.js"
+import { checkedRunOptions, type RunOptions } from "./run-options.js"
 import { SkipWarning } from "./skip-warning.js"
+import { Starts } from "./starts.js"
+import { TopicWatch } from "./topic-watch.js"
+import { TransactionalReading } from "./transactional-reading.js"
 import { WaitForPartitions } from "./wait-for-partitions.js"
 
 export interface GroupConsumerOptions extends ReaderOptions, MembershipOptions, CommitsOptions {
@@ -57,34 +53,6 @@ export interface GroupConsumerOptions extends ReaderOptions, MembershipOptions, 
   readonly maxBlockMs: number
 }
 
-export interface RunOptions extends FailureOptions {
-  /** Number of handlers at the same time. Default: 8. */
-  readonly concurrency?: number
-  /**
-   * "partition" (default): a record waits for all earlier records of its partition. "key": a record waits only for
-   * earlier records with the same key.
-   */
-  readonly order?: RecordWorkOptions["order"]
-  /**
-   * Time for a call of the handler. Then its `signal` aborts, and the attempt has failed with a TimeoutError.
-   * Default: no limit.
-   */
-  readonly timeout?: Duration | undefined
-  /** Ends the run without an error, when the running handlers have finished. */
-  readonly signal?: AbortSignal | undefined
-  /**
-   * How long running handlers may continue when the run ends. Then their signals abort, and their records are read
-   * again. Default: the signals abort at once, and `close` waits for 30 s.
-   */
-  readonly stopTimeout?: Duration | undefined
-}
-
-const runOptionNames = "concurrency, order, retry, deadLetterTopic, timeout, signal, stopTimeout"
-const concurrencyDefault = 8
-const concurrencyMax = 10_000
-/** How long handlers may continue after their partition was lost or the consumer is closed. */
-const lastHandlersMs = 30_000
-
 export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   /** The part that transactional producers use, for `sendOffsets` and `process`. */
   readonly transactional: TransactionalReading
@@ -93,11 +61,6 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
    * @internal
    */
   onSkipped: ((partition: TopicPartition, fromOffset: bigint) => void) | undefined
-  /**
-   * Set by a reader that polls again before its earlier batches are finished. Each has the time of its last progress.
-   * @internal
-   */
-  batchesInWork: (() => RecordInWork[]) | undefined
   /**
    * Commits at once where the group starts at the end of a partition.
    * @internal
@@ -108,124 +71,145 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
    * @internal
    */
   acceptsCoordinator: (nodeId: number) => boolean = () => true
-  readonly #stuck: StuckRecords
-  readonly #batchLimit: BatchLimit
+  /** @internal */
+  readonly activity: Activity
+  /** @internal */
+  readonly starts: Starts
+  /** @internal */
+  readonly closing: Closing
   readonly #coordinator: Coordinator
   readonly #membership: Membership
   readonly #loop: MembershipLoop
   readonly #offsets: GroupOffsets
   readonly #commits: Commits
   readonly #processed: Processed
-  readonly #handedOver: HandedOver
-  readonly #listeners: RebalanceListeners
-  readonly #joinListeners = new Set<(joined: Joined) => void>()
-  readonly #missing: MissingTopics
+  readonly #assignment: Assignment
+  readonly #topics: TopicWatch
   readonly #wait: WaitForPartitions
   readonly #skipWarning: SkipWarning | undefined
-  /** When the program last asked for records or a handler ended. */
-  #activeMs: number
-  /** The last deadline for a poll that was logged as missed. */
-  #missedDeadlineMs: number | undefined
-  #run: { readonly end: () => void; readonly ended: Promise<void>; readonly stopMs?: number | undefined } | undefined
+  #run: ConsumerRun | undefined
   /** A run has ended, and the program has not read since. */
   #hasStopped = false
-  #topicTimer: Timer | undefined
-  #hasMissingTopics = false
-  #hasWarnedAtClose = false
   /** The group has refused this consumer permanently, with this error. */
   #refusal: ClientError | undefined
-  #closing: Promise<void> | undefined
-  readonly #awaitedSinceMs = new WeakMap<Assigned, number>()
-  /** Partitions whose revocation was reported to the listeners. */
-  readonly #reportedRevoked = new WeakSet<Assigned>()
-  /** Resolves when the listeners have handled the last revocation. */
-  #revocationReported: Promise<void> | undefined
-  /** Resolves when the handler of `process` or a listener calls `close`, which then must not wait for its caller. */
-  readonly #closedFromInside = deferred()
-  /** `close` gives up all partitions, also those of a rebalance that has not reported them yet. */
-  #isGivingUpAll = false
   /** The consumer is leaving its group, and nothing can be committed. */
   #isLeaving = false
-  /** Partitions are being taken or given up. */
-  #isChanging = false
 
   constructor(
     env: Env,
     private readonly cluster: Cluster,
     private readonly options: GroupConsumerOptions,
     /** Called once, when the consumer is closed. */
-    private readonly closed: () => void,
+    closed: () => void,
     /** Creates the producer for dead letters. */
     private readonly producer: () => Producer,
   ) {
-    super(env, cluster, options)
-    const { groupId, topics, rebalanceTimeoutMs } = options
-    this.#activeMs = env.clock.monotonicMs()
-    this.#processed = new Processed(env)
+    super(env, cluster, options, options.topics)
+    const { groupId, topics } = options
+    const { fetcher, pauses } = this
+    const processed = (this.#processed = new Processed(env))
     this.commitsStarts = options.autoCommitIntervalMs !== undefined
-    this.#stuck = new StuckRecords(
-      env,
-      groupId,
-      () => this.#inWork(),
-      (records) => this.#freeMemoryOf(records),
+    this.closing = new Closing(
+      env.timers,
+      () => boundedStop(this.#close()).finally(closed),
+      () => this.#handlers,
     )
-    this.#batchLimit = new BatchLimit(env, options.sessionTimeoutMs, () => this.#inWork().length > 0)
-    this.#listeners = new RebalanceListeners(env, groupId, rebalanceTimeoutMs)
-    this.#missing = new MissingTopics(env, cluster, options)
+    this.activity = new Activity(
+      env,
+      processed,
+      { ...options, servesCallers: options.membership !== undefined },
+      {
+        isWaiting: () => this.isWaiting,
+        active: () => {
+          if (this.#membership.polled()) this.#loop.stir()
+        },
+        freed: () => this.wakeUp(),
+      },
+    )
     this.#coordinator = new Coordinator(env, cluster, groupId, "group", (nodeId) => this.acceptsCoordinator(nodeId))
-    this.#membership = membershipOf(env, cluster, options, {
+    const membership = (this.#membership = membershipOf(env, cluster, options, {
       processed: () => {
-        this.#processed.processed()
-        this.#activeMs = env.clock.monotonicMs()
+        processed.processed()
+        this.activity.restart()
         this.#loop.stir()
       },
-    })
-    const host = {
-      revoke: (partitions: readonly TopicPartition[], isLost: boolean) => {
-        if (isLost) this.#warnOfRemoval()
-        return this.#changing(() => this.#revoke(partitions, isLost))
-      },
-      assign: (partitions: readonly TopicPartition[]) => this.#changing(() => this.#assign(partitions)),
-      deadlineMs: () => this.#deadlineMs(),
-      pollTimedOut: (deadlineMs: number) => this.#pollTimedOut(deadlineMs),
-      joined: (joined: Joined) => {
-        // A topic that has become forbidden is not assigned any more, so no fetch would report the refusal.
-        if (!this.#hasMissingTopics && this.#missing.hasForbidden) this.#watchTopics()
-        for (const listener of this.#joinListeners)
-          try {
-            listener(joined)
-          } catch (error) {
-            env.log.log("error", "a listener of onJoin has failed", { groupId, error: thrownText(error) })
-          }
-      },
-      failed: (error: ClientError) => this.#refuse(error),
-      denied: (error: ClientError) => this.fail(error),
-    }
-    this.#loop = new MembershipLoop(env, cluster, this.#coordinator, this.#membership, host, topics)
-    this.#offsets = new GroupOffsets(env, cluster, this.#coordinator, this.#membership, options, (errorCode, epoch) => {
-      this.#membership.refused(errorCode, epoch)
+    }))
+    const refused = (errorCode: number, epoch: number): void => {
+      membership.refused(errorCode, epoch)
       this.#loop.stir()
-    })
-    this.#commits = new Commits(env, this.#offsets, this.#processed, this.#membership, options)
-    this.#handedOver = new HandedOver(env, this.#offsets, () => this.wakeUp())
-    this.transactional = new TransactionalReading(this.#processed, this.#membership, options, {
-      refused: (errorCode, epoch) => {
-        this.#membership.refused(errorCode, epoch)
-        this.#loop.stir()
-      },
-      moved: () => this.fetcher.stir(),
-      preferCommitted: () => this.fetcher.preferCommitted(),
+    }
+    this.#loop = new MembershipLoop(env, cluster, this.#coordinator, membership, this.#membershipHost(), topics)
+    const offsets = (this.#offsets = new GroupOffsets(env, cluster, this.#coordinator, membership, options, refused))
+    const starts = (this.starts = new Starts(cluster, offsets, options))
+    const commits = (this.#commits = new Commits(env, offsets, processed, membership, starts, options))
+    this.transactional = new TransactionalReading(processed, membership, starts, options, {
+      refused,
+      moved: () => fetcher.stir(),
+      preferCommitted: () => fetcher.preferCommitted(),
       isClosed: () => this.isClosed,
     })
     this.#wait = new WaitForPartitions(env, groupId, {
-      hasPartitions: () => this.#processed.all.length > 0,
-      isAccepted: () => this.#membership.identity.epoch >= 0,
+      hasPartitions: () => processed.all.length > 0,
+      isAccepted: () => membership.identity.epoch >= 0,
       joiningMs: () => this.#loop.joiningMs,
       problem: () => cluster.problemOf(topics),
     })
     if (options.warnsOfSkippedRecords) this.#skipWarning = new SkipWarning(cluster, groupId)
-    this.#watchTopics()
+    this.#assignment = new Assignment(
+      {
+        ...{ env, fetcher, pauses, membership, offsets, starts, processed, commits, skipWarning: this.#skipWarning },
+        isClosing: () => this.closing.hasBegun,
+        changed: (hadPartitions) => {
+          this.#wait.changed(hadPartitions)
+          this.wakeUp()
+        },
+        failed: (error) => this.#refuse(error),
+      },
+      options,
+    )
+    this.#topics = new TopicWatch(env, cluster, options, (failure) => {
+      starts.look()
+      if (failure !== undefined) this.fail(failure)
+      this.wakeUp()
+    })
+    this.#topics.look()
     this.#loop.stir()
+  }
+
+  #membershipHost(): MembershipHost {
+    return {
+      revoke: (partitions, isLost) => {
+        if (isLost) this.#warnOfRemoval()
+        return this.#assignment.revoke(partitions, isLost)
+      },
+      assign: (partitions) => this.#assignment.assign(partitions),
+      deadlineMs: () => this.activity.deadlineMs,
+      pollTimedOut: (deadlineMs) => this.activity.missed(deadlineMs),
+      joined: (joined) => {
+        this.#topics.joined()
+        this.#assignment.listeners.joined(joined)
+      },
+      failed: (error) => this.#refuse(error),
+      denied: (error) => this.fail(error),
+    }
+  }
+
+  #warnOfRemoval(): void {
+    // A missed poll and a refusal have their own messages, and the HTTP API tells its callers.
+    const { groupId, membership } = this.options
+    if (this.activity.hasMissed || this.#membership.failure !== undefined || membership !== undefined) return
+    const what = "the group has removed this consumer, so the records since its last commit are read again"
+    const why = "Its heartbeats did not arrive in time, as happens if the network fails or the event loop is blocked"
+    this.env.log.log("warn", `${what}. ${why}`, { groupId })
+  }
+
+  #refuse(error: ClientError): void {
+    if (this.#refusal !== undefined) return
+    this.#refusal = error
+    this.#wait.end()
+    this.#membership.ended?.(error)
+    const revoked = this.#assignment.loseAll().finally(() => this.fail(error))
+    inBackground(this.env, "giving up partitions", revoked)
   }
 
   /** The partitions that are assigned to this consumer. */
@@ -238,10 +222,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
    * processed. 0: the group is not waiting. Infinite: the partition is not assigned to this consumer.
    */
   awaitedForMs(topic: string, partition: number): number {
-    const assigned = this.#processed.of(topic, partition)
-    if (assigned === undefined) return Number.POSITIVE_INFINITY
-    const sinceMs = this.#awaitedSinceMs.get(assigned)
-    return sinceMs === undefined ? 0 : Math.max(1, this.env.clock.monotonicMs() - sinceMs)
+    return this.#assignment.awaitedForMs(topic, partition)
   }
 
   /**
@@ -249,7 +230,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
    * `maxPollInterval` starts again.
    */
   keepAlive(): void {
-    this.#active()
+    this.activity.progressed()
   }
 
   /** Empty until the group has assigned an id. */
@@ -262,7 +243,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
    * listeners are logged.
    */
   onRebalance(listener: RebalanceListener): () => void {
-    return this.#listeners.add(listener)
+    return this.#assignment.listeners.add(listener)
   }
 
   /**
@@ -270,8 +251,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
    * none. Returns a function that removes the listener. Errors of listeners are logged.
    */
   onJoin(listener: (joined: Joined) => void): () => void {
-    this.#joinListeners.add(listener)
-    return () => void this.#joinListeners.delete(listener)
+    return this.#assignment.listeners.addForJoins(listener)
   }
 
   // Reading
@@ -282,13 +262,14 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
 
   /** A member without partitions waits, because it gets those of the members that leave. */
   protected override get hasItsPartitions(): boolean {
-    const isSettled = !this.#isChanging && this.#refusal === undefined && !this.#hasMissingTopics
-    return isSettled && this.#processed.all.length > 0 && this.#handedOver.isFinished
+    return this.#refusal === undefined && !this.#topics.hasMissing && this.#assignment.isSettled
   }
 
   protected override get readingStatus(): Status {
-    if (this.#refusal !== undefined) return failed(this.#refusal)
-    return this.#hasStopped ? stopped("the run has ended") : this.#stuck.addTo(this.#wait.status)
+    const failure = this.#refusal === undefined ? this.#run?.failure : { error: this.#refusal }
+    if (failure !== undefined) return failed(failure.error)
+    if (this.#hasStopped || this.#run?.isStopping) return stopped("the run has ended")
+    return this.activity.stuck.addTo(this.#wait.status)
   }
 
   protected override asked(): void {
@@ -296,14 +277,12 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
       throw new ConfigError("poll: this consumer is read by run, so its handler receives the records")
     this.#hasStopped = false
     this.#processed.processed()
-    this.#active()
+    this.activity.asked()
   }
 
   protected override handedOut(position: Position, fromOffset: number, records: readonly ConsumerRecord[]): void {
-    if (this.#run !== undefined) this.options.tracing?.look()
-    else this.#batchLimit.handedOut(records.length)
+    this.activity.handedOut(position, records)
     this.#processed.handedOut(position, fromOffset, records)
-    this.#stuck.watch()
     if (records.length > 0) this.#commits.busy()
     else if (position.offset > fromOffset) this.onSkipped?.(position, BigInt(fromOffset))
   }
@@ -318,8 +297,8 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     else this.transactional.startsAtEnd(starts)
   }
 
-  protected override recordsMax(nowMs: number): number {
-    return this.#processed.work?.wanted ?? this.#batchLimit.recordsMax(nowMs)
+  protected override recordsMax(position: Position, nowMs: number): number {
+    return this.activity.recordsMax(position, nowMs)
   }
 
   protected override async take(options: PollOptions): Promise<ConsumerRecord[]> {
@@ -327,18 +306,12 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     try {
       return await super.take(options)
     } finally {
-      this.#activeMs = this.env.clock.monotonicMs()
+      this.activity.restart()
     }
   }
 
-  override pause(topic: string, partition: number): void {
-    super.pause(topic, partition)
-    this.#processed.work?.pauseChanged(this.positionOf(topic, partition))
-  }
-
-  override resume(topic: string, partition: number): void {
-    super.resume(topic, partition)
-    this.#processed.work?.pauseChanged(this.positionOf(topic, partition))
+  protected override pauseChanged(position: Position): void {
+    this.#processed.work?.pauseChanged(position)
   }
 
   override seek(topic: string, partition: number, to: bigint | Reset): void {
@@ -365,157 +338,6 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   /** @internal */
   topicIdOf(topic: string): string | undefined {
     return this.cluster.topic(topic)?.topicId
-  }
-
-  #active(): void {
-    this.#activeMs = this.env.clock.monotonicMs()
-    // The progress of other handlers must not bring back a member that has left because of one that still hangs.
-    if (this.#missedDeadlineMs !== undefined && this.#activeMs >= this.#deadlineMs()) return
-    this.#missedDeadlineMs = undefined
-    if (this.#membership.polled()) this.#loop.stir()
-  }
-
-  /** The HTTP API has its own membership. Its callers come and go, and get their problems in responses. */
-  get #servesCallers(): boolean {
-    return this.options.membership !== undefined
-  }
-
-  #inWork(): RecordInWork[] {
-    const { work, pending } = this.#processed
-    if (work !== undefined) return work.inWork
-    if (this.batchesInWork !== undefined) return this.batchesInWork()
-    if (pending === undefined || this.#servesCallers) return []
-    const { topic, partition } = pending.position
-    return [{ topic, partition, offset: BigInt(pending.offset), sinceMs: this.#activeMs }]
-  }
-
-  #oldestInWork(): RecordInWork | undefined {
-    const { work } = this.#processed
-    return work === undefined ? this.#inWork().sort((a, b) => a.sinceMs - b.sinceMs)[0] : work.oldest
-  }
-
-  #freeMemoryOf(stuck: readonly RecordInWork[]): void {
-    for (const { topic, partition, offset } of stuck) {
-      const position = this.fetcher.position(topic, partition)
-      if (position !== undefined) this.#processed.work?.hangs(position, Number(offset))
-    }
-    this.wakeUp()
-  }
-
-  #deadlineMs(): number {
-    const isAsking = this.#processed.work !== undefined || this.isWaiting
-    const sinceMs = this.#oldestInWork()?.sinceMs ?? (isAsking ? Number.POSITIVE_INFINITY : this.#activeMs)
-    return sinceMs + this.options.maxPollIntervalMs
-  }
-
-  #warnOfRemoval(): void {
-    // A missed poll and a refusal have their own messages.
-    if (this.#missedDeadlineMs !== undefined || this.#membership.failure !== undefined || this.#servesCallers) return
-    const what = "the group has removed this consumer, so the records since its last commit are read again"
-    const why = "Its heartbeats did not arrive in time, as happens if the network fails or the event loop is blocked"
-    this.env.log.log("warn", `${what}. ${why}`, { groupId: this.options.groupId })
-  }
-
-  #pollTimedOut(deadlineMs: number): void {
-    const { groupId, maxPollIntervalMs } = this.options
-    const hasHandlers = this.#processed.work !== undefined || this.batchesInWork !== undefined
-    const why = hasHandlers ? "a handler has been processing one record" : "the program has not polled"
-    const oldest = this.#oldestInWork()
-    const where = oldest === undefined ? "" : `, at ${placeText(oldest)}`
-    const place = oldest && { topic: oldest.topic, partition: oldest.partition, offset: Number(oldest.offset) }
-    const message = `${why} for longer than maxPollInterval${where}. The consumer leaves its group, and joins it again afterwards`
-    if (deadlineMs !== this.#missedDeadlineMs)
-      this.env.log.log("warn", message, { groupId, maxPollIntervalMs, ...place })
-    this.#missedDeadlineMs = deadlineMs
-    // The records are not processed, but the rebalance must not wait for them any longer.
-    this.#processed.endWaits()
-  }
-
-  #watchTopics(): void {
-    if (this.#closing !== undefined) return
-    const missing = this.options.topics.filter((topic) => (this.cluster.topic(topic)?.partitions.length ?? 0) === 0)
-    this.#hasMissingTopics = missing.length > 0
-    const failure = this.#missing.verdict(missing)
-    if (failure !== undefined) this.fail(failure)
-    this.wakeUp()
-    if (missing.length === 0) return
-    // Missing topics are part of the regular metadata requests.
-    if (failure === undefined || this.#missing.isRefused(missing)) this.cluster.onRefreshed(() => this.#watchTopics())
-    else this.#topicTimer = this.env.timers.after(this.options.maxBlockMs, () => this.#watchTopics())
-  }
-
-  // Partitions
-
-  async #changing(change: () => Promise<void>): Promise<void> {
-    const hadPartitions = this.#processed.all.length > 0
-    this.#isChanging = true
-    await change()
-    this.#wait.changed(hadPartitions)
-    this.#isChanging = false
-    this.wakeUp()
-  }
-
-  async #assign(partitions: readonly TopicPartition[]): Promise<void> {
-    const { epoch } = this.#membership.identity
-    const isMember = () => this.#closing === undefined && this.#membership.identity.epoch >= 0
-    try {
-      const committed = await this.#offsets.fetch(partitions, isMember)
-      if (!isMember()) return
-      for (const { topic, partition, offset, leaderEpoch, metadata } of committed) {
-        const position =
-          offset >= 0
-            ? this.fetcher.add(topic, partition, offset, leaderEpoch)
-            : this.fetcher.add(topic, partition, this.options.from)
-        this.#handedOver.returned(position)
-        position.finished = finishedIn(metadata, offset)
-        const committedFinished = position.finished === undefined ? "" : metadata
-        this.#processed.add({ topic, partition, position, committed: offset, committedFinished })
-      }
-      this.#skipWarning?.startsAtEnd(committed.filter(({ offset }) => offset < 0))
-      await this.#listeners.notify("assigned", partitions)
-    } catch (error) {
-      // If the error concerns the membership, the membership has received it too and joins again.
-      if (error instanceof ClosedError || this.#membership.identity.epoch !== epoch) return
-      this.#refuse(error instanceof ClientError ? error : new ClientError("INTERNAL", String(error), false, error))
-    }
-  }
-
-  async #revoke(partitions: readonly TopicPartition[], isLost: boolean): Promise<void> {
-    const going = partitions.flatMap(({ topic, partition }) => this.#processed.of(topic, partition) ?? [])
-    if (going.length === 0) return
-    const { rebalanceTimeoutMs } = this.options
-    const positions = going.map(({ position }) => position)
-    for (const each of going) this.#awaitedSinceMs.set(each, this.env.clock.monotonicMs())
-    for (const position of positions) position.isHeld = true
-    const { work, isTransactional } = this.#processed
-    if (work !== undefined) await work.drop(positions, isLost ? lastHandlersMs : rebalanceTimeoutMs)
-    else if (!isLost && (this.#closing === undefined || isTransactional))
-      await this.#processed.whenProcessed(positions, rebalanceTimeoutMs)
-    if (!isLost && !this.#isGivingUpAll) await this.#commits.byItself(going)
-    if (this.#isGivingUpAll) return
-    for (const each of going) this.#reportedRevoked.add(each)
-    this.#revocationReported = this.#listeners.notify(isLost ? "lost" : "revoked", going)
-    await this.#revocationReported
-    for (const each of going) this.#followIfUnfinished(each)
-    for (const each of going) if (this.#processed.remove(each)) this.fetcher.remove(each.topic, each.partition)
-  }
-
-  #followIfUnfinished({ position }: Assigned): void {
-    const { until, autoCommitIntervalMs } = this.options
-    // Members that commit only after their end would wait for each other.
-    const commitsEarly = autoCommitIntervalMs !== undefined || this.#processed.isTransactional
-    if (until === undefined || !commitsEarly || position.unknownEnds.length > 0) return
-    if (this.#processed.processedOffset(position) < position.endOffset)
-      this.#handedOver.add(position, position.endOffset)
-  }
-
-  #refuse(error: ClientError): void {
-    if (this.#refusal !== undefined) return
-    this.#refusal = error
-    this.#wait.end()
-    this.#membership.ended?.(error)
-    const revoked = this.#revoke(this.assignment, true).finally(() => this.fail(error))
-    inBackground(this.env, "giving up partitions", revoked)
   }
 
   // Offsets
@@ -545,13 +367,13 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     const partitions = this.assignment
     if (partitions.length === 0) return []
     const found = await unlessAborted(options, () =>
-      this.#offsets.fetch(partitions, () => this.#closing === undefined && options.signal?.aborted !== true),
+      this.#offsets.fetch(partitions, () => !this.closing.hasBegun && options.signal?.aborted !== true),
     )
     return found.map(({ topic, partition, offset, metadata }) => ({
       topic,
       partition,
       offset: BigInt(offset),
-      metadata,
+      metadata: withoutNote(metadata),
     }))
   }
 
@@ -575,122 +397,39 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
    * Errors: the error of a handler, and those of `poll`. Closing the consumer is not an error.
    */
   async run(handler: RecordHandler<R>, options: RunOptions = {}): Promise<void> {
-    const {
-      concurrency = concurrencyDefault,
-      order = "partition",
-      signal,
-      timeout,
-      stopTimeout,
-      ...onFailure
-    } = options
-    const timeoutMs =
-      timeout === undefined ? undefined : limitOption("timeout", durationOption("timeout", timeout), 0, 1)
-    const stopMs =
-      stopTimeout === undefined ? undefined : limitOption("stopTimeout", durationOption("stopTimeout", stopTimeout), 0)
-    if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > concurrencyMax)
-      throw new ConfigError(`concurrency: ${concurrency} is not a whole number from 1 to ${concurrencyMax}`)
-    if (order !== "partition" && order !== "key")
-      throw new ConfigError(`order: "${order}" is neither "partition" nor "key"`)
-    if (this.#closing !== undefined) throw new ClosedError("the consumer")
-    const { groupId, topics, typedTopics, tracing, maxPollIntervalMs } = this.options
-    // Earlier releases have ignored unknown options here, so they are not refused.
-    for (const name of Object.keys(onFailure).filter((name) => name !== "retry" && name !== "deadLetterTopic"))
-      this.env.log.log("warn", `${name}: a run of a consumer has no such option. Its options are ${runOptionNames}`)
-    const parts = { env: this.env, cluster: this.cluster, groupId, topics, producer: this.producer }
-    const failures = new FailedRecords(parts, onFailure)
+    const { env, cluster, fetcher, activity, producer } = this
+    const { topics, maxPollIntervalMs, typedTopics, tracing } = this.options
+    const checked = checkedRunOptions(options, env.log)
+    if (this.closing.hasBegun) throw new ClosedError("the consumer")
+    const parts: RunParts = {
+      ...{ env, cluster, fetcher, activity, producer, topics, maxPollIntervalMs },
+      ...{ processed: this.#processed, commits: this.#commits, calling: { ...this.calling, typedTopics, tracing } },
+      take: (signal) => this.take({ signal }),
+      isAtEnd: () => this.isAtEnd,
+      wakeUp: () => this.wakeUp(),
+    }
+    const run = new ConsumerRun(parts, handler as RecordHandler<unknown>, checked)
     this.asked()
-    const stop = new AbortController()
-    const end = () => {
-      work.halt()
-      stop.abort()
-    }
-    const ended = deferred()
-    const settled = (wantsRecords: boolean): void => {
-      if (work.failure !== undefined) end()
-      this.#stuck.watch()
-      if (this.#missedDeadlineMs !== undefined) this.#active()
-      if (wantsRecords) this.wakeUp()
-    }
-    const { timers } = this.env
-    const { turn } = this
-    const own = limited(timers, timeoutMs, runHandler(timers, handler as RecordHandler<unknown>, timeoutMs))
-    const typed = decoding(timers, turn, typedTopics, failures, own)
-    const traced = tracing?.around(typed, groupId) ?? typed
-    if (needsCommitted in Object(handler)) this.fetcher.preferCommitted()
-    const readsCommitted = (): boolean => this.fetcher.isReadCommitted
-    const endRun = (error: Error): void => {
-      work.failure ??= { error }
-      end()
-    }
-    const describe = (record: ConsumerRecord): HandlerCall => {
-      const topicId = topicIdOf(this.cluster, record.topic)
-      return { group: groupId, record, topicId, readsCommitted, endRun }
-    }
-    const work: RecordWork = new RecordWork(
-      this.env,
-      traced,
-      { concurrency, order, failures, turn, describe },
-      settled,
-      () => this.fetcher.stir(),
-    )
-    if (signal?.aborted === true) end()
-    signal?.addEventListener("abort", end, { once: true })
-    this.#processed.work = work
-    this.#run = { end, ended: ended.promise, stopMs }
-    try {
-      await this.#handOutTo(work, stop.signal)
-    } catch (error) {
-      this.failedWith(error)
-      throw error
-    } finally {
-      this.#hasStopped = true
-      signal?.removeEventListener("abort", end)
-      if (stopMs !== undefined) await boundedStop(work.stopGently(stopMs))
-      else await boundedStop(work.stop(this.#closing === undefined ? maxPollIntervalMs : lastHandlersMs))
-      const limitMs = stopMs ?? (this.#closing === undefined ? undefined : lastHandlersMs)
-      if (limitMs !== undefined && work.hasRunning) this.#warnOfRunningHandlers(limitMs)
-      await this.#commits.byItself()
-      await failures.close()
-      this.#takeBack(work)
-      ended.resolve()
-    }
-    if (work.failure === undefined) return
-    this.failedWith(work.failure.error)
-    throw work.failure.error
-  }
-
-  async #handOutTo(work: RecordWork, signal: AbortSignal): Promise<void> {
-    while (!signal.aborted) {
-      await work.room()
-      if (signal.aborted) return
-      try {
-        await this.take({ signal })
-        if (!this.isAtEnd) continue
-        await work.finished()
-        // A rebalance in the meantime may have brought unfinished records back.
-        if (this.isAtEnd) return
-      } catch (error) {
-        if (error instanceof ClosedError) return
-        // Otherwise a program that seeks past the unreadable records would skip records whose handlers have not
-        // started.
-        if (error instanceof UnreadableError) await work.finished()
-        throw error
-      }
-    }
-  }
-
-  /** Moves the positions back to the first unfinished record of each partition. */
-  #takeBack(work: RecordWork): void {
-    for (const position of work.positions) {
-      const offset = this.#processed.processedOffset(position)
-      if (work.unfinished(position).length > 0) position.rewind(offset, this.#processed.finishedAfter(position, offset))
-      work.forget(position)
-    }
-    this.#processed.work = undefined
+    this.#run = run
+    await run.run()
     this.#run = undefined
-    this.#activeMs = this.env.clock.monotonicMs()
-    this.fetcher.stir()
+    this.#hasStopped = true
+    activity.restart()
     this.#loop.stir()
+    if (run.failure === undefined) return
+    this.failedWith(run.failure.error)
+    throw run.failure.error
+  }
+
+  /**
+   * The options for all handlers that get the records of this consumer.
+   * @internal
+   */
+  get calling(): RunParts["calling"] {
+    const { groupId } = this.options
+    const line = "the consumer closes before its handlers have finished. Their records are read again"
+    const onLate = (waitedMs: number): void => this.env.log.log("warn", line, { groupId, waitedMs })
+    return { group: groupId, turn: this.turn, onLate }
   }
 
   // Closing
@@ -703,62 +442,32 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
    * It does not wait for the records that `poll` or an iteration has returned last. They are read again.
    */
   close(): Promise<void> {
-    if (isInAwaitedCall()) this.#closedFromInside.resolve()
-    this.#closing ??= boundedStop(this.#close()).finally(this.closed)
-    return this.#closing
+    return this.closing.close()
+  }
+
+  get #handlers(): Handlers[] {
+    const all = [this.#run?.handlers, this.transactional.process?.handlers, this.#assignment.listeners.handlers]
+    return all.filter((each) => each !== undefined)
   }
 
   async #close(): Promise<void> {
-    this.#commits.end()
-    this.#handedOver.end()
-    this.#topicTimer?.cancel()
-    this.#wait.end()
-    this.#skipWarning?.end()
-    this.#stuck.end()
-    this.#batchLimit.end()
+    for (const part of [this.#commits, this.#assignment, this.#topics, this.#wait, this.#skipWarning, this.activity])
+      part?.end()
     this.endReading()
-    const { ended } = this.transactional
-    if (ended !== undefined) await this.#awaitHandlers(this.#unlessCaller(ended))
+    const { process } = this.transactional
+    if (process !== undefined) await process.handlers.stop(process.ended.promise, stopMsDefault)
     // Records that the program still has do not count as processed, and the consumer does not wait for them.
     this.#processed.endWaits()
-    if (this.#run !== undefined) {
-      this.#run.end()
-      await (this.#run.stopMs === undefined ? this.#awaitHandlers(this.#run.ended) : this.#run.ended)
-    }
+    if (this.#run !== undefined) await this.#run.close()
     this.#loop.end()
     await this.#commits.starting
     await this.#commits.byItself()
-    this.#isGivingUpAll = true
-    const going = this.#processed.all.filter((each) => !this.#reportedRevoked.has(each))
-    const reported = going.length > 0 ? this.#listeners.notify("revoked", going) : undefined
-    await within(this.env.timers, lastHandlersMs, Promise.all([reported, this.#unlessCaller(this.#revocationReported)]))
+    await this.#assignment.giveUpAll()
     this.#isLeaving = true
     this.#offsets.end()
     this.#processed.clear()
     await this.#leave()
     this.#coordinator.close()
-  }
-
-  /** Waits for the last handlers, and warns if their time is over first. */
-  async #awaitHandlers(ended: Promise<void>): Promise<void> {
-    const hasEnded = await resultWithin(
-      this.env.timers,
-      lastHandlersMs,
-      ended.then(() => true),
-    )
-    if (!hasEnded) this.#warnOfRunningHandlers(lastHandlersMs)
-  }
-
-  /** `close` and its run can both find that the time is over. */
-  #warnOfRunningHandlers(waitedMs: number): void {
-    if (this.#hasWarnedAtClose) return
-    this.#hasWarnedAtClose = this.#closing !== undefined
-    const message = "the consumer closes before its handlers have finished. Their records are read again"
-    this.env.log.log("warn", message, { groupId: this.options.groupId, waitedMs })
-  }
-
-  #unlessCaller(work: Promise<void> | undefined): Promise<void> {
-    return Promise.race([work, this.#closedFromInside.promise])
   }
 
   async #leave(): Promise<void> {

@@ -168,11 +168,27 @@ export class GroupOffsets {
    * transactions (KIP-447).
    * Errors: GroupError; BrokerError; ClosedError if `mayGoOn` returns false.
    */
-  async fetch(partitions: readonly TopicPartition[], mayGoOn: () => boolean): Promise<CommittedOffset[]> {
+  fetch(partitions: readonly TopicPartition[], mayGoOn: () => boolean): Promise<CommittedOffset[]> {
+    return this.#fetchPatiently(partitions, mayGoOn, true)
+  }
+
+  /** Like `fetch`, for all partitions of these topics. It does not wait for the transactions of other members. */
+  fetchTopics(topics: readonly string[], mayGoOn: () => boolean): Promise<CommittedOffset[]> {
+    const partitions = topics.flatMap(
+      (topic) => this.cluster.topic(topic)?.partitions.map((_, partition) => ({ topic, partition })) ?? [],
+    )
+    return this.#fetchPatiently(partitions, mayGoOn, false)
+  }
+
+  async #fetchPatiently(
+    partitions: readonly TopicPartition[],
+    mayGoOn: () => boolean,
+    requireStable: boolean,
+  ): Promise<CommittedOffset[]> {
     while (mayGoOn() && !this.#isEnded) {
       const { epoch } = this.membership.identity
       try {
-        const found = await this.#fetch(partitions)
+        const found = await this.#fetch(partitions, requireStable)
         if (typeof found !== "number") return found
         if (found === Errors.UNKNOWN_MEMBER_ID || found === Errors.STALE_MEMBER_EPOCH) this.refused(found, epoch)
         if (errorByCode(found)?.retriable !== true && found !== Errors.STALE_MEMBER_EPOCH) {
@@ -187,7 +203,7 @@ export class GroupOffsets {
     throw new ClosedError("the consumer")
   }
 
-  #fetch(partitions: readonly TopicPartition[]): Promise<CommittedOffset[] | number> {
+  #fetch(partitions: readonly TopicPartition[], requireStable: boolean): Promise<CommittedOffset[] | number> {
     const { groupId, requestTimeoutMs } = this.options
     const { memberId, epoch } = this.membership.identity
     const who = this.membership.fetchesWithEpoch
@@ -202,7 +218,7 @@ export class GroupOffsets {
     return this.coordinator.ask(
       "offsets",
       offsetFetch,
-      { groupId: "", topics: [], groups: [{ groupId, ...who, topics }], requireStable: true },
+      { groupId: "", topics: [], groups: [{ groupId, ...who, topics }], requireStable },
       requestTimeoutMs,
       ({ groups }) => {
         const group = groups[0]

@@ -8,6 +8,7 @@ import { within } from "../../../core/env/waiting.js"
 import type { FinishedRecords, OffsetRange, Position } from "../position.js"
 import type { ConsumerRecord } from "../record.js"
 import type { TopicPartition } from "../record-reader.js"
+import { noteIn, withoutNote } from "./commit-notes.js"
 import { finishedText, isFinishedText } from "./finished-records.js"
 import { partitionKey } from "./membership.js"
 import type { OffsetToCommit } from "./offsets.js"
@@ -19,6 +20,8 @@ export interface Assigned extends TopicPartition {
   committed: number
   /** The metadata of that commit if it lists finished records, otherwise empty. */
   committedFinished: string
+  /** That commit only marks where the group has begun. */
+  isStartMark?: boolean
   /** Offset of the first record that was returned to the program and is not committed. Undefined: there is none. */
   uncommittedFrom?: number | undefined
 }
@@ -112,9 +115,10 @@ export class Processed {
   }
 
   /** This offset of the partition is committed. */
-  committed(assigned: Assigned, offset: number, metadata = ""): void {
+  committed(assigned: Assigned, { offset, metadata }: OffsetToCommit): void {
     assigned.committed = offset
-    assigned.committedFinished = isFinishedText(metadata) ? metadata : ""
+    assigned.committedFinished = isFinishedText(metadata) ? withoutNote(metadata) : ""
+    assigned.isStartMark = noteIn(metadata)?.isStart === true
     if (offset >= assigned.position.offset) assigned.uncommittedFrom = undefined
     else if (assigned.uncommittedFrom !== undefined) assigned.uncommittedFrom = offset
   }

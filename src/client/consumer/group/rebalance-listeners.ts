@@ -4,8 +4,9 @@
  */
 import type { Env } from "../../../core/env/env.js"
 import { within } from "../../../core/env/waiting.js"
-import { callAwaited } from "../../awaited-calls.js"
+import { Handlers } from "../../handlers/handlers.js"
 import { thrownText } from "../../thrown-text.js"
+import type { Joined } from "./membership.js"
 import type { TopicPartition } from "../record-reader.js"
 
 export interface RebalanceEvent {
@@ -21,13 +22,17 @@ export interface RebalanceEvent {
 export type RebalanceListener = (event: RebalanceEvent) => unknown
 
 export class RebalanceListeners {
+  readonly handlers: Handlers
   readonly #listeners = new Set<RebalanceListener>()
+  readonly #joinListeners = new Set<(joined: Joined) => void>()
 
   constructor(
     private readonly env: Env,
     private readonly groupId: string,
     private readonly waitMs: number,
-  ) {}
+  ) {
+    this.handlers = new Handlers(env, { group: groupId, areListeners: true })
+  }
 
   /** Returns a function that removes the listener. */
   add(listener: RebalanceListener): () => void {
@@ -37,13 +42,28 @@ export class RebalanceListeners {
     }
   }
 
+  addForJoins(listener: (joined: Joined) => void): () => void {
+    this.#joinListeners.add(listener)
+    return () => void this.#joinListeners.delete(listener)
+  }
+
+  joined(joined: Joined): void {
+    const { env, groupId } = this
+    for (const listener of this.#joinListeners)
+      try {
+        listener(joined)
+      } catch (error) {
+        env.log.log("error", "a listener of onJoin has failed", { groupId, error: thrownText(error) })
+      }
+  }
+
   async notify(type: RebalanceEvent["type"], partitions: readonly TopicPartition[]): Promise<void> {
     const { env, groupId } = this
     const event: RebalanceEvent = { type, partitions: partitions.map(({ topic, partition }) => ({ topic, partition })) }
     env.log.log("debug", `partitions ${type}`, { groupId, partitions: event.partitions })
     const listening = [...this.#listeners].map(async (listener) => {
       try {
-        await callAwaited(() => listener(event))
+        await this.handlers.call(() => listener(event))
       } catch (error) {
         env.log.log("error", "a listener of onRebalance has failed", { groupId, error: thrownText(error) })
       }

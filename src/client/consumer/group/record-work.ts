@@ -8,7 +8,8 @@
 import type { Clock, Env, Timer } from "../../../core/env/env.js"
 import { type Deferred, deferred, within } from "../../../core/env/waiting.js"
 import { inBackground } from "../../background.js"
-import { excusedLine, excusedPauseMs, type HandlerCall, handlerCall } from "../../handler-call.js"
+import { Call, excusedLine, excusedPauseMs, type RecordHandler, type RunOfCalls } from "../../handlers/call.js"
+import { type Handlers, notCalled } from "../../handlers/handlers.js"
 import type { LoopTurn } from "../../progress/loop-turn.js"
 import type { RecordInWork } from "../../progress/stuck-records.js"
 import { thrownText } from "../../thrown-text.js"
@@ -16,24 +17,13 @@ import type { Position } from "../position.js"
 import type { ConsumerRecord } from "../record.js"
 import type { FailedRecords } from "./failed-records.js"
 
-export interface HandlerContext {
-  /**
-   * Aborts when `timeout` is over, when the partition moves to another member, and when the run ends or its
-   * `stopTimeout` is over. Each record has its own signal.
-   */
-  readonly signal: AbortSignal
-  /** 1 for the first call with this record. The count starts again when the partition moves or a new run begins. */
-  readonly attempt: number
-}
-
-export type RecordHandler<R = ConsumerRecord> = (record: R, context: HandlerContext) => unknown
-
 export interface RecordWorkOptions {
   readonly concurrency: number
   readonly order: "partition" | "key"
   readonly failures: FailedRecords
   readonly turn: LoopTurn
-  readonly describe: (record: ConsumerRecord) => HandlerCall
+  readonly handlers: Handlers
+  readonly run: RunOfCalls
 }
 
 /** A partition is held at this number of unfinished records, until half of them are finished. */
@@ -75,7 +65,7 @@ interface Lane {
 
 interface PartitionWork {
   readonly position: Position
-  /** Signals of running handlers that have used theirs. */
+  /** Signals of running handlers that have used theirs, and of dead letters that are being sent. */
   readonly signals: Set<AbortController>
   /** The unfinished records. */
   readonly entries: Set<Entry>
@@ -97,38 +87,32 @@ interface PartitionWork {
   isAborted: boolean
 }
 
-/**
- * Creates the signal only for handlers that use it. It is an own property, so that a copy of the context has it too.
- * All contexts share its getter, because V8 is slow with a new getter for each object.
- */
-class LazyContext implements HandlerContext {
-  static readonly #property: PropertyDescriptor = {
-    enumerable: true,
-    configurable: true,
-    get(this: LazyContext): AbortSignal {
-      return this.#signal()
-    },
-  }
-  declare readonly signal: AbortSignal
-  readonly #signal: () => AbortSignal
-  readonly #record: ConsumerRecord
-  readonly #describe: RecordWorkOptions["describe"]
-  #call: HandlerCall | undefined
+class RecordCall extends Call {
+  #controllers: AbortController[] | undefined
 
   constructor(
-    readonly attempt: number,
-    record: ConsumerRecord,
-    describe: RecordWorkOptions["describe"],
-    signal: () => AbortSignal,
+    run: RunOfCalls,
+    { record, attempts }: Entry,
+    private readonly partition: PartitionWork,
   ) {
-    this.#record = record
-    this.#describe = describe
-    this.#signal = signal
-    Object.defineProperty(this, "signal", LazyContext.#property)
+    super(run, record, attempts)
   }
 
-  get [handlerCall](): HandlerCall {
-    return (this.#call ??= this.#describe(this.#record))
+  get isWanted(): boolean {
+    return !this.partition.isAborted
+  }
+
+  /** It aborts with the partition, until `end`. */
+  newAborter(): AbortController {
+    const controller = new AbortController()
+    if (this.partition.isAborted) controller.abort()
+    else this.partition.signals.add(controller)
+    this.#controllers = [controller, ...(this.#controllers ?? [])]
+    return controller
+  }
+
+  end(): void {
+    if (this.#controllers !== undefined) for (const each of this.#controllers) this.partition.signals.delete(each)
   }
 }
 
@@ -147,7 +131,7 @@ export class RecordWork {
 
   constructor(
     private readonly env: Env,
-    private readonly handler: RecordHandler,
+    private readonly handler: RecordHandler<unknown>,
     private readonly options: RecordWorkOptions,
     /**
      * Called when a handler has ended, with or without an error. `wantsRecords`: its partition is no longer held, or
@@ -342,19 +326,13 @@ export class RecordWork {
     this.#running.set(entry, nowMs)
     partition.active++
     lane.offset = entry.offset
-    let own: AbortController | undefined
-    const context = new LazyContext(++entry.attempts, entry.record, this.options.describe, () => {
-      if (own === undefined) {
-        own = new AbortController()
-        if (partition.isAborted) own.abort()
-        else partition.signals.add(own)
-      }
-      return own.signal
-    })
+    entry.attempts++
+    const { failures, handlers, run } = this.options
+    const call = new RecordCall(run, entry, partition)
     const ended = (isDone: boolean, delayMs?: number) => {
       const wasHeld = partition.position.isHeld
       this.#running.delete(entry)
-      if (own !== undefined) partition.signals.delete(own)
+      call.end()
       partition.active--
       if (isDone) this.#finished(partition, entry)
       if (partition.active === 0) partition.idle?.resolve()
@@ -367,23 +345,18 @@ export class RecordWork {
     const failed = (error: unknown) => {
       // A handler whose signal has aborted may throw.
       if (!partition.isAborted) {
-        this.options.failures.warn("a handler has failed, which ends the run", entry.record, error, {})
+        failures.warn("a handler has failed, which ends the run", entry.record, error, {})
         this.failure ??= { error }
         this.halt()
       }
       ended(false)
     }
-    const { failures } = this.options
-    let result: unknown
-    try {
-      result = this.handler(entry.record, context)
-    } catch (error) {
-      result = Promise.reject(error)
-    }
-    Promise.resolve(result).then(
+    Promise.resolve(handlers.withRecord(call, this.handler, nowMs)).then(
       () => ended(true),
       async (error) => {
-        const { isExcused } = context[handlerCall]
+        // The run has halted or the partition is dropped, so the next record of the lane does not start.
+        if (error === notCalled) return ended(false)
+        const { isExcused } = call
         const waits = isExcused !== undefined && (await isExcused(error))
         if (partition.isAborted || !(waits || failures.handlesErrors)) return failed(error)
         const sinceMs = entry.failure?.sinceMs ?? this.clock.monotonicMs()
@@ -393,8 +366,9 @@ export class RecordWork {
           failures.warn(excusedLine, entry.record, error, {})
           return ended(false, excusedPauseMs)
         }
+        // A time-out has aborted the handler's own signal.
         return failures
-          .failed(entry.record, error, entry.attempts, context)
+          .failed(entry.record, error, entry.attempts, call.newAborter())
           .then((delayMs) => ended(delayMs === undefined, delayMs), failed)
       },
     )
@@ -460,26 +434,24 @@ export class RecordWork {
   /** Starts no more handlers. */
   halt(): void {
     this.#isStopped = true
+    this.options.handlers.halt()
     this.#notifyRoom()
   }
 
-  /**
-   * Starts no more handlers and aborts the signals of the running ones. Resolves when they have ended, or after
-   * `withinMs`. The state of each partition is kept.
-   */
-  async stop(withinMs: number): Promise<void> {
-    this.halt()
-    await this.#end([...this.#partitions.values()], withinMs)
-  }
-
-  /** Like `stop`, but aborts the signals only when the time is over. */
-  async stopGently(withinMs: number): Promise<void> {
-    this.halt()
-    await this.#idle([...this.#partitions.values()], withinMs)
+  /** Aborts the signals of the running handlers. Call `halt` first. The state of each partition is kept. */
+  abort(): void {
     for (const partition of this.#partitions.values()) abort(partition)
   }
 
-  /** Like `stop`, for single partitions. */
+  /** Resolves when the running handlers have ended, and their dead letters are stored. */
+  idle(): Promise<unknown> {
+    return idleOf([...this.#partitions.values()])
+  }
+
+  /**
+   * Starts no more handlers of these partitions, and aborts the signals of the running ones. Resolves when they have
+   * ended, or after `withinMs`.
+   */
   async drop(positions: readonly Position[], withinMs: number): Promise<void> {
     const dropped = positions.flatMap((position) => this.#partitions.get(position) ?? [])
     for (const partition of dropped) {
@@ -487,7 +459,9 @@ export class RecordWork {
       this.#released(partition.entries)
     }
     this.#notifyRoom()
-    await this.#end(dropped, withinMs)
+    for (const partition of dropped) abort(partition)
+    this.options.handlers.wake()
+    if (dropped.some(({ active }) => active > 0)) await within(this.env.timers, withinMs, idleOf(dropped))
   }
 
   /** Removes the state of a partition. */
@@ -503,19 +477,10 @@ export class RecordWork {
     this.#released(partition.entries)
     this.#notifyRoom()
   }
-
-  #end(partitions: readonly PartitionWork[], withinMs: number): Promise<void> {
-    for (const partition of partitions) abort(partition)
-    return this.#idle(partitions, withinMs)
-  }
-
-  async #idle(partitions: readonly PartitionWork[], withinMs: number): Promise<void> {
-    const active = partitions.filter((partition) => partition.active > 0)
-    if (active.length === 0) return
-    const idle = active.map((partition) => (partition.idle ??= deferred()).promise)
-    await within(this.env.timers, withinMs, Promise.all(idle))
-  }
 }
+
+const idleOf = (partitions: readonly PartitionWork[]): Promise<unknown> =>
+  Promise.all(partitions.map((partition) => partition.active > 0 && (partition.idle ??= deferred()).promise))
 
 function abort(partition: PartitionWork): void {
   partition.isAborted = true

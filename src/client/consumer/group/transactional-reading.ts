@@ -7,9 +7,11 @@
 import { type Deferred, deferred } from "../../../core/env/waiting.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { ConfigError, GroupError } from "../../errors.js"
+import type { Handlers } from "../../handlers/handlers.js"
 import type { Identity, Membership } from "./membership.js"
 import type { OffsetToCommit } from "./offsets.js"
 import type { Processed, Start } from "./processed.js"
+import type { Starts } from "./starts.js"
 
 export interface TransactionalReadingOptions {
   readonly groupId: string
@@ -47,12 +49,17 @@ export class TransactionalReading {
    * @internal
    */
   onStart: (() => void) | undefined
+  /**
+   * Undefined: `process` is not running.
+   * @internal
+   */
+  process: { readonly handlers: Handlers; readonly ended: Deferred } | undefined
   #starts: readonly Start[] = []
-  #ended: Deferred | undefined
 
   constructor(
     private readonly processed: Processed,
     private readonly membership: Membership,
+    private readonly starts: Starts,
     private readonly options: TransactionalReadingOptions,
     private readonly host: TransactionalReadingHost,
   ) {}
@@ -69,15 +76,15 @@ export class TransactionalReading {
     this.#check()
     this.host.preferCommitted()
     this.processed.isTransactional = true
-    this.#ended ??= deferred()
   }
 
   /**
-   * Resolves at `end`. Undefined: `process` is not running.
+   * Like `begin`, for `process`. A `close` waits for its handlers.
    * @internal
    */
-  get ended(): Promise<void> | undefined {
-    return this.#ended?.promise
+  beginProcess(handlers: Handlers): void {
+    this.begin()
+    this.process ??= { handlers, ended: deferred() }
   }
 
   /**
@@ -104,8 +111,8 @@ export class TransactionalReading {
 
   end(): void {
     this.processed.isTransactional = false
-    this.#ended?.resolve()
-    this.#ended = undefined
+    this.process?.ended.resolve()
+    this.process = undefined
     this.processed.endWaits()
   }
 
@@ -127,11 +134,14 @@ export class TransactionalReading {
     this.#check()
     const { processed, membership, host } = this
     const { groupId, instanceId } = this.options
+    // Until `process` commits its first records, it only marks where the group has begun.
+    const marksStarts = this.process !== undefined && processed.all.every((each) => each.uncommittedFrom === undefined)
     const read = processed.all.flatMap((assigned) => {
-      const { topic, partition, position, committed } = assigned
+      const { topic, partition, position, committed, isStartMark } = assigned
       const offset = position.returnedOffset
-      if (offset < 0 || offset === committed) return []
-      return { assigned, entry: { topic, partition, offset, leaderEpoch: position.epochFor(offset), metadata: "" } }
+      if (offset < 0 || (offset === committed && (marksStarts || !isStartMark))) return []
+      const entry = { topic, partition, offset, leaderEpoch: position.epochFor(offset), metadata: "" }
+      return { assigned, entry: this.starts.noted(entry, marksStarts && committed < 0) }
     })
     const isOurs = () =>
       !processed.hasLostUncommitted &&
@@ -155,7 +165,7 @@ export class TransactionalReading {
       isOurs,
       refused: (errorCode, epoch) => host.refused(errorCode, epoch),
       committed: () => {
-        for (const { assigned, entry } of read) processed.committed(assigned, entry.offset)
+        for (const { assigned, entry } of read) processed.committed(assigned, entry)
         processed.endWaits()
       },
     }

@@ -7,6 +7,7 @@
 import { zeroUuid } from "../../../core/base/ids.js"
 import { unlessAborted } from "../../../client/abort.js"
 import { type InternalGroupConfig, ownMembership } from "../../../client/consumer/group/group-options.js"
+import type { TopicPartition } from "../../../client/consumer/record-reader.js"
 import { ClientCore } from "../../../client/core.js"
 import { AuthenticationError, ClosedError, ConnectionError, GroupError } from "../../../client/errors.js"
 import { unobserved } from "../../../client/tracing/observer.js"
@@ -60,6 +61,9 @@ export const openGroupConsumer =
       return consumer
     }
     let consumer = join(config.groupProtocol)
+    /** All records of a partition that was added are newer than the group. */
+    const startsAtZero = (partition: TopicPartition): boolean =>
+      config.from === "latest" && consumer.starts.isAdded(partition)
     const admit = async (): Promise<void> => {
       await membership?.admitted.promise
       if (!isUnsupported(membership?.refusal)) return
@@ -92,11 +96,7 @@ export const openGroupConsumer =
       commit: (offsets) => consumer.commit(offsets),
       seek: (topic, partition, to) => consumer.seek(topic, partition, to),
       skipTo: (topic, partition, offset) => consumer.skipTo(topic, partition, offset),
-      setPaused({ topic, partition }, isPaused) {
-        if (isClosed || consumer.awaitedForMs(topic, partition) === Number.POSITIVE_INFINITY) return
-        if (isPaused) consumer.pause(topic, partition)
-        else consumer.resume(topic, partition)
-      },
+      setPaused: (partition, isPaused) => consumer.setPaused(partition, isPaused),
       setHolders: (count) => consumer.setExtraBuffer(2 * readAheadBytes * Math.min(count, holdersMax)),
       reconsider: () => membership?.reconsider(),
       async renew() {
@@ -113,7 +113,7 @@ export const openGroupConsumer =
           topic,
           topicId: consumer.topicIdOf(topic) ?? zeroUuid,
           partition,
-          committed: Number(offset),
+          committed: offset < 0n && startsAtZero({ topic, partition }) ? 0 : Number(offset),
           metadata,
         }))
       },

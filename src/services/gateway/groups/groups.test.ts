@@ -272,3 +272,19 @@ test("an invalid request is refused, and nothing is committed", () =>
     await g.refused(g.ask("DELETE", "/consumers/g/nobody"), 404, "consumer_id")
     assert.deepEqual(await committed(g), [])
   }))
+
+test("a group with latest reads a partition from its start that was added while it had no worker", () =>
+  inWorld(async (g) => {
+    await g.t.createTopic("t", 1)
+    const id = await subscribe(g, { from: "latest" })
+    await store(g, ["a"])
+    assert.deepEqual(await poll(g), ["a"])
+    await g.post("/consumers/g/offsets", { offsets: { t: { 0: 1 } } })
+    await g.ask("DELETE", `/consumers/g/${id}`)
+    const client = new ClientCore(g.t.clients.env, { bootstrap: `${g.t.node.address}:9092` })
+    await client.admin().createPartitions([{ name: "t", count: 2 }])
+    await client.producer().send({ topic: "t", partition: 1, value: "b" })
+    await g.t.passTime(1_000)
+    await subscribe(g, { from: "latest" })
+    assert.deepEqual(await poll(g), ["b"])
+  }))

@@ -1,0 +1,30 @@
+/**
+ * Adds what a group knows about its own beginning to the metadata of a commit, and takes it out again.
+ *
+ * The note is `=ottla-began:1:`, the number of partitions that the topic had then, and `:start` for a start mark. It
+ * follows the list of finished records, whose base64 ends at the `=` for readers that know no notes. Metadata that a
+ * program has set gets no note, and programs do not see notes.
+ */
+import { isFinishedText } from "./finished-records.js"
+
+export interface CommitNote {
+  /** The partitions from this number on were added after the group had begun to read the topic. */
+  readonly firstPartitions: number
+  /** The offset only marks where the group has begun. No record before it was read. */
+  readonly isStart: boolean
+}
+
+const prefix = "=ottla-began:1:"
+const pattern = /=ottla-began:1:([1-9]\d{0,9})(:start)?$/
+
+export function withNote(metadata: string, { firstPartitions, isStart }: CommitNote): string {
+  if (metadata !== "" && !isFinishedText(metadata)) return metadata
+  return `${metadata}${prefix}${firstPartitions}${isStart ? ":start" : ""}`
+}
+
+export const withoutNote = (metadata: string): string => metadata.replace(pattern, "")
+
+export function noteIn(metadata: string): CommitNote | undefined {
+  const found = pattern.exec(metadata)
+  return found === null ? undefined : { firstPartitions: Number(found[1]), isStart: found[2] !== undefined }
+}

@@ -1,0 +1,164 @@
+/** One `run` of a consumer: takes records while there is room for them, and ends with a commit of the finished ones. */
+import type { Env } from "../../../core/env/env.js"
+import { deferred } from "../../../core/env/waiting.js"
+import type { Cluster } from "../../cluster/cluster.js"
+import { ClosedError, UnreadableError } from "../../errors.js"
+import { needsCommitted, type RecordHandler, type RunOfCalls } from "../../handlers/call.js"
+import { Handlers, type HandlersOptions, stopMsDefault } from "../../handlers/handlers.js"
+import type { Producer } from "../../producer/producer.js"
+import type { LoopTurn } from "../../progress/loop-turn.js"
+import type { Fetcher } from "../fetcher.js"
+import type { Activity } from "./activity.js"
+import type { Commits } from "./commits.js"
+import { FailedRecords } from "./failed-records.js"
+import type { Processed } from "./processed.js"
+import { RecordWork } from "./record-work.js"
+import type { CheckedRunOptions } from "./run-options.js"
+
+export interface RunParts {
+  readonly env: Env
+  readonly cluster: Cluster
+  readonly fetcher: Fetcher
+  readonly processed: Processed
+  readonly commits: Commits
+  readonly activity: Activity
+  readonly calling: HandlersOptions & { readonly turn: LoopTurn }
+  readonly topics: readonly string[]
+  readonly maxPollIntervalMs: number
+  /** Creates the producer for dead letters. */
+  producer(): Producer
+  /** Passes the next records to `processed`. Errors: those of `poll`. */
+  take(signal: AbortSignal): Promise<unknown>
+  isAtEnd(): boolean
+  /** `take` must look for records again. */
+  wakeUp(): void
+}
+
+export class ConsumerRun {
+  readonly handlers: Handlers
+  readonly #failures: FailedRecords
+  readonly #work: RecordWork
+  readonly #stopping = new AbortController()
+  readonly #ended = deferred()
+  /** What has ended the run, if it is an error. */
+  #failure: { readonly error: unknown } | undefined
+
+  /** Errors: ConfigError. */
+  constructor(
+    private readonly parts: RunParts,
+    private readonly handler: RecordHandler<unknown>,
+    private readonly options: CheckedRunOptions,
+  ) {
+    const { env, cluster, fetcher, calling, topics, producer } = parts
+    const { concurrency, order, timeoutMs, onFailure } = options
+    const { group, turn } = calling
+    const failures = new FailedRecords({ env, cluster, groupId: group, topics, producer }, onFailure)
+    const handlers = new Handlers(env, {
+      ...calling,
+      timeoutMs,
+      onRegistryAway: (record, error) => failures.warn("a record waits for the schema registry", record, error, {}),
+    })
+    const run: RunOfCalls = {
+      group,
+      cluster,
+      readsCommitted: () => fetcher.isReadCommitted,
+      fail: (error) => {
+        this.#work.failure ??= { error }
+        this.#halt()
+      },
+    }
+    this.#failures = failures
+    this.handlers = handlers
+    const workOptions = { concurrency, order, failures, turn, handlers, run }
+    this.#work = new RecordWork(env, handler, workOptions, this.#settled, () => fetcher.stir())
+  }
+
+  /** The error that ends the run. It is known before the last handlers have finished. */
+  get failure(): { readonly error: unknown } | undefined {
+    return this.#failure ?? this.#work.failure
+  }
+
+  get isStopping(): boolean {
+    return this.#stopping.signal.aborted
+  }
+
+  readonly #halt = (): void => {
+    this.#work.halt()
+    this.#stopping.abort()
+  }
+
+  readonly #settled = (wantsRecords: boolean): void => {
+    if (this.#work.failure !== undefined) this.#halt()
+    this.parts.activity.handlerEnded()
+    if (wantsRecords) this.parts.wakeUp()
+  }
+
+  /** Resolves when the run has ended, with or without a `failure`. */
+  async run(): Promise<void> {
+    const { fetcher, processed, commits, maxPollIntervalMs } = this.parts
+    const { signal, stopMs } = this.options
+    const work = this.#work
+    if (needsCommitted in Object(this.handler)) fetcher.preferCommitted()
+    if (signal?.aborted === true) this.#halt()
+    signal?.addEventListener("abort", this.#halt, { once: true })
+    processed.work = work
+    try {
+      await this.#takeRecords()
+    } catch (error) {
+      this.#failure = { error }
+    }
+    signal?.removeEventListener("abort", this.#halt)
+    this.#halt()
+    if (stopMs === undefined) work.abort()
+    await this.handlers.stop(work.idle(), stopMs ?? maxPollIntervalMs)
+    work.abort()
+    this.handlers.end()
+    await commits.byItself()
+    await this.#failures.close()
+    this.#takeBack()
+    this.#ended.resolve()
+  }
+
+  async #takeRecords(): Promise<void> {
+    const { take, isAtEnd } = this.parts
+    const { signal } = this.#stopping
+    const work = this.#work
+    while (!signal.aborted) {
+      await work.room()
+      if (signal.aborted) return
+      try {
+        await take(signal)
+        if (!isAtEnd()) continue
+        await work.finished()
+        // A rebalance in the meantime may have brought unfinished records back.
+        if (isAtEnd()) return
+      } catch (error) {
+        if (error instanceof ClosedError) return
+        // Otherwise a program that seeks past the unreadable records would skip records whose handlers have not
+        // started.
+        if (error instanceof UnreadableError) await work.finished()
+        throw error
+      }
+    }
+  }
+
+  /** Moves the positions back to the first unfinished record of each partition. */
+  #takeBack(): void {
+    const { processed, fetcher } = this.parts
+    const work = this.#work
+    for (const position of work.positions) {
+      const offset = processed.processedOffset(position)
+      if (work.unfinished(position).length > 0) position.rewind(offset, processed.finishedAfter(position, offset))
+      work.forget(position)
+    }
+    processed.work = undefined
+    fetcher.stir()
+  }
+
+  /** Ends the run, because its consumer is closed. */
+  async close(): Promise<void> {
+    this.#halt()
+    if (this.options.stopMs === undefined) await this.handlers.stop(this.#ended.promise, stopMsDefault)
+    await this.#ended.promise
+  }
+}

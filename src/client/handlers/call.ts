@@ -1,0 +1,107 @@
+/** One call of a handler with one record, and the context that the handler gets. */
+import { zeroUuid } from "../../core/base/ids.js"
+import type { Cluster } from "../cluster/cluster.js"
+import type { ConsumerRecord } from "../consumer/record.js"
+import type { ClientError } from "../errors.js"
+import type { Operation } from "../tracing/operation.js"
+
+export interface HandlerContext {
+  /**
+   * Aborts when `timeout` is over, when the partition moves to another member, and when the run ends or its
+   * `stopTimeout` is over. Each record has its own signal.
+   */
+  readonly signal: AbortSignal
+  /** 1 for the first call with this record. The count starts again when the partition moves or a new run begins. */
+  readonly attempt: number
+}
+
+export type RecordHandler<R = ConsumerRecord> = (record: R, context: HandlerContext) => unknown
+
+/** The key of the `Call` in a context, for wrappers such as `once` of `ottla/postgres`. */
+const handlerCall: unique symbol = Symbol.for("ottla.handlerCall")
+/** A consumer without an `isolationLevel` reads only committed records for a handler with this key. */
+export const needsCommitted: unique symbol = Symbol.for("ottla.needsCommitted")
+
+/** Pause before a handler is called again after an excused failure. */
+export const excusedPauseMs = 1000
+export const excusedLine = "a record waits, and is tried again without using up an attempt"
+
+/** What all calls of a run share. */
+export interface RunOfCalls {
+  readonly group: string
+  readonly cluster: Cluster
+  /** False also if the reader may not ask the brokers. Errors: retriable ones of the admin client. */
+  readsCommitted(): boolean | Promise<boolean>
+  /** Lets the run fail, because no record can be handled. */
+  fail(error: Error): void
+}
+
+export interface Aborter {
+  readonly signal: AbortSignal
+  abort(reason: ClientError): void
+}
+
+/** All contexts share these functions, because V8 is slow with a new getter for each object. */
+const signalProperty: PropertyDescriptor = {
+  enumerable: true,
+  configurable: true,
+  get(this: object): AbortSignal {
+    return callOf(this)!.aborter.signal
+  },
+  set(this: object, value: unknown): void {
+    Object.defineProperty(this, "signal", { value, enumerable: true, configurable: true, writable: true })
+  },
+}
+
+export abstract class Call {
+  /** @internal */
+  operation: Operation | undefined
+  /** The handler has called `later`. */
+  isPutOff = false
+  /** The run asks it after a failure or a time-out. True: the record is not the cause. It must not reject. */
+  isExcused: ((error: unknown) => Promise<boolean>) | undefined
+  #aborter: Aborter | undefined
+  #topicId: string | undefined
+
+  constructor(
+    readonly run: RunOfCalls,
+    /** Before it was decoded. */
+    readonly record: ConsumerRecord,
+    readonly attempt: number,
+  ) {}
+
+  /** False: the handler must not start any more. */
+  abstract get isWanted(): boolean
+
+  /** False: the record must not wait any longer for the schema registry. */
+  get mayWait(): boolean {
+    return this.isWanted
+  }
+
+  protected abstract newAborter(): Aborter
+
+  /** It is created on first use, because a signal costs more than the rest of a call. */
+  get aborter(): Aborter {
+    return (this.#aborter ??= this.newAborter())
+  }
+
+  /** Undefined: the client has no metadata of the topic at the moment. */
+  get topicId(): string | undefined {
+    const topicId = this.run.cluster.topic(this.record.topic)?.topicId
+    return (this.#topicId ??= topicId === zeroUuid ? undefined : topicId)
+  }
+
+  /** Returns a plain object with own properties, so that a wrapper can copy, extend or change it. */
+  newContext(): HandlerContext {
+    const context = { attempt: this.attempt, [handlerCall]: this }
+    return Object.defineProperty(context, "signal", signalProperty) as typeof context & HandlerContext
+  }
+
+  /** A logged context must not show the client. */
+  [Symbol.for("nodejs.util.inspect.custom")](): string {
+    return "[Call]"
+  }
+}
+
+export const callOf = (context: object | undefined): Call | undefined =>
+  (context as { [handlerCall]?: Call } | undefined)?.[handlerCall]

@@ -1,0 +1,238 @@
+/**
+ * Calls the functions of the program for all kinds of readers: with decoded records, in turns with the event loop, in a
+ * span, within a time limit, and known to the test clock. A stop waits for them here.
+ *
+ * The reader decides which record comes next, and what follows from the result.
+ */
+import { boundedStop } from "../../core/env/bounded-stops.js"
+import type { Env, Timer } from "../../core/env/env.js"
+import { deferred, Pauses, within } from "../../core/env/waiting.js"
+import type { ConsumerRecord } from "../consumer/record.js"
+import { TimeoutError } from "../errors.js"
+import type { DecodingTopic, ReadTopics } from "../options/read-topics.js"
+import type { LoopTurn } from "../progress/loop-turn.js"
+import { isRegistryAway, registryPauseMs } from "../schema/errors.js"
+import type { Tracing } from "../tracing/tracing.js"
+import { Mark } from "./awaiters.js"
+import type { Call, RecordHandler } from "./call.js"
+
+/** How long a stop waits for running handlers, unless the program has chosen a time. */
+export const stopMsDefault = 30_000
+
+/** A call rejects with it if the handler was not started, because the reader stops or has lost the record. */
+export const notCalled: unique symbol = Symbol("notCalled")
+
+export interface HandlersOptions {
+  readonly group: string
+  /** The test clock does not wait for them. */
+  readonly areListeners?: boolean
+  readonly turn?: LoopTurn | undefined
+  readonly tracing?: Tracing | undefined
+  /** After this time the signal of a call aborts, and the call has failed, whatever the handler does later. */
+  readonly timeoutMs?: number | undefined
+  readonly typedTopics?: ReadTopics["typedTopics"]
+  readonly onRegistryAway?: (record: ConsumerRecord, error: unknown) => void
+  /** Called once if the time of a stop is over while handlers run. */
+  readonly onLate?: ((waitedMs: number) => void) | undefined
+}
+
+const isThenable = (result: unknown): boolean => typeof (result as PromiseLike<unknown> | null)?.then === "function"
+
+export class Handlers {
+  /** The stack trace of everything that a handler awaits has its name. */
+  readonly mark: Mark = new Mark()
+  #running = 0
+  /** Handlers that await a `close`, and those among them that a stop does not wait for. */
+  #closers = 0
+  #excused = 0
+  #conditions: (() => boolean)[] = []
+  readonly #timers = new Set<Timer>()
+  readonly #registryPauses: Pauses
+  readonly #late = deferred()
+  #isLate = false
+
+  constructor(
+    private readonly env: Pick<Env, "timers">,
+    private readonly options: HandlersOptions,
+  ) {
+    this.#registryPauses = new Pauses(env.timers)
+  }
+
+  get areRunning(): boolean {
+    return this.#running > 0
+  }
+
+  // Calls. None of them throws. Undefined: the handler has returned no promise, and has succeeded.
+
+  /** Calls the handler with one record and a context. Errors: those of the codec and the handler; `notCalled`. */
+  withRecord(call: Call, handler: RecordHandler<unknown>, nowMs?: number): Promise<void> | undefined {
+    const typed = this.options.typedTopics?.get(call.record.topic)
+    const mustWait = typed !== undefined || this.options.turn?.pause(nowMs) !== undefined
+    return mustWait ? this.#prepared(call, handler, typed) : this.#traced(call, handler, call.record)
+  }
+
+  /** Calls the handler with records that a poll has returned. */
+  withBatch<R, C>(handler: (records: R[], context: C) => unknown, records: R[], context: C): Promise<void> | undefined {
+    const { tracing, group } = this.options
+    // Tracing reads only the fields that decoding leaves alone. The poll has counted the records.
+    const operation = tracing?.look() ? tracing.begin(records as ConsumerRecord[], group, 0) : undefined
+    const called = (): Promise<void> | undefined => this.call(() => handler(records, context))
+    return operation === undefined ? called() : operation.call(called)
+  }
+
+  /** Calls a function that has its arguments. `limited`: the call that a time-out aborts. */
+  call(handler: () => unknown, limited?: Call): Promise<void> | undefined {
+    const { timeoutMs, turn } = this.options
+    turn?.handOut()
+    this.#running++
+    if (timeoutMs === undefined || limited === undefined) return this.#started(handler, this.#ended)
+    return new Promise((resolve, reject) => {
+      const ended = (): void => {
+        timer.cancel()
+        if (this.#timers.delete(timer)) this.#ended()
+      }
+      const timer = this.env.timers.after(timeoutMs, () => {
+        const error = new TimeoutError(`the handler has not ended within its timeout of ${timeoutMs} ms`)
+        ended()
+        reject(error)
+        limited.aborter.abort(error)
+      })
+      this.#timers.add(timer)
+      Promise.resolve(this.#started(handler, ended, limited.attempt)).then(resolve, reject)
+    })
+  }
+
+  /** Follows a function that a stream application has called. Its operators have their own turns, spans and limits. */
+  follow(result: PromiseLike<unknown>, timeoutMs: number, attempt: number): Promise<void> {
+    this.#running++
+    return this.#awaited(result, this.#ended, timeoutMs, attempt)
+  }
+
+  /** Ends the span of a record that has failed without a call of its handler. */
+  failedBefore(call: Call, error: unknown): void {
+    if (call.operation !== undefined) return
+    const operation = this.#beginSpan(call)
+    operation?.fail(error)
+    operation?.end()
+  }
+
+  /** A record waits while the schema registry is away. Otherwise all records would become dead letters. */
+  async #prepared(call: Call, handler: RecordHandler<unknown>, typed: DecodingTopic | undefined): Promise<void> {
+    const { turn, onRegistryAway } = this.options
+    let record: unknown = typed === undefined ? call.record : undefined
+    while (record === undefined)
+      try {
+        record = (await typed!.decode(call.record)) ?? call.record
+      } catch (error) {
+        if (!isRegistryAway(error)) {
+          this.failedBefore(call, error)
+          throw error
+        }
+        onRegistryAway?.(call.record, error)
+        await this.#registryPauses.pause(registryPauseMs)
+        if (this.#registryPauses.isOver || !call.mayWait) throw notCalled
+      }
+    // All calls that have started together continue here in the same turn of the event loop.
+    while (turn?.pause() !== undefined) await turn.pause()
+    if (!call.isWanted) throw notCalled
+    await this.#traced(call, handler, record)
+  }
+
+  #traced(call: Call, handler: RecordHandler<unknown>, record: unknown): Promise<void> | undefined {
+    const called = (): Promise<void> | undefined => this.call(() => handler(record, call.newContext()), call)
+    const operation = this.#beginSpan(call)
+    return operation === undefined ? called() : operation.call(called)
+  }
+
+  #beginSpan(call: Call): Call["operation"] {
+    const { tracing, group } = this.options
+    if (tracing?.look()) call.operation = tracing.begin([call.record], group)
+    return call.operation
+  }
+
+  #started(handler: () => unknown, ended: () => void, attempt?: number): Promise<void> | undefined {
+    let result: unknown
+    try {
+      result = handler()
+    } catch (error) {
+      result = Promise.reject(error)
+    }
+    if (!isThenable(result)) return void ended()
+    return this.#awaited(result, ended, this.options.timeoutMs, attempt)
+  }
+
+  #awaited(result: unknown, ended: () => void, timeoutMs?: number, attempt?: number): Promise<void> {
+    const marked = this.mark.wait(result, ended)
+    if (this.options.areListeners === true) return marked
+    return this.env.timers.expectEnd?.(marked, timeoutMs, attempt) ?? marked
+  }
+
+  readonly #ended = (): void => {
+    this.#running--
+    if (this.#conditions.length > 0) this.#changed()
+  }
+
+  // Stops
+
+  /** Records that wait for the schema registry look whether they are still wanted. */
+  wake(): void {
+    this.#registryPauses.wake()
+  }
+
+  /** The reader stops, so no record waits for the schema registry any longer. */
+  halt(): void {
+    this.#registryPauses.end()
+  }
+
+  /**
+   * Resolves when the reader has `finished`, after `limitMs`, or when all running handlers wait for this stop. The first
+   * limit that is over ends all such waits.
+   */
+  async stop(finished: Promise<unknown>, limitMs: number): Promise<void> {
+    const onlyExcused = this.#when(() => this.#excused > 0 && this.#running <= this.#excused)
+    let isInTime = false
+    const waits = Promise.race([finished, onlyExcused, this.#late.promise]).finally(() => (isInTime = true))
+    await boundedStop(within(this.env.timers, limitMs, waits))
+    if (isInTime || this.#isLate || !this.areRunning) return
+    this.#isLate = true
+    this.#late.resolve()
+    this.options.onLate?.(limitMs)
+  }
+
+  /** Cancels the time limits of the handlers that a stop has left behind. */
+  end(): void {
+    for (const timer of this.#timers) timer.cancel()
+  }
+
+  /** One of the handlers awaits a `close` until `until` settles. `isExcused`: the stop does not wait for it. */
+  async closes(isExcused: boolean, until: () => Promise<unknown>): Promise<void> {
+    this.#closers++
+    if (isExcused) this.#excused++
+    this.#changed()
+    try {
+      await until()
+    } finally {
+      this.#closers--
+      if (isExcused) this.#excused--
+    }
+  }
+
+  /** Resolves when no handler runs, except those that await a `close`. */
+  othersEnded(): Promise<void> {
+    return this.#when(() => this.#running <= this.#closers)
+  }
+
+  #when(isSo: () => boolean): Promise<void> {
+    const { promise, resolve } = deferred()
+    const condition = (): boolean => {
+      if (isSo()) resolve()
+      return isSo()
+    }
+    if (!condition()) this.#conditions.push(condition)
+    return promise
+  }
+
+  #changed(): void {
+    this.#conditions = this.#conditions.filter((condition) => !condition())
+  }
+}
