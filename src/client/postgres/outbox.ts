@@ -1,8 +1,10 @@
 /** Checks records as a producer does, and inserts them into `ottla_outbox` in the transaction of the application. */
 import { isValidTopicName } from "../../core/base/ids.js"
+import type { Logger } from "../../core/env/env.js"
 import type { Abortable } from "../abort.js"
 import type { ClientCore } from "../core.js"
 import { ClientError, ConfigError, notStored } from "../errors.js"
+import { senderLog } from "../typed/json-losses.js"
 import { isDelayed, withNotBefore } from "../producer/delayed-records.js"
 import type { ProducerRecord, RecordMetadata } from "../producer/producer.js"
 import { type Bytes, listOf, ProducerBatch } from "../producer/producer-batch.js"
@@ -41,6 +43,10 @@ export class TransactionOutbox implements Outbox {
     private readonly tx: object,
     private readonly recordBytesMax: number,
   ) {}
+
+  get [senderLog](): Logger {
+    return this.client.cluster.env.log
+  }
 
   async send(record: ProducerRecord, { signal }: Abortable = {}): Promise<RecordMetadata> {
     signal?.throwIfAborted()

@@ -6,13 +6,14 @@
  * which they are sent, also after retries.
  */
 import { boundedStop } from "../../core/env/bounded-stops.js"
-import type { Env, Timer } from "../../core/env/env.js"
+import type { Env, Logger, Timer } from "../../core/env/env.js"
 import { resultWithin } from "../../core/env/waiting.js"
 import { Errors, errorByCode } from "../../core/protocol/errors.js"
 import { type Abortable, unlessAborted } from "../abort.js"
 import type { Cluster, TopicView } from "../cluster/cluster.js"
 import type { Duration } from "../options/duration.js"
 import { ClientError, ClosedError, ConfigError, notStored, TimeoutError } from "../errors.js"
+import { senderLog } from "../typed/json-losses.js"
 import { partitionOfKey } from "../../core/base/murmur2.js"
 import { AbortedSends } from "./aborted-sends.js"
 import { DelayLimits } from "./delay-limits.js"
@@ -217,6 +218,11 @@ export class Producer implements AsyncDisposable {
    */
   deliver(record: ProducerRecord, delivery: QueuedDelivery): void {
     this.#accept(record, delivery, undefined, this.#whyNoMore())
+  }
+
+  /** @internal */
+  get [senderLog](): Logger {
+    return this.env.log
   }
 
   /**

@@ -71,11 +71,20 @@ test("a schema that changes its input does so once", async () => {
 
 const codecs = [json(), json(v.unknown()), json(undefined, { logicalTypes: true })]
 
-test("a value whose content JSON would lose is refused with its path", async () => {
-  const lost: unknown[] = [new Map([[1, 2]]), new Set([1]), Number.NaN, -1 / 0, new Date(Number.NaN)]
-  lost.push(/a/, new Error("a"), Promise.resolve(1), new ArrayBuffer(1), runInNewContext("new Set([1])"))
-  for (const codec of codecs)
+const lost: unknown[] = [new Map([[1, 2]]), new Set([1]), Number.NaN, -1 / 0, new Date(Number.NaN)]
+lost.push(/a/, new Error("a"), Promise.resolve(1), new ArrayBuffer(1), runInNewContext("new Set([1])"))
+
+test("with a schema, a value whose content JSON would lose is refused with its path", async () => {
+  for (const codec of [json(v.unknown()), json(v.unknown(), { logicalTypes: true })])
     for (const each of lost) await assert.rejects(async () => codec.encode({ a: [0, each] }), /at \/a\/1: JSON has no/)
+})
+
+test("without a schema, such a value is stored as JSON.stringify writes it, and the process warns once", (t) => {
+  const { mock } = t.mock.method(process, "emitWarning", () => {})
+  for (const codec of [json(), json(undefined, { logicalTypes: true })])
+    for (const each of lost) assert.equal(codec.encode({ a: [0, each] }), JSON.stringify({ a: [0, each] }))
+  assert.equal(mock.callCount(), 1)
+  assert.match(String(mock.calls[0]!.arguments[0]), /at \/a\/1: JSON has no Map/)
 })
 
 test("a value whose content JSON keeps is stored", async () => {

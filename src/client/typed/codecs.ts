@@ -8,6 +8,7 @@ import { parseJson, printJson } from "../../core/schema/typed/json.js"
 import { jsonCodecs } from "./codec-origins.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import type { Headers } from "../producer/producer-batch.js"
+import { warnOfLoss } from "./json-losses.js"
 import { type StandardSchema, validate } from "./standard-schema.js"
 import { validateStored } from "./stored-dates.js"
 
@@ -66,8 +67,9 @@ type SentBy<Output, Input> = unknown extends Input ? Output : Input
  * Schema can be used, such as Zod, Valibot or ArkType.
  *
  * A schema may change values. Its input is stored unchanged, and its output is read. A `Date` is stored as text, and is
- * read as a `Date` where the schema asks for one. A value whose content JSON would lose, such as a `Map`, is refused.
- * With `logicalTypes`, a number that `JSON.parse` would round is a `bigint` or a `Decimal`.
+ * read as a `Date` where the schema asks for one. A schema also refuses a value whose content JSON would lose, such as
+ * a `Map`. Without one, such a value is stored as `JSON.stringify` writes it, with one warning. With `logicalTypes`, a
+ * number that `JSON.parse` would round is a `bigint` or a `Decimal`.
  */
 export function json<Output = unknown, Input = unknown>(
   schema?: StandardSchema<Output, Input>,
@@ -86,7 +88,8 @@ function jsonCodec<Output>(
   const text = (value: unknown): string => {
     const written: string | undefined = format.stringify(value)
     if (written === undefined) throw new Error(`a value of type ${typeof value} cannot be written as JSON`)
-    checkNoLoss(value, false)
+    if (schema === undefined) warnOfLoss(value)
+    else checkNoLoss(value, false)
     return written
   }
   const parse = (value: Buffer): unknown => format.parse(value.toString("utf8"))

@@ -1,4 +1,5 @@
 /** A topic whose keys and values have types: converts records before they are sent and after they are read. */
+import type { Logger } from "../../core/env/env.js"
 import type { Abortable } from "../abort.js"
 import type { Codec, CodecContext, TopicCodec } from "./codecs.js"
 import type { RecordReader } from "../consumer/record-reader.js"
@@ -8,6 +9,7 @@ import type { Bytes, Headers } from "../producer/producer-batch.js"
 import type { ProducerRecord, RecordMetadata } from "../producer/producer.js"
 import { detailsOf, problemOfShape } from "../producer/record-problems.js"
 import { SchemaOptionError, SchemaRegistryError } from "../schema/errors.js"
+import { encodeIn, senderLog } from "./json-losses.js"
 
 /**
  * `K` and `V` are the types that are read. `SentK` and `SentV` are the types that are sent, if a codec accepts other
@@ -52,6 +54,8 @@ export interface RecordSender {
   send(record: ProducerRecord, options?: Abortable): Promise<RecordMetadata>
   /** Transactions have this method: they are not committed before the record is encoded and stored. */
   sendEncoded?(record: Promise<ProducerRecord>): Promise<RecordMetadata>
+  /** @internal */
+  readonly [senderLog]?: Logger
 }
 
 /** `_Name` lets readers tell topics apart. No member has it, so topics with equal codecs can replace each other. */
@@ -64,6 +68,7 @@ export class Topic<K, V, SentK = K, SentV = V, _Name extends string = string> {
 
   readonly #key: TopicCodec<K, SentK>
   readonly #value: TopicCodec<V, SentV>
+  readonly #place: string
 
   constructor(
     readonly name: string,
@@ -71,6 +76,7 @@ export class Topic<K, V, SentK = K, SentV = V, _Name extends string = string> {
   ) {
     this.#key = inTopic(codecs.key, { topic: name, part: "key" })
     this.#value = inTopic(codecs.value, { topic: name, part: "value" })
+    this.#place = `the topic ${name}`
   }
 
   /**
@@ -112,7 +118,7 @@ export class Topic<K, V, SentK = K, SentV = V, _Name extends string = string> {
       throw notStored(new CodecError(message, error))
     }
     try {
-      const coded = codec.encode(given, headers)
+      const coded = encodeIn(this.#place, undefined, codec, given, headers)
       return coded instanceof Promise ? coded.then(definedBytes).catch(refuse) : definedBytes(coded)
     } catch (error) {
       return refuse(error)
@@ -157,7 +163,7 @@ export class Topic<K, V, SentK = K, SentV = V, _Name extends string = string> {
   ): ProducerRecord | Promise<ProducerRecord> {
     let encoded: ProducerRecord | Promise<ProducerRecord>
     try {
-      encoded = this.encode(record)
+      encoded = encodeIn(this.#place, producer[senderLog], this, record)
     } catch (error) {
       return Promise.reject(error)
     }

@@ -38,6 +38,17 @@ test("a record is published if and only if its transaction commits, also while t
   assert.equal(relay.status.state, "stopped")
 })
 
+test("the outbox stores a value of json() with a loss, and its client warns", async () => {
+  await using t = await postgresSite(db)
+  const lines: string[] = []
+  const store = postgres(t.broker.client({ logger: { warn: (line: string) => void lines.push(line) } }), db)
+  const rates = topic("a", { key: string, value: json() })
+  await store.transaction((tx) => rates.send(store.outbox(tx), { value: { rate: 0 / 0 } }))
+  assert.match(lines.join(), /in the topic a: at \/rate: JSON has no NaN/)
+  void t.store.relay().run()
+  assert.deepEqual(await t.sent("a"), ['{"rate":null}'])
+})
+
 test("the outbox stores the same record as a producer", async () => {
   await using t = await postgresSite(db)
   const headers = { "\0'": ["", null, Buffer.of(0, 255)] }

@@ -3,7 +3,7 @@ import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { RecordInWork } from "../../client/progress/stuck-records.js"
 import type { ClientError } from "../../client/errors.js"
 import type { Header } from "../../client/producer/producer-batch.js"
-import type { Timer } from "../../core/env/env.js"
+import type { Logger, Timer } from "../../core/env/env.js"
 import type { ErrorPolicy } from "../errors.js"
 import type { Binary } from "../binary.js"
 import type { ByteStore } from "../state/byte-store.js"
@@ -41,6 +41,8 @@ export interface TaskHost {
   partitionCount(topic: string): number | undefined
   /** The restored bytes of a store of this task, or of a global table. */
   bytes(store: string): ByteStore
+  /** For the warnings of codecs. Without it, they are warnings of the process. */
+  readonly log?: Logger
   wallMs(): number
   /** With it, the task limits the time of `process` and of a flush. */
   monotonicMs?(): number

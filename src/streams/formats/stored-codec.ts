@@ -5,6 +5,8 @@
  */
 import { jsonCodecs, registryCodecs } from "../../client/typed/codec-origins.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
+import { encodeIn } from "../../client/typed/json-losses.js"
+import type { Logger } from "../../core/env/env.js"
 import { inTopic } from "../../client/typed/topic.js"
 import type { BinaryCodec } from "../codecs.js"
 import { defaultCodec } from "../default-codec.js"
@@ -42,6 +44,9 @@ export class StoredCodec implements AnyCodec {
   readonly users = new Set<object>()
   /** The entries are read as strings but could be JSON, and the program has not shown the type of its values yet. */
   mayBeJson = false
+  /** Of the application that has started last. */
+  log: Logger | undefined
+  readonly #place: string
   #codec: AnyCodec
   #binary: BinaryCodec
 
@@ -50,6 +55,7 @@ export class StoredCodec implements AnyCodec {
     readonly given: AnyCodec,
     readonly use: CodecUse,
   ) {
+    this.#place = `the store ${owner}`
     this.#codec = this.unrecorded
     this.#binary = binaryCodec(this.#codec, owner)
   }
@@ -97,7 +103,7 @@ export class StoredCodec implements AnyCodec {
   readonly binary: BinaryCodec = {
     encode: (value) => {
       this.checkType(value)
-      return this.#binary.encode(value)
+      return encodeIn(this.#place, this.log, this.#binary, value)
     },
     decode: (binary) => this.#binary.decode(binary),
   }

@@ -227,6 +227,7 @@ export class StreamThread {
       taskOptions: { cacheBytes, onError, deadLetterTopic, functionTimeoutMs, idleTimeoutMs, futureMsMax },
       host: {
         partitionCount: (topic) => topics.partitionCount(topic),
+        log: env.log,
         problemOfChange: limits.problemOfChange.bind(limits),
         wallMs: () => env.clock.wallMs(),
         monotonicMs: () => env.clock.monotonicMs(),
