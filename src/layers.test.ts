@@ -78,6 +78,7 @@ const realFolders = ["core/env/node/", "core/http/sockets/", "programs/cli/", "p
 
 /** These files connect the published packages with the real environment. */
 const composingFiles = [
+  "client/close-on-signal.ts",
   "client/index.ts",
   "client/kafkajs/index.ts",
   "streams/index.ts",

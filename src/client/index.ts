@@ -62,7 +62,8 @@ type AvroPrimitive = "null" | "boolean" | "int" | "long" | "float" | "double" | 
 export type { AvroInput, AvroValue, JsonSchemaValue, RegistryOptions, Renewable, SchemaOptions }
 export type { CompatibilityLevel } from "../core/schema/compatibility.js"
 export type { SchemaReference, SchemaType } from "../core/schema/format.js"
-export { type Closable, closeOnSignal } from "../core/env/node/close-on-signal.js"
+export type { Closable } from "../core/env/node/close-on-signal.js"
+export { closeOnSignal, type CloseOnSignalOptions } from "./close-on-signal.js"
 export { Decimal } from "../core/schema/typed/decimal.js"
 export { CalendarDate, TimeOfDay, Timestamp } from "../core/schema/typed/times.js"
 export type { SaslExchange, SaslLogin } from "../core/security/connection-security.js"

@@ -58,7 +58,7 @@ export type { Renewable }
 export type { Duration } from "../client/options/duration.js"
 export { readiness, type Status, type StuckRecord } from "../client/status.js"
 export { Topic, topic } from "../client/typed/topic.js"
-export { closeOnSignal } from "../core/env/node/close-on-signal.js"
+export { closeOnSignal } from "../client/close-on-signal.js"
 export { double, int, long, type Windowed } from "./codecs.js"
 export { defaultCodec } from "./default-codec.js"
 export type { TestDriver, TestDriverOptions }

@@ -6,6 +6,7 @@
  */
 import type { Acl } from "../admin/acls.js"
 import type { NewPartitions, NewTopic } from "../admin/topics.js"
+import type { CloseOnSignalOptions } from "../close-on-signal.js"
 import type { RetryOptions } from "../consumer/group/failed-records.js"
 import { ConfigError } from "../errors.js"
 import type {
@@ -182,6 +183,8 @@ const registry: Names<RegistryOptions> = {
   retries: true,
 }
 
+const closeOnSignal: Names<CloseOnSignalOptions> = { stopTimeout: true }
+
 const all = {
   client: clientOptionNames,
   producer,
@@ -195,6 +198,7 @@ const all = {
   "call of release": release,
   "call of deadLetters": deadLetters,
   "call of peek or redrive": redrive,
+  "call of closeOnSignal": closeOnSignal,
   admin,
   "new topic": newTopic,
   "topic in createPartitions": newPartitions,

@@ -10,7 +10,7 @@ import { RunningTool } from "../../../../verify/harness/running-tool.js"
 async function running(parts: string): Promise<RunningTool> {
   const program = `
     import { createServer } from "node:http"
-    import { closeOnSignal } from ${JSON.stringify(new URL("./close-on-signal.js", import.meta.url))}
+    import { closeOnSignal } from ${JSON.stringify(new URL("../../../client/close-on-signal.js", import.meta.url))}
     const server = createServer().listen(0, "127.0.0.1").on("close", () => console.log("server"))
     closeOnSignal(${parts})
     console.log("ready")`
@@ -45,6 +45,7 @@ async function serving(module: string, parts: string, limits: object): Promise<[
     import { closeOnSignalWithin } from ${JSON.stringify(new URL("./close-on-signal.js", import.meta.url))}
     const server = createServer((request, response) => {
       if (request.url === "/slow") process.once("SIGTERM", () => setTimeout(() => response.end("finished"), 200))
+      if (request.url === "/head") response.writeHead(200, { "Content-Type": "text/event-stream" }).write(":\\n\\n")
       console.log("got", request.url)
     })
     server.on("upgrade", () => console.log("got /socket")).on("close", () => console.log("server"))
@@ -81,6 +82,25 @@ test("a session of HTTP/2 ends after its running request", async () => {
   await tool.printed(/got/)
   assert.equal(await tool.end("SIGTERM"), 0)
   assert.equal((await ended)[0], "finished")
+})
+
+test("an event stream is known by the headers of writeHead", async () => {
+  const [tool, port] = await serving("http", "server", { requestsMs: 5_000 })
+  void get(port, "/head")
+  await tool.printed(/got/)
+  assert.equal(await tool.end("SIGTERM"), 0)
+  assert.equal(tool.stderr, "")
+})
+
+test("the event streams of HTTP/2 are closed, and its requests finish", async () => {
+  const [tool, port] = await serving("http2", "server", { requestsMs: 5_000 })
+  const session = connectHttp2(`http://127.0.0.1:${port}`)
+  for (const headers of [{ ":path": "/head" }, { ":path": "/events", accept: "text/event-stream" }])
+    session.request(headers).resume()
+  const slow = text(session.request({ ":path": "/slow" }))
+  await tool.printed(/(got .*\n){3}/)
+  assert.equal(await tool.end("SIGTERM"), 0)
+  assert.deepEqual([await slow, tool.stderr], ["finished", ""])
 })
 
 for (const module of ["http", "net"])

@@ -9,18 +9,24 @@ const signals = ["SIGINT", "SIGTERM"] as const
 /** A terminal sends Ctrl-C to npm and to the program, and npm passes it on. That is not a second signal. */
 const repeatedSignalMs = 500
 const checkEveryMs = 50
+/** After this time, a line says what the stop waits for. */
+const noticeMs = 10_000
 
 const sourceCharactersMax = 60
 
 interface Limits extends ConnectionLimits {
-  /** For each part, and for the end of the process. The time of Ottla's own stops does not count. */
+  /** For each part. The time of Ottla's own stops and of a server's connections does not count. */
   readonly partMs: number
   /** For the end of the process after a part has hung, which probably keeps it alive. */
   readonly exitMs: number
 }
 
-/** Docker kills a process after 10 s, and the parts after a server need some of that time. */
-const limitsDefault: Limits = { streamsMs: 1_000, requestsMs: 8_000, partMs: 10_000, exitMs: 1_000 }
+export const limitsOf = (stopMs: number): Limits => ({
+  streamsMs: 1_000,
+  requestsMs: stopMs,
+  partMs: stopMs,
+  exitMs: 1_000,
+})
 
 export type Closable = { close(): unknown } | (() => unknown)
 
@@ -33,22 +39,10 @@ let hasHung = false
 /** Such a part must not react to the signals itself, or it would close before its turn. */
 export const isClosedOnSignal = (part: Closable): boolean => givenParts.has(part)
 
-/**
- * At the first SIGINT or SIGTERM, closes the parts one after the other, and calls those that are functions. The process
- * then ends when it has nothing left to do. A second signal ends it at once. If a part fails, its error is printed, the
- * others are closed nevertheless, and the exit code is 1.
- *
- * The running requests of a server get 8 s to finish. Its event streams and WebSockets are closed. A part fails if it
- * needs more than 10 s, not counting the time in which Ottla waits for handlers or sends its last records. Then the
- * process is ended after its last part.
- */
-export function closeOnSignal(...parts: readonly Closable[]): void {
-  closeOnSignalWithin(limitsDefault, parts)
-}
-
-/** `closeOnSignal` with other limits, for tests. */
+/** `closeOnSignal` of the package, which describes it. */
 export function closeOnSignalWithin(limits: Limits, parts: readonly Closable[]): void {
   const servers = (connections ??= new ServerConnections(limits))
+  servers.allow(limits.requestsMs)
   for (const part of parts) {
     givenParts.add(part)
     if (part instanceof Server) servers.watch(part.once("listening", () => servers.watch(part)))
@@ -65,12 +59,12 @@ export function closeOnSignalWithin(limits: Limits, parts: readonly Closable[]):
       const name = `closeOnSignal: part ${index + 1} (${nameOf(part)})`
       const notice = setTimeout(() => {
         if (isInBoundedStop()) console.error(`${name} waits for running handlers, or for brokers to store its records`)
-      }, limits.partMs)
+      }, noticeMs)
       if (await closeWithin(limits.partMs, part, servers).finally(() => clearTimeout(notice))) continue
       fail(`${name} is not closed after ${limits.partMs} ms. The stop goes on`)
       hasHung = true
     }
-    if (--openCalls === 0) await watchEnd(hasHung ? limits.exitMs : limits.partMs)
+    if (--openCalls === 0) await watchEnd(hasHung ? limits.exitMs : noticeMs)
   }
   for (const signal of signals) process.on(signal, listener)
 }
@@ -87,27 +81,31 @@ async function closeWithin(limitMs: number, part: Closable, servers: ServerConne
     .then(() => {
       isClosed = true
     })
-  while (servers.endOverdue() || !isClosed) {
-    if (isOver()) return false
+  for (;;) {
+    const hasConnections = servers.endOverdue()
+    if (isClosed && !hasConnections) return true
+    if (isOver(hasConnections)) return false
     await Promise.race([sleep(checkEveryMs), ...(isClosed ? [] : [closed])])
   }
-  return true
 }
 
 /** Names what keeps the process alive. Ends it only after a part has hung, because the program may still have work. */
 async function watchEnd(limitMs: number): Promise<void> {
   const isOver = countdown(limitMs)
-  while (!isOver()) await sleep(checkEveryMs, undefined, { ref: false })
+  while (!isOver(false)) await sleep(checkEveryMs, undefined, { ref: false })
   const open = [...new Set(process.getActiveResourcesInfo?.())].join(", ")
   console.error(`closeOnSignal: the process still runs after its last part. Open: ${open}`)
   if (hasHung) process.exit(1)
 }
 
-/** Returns a function that says whether the time is over. The time starts again after each bounded stop. */
-function countdown(limitMs: number): () => boolean {
+/**
+ * Returns a function that says whether the time is over. The time starts again after each wait that has its own limit:
+ * a bounded stop, or the connections of a server.
+ */
+function countdown(limitMs: number): (hasConnections: boolean) => boolean {
   let sinceMs: number | undefined
-  return () => {
-    sinceMs = isInBoundedStop() ? undefined : (sinceMs ?? performance.now())
+  return (hasConnections) => {
+    sinceMs = hasConnections || isInBoundedStop() ? undefined : (sinceMs ?? performance.now())
     return sinceMs !== undefined && performance.now() - sinceMs >= limitMs
   }
 }
