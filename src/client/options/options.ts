@@ -179,7 +179,8 @@ export interface ConsumerGroupConfig<T extends ReadTopic = string>
   readonly rebalanceTimeout?: Duration
   /**
    * Assignors of the classic protocol in order of preference: "range", "roundrobin", "sticky", "cooperative-sticky".
-   * Partitions are kept during a rebalance only if all are cooperative. Default: range, cooperative-sticky.
+   * Partitions are kept during a rebalance only if all are cooperative. Default: range, cooperative-sticky, and the
+   * round robin of kafkajs.
    */
   readonly assignors?: readonly string[]
   /**

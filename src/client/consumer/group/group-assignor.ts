@@ -36,6 +36,8 @@ export interface GroupAssignor {
   readonly isCooperative: boolean
   subscription(data: SubscriptionData): Buffer
   assign(group: GroupToAssign): Promise<readonly MemberAssignment[]>
+  /** What the program should change about such a result of `assign`. A consumer logs only its first warning. */
+  warningOf?(members: readonly JoinedMember[], assignments: readonly MemberAssignment[]): string | undefined
 }
 
 export const builtIn = (assignor: ClassicAssignor): GroupAssignor => ({

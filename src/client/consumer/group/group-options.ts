@@ -8,6 +8,7 @@ import { ConfigError } from "../../errors.js"
 import { type GroupConsumerConfig, limitOption, numberOption } from "../../options/options.js"
 import type { Reset } from "../position.js"
 import type { ReaderOptions } from "../record-reader.js"
+import { defaultAssignors } from "./default-assignors.js"
 import { builtIn, type GroupAssignor } from "./group-assignor.js"
 import type { GroupConsumerOptions } from "./group-consumer.js"
 
@@ -58,12 +59,12 @@ export function groupConsumerOptions(
     autoCommitIntervalMs: autoCommit ? autoCommitIntervalMs : undefined,
     commitsWhenIdle: autoCommit && config.autoCommitIntervalMs === undefined,
     warnsOfSkippedRecords: config.from === undefined && reading.from === "latest",
-    protocol: protocolOf(config),
+    protocol: protocolOf(config, groupId),
     membership: config[ownMembership],
   }
 }
 
-function protocolOf(config: InternalGroupConfig): GroupConsumerOptions["protocol"] {
+function protocolOf(config: InternalGroupConfig, groupId: string): GroupConsumerOptions["protocol"] {
   const own = config[ownAssignors]
   if (own !== undefined) return { name: "classic", assignors: own }
   const { groupProtocol = "classic", assignors, groupRemoteAssignor } = config
@@ -80,11 +81,12 @@ function protocolOf(config: InternalGroupConfig): GroupConsumerOptions["protocol
     throw new ConfigError(
       'groupRemoteAssignor: the broker assigns partitions only with groupProtocol "consumer". Use assignors',
     )
-  const names = assignors ?? ["range", "cooperative-sticky"]
-  if (names.length === 0) throw new ConfigError(`assignors: name at least one of ${classicAssignorNames.join(", ")}`)
+  if (assignors === undefined || assignors === null) return { name: "classic", assignors: defaultAssignors(groupId) }
+  if (assignors.length === 0)
+    throw new ConfigError(`assignors: name at least one of ${classicAssignorNames.join(", ")}`)
   return {
     name: "classic",
-    assignors: names.map((name) => {
+    assignors: assignors.map((name) => {
       const assignor = classicAssignorNamed(name)
       if (assignor === undefined)
         throw new ConfigError(`assignors: "${name}" is not one of ${classicAssignorNames.join(", ")}`)

@@ -52,6 +52,7 @@ export class MembershipLoop {
   readonly #ended = new AbortController()
   readonly #startMs: number
   #hasFailed = false
+  #hasWarned = false
   #lastJoined: Joined | undefined
   #timer: Timer | undefined
   readonly #neededTopics = (): string[] => [...this.topics, ...this.membership.watchedTopics]
@@ -209,7 +210,13 @@ export class MembershipLoop {
     const counts = await this.#lookUp(topics)
     if (isSkipped || this.#isEnded) return { counts, assignments: [] }
     const group = { members, topics: this.topics, partitionCounts: counts }
-    return { counts, assignments: await assignWithin(this.env, assignor, group, withinMs, this.#ended.signal) }
+    const assignments = await assignWithin(this.env, assignor, group, withinMs, this.#ended.signal)
+    const warning = this.#hasWarned ? undefined : assignor.warningOf?.(members, assignments)
+    if (warning !== undefined) {
+      this.#hasWarned = true
+      this.env.log.log("warn", warning)
+    }
+    return { counts, assignments }
   }
 
   async #lookUp(topics: readonly string[]): Promise<PartitionCounts> {
