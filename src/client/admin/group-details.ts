@@ -35,6 +35,8 @@ export interface DetailedGroup extends GroupDescription {
     readonly protocolType: string
     /** Of all members. Undefined: a member has a pattern, or the coordinator does not report its subscription. */
     readonly subscribedTopics: readonly string[] | undefined
+    /** The names that each member of a consumer group or a classic group subscribes to, by member id. */
+    readonly topicsByMember?: ReadonlyMap<string, readonly string[]>
     /** Kafka's bit set. Negative without `withOperations`. */
     readonly authorizedOperations: number
     /** Of a classic group, by member id. */
@@ -122,6 +124,7 @@ async function describeConsumerGroups(
             subscribedTopics: group.members.some(({ subscribedTopicRegex }) => subscribedTopicRegex)
               ? undefined
               : [...new Set(group.members.flatMap(({ subscribedTopicNames }) => subscribedTopicNames))],
+            topicsByMember: new Map(group.members.map((each) => [each.memberId, each.subscribedTopicNames])),
             authorizedOperations: group.authorizedOperations,
           },
         },
@@ -165,7 +168,8 @@ async function describeClassicGroups(
           { subscription: each.memberMetadata, assignment: each.memberAssignment },
         ]),
       )
-      const details = { protocolType, subscribedTopics, authorizedOperations, memberBytes }
+      const topicsByMember = new Map(members.map(({ memberId }, index) => [memberId, subscriptions[index] ?? []]))
+      const details = { protocolType, subscribedTopics, topicsByMember, authorizedOperations, memberBytes }
       return outcome<DetailedGroup>(
         group.errorCode,
         what(item),

@@ -30,6 +30,9 @@ export interface GroupFacts {
   readonly members: readonly Member[] | null
   /** Undefined: unknown. */
   readonly subscribedTopics: readonly string[] | undefined
+  /** The subscriptions, by member id. */
+  readonly topicsByMember?: ReadonlyMap<string, readonly string[]> | undefined
+  readonly assignor?: string | undefined
   readonly partitions: readonly PartitionFacts[]
   /** Why the committed offsets are unknown. */
   readonly failure?: string | undefined

@@ -179,3 +179,33 @@ test("a member that works through another partition is slow, and one with nothin
   for (const other of [partition(0, 5, { lagMs: 2000 }), partition(0, 800, { memberId: "b" })])
     assert.equal(titles([other, waiting], { trend })[0], "A member does not commit")
 })
+
+test("members that idle beside one with several partitions are explained by the assignor range", () => {
+  const places = ["t", "u"].map((topic) => ({ topic, partition: 0 }))
+  const members = [
+    member("a", { partitions: places }),
+    member("b", { partitions: [] }),
+    member("c", { partitions: [] }),
+  ]
+  const topicsByMember = new Map(members.map(({ id }) => [id, ["t", "u"]]))
+  const last = (rest: Partial<GroupFacts>, lag = 0) =>
+    findings([partition(0, lag)], { members, topicsByMember, assignor: "range", ...rest }).find(({ title }) =>
+      /members/i.test(title),
+    )
+  assert.match(last({})?.text ?? "", /^Without a partition: b, c\. The member a has 2\..*groupProtocol: "consumer"/)
+  assert.match(last({ type: "consumer" })?.text ?? "", /groupRemoteAssignor: "uniform"/)
+  assert.deepEqual([last({})?.tone, last({}, 500)?.tone], [null, "warn"])
+  assert.equal(last({ state: "PreparingRebalance" }), undefined)
+  const withoutHint: Partial<GroupFacts>[] = [
+    { members: members.with(0, member("a")) },
+    {
+      topicsByMember: new Map([
+        ["a", ["t", "u"]],
+        ["b", ["other"]],
+        ["c", []],
+      ]),
+    },
+    { assignor: "custom" },
+  ]
+  for (const rest of withoutHint) assert.equal(last(rest)?.title, "More members than partitions")
+})

@@ -3,6 +3,7 @@
  *
  * Each rule states only what its facts show. The rules are pure functions, in the order of their importance.
  */
+import { needlesslyIdle } from "../../../core/assignment/idle-members.js"
 import { partitionsText } from "../../../core/base/partitions-text.js"
 import { countText, durationText, plural, rateText } from "../../../core/base/format.js"
 import type { Finding, Place } from "./types.js"
@@ -238,10 +239,24 @@ const onePartition: Rule = (group) => {
   return { title: "Lag in one partition", tone: "warn", text, records: recordsOf([top]) }
 }
 
+const unevenRange: Rule = (group) => {
+  const { type, members, topicsByMember, assignor } = group
+  if (assignor !== "range" || members === null || isRebalancing(group)) return false
+  const found = needlesslyIdle(members.map((each) => ({ ...each, topics: topicsByMember?.get(each.id) ?? [] })))
+  if (found === undefined) return false
+  const { idle, fullest } = found
+  const option =
+    type === "consumer"
+      ? 'groupRemoteAssignor: "uniform" (group.remote.assignor=uniform in other clients)'
+      : 'groupProtocol: "consumer" (group.protocol=consumer in other clients)'
+  const text = `Without a partition: ${listed(idle.map(({ name }) => name))}. The member ${fullest.name} has ${countText(fullest.partitions.length)}. The assignor range divides each topic by itself. To spread all partitions, give the consumers the option ${option}, unless a member needs the same partition numbers of all topics.`
+  return { title: "Idle members beside a full one", tone: isNormal(group, unexplained(group)) ? null : "warn", text }
+}
+
 const idleMembers: Rule = (group) => {
   const members = group.members ?? []
   const count = sumOf(members.map(({ partitions }) => partitions.length))
-  if (isRebalancing(group) || count === 0 || members.length <= count) return false
+  if (isRebalancing(group) || count === 0 || members.length <= count || unevenRange(group)) return false
   const idle = members.filter(({ partitions }) => partitions.length === 0)
   const text = `The group has ${countText(members.length)} members for ${plural(count, "partition")}. Without a partition: ${listed(idle.map(({ name }) => name))}. More members do not make the group faster.`
   return { title: "More members than partitions", tone: null, text }
@@ -281,6 +296,7 @@ const rules: readonly Rule[] = [
   busyMember,
   onePartition,
   noCommit,
+  unevenRange,
   idleMembers,
   onlyMarkers,
 ]

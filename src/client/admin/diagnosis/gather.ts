@@ -169,6 +169,8 @@ export async function gather(clients: Inquirer, groups: readonly KnownGroup[], s
       state: described?.state ?? state,
       members: described?.members.map(memberOf) ?? null,
       subscribedTopics: described?.details.subscribedTopics,
+      topicsByMember: described?.details.topicsByMember,
+      assignor: described?.assignor,
       partitions,
       failure: failures[index],
       trend,
