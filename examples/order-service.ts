@@ -46,7 +46,12 @@ export class OrderService {
 
   /** Processes payments until `signal` aborts. */
   async followPayments(signal: AbortSignal): Promise<void> {
-    await using consumer = this.client.consumer({ group: "order-service", topics: [payments], from: "earliest" })
+    await using consumer = this.client.consumer({
+      group: "order-service",
+      groupProtocol: "consumer",
+      topics: [payments],
+      from: "earliest",
+    })
     await consumer.run(
       ({ value }) => {
         if (value !== null) this.#paid.add(value.orderId)

@@ -23,7 +23,12 @@ export async function sendMails(
   deliver: (mail: Mail) => Promise<void>,
   signal?: AbortSignal,
 ): Promise<void> {
-  await using consumer = client.consumer({ group: "mailer", topics: [mails], from: "earliest" })
+  await using consumer = client.consumer({
+    group: "mailer",
+    groupProtocol: "consumer",
+    topics: [mails],
+    from: "earliest",
+  })
   await consumer.run(
     async ({ value }) => {
       if (value !== null) await deliver(value)
@@ -41,7 +46,12 @@ export async function sendMails(
 /** Sends the dead letters back that were not sent back before. Resolves with their number. */
 export async function redrive(client: Client): Promise<number> {
   await using producer = client.producer()
-  await using consumer = client.consumer({ group: "mailer-redrive", topics: [deadLetterTopic], until: "latest" })
+  await using consumer = client.consumer({
+    group: "mailer-redrive",
+    groupProtocol: "consumer",
+    topics: [deadLetterTopic],
+    until: "latest",
+  })
   let count = 0
   await consumer.run(async ({ key, value, headers }) => {
     await producer.send({ topic: mails.name, key, value, headers })

@@ -1,9 +1,11 @@
 /**
- * Installs `examples/shop` outside the checkout, runs its tests, and replaces its instances under load.
+ * Installs `examples/shop` outside the checkout, runs its tests, sends it invalid records, and replaces its instances
+ * under load.
  *
  * The broker has its default settings. The mails in the logs of the instances show when each order was handled.
  */
 import { setTimeout as sleep } from "node:timers/promises"
+import { Client } from "../../src/client/index.js"
 import { RunningTool } from "../../verify/harness/running-tool.js"
 import { eventually, until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
@@ -14,7 +16,8 @@ import { installPacked } from "./packed.js"
 
 const replacements = 20
 const orderEveryMs = 50
-const waitMsMax = 5_000
+/** A member learns of a partition with its next heartbeat, after up to 5 s, and the broker assigns once a second. */
+const waitMsMax = 8_000
 const reminderDelayMs = 3_000
 /** For the last mails and counts. */
 const settleMs = 60_000
@@ -46,7 +49,7 @@ class Deployment {
 
   constructor(
     private readonly project: string,
-    private readonly bootstrap: string,
+    readonly bootstrap: string,
     private readonly databaseUrl: string,
   ) {}
 
@@ -131,6 +134,30 @@ async function expectCounts({ url, tool }: Instance, count: number): Promise<voi
   expectEqual(sum, count, `the sum of the minutes of ${tool.name}`)
 }
 
+/** Each reader must set such a record aside, and its instance must go on. */
+async function sendInvalidRecords({ bootstrap, serving }: Deployment): Promise<void> {
+  await using client = new Client({ bootstrap, logger: {} })
+  await client.producer().sendAll(["orders", "reminders"].map((topic) => ({ topic, value: "not json" })))
+  for (const group of ["confirmations", "reminders", "statistics"]) {
+    const letters = client.consumer({
+      topics: [`${group}.dead-letters`],
+      from: "earliest",
+      isolationLevel: "read_committed",
+    })
+    const values: string[] = []
+    await until(
+      `${group} has a dead letter`,
+      async () => {
+        for (const { tool } of serving)
+          expect(tool.child.exitCode === null, `${tool.name} has ended:\n${tool.lastLines}`)
+        return values.push(...(await letters.poll({ timeout: "200ms" })).map(({ value }) => String(value))) > 0
+      },
+      { withinMs: settleMs },
+    )
+    expectEqual(values, ["not json"], `the dead letters of ${group}`)
+  }
+}
+
 async function deploy(deployment: Deployment): Promise<string> {
   const { orders, serving, warnings } = deployment
   const idsOf = (matches: (order: Order) => boolean) => orders.flatMap((order, id) => (matches(order) ? [id] : []))
@@ -141,6 +168,7 @@ async function deploy(deployment: Deployment): Promise<string> {
     await tool.until("it works", async () =>
       (await readinessOf(url)).parts.slice(1).every(({ state }) => state === "working"),
     )
+  await sendInvalidRecords(deployment)
   await replaceUnderLoad(deployment)
 
   const lacking = () => idsOf(({ confirmedMs, remindedMs }) => confirmedMs.length === 0 || remindedMs.length === 0)

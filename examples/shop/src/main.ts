@@ -31,6 +31,9 @@ const streams = new Streams(statistics, {
   bootstrap: BOOTSTRAP,
   logger,
   group: "statistics",
+  // Without these two, a record that is not an order would stop the application.
+  onError: "deadLetter",
+  deadLetterTopic: "statistics.dead-letters",
   // The counts are in one of the instances. The others read them through this port.
   http: { host: HOST, port: 0, token: PEER_TOKEN },
 })

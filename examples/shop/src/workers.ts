@@ -10,7 +10,12 @@ export interface WorkerOptions {
 
 export function createWorkers(client: Client, store: Store, { sendMail, reminderDelay }: WorkerOptions) {
   const relay = store.relay()
-  const consumer = client.consumer({ group: "confirmations", topics: [orders], from: "earliest" })
+  const consumer = client.consumer({
+    group: "confirmations",
+    groupProtocol: "consumer",
+    topics: [orders],
+    from: "earliest",
+  })
   const queue = client.queue({ group: "reminders", topics: [reminders], from: "earliest" })
 
   const confirm = () =>
