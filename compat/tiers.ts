@@ -14,7 +14,7 @@ const ciChecks: readonly string[] = [
   "kafkajs-facade",
   "answers",
   "smoke-node-20",
-  "upgrade-2e13f11",
+  "upgrade-b8909f4",
 ]
 
 /** One check for each other client and feature. */
@@ -60,6 +60,7 @@ const releaseChecks: readonly string[] = [
   "upgrade-ebdbab7",
   "upgrade-67cfb06",
   "upgrade-59bd54e",
+  "upgrade-2e13f11",
 ]
 
 /** They measure times or rates, or use the one set of network namespaces that a process has. */

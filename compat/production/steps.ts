@@ -38,13 +38,12 @@ export type StepName =
   | "drain"
   | "lost-node"
 
-/** The steps after `upgrade` need a protection or a command that 0.3 lacks. */
+/** The steps after `upgrade` test how the current version moves, keeps and replaces replicas. */
 export const steps: Readonly<Record<StepName, Step>> = {
   upgrade: { run: upgrade },
   kill: { run: kill, isFault: true },
   "cut-link": { run: cutLink, isFault: true },
   "new-address": { run: newAddress },
-  // In release 0.3, the throttle of a move can delay writes for seconds.
   "new-node": { run: newNode, after: ["upgrade"] },
   "late-return": { run: lateReturn, after: ["upgrade"] },
   drain: { run: drain, after: ["upgrade", "new-node"] },
@@ -170,7 +169,7 @@ async function newNode({ site, ledger }: Scene): Promise<string> {
 async function lateReturn(scene: Scene): Promise<string> {
   const { site } = scene
   const { machine, name } = await choose(scene)
-  // The topic gets this setting only here, because nodes of 0.3 would lose deletions in each restart with it.
+  // Only this step needs tombstones that expire during an absence.
   await site.command("config", "set", `topic/${compactedTopic}`, "delete.retention.ms=1000")
   await machine.node!.stop()
   await Promise.all([expectFailOver(scene, machine), sleep(absenceMs)])

@@ -17,11 +17,12 @@ import { firstData } from "./first-data.js"
 import { Load } from "./load.js"
 import { serviceData } from "./service-data.js"
 import { type DataKind, rootLogin, Stage, waitFor } from "./stage.js"
+import { workerData } from "./worker-data.js"
 
 const buildTimeoutMs = 600_000
 
 /** The kinds of data that each release has added, in the order of `releases`. */
-const newKinds = [firstData, { ...brokerData, ...applicationData }, serviceData, balancerData]
+const newKinds = [firstData, { ...brokerData, ...applicationData }, serviceData, balancerData, workerData]
 
 export const runner: Parameters<typeof buildRelease>[0] = {
   run: (command, args, options) =>

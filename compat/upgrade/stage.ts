@@ -82,14 +82,19 @@ export class Stage {
   }
 
   /** Sends JSON to the HTTP API of node 1. Rejects if the status is an error. */
-  async post(path: string, body: object, headers: Record<string, string> = {}): Promise<Response> {
+  post(path: string, body: object, headers: Record<string, string> = {}): Promise<Response> {
+    return this.#request("POST", path, { ...headers, "content-type": "application/json" }, JSON.stringify(body))
+  }
+
+  get(path: string): Promise<Response> {
+    return this.#request("GET", path, {}, null)
+  }
+
+  async #request(method: string, path: string, headers: object, body: string | null): Promise<Response> {
     const authorization = `Basic ${btoa(`${rootLogin.username}:${rootLogin.password}`)}`
-    const response = await fetch(`http://${this.cluster.address(1, "http")}${path}`, {
-      method: "POST",
-      headers: { ...headers, authorization, "content-type": "application/json" },
-      body: JSON.stringify(body),
-    })
-    if (!response.ok) throw new Error(`POST ${path}: ${await response.text()}`)
+    const url = `http://${this.cluster.address(1, "http")}${path}`
+    const response = await fetch(url, { method, headers: { ...headers, authorization }, body })
+    if (!response.ok) throw new Error(`${method} ${path}: ${await response.text()}`)
     return response
   }
 

@@ -12,6 +12,7 @@ export const releases: readonly string[] = [
   "67cfb061b0ba998e75bbf4636823b9636cf9d5a2",
   "59bd54ef720dab007a9cac4df322c382648710da",
   "2e13f115e1fa7e15c38ea099c2dada1a05d4b6ad",
+  "b8909f4d4ab38ff19517602d3488543aefc6031c",
 ]
 
 export const checkout: string = fileURLToPath(new URL("../../..", import.meta.url))
