@@ -17,6 +17,8 @@ export interface CheckContext {
   readonly brokerSettings: Readonly<Record<string, string>>
   /** While the check runs, partition leaders move between nodes, and nodes are killed. */
   readonly leadersMove: boolean
+  /** The check runs as a part of a tier. */
+  readonly isInTier: boolean
   /** Returns a topic name that no other check uses. */
   topic(purpose: string): string
 }

@@ -60,6 +60,7 @@ import { registryClients } from "./registry/clients.js"
 import { exactValues } from "./registry/exact-values.js"
 import { registryKarapace } from "./registry/karapace.js"
 import { registryKillLoop } from "./registry/kill-loop.js"
+import { releasedTestChecks } from "./released/checks.js"
 import { alerts } from "./resources/alerts.js"
 import { budgetChecks } from "./resources/budgets.js"
 import { folderChecks } from "./resources/folders.js"
@@ -85,6 +86,7 @@ export const clientChecks: readonly Check[] = [
   ...readmeChecks,
   examples,
   examplesOfReleases,
+  ...releasedTestChecks,
   shop,
   postgresKills,
   postgresDrivers,

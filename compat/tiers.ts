@@ -5,7 +5,7 @@
 import type { Check } from "./check.js"
 import { checks, clientChecks, operationChecks } from "./checks.js"
 
-/** The main clients, the package on another Node, and the newest upgrade. */
+/** The main clients, the package on another Node, the newest upgrade, and the tests of the newest release. */
 const ciChecks: readonly string[] = [
   "wire",
   "kcat",
@@ -15,6 +15,8 @@ const ciChecks: readonly string[] = [
   "answers",
   "smoke-node-20",
   "upgrade-b8909f4",
+  "released-tests-b8909f4",
+  "released-tests-programs",
 ]
 
 /** One check for each other client and feature. */
@@ -61,11 +63,16 @@ const releaseChecks: readonly string[] = [
   "upgrade-67cfb06",
   "upgrade-59bd54e",
   "upgrade-2e13f11",
+  "released-tests-59bd54e",
+  "released-tests-2e13f11",
 ]
 
-/** They measure times or rates, or use the one set of network namespaces that a process has. */
+/** They measure times or rates, keep all cores busy, or use the one set of network namespaces that a process has. */
 export const timedChecks: readonly string[] = [
   "alerts",
+  "released-tests-59bd54e",
+  "released-tests-2e13f11",
+  "released-tests-b8909f4",
   "mirror-rate",
   "security-quotas",
   "share-answers",

@@ -1,0 +1,71 @@
+/** Reads `differences.txt`, which describes its own format, and compares it with the results of a run. */
+
+const kinds = ["corrected", "internal", "reworded", "open"] as const
+
+export interface Difference {
+  readonly kind: (typeof kinds)[number]
+  readonly reason: string
+  /** A release, a file and the name of a test, as `testId` writes them. */
+  readonly id: string
+}
+
+export interface Differences {
+  readonly tests: readonly Difference[]
+  /** The current name for each former internal one. */
+  readonly renamed: ReadonlyMap<string, string>
+}
+
+export interface TestResult {
+  readonly id: string
+  readonly failure?: string | undefined
+}
+
+export interface Verdict {
+  /** The counts, and a line for each open break. */
+  readonly summary: string
+  readonly problems: readonly string[]
+}
+
+export const testId = (release: string, file: string, name: string): string => `${release} ${file}: ${name.trim()}`
+
+/** Errors: throws for a line that has no known form, or a test without a reason. */
+export function parseDifferences(text: string): Differences {
+  const tests: Difference[] = []
+  const renamed = new Map<string, string>()
+  let heading: Omit<Difference, "id"> | undefined
+  for (const [index, line] of text.split("\n").entries()) {
+    const kind = kinds.find((each) => line.startsWith(`${each}: `))
+    const names = /^renamed: (\w+) -> (\w+)$/.exec(line)
+    if (line.trim() === "") heading = undefined
+    else if (line.startsWith("#")) continue
+    else if (kind !== undefined) heading = { kind, reason: line.slice(kind.length + 2) }
+    else if (names !== null) renamed.set(names[1]!, names[2]!)
+    else if (heading !== undefined && /^[0-9a-f]{7} \S+: ./.test(line)) tests.push({ ...heading, id: line.trim() })
+    else throw new Error(`differences.txt:${index + 1}: expected a reason, or a test below a reason`)
+  }
+  return { tests, renamed }
+}
+
+/** `listed` has the differences of the files that have run. Each of them must fail, and no other test. */
+export function judge(results: readonly TestResult[], listed: readonly Difference[]): Verdict {
+  const failed = results.filter(({ failure }) => failure !== undefined)
+  const entryOf = ({ id }: TestResult): Difference | undefined => listed.find((each) => each.id === id)
+  const known = failed.flatMap((result) => entryOf(result) ?? [])
+  const open = known.filter(({ kind }) => kind === "open")
+  const unknown = failed.filter((result) => entryOf(result) === undefined)
+  const stale = listed.filter((each) => !known.includes(each))
+  const counts = [
+    `${results.length} run`,
+    `${results.length - failed.length} passed`,
+    `${known.length - open.length} accepted`,
+    ...(open.length > 0 ? [`${open.length} open`] : []),
+    ...(unknown.length > 0 ? [`${unknown.length} failed`] : []),
+  ]
+  return {
+    summary: [counts.join(", "), ...open.map(({ id, reason }) => `OPEN BREAK ${id}\n  ${reason}`)].join("\n"),
+    problems: [
+      ...unknown.map(({ id, failure }) => `it fails, and differences.txt does not list it:\n${id}\n${failure}`),
+      ...stale.map(({ id }) => `it does not fail, so remove it from differences.txt:\n${id}`),
+    ],
+  }
+}

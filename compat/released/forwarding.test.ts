@@ -1,0 +1,22 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { Forwarding } from "./forwarding.js"
+
+const current = new Map([
+  ["src/client/group/consumer.js", "export {\n  Consumer,\n  a as Reader\n};"],
+  ["src/client/group/pauses.js", "export {\n  pause\n};"],
+  ["src/broker/storage/pauses.js", "export {\n  pause\n};"],
+])
+const codeOf = (name: string): string =>
+  new Forwarding("/build", current, new Map([["Fetcher", "Reader"]])).codeOf("src/client/consumer.js", [name])
+
+test("a name is found after its module has moved or was split, and after it was renamed", () => {
+  assert.match(codeOf("Consumer"), /\{ Consumer as Consumer \} from ".*\/client\/group\/consumer.js"/)
+  assert.match(codeOf("pause"), /\{ pause as pause \} from ".*\/client\/group\/pauses.js"/)
+  assert.match(codeOf("Fetcher"), /\{ Reader as Fetcher \} from/)
+})
+
+test("a name that is gone can be imported, and throws when it is used", async () => {
+  const { Pool } = await import(`data:text/javascript,${encodeURIComponent(codeOf("Pool"))}`)
+  for (const use of [() => Pool(), () => new Pool(), () => Pool.size]) assert.throws(use, /internal name Pool is gone/)
+})
