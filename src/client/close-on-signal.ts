@@ -1,13 +1,11 @@
 /** The public `closeOnSignal`: tells its options from its parts, and checks them. */
 import { type Closable, closeOnSignalWithin, limitsOf } from "../core/env/node/close-on-signal.js"
 import { ConfigError } from "./errors.js"
+import { stopMsDefault } from "./handlers/handlers.js"
 import type { Duration } from "./options/duration.js"
 import { refuseUnknownOptions } from "./options/option-names.js"
 import { limitOption } from "./options/options.js"
 import { durationOption } from "./options/released-names.js"
-
-/** The same time that the handlers of consumers and queues get. */
-const stopTimeoutMsDefault = 30_000
 
 export interface CloseOnSignalOptions {
   /**
@@ -34,9 +32,9 @@ export function closeOnSignal(...given: readonly (CloseOnSignalOptions | Closabl
     throw new ConfigError("closeOnSignal: give the options before the parts. A part is a function, or has close()")
   const options = given.find(isOptions) ?? {}
   refuseUnknownOptions("call of closeOnSignal", options)
-  const stopMs = durationOption("stopTimeout", options.stopTimeout ?? stopTimeoutMsDefault)
+  const stopMs = durationOption("stopTimeout", options.stopTimeout ?? stopMsDefault)
   const parts = given.filter((each): each is Closable => !isOptions(each))
-  closeOnSignalWithin(limitsOf(limitOption("stopTimeout", stopMs, stopTimeoutMsDefault, 1)), parts)
+  closeOnSignalWithin(limitsOf(limitOption("stopTimeout", stopMs, stopMsDefault, 1)), parts)
 }
 
 /** A plain object without `close`. It may come from another realm, as under Jest. */

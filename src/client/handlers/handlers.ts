@@ -33,7 +33,7 @@ export interface HandlersOptions {
   readonly typedTopics?: ReadTopics["typedTopics"]
   readonly onRegistryAway?: (record: ConsumerRecord, error: unknown) => void
   /** Called once if the time of a stop is over while handlers run. */
-  readonly onLate?: ((waitedMs: number) => void) | undefined
+  readonly onLate?: (waitedMs: number) => void
 }
 
 const isThenable = (result: unknown): boolean => typeof (result as PromiseLike<unknown> | null)?.then === "function"

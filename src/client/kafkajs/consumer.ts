@@ -7,7 +7,7 @@ import type { GroupConsumer } from "../consumer/group/group-consumer.js"
 import { type InternalGroupConfig, ownAssignors } from "../consumer/group/group-options.js"
 import type { Joined } from "../consumer/group/membership.js"
 import type { RebalanceEvent } from "../consumer/group/rebalance-listeners.js"
-import { Handlers, stopMsDefault } from "../handlers/handlers.js"
+import { Handlers } from "../handlers/handlers.js"
 import { byTopic } from "../../core/base/group-by.js"
 import type { Env } from "../../core/env/env.js"
 import { type Deferred, deferred, pause } from "../../core/env/waiting.js"
@@ -73,7 +73,6 @@ export class Consumer {
   #state: "stopped" | "running" | "restarting" = "stopped"
   /** Also undefined while `run` connects. */
   #core: GroupConsumer | undefined
-  #handlers: Handlers | undefined
   #joined: Joined | undefined
   /** Removes the member's listener for the commits of transactions. */
   #endListening: (() => void) | undefined
@@ -323,11 +322,9 @@ export class Consumer {
     const { env, logger } = this.parts
     this.#core!.commitsStarts = this.#offsets.isAutomatic
     const idle = new IdleFetches(env.clock, this.#events, this.config.maxWaitTimeInMs ?? idleFetchMs)
-    // As in kafkajs, `stop` waits without a limit, so it has no late handlers.
-    this.#handlers = new Handlers(env, { ...this.#core!.calling, onLate: undefined })
     return new BatchProcessing({
       core: this.#core!,
-      handlers: this.#handlers,
+      handlers: new Handlers(env, this.#core!.calling),
       config,
       logger,
       clock: env.clock,
@@ -456,7 +453,6 @@ export class Consumer {
     this.#stop.abort()
     // This ends the attempts of `run` to connect.
     if (this.#state !== "stopped" && !this.parts.connection.isOpen) await this.parts.connection.close()
-    if (this.#loop !== undefined) await this.#handlers?.stop(this.#loop, stopMsDefault)
     await this.#loop
     if (this.#state !== "stopped") await this.#end()
   }
