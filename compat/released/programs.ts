@@ -5,7 +5,7 @@
  * that they pass with the release.
  */
 import assert from "node:assert/strict"
-import { describe, test } from "node:test"
+import { test } from "node:test"
 import { fileURLToPath } from "node:url"
 import type * as client from "ottla/client"
 import type * as streams from "ottla/streams"
@@ -109,26 +109,31 @@ async function seek(): Promise<void> {
   assert.equal((await poll())[0], 0, "the first offset that the next worker gets")
 }
 
-/** A busy machine makes some calls slow. A call that waits for its own handler always takes a second. */
+/** A busy machine makes some calls slow. A call that waits for its own handler takes at least 400 ms. */
 async function clock(): Promise<void> {
-  const fastestMsMax = 500
+  const fastestMsMax = 300
   await using broker = await createBroker({ topics })
-  await broker.produce("in", ...Array.from({ length: 10 }, () => "a"))
-  let fastestMs = Number.POSITIVE_INFINITY
+  await broker.produce("in", ...Array.from({ length: 15 }, () => "a"))
+  const timesMs: number[] = []
   const consumer = broker.client().consumer({ group: "g", topics: ["in"], until: "latest" })
   await consumer.run(async () => {
     const beganMs = performance.now()
     await broker.clock.advance(1000)
-    fastestMs = Math.min(fastestMs, performance.now() - beganMs)
+    timesMs.push(Math.round(performance.now() - beganMs))
   })
-  assert.ok(fastestMs < fastestMsMax, `the fastest call took ${Math.round(fastestMs)} ms of real time`)
+  assert.ok(Math.min(...timesMs) < fastestMsMax, `the calls took ${timesMs.join(", ")} ms of real time`)
 }
 
-describe("programs", { concurrency: true, timeout: 2 * hangMs }, () => {
-  test("ratio: json() without a schema stores null for 0 / 0, and the stream goes on", ratio)
-  test("kafkajs: a message of 15 s is finished and committed after SIGTERM", slowMessage)
-  test("request: a request of 15 s gets its response after SIGTERM", slowRequest)
-  test("beginning: fromBeginning reads the old records after a run that has received none", beginning)
-  test("seek: an HTTP seek without a commit does not move the group", seek)
-  test("clock: clock.advance in a handler does not wait for that handler", clock)
-})
+/** Starts the program at once. A suite would do that too, but would itself fail with a listed test. */
+function start(name: string, program: () => Promise<void>): void {
+  const running = program()
+  running.catch(() => {})
+  test(name, { timeout: 2 * hangMs }, () => running)
+}
+
+start("ratio: json() without a schema stores null for 0 / 0, and the stream goes on", ratio)
+start("kafkajs: a message of 15 s is finished and committed after SIGTERM", slowMessage)
+start("request: a request of 15 s gets its response after SIGTERM", slowRequest)
+start("beginning: fromBeginning reads the old records after a run that has received none", beginning)
+start("seek: an HTTP seek without a commit does not move the group", seek)
+start("clock: clock.advance in a handler does not wait for that handler", clock)

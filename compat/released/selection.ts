@@ -44,7 +44,7 @@ export function publicTests(modules: Modules): string[] {
   return [...modules.keys()].filter((path) => isTestFile(path) && isPublic(path))
 }
 
-/** Returns a function that tells whether a test file and its fixtures exist in `current`, apart from imports and paths. */
+/** The result tells whether `current` has the same test file and fixtures, apart from imports and paths. */
 export function unchangedIn(current: Modules): (file: string, modules: Modules) => boolean {
   const textOf = (file: string, modules: Modules): string =>
     withFixtures(file, modules)

@@ -1,4 +1,4 @@
-/** A service with `closeOnSignal` that gets SIGTERM during slow work. Arguments: a built checkout, its kind, a broker. */
+/** A service with `closeOnSignal` that gets SIGTERM during slow work. Arguments: a checkout, its kind, a broker. */
 import { once } from "node:events"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"

@@ -1,4 +1,4 @@
-/** Writes and checks the kinds of data that exist since b8909f4: the tables in PostgreSQL, and holds of the HTTP API. */
+/** Writes and checks the kinds of data that exist since b8909f4: tables in PostgreSQL, and holds of the HTTP API. */
 import { PGlite } from "@electric-sql/pglite"
 import type * as ottlaPostgres from "ottla/postgres"
 import { eventually } from "../../verify/harness/until.js"
