@@ -92,7 +92,7 @@ export class Handlers {
         if (this.#timers.delete(timer)) this.#ended()
       }
       const timer = this.env.timers.after(timeoutMs, () => {
-        const error = new TimeoutError(`the handler has not ended within its timeout of ${timeoutMs} ms`)
+        const error = new TimeoutError(`the handler has not ended within timeout = ${timeoutMs} ms`)
         ended()
         reject(error)
         limited.aborter.abort(error)

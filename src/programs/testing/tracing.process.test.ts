@@ -142,7 +142,7 @@ test("sends, handlers and polls have the spans of the conventions, also if the S
   const consumer = client.consumer({ ...toEnd, groupId: "once", autoCommit: false })
   await client
     .producer({ transactionalId: "x" })
-    .process(consumer, (_, transaction) => transaction.send({ topic: "dead" }))
+    .process(consumer, (_, transaction) => transaction.send({ topic: "dead" }), { max: 2 })
   const isOfSent = (span: ReadableSpan): boolean => span.links[0]?.context.spanId === idOf(sent)
   assert.deepEqual(
     sdk.all().map((span) => [sdk.pathTo(span).join(" > "), span.kind, span.status.code, isOfSent(span)]),
