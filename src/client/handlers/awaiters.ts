@@ -11,7 +11,7 @@ let marks = 0
 /** A function with a name of its own, which is in the stack trace of everything that it waits for. */
 export class Mark {
   readonly name: string = `awaited by Ottla ${++marks}`
-  /** Settles as `result` does, after a call of `ended`. Nothing else may listen to `result`, or the trace ends there. */
+  /** Settles as `result` does, after a call of `ended`. A second listener of `result` ends the trace. */
   readonly wait: (result: unknown, ended: () => void) => Promise<void> = {
     // The name of a method survives bundlers, which rename functions.
     async [this.name](result: unknown, ended: () => void): Promise<void> {

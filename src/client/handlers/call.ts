@@ -56,6 +56,8 @@ const signalProperty: PropertyDescriptor = {
 export abstract class Call {
   /** @internal */
   operation: Operation | undefined
+  /** Why the record waits for the schema registry. */
+  problem: string | undefined
   /** The handler has called `later`. */
   isPutOff = false
   /** The run asks it after a failure or a time-out. True: the record is not the cause. It must not reject. */

@@ -10,7 +10,7 @@ import { within } from "../../core/env/waiting.js"
 import { awaiterNames } from "./awaiters.js"
 import type { Handlers } from "./handlers.js"
 
-/** A handler may keep the promise of `close`, and await it later. */
+/** A handler may begin to await the promise of `close` later, or stop to, as in a race. */
 const lookAgainMs = 250
 
 export class Closing {
@@ -43,7 +43,7 @@ export class Closing {
   close(): Promise<void> {
     const isFirst = !this.hasBegun
     // A stream application's function counts as running only when it has returned its promise.
-    const mayComeFromHandler = this.needsResults || this.handlers().some(({ areRunning }) => areRunning)
+    const mayComeFromHandler = this.needsResults || this.handlers().some(({ running }) => running.count > 0)
     const stopped = this.begin()
     return mayComeFromHandler ? this.#waitAsCaller(stopped, isFirst) : stopped
   }
@@ -53,15 +53,17 @@ export class Closing {
     const ended = stopped.finally(() => (hasStopped = true))
     await Promise.race([ended, new Promise<void>((resolve) => this.timers.soon(resolve))])
     while (!hasStopped) {
-      const names = awaiterNames()
-      const all = this.handlers()
-      const caller = all.find(({ mark }) => names.has(mark.name))
-      if (caller !== undefined) {
-        const isExcused = (this.#hasBegunInside ||= isFirst && !this.needsResults)
-        const othersEnded = (): Promise<unknown> => Promise.all(all.map((each) => each.othersEnded()))
-        return caller.closes(isExcused, () => (isExcused ? ended : Promise.race([ended, othersEnded()])))
-      }
-      await within(this.timers, lookAgainMs, ended)
+      const awaiters = awaiterNames()
+      const all = this.handlers().map(({ running }) => running)
+      const isExcused = this.#hasBegunInside || (isFirst && !this.needsResults)
+      const [forget] = all.flatMap((running) => running.awaitsClose(awaiters, isExcused) ?? [])
+      if (forget !== undefined) this.#hasBegunInside = isExcused
+      const waitsForOthers = forget !== undefined && !isExcused
+      // The note stays until the handler ends, so that others that await a `close` need not wait for it.
+      if (waitsForOthers && all.every(({ haveOthersEnded }) => haveOthersEnded)) return
+      const others = waitsForOthers ? [Promise.all(all.map((each) => each.when(() => each.haveOthersEnded)))] : []
+      await within(this.timers, lookAgainMs, Promise.race([ended, ...others]))
+      forget?.()
     }
     return ended
   }

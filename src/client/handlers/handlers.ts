@@ -12,9 +12,10 @@ import { TimeoutError } from "../errors.js"
 import type { DecodingTopic, ReadTopics } from "../options/read-topics.js"
 import type { LoopTurn } from "../progress/loop-turn.js"
 import { isRegistryAway, registryPauseMs } from "../schema/errors.js"
+import { thrownText } from "../thrown-text.js"
 import type { Tracing } from "../tracing/tracing.js"
-import { Mark } from "./awaiters.js"
 import type { Call, RecordHandler } from "./call.js"
+import { Running, type Slot } from "./running.js"
 
 /** How long a stop waits for running handlers, unless the program has chosen a time. */
 export const stopMsDefault = 30_000
@@ -39,13 +40,7 @@ export interface HandlersOptions {
 const isThenable = (result: unknown): boolean => typeof (result as PromiseLike<unknown> | null)?.then === "function"
 
 export class Handlers {
-  /** The stack trace of everything that a handler awaits has its name. */
-  readonly mark: Mark = new Mark()
-  #running = 0
-  /** Handlers that await a `close`, and those among them that a stop does not wait for. */
-  #closers = 0
-  #excused = 0
-  #conditions: (() => boolean)[] = []
+  readonly running: Running = new Running()
   readonly #timers = new Set<Timer>()
   readonly #registryPauses: Pauses
   readonly #late = deferred()
@@ -56,10 +51,6 @@ export class Handlers {
     private readonly options: HandlersOptions,
   ) {
     this.#registryPauses = new Pauses(env.timers)
-  }
-
-  get areRunning(): boolean {
-    return this.#running > 0
   }
 
   // Calls. None of them throws. Undefined: the handler has returned no promise, and has succeeded.
@@ -84,28 +75,29 @@ export class Handlers {
   call(handler: () => unknown, limited?: Call): Promise<void> | undefined {
     const { timeoutMs, turn } = this.options
     turn?.handOut()
-    this.#running++
-    if (timeoutMs === undefined || limited === undefined) return this.#started(handler, this.#ended)
+    const slot = this.running.begin()
+    if (timeoutMs === undefined || limited === undefined) return this.#started(handler, slot)
     return new Promise((resolve, reject) => {
-      const ended = (): void => {
-        timer.cancel()
-        if (this.#timers.delete(timer)) this.#ended()
-      }
       const timer = this.env.timers.after(timeoutMs, () => {
         const error = new TimeoutError(`the handler has not ended within timeout = ${timeoutMs} ms`)
-        ended()
+        this.#timers.delete(timer)
+        this.running.giveUp(slot)
         reject(error)
         limited.aborter.abort(error)
       })
+      const ended = (): void => {
+        timer.cancel()
+        this.#timers.delete(timer)
+        slot.end()
+      }
       this.#timers.add(timer)
-      Promise.resolve(this.#started(handler, ended, limited.attempt)).then(resolve, reject)
+      Promise.resolve(this.#started(handler, { mark: slot.mark, end: ended }, limited.attempt)).then(resolve, reject)
     })
   }
 
   /** Follows a function that a stream application has called. Its operators have their own turns, spans and limits. */
   follow(result: PromiseLike<unknown>, timeoutMs: number, attempt: number): Promise<void> {
-    this.#running++
-    return this.#awaited(result, this.#ended, timeoutMs, attempt)
+    return this.#awaited(result, this.running.begin(), timeoutMs, attempt)
   }
 
   /** Ends the span of a record that has failed without a call of its handler. */
@@ -128,10 +120,12 @@ export class Handlers {
           this.failedBefore(call, error)
           throw error
         }
+        call.problem = thrownText(error)
         onRegistryAway?.(call.record, error)
         await this.#registryPauses.pause(registryPauseMs)
         if (this.#registryPauses.isOver || !call.mayWait) throw notCalled
       }
+    call.problem = undefined
     // All calls that have started together continue here in the same turn of the event loop.
     while (turn?.pause() !== undefined) await turn.pause()
     if (!call.isWanted) throw notCalled
@@ -150,26 +144,21 @@ export class Handlers {
     return call.operation
   }
 
-  #started(handler: () => unknown, ended: () => void, attempt?: number): Promise<void> | undefined {
+  #started(handler: () => unknown, slot: Slot, attempt?: number): Promise<void> | undefined {
     let result: unknown
     try {
       result = handler()
     } catch (error) {
       result = Promise.reject(error)
     }
-    if (!isThenable(result)) return void ended()
-    return this.#awaited(result, ended, this.options.timeoutMs, attempt)
+    if (!isThenable(result)) return void slot.end()
+    return this.#awaited(result, slot, this.options.timeoutMs, attempt)
   }
 
-  #awaited(result: unknown, ended: () => void, timeoutMs?: number, attempt?: number): Promise<void> {
-    const marked = this.mark.wait(result, ended)
+  #awaited(result: unknown, { mark, end }: Slot, timeoutMs?: number, attempt?: number): Promise<void> {
+    const marked = mark.wait(result, end)
     if (this.options.areListeners === true) return marked
     return this.env.timers.expectEnd?.(marked, timeoutMs, attempt) ?? marked
-  }
-
-  readonly #ended = (): void => {
-    this.#running--
-    if (this.#conditions.length > 0) this.#changed()
   }
 
   // Stops
@@ -185,15 +174,15 @@ export class Handlers {
   }
 
   /**
-   * Resolves when the reader has `finished`, after `limitMs`, or when all running handlers wait for this stop. The first
-   * limit that is over ends all such waits.
+   * Resolves when the reader has `finished`, after `limitMs`, or when all running handlers wait for this stop. The
+   * first limit that is over ends all such waits.
    */
   async stop(finished: Promise<unknown>, limitMs: number): Promise<void> {
-    const onlyExcused = this.#when(() => this.#excused > 0 && this.#running <= this.#excused)
+    const onlyExcused = this.running.when(() => this.running.areAllExcused)
     let isInTime = false
     const waits = Promise.race([finished, onlyExcused, this.#late.promise]).finally(() => (isInTime = true))
     await boundedStop(within(this.env.timers, limitMs, waits))
-    if (isInTime || this.#isLate || !this.areRunning) return
+    if (isInTime || this.#isLate || this.running.count === 0) return
     this.#isLate = true
     this.#late.resolve()
     this.options.onLate?.(limitMs)
@@ -202,37 +191,5 @@ export class Handlers {
   /** Cancels the time limits of the handlers that a stop has left behind. */
   end(): void {
     for (const timer of this.#timers) timer.cancel()
-  }
-
-  /** One of the handlers awaits a `close` until `until` settles. `isExcused`: the stop does not wait for it. */
-  async closes(isExcused: boolean, until: () => Promise<unknown>): Promise<void> {
-    this.#closers++
-    if (isExcused) this.#excused++
-    this.#changed()
-    try {
-      await until()
-    } finally {
-      this.#closers--
-      if (isExcused) this.#excused--
-    }
-  }
-
-  /** Resolves when no handler runs, except those that await a `close`. */
-  othersEnded(): Promise<void> {
-    return this.#when(() => this.#running <= this.#closers)
-  }
-
-  #when(isSo: () => boolean): Promise<void> {
-    const { promise, resolve } = deferred()
-    const condition = (): boolean => {
-      if (isSo()) resolve()
-      return isSo()
-    }
-    if (!condition()) this.#conditions.push(condition)
-    return promise
-  }
-
-  #changed(): void {
-    this.#conditions = this.#conditions.filter((condition) => !condition())
   }
 }

@@ -149,7 +149,8 @@ export class BatchProcessing {
       events.emit("consumer.start_batch_process", payload)
       await this.#callProgram(assigned, batch)
       const duration = Math.round(clock.monotonicMs() - startMs)
-      events.emit("consumer.end_batch_process", { ...payload, duration })
+      // As in kafkajs, a batch that a rebalance has cut short has no end. Programs take its lag for theirs.
+      if (isKept(core, assigned) || next() > last) events.emit("consumer.end_batch_process", { ...payload, duration })
     } finally {
       this.#running.delete(assigned)
       core.keepAlive()

@@ -22,7 +22,7 @@ export class FetchStarts implements NetworkListeners {
   }
 
   emitSoon<Name extends keyof EventPayloads>(name: Name, payload: EventPayloads[Name]): void {
-    if (name !== "consumer.fetch_start") return this.events.emitSoon(name, payload)
+    if (name !== "consumer.fetch_start") return void this.events.emitSoon(name, payload)
     if (!this.events.hasListeners(name)) return
     // A batch may begin or end before the listeners are called.
     void Promise.resolve().then(() => {

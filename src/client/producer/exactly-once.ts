@@ -113,6 +113,9 @@ export async function processInTransactions<R>(
         // The coordinator has aborted a transaction that was too slow. The next calls are smaller.
         const wasTooLarge = (sizes?.lastRecords ?? 0) > 1 && env.clock.monotonicMs() - beganMs >= transactionTimeoutMs
         if (!error.retriable && !wasTooLarge) throw error
+        const line =
+          "a transaction took longer than transactionTimeout. Its records are processed again in smaller calls"
+        if (wasTooLarge) env.log.log("warn", line, { groupId: transactional.groupId, transactionTimeoutMs })
         await pauses.pause(pauses.backoffMs(++aborted))
       }
       if (failure !== undefined) throw failure

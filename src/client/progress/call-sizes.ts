@@ -8,22 +8,36 @@ import type { Position } from "../consumer/position.js"
 
 /** A batch aims at this share of the limit, and at this time at most, because rebalances and stops wait for it. */
 const usualShare = 0.25
-const usualMsMax = 10_000
-/** If even the fastest batch is slower than that, most of its time may not depend on its size. */
+const usualMsMax = 5_000
+/** A batch may take twice the time that does not depend on its size, up to this share of the limit. */
 const shareMax = 0.75
 /** A batch is at most this many times as large as the largest one before. */
 const growthMax = 8
+
+interface Batch {
+  readonly records: number
+  readonly tookMs: number
+}
 
 interface Size {
   readonly records: number
   /** The size does not grow before this offset, the end of a slow batch. Its first records may have been quick. */
   readonly slowUntil: number
+  /** How long a batch seems to take whatever its size. */
+  readonly fixedMs: number
+  /** The batch from which the size has been shrinking. */
+  readonly shrunkFrom: Batch | undefined
 }
+
+const firstSize: Size = { records: 1, slowUntil: 0, fixedMs: Number.POSITIVE_INFINITY, shrunkFrom: undefined }
+
+/** Half the records have taken about the same time. */
+const isNoFaster = (batch: Batch, larger: Batch | undefined): boolean =>
+  larger !== undefined && 2 * batch.records <= larger.records && Math.abs(batch.tookMs / larger.tookMs - 1) < 0.2
 
 export class CallSizes {
   /** By topic, and by topic and partition. A partition starts with the last size of its topic. */
   readonly #sizes = new Map<string, Size>()
-  #fastestMs = Number.POSITIVE_INFINITY
   #running: { readonly position: Position; readonly records: number; endOffset: number; sinceMs: number } | undefined
   /** The size of the last batch. */
   lastRecords = 0
@@ -35,7 +49,7 @@ export class CallSizes {
   }
 
   #sizeOf({ topic, partition }: Position): Size {
-    return this.#sizes.get(`${topic}/${partition}`) ?? this.#sizes.get(topic) ?? { records: 1, slowUntil: 0 }
+    return this.#sizes.get(`${topic}/${partition}`) ?? this.#sizes.get(topic) ?? firstSize
   }
 
   began(position: Position, records: number, nowMs: number): void {
@@ -49,14 +63,17 @@ export class CallSizes {
     const { position, records, endOffset, sinceMs } = this.#running
     this.#running = undefined
     const tookMs = nowMs - sinceMs
-    this.#fastestMs = Math.min(this.#fastestMs, tookMs)
-    const usualMs = Math.min(usualMsMax, usualShare * this.limitMs)
-    const aimMs = Math.min(Math.max(usualMs, 2 * this.#fastestMs), shareMax * this.limitMs)
     const before = this.#sizeOf(position)
+    const batch: Batch = { records, tookMs }
+    const isFixed = records === 1 || isNoFaster(batch, before.shrunkFrom)
+    const fixedMs = isFixed ? tookMs : Math.min(before.fixedMs, tookMs)
+    const usualMs = Math.min(usualMsMax, usualShare * this.limitMs)
+    const aimMs = Math.min(Math.max(usualMs, 2 * fixedMs), shareMax * this.limitMs)
     const largest = endOffset <= before.slowUntil ? before.records : Math.max(before.records, growthMax * records)
-    const size = Math.max(1, Math.min(largest, Math.floor((records * aimMs) / tookMs)))
+    const next = Math.max(1, Math.min(largest, Math.floor((records * aimMs) / tookMs)))
     const slowUntil = tookMs > shareMax * this.limitMs ? endOffset : before.slowUntil
-    this.#sizes.set(`${position.topic}/${position.partition}`, { records: size, slowUntil })
-    this.#sizes.set(position.topic, { records: size, slowUntil: 0 })
+    const shrunkFrom = next < records ? (before.shrunkFrom ?? batch) : undefined
+    this.#sizes.set(`${position.topic}/${position.partition}`, { records: next, slowUntil, fixedMs, shrunkFrom })
+    this.#sizes.set(position.topic, { ...firstSize, records: next, fixedMs })
   }
 }

@@ -116,8 +116,9 @@ export class QueueRun implements Taker {
       fail: (error) => this.fail(error),
     }
     this.stuck = new StuckRecords(env, groupId, () =>
-      Array.from(this.#jobs.all, ({ first, startedMs }) => ({
+      Array.from(this.#jobs.all, ({ first, startedMs, problem }) => ({
         sinceMs: startedMs,
+        error: problem,
         ...first.record,
         ...this.#excused.get(first.lock),
       })),

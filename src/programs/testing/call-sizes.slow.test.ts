@@ -40,12 +40,13 @@ test("process: quick calls soon have 500 records, and an explicit max holds from
     })
 })
 
-test("process: calls grow also if each takes long whatever its size", () =>
-  inScene(readers.process!, async (s) => {
-    await s.create(1, 1_000)
-    const sizes = await processAll(s, () => s.wait(4_000))
-    assert.ok(sizes.length <= 12, String(sizes))
-  }))
+for (const firstMs of [4_000, 1])
+  test(`process: calls grow also if each takes long whatever its size, after a first one of ${firstMs} ms`, () =>
+    inScene(readers.process!, async (s) => {
+      await s.create(1, 1_000)
+      const sizes = await processAll(s, ([first]) => s.wait(first!.offset === 0n ? firstMs : 4_000))
+      assert.ok(sizes.length <= 14, String(sizes))
+    }))
 
 test("process: a backlog ends whose records become slow after quick ones", () =>
   inScene(readers.process!, async (s) => {

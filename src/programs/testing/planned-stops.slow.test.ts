@@ -428,6 +428,27 @@ for (const name of ["run, 4", "queue, 4"])
         assert.equal(handledAtClose, 2)
       }))
 
+const brokenWaits: Record<string, (first: Process, close: () => unknown) => Promise<unknown>> = {
+  "awaits two of them": ({ client }, close) => Promise.all([close(), client.close()]),
+  "gives up waiting for it": ({ env }, close) => Promise.race([close(), pause(env.timers, 300)]),
+}
+for (const [what, wait] of Object.entries(brokenWaits))
+  test(`a close waits for all other handlers if one ${what}`, () =>
+    deploy(async (d) => {
+      await d.produce("a")
+      const first = d.process("first")
+      let handledAtClose: number | undefined
+      const handle: Process["handle"] = async (values) => {
+        if (++d.calls < 3)
+          return void d.handled.push(await pause(first.env.timers, 1_000 * d.calls).then(() => values[0]!))
+        await wait(first, leaving.stops.close!)
+      }
+      const leaving: Member = await readerNamed("run, 4").start({ ...first, handle })
+      void leaving.running.then(() => (handledAtClose = d.handled.length))
+      await d.until(() => handledAtClose !== undefined)
+      assert.equal(handledAtClose, 2)
+    }))
+
 test("a handler that awaits the close of another client waits for all of it", () =>
   deploy(async (d) => {
     await d.produce("a", "b", "c")

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { ClientCore } from "../../client/core.js"
 import { logLevel } from "../../client/kafkajs/constants.js"
 import { KafkaCore } from "../../client/kafkajs/kafka.js"
 import { inScene, type Scene } from "./fixtures/reader-scene.js"
@@ -52,6 +53,82 @@ test("a partition without a commit that is as old as the group starts at its end
     await s.client.admin().alterGroupOffsets("g", [{ topic: "bulk", partition: 0, offset: 3n }])
     await runAtEnd(s)
     assert.deepEqual(s.finished, [])
+  }))
+
+for (const name of ["run by partition", "process", "eachMessage", "stream application"])
+  test(`${name}: commits without a note get one, also if no record arrives`, () =>
+    inScene(readers[name]!, async (s) => {
+      await s.create(2, 3)
+      const offsets = [0, 1].map((partition) => ({ topic: "bulk", partition, offset: 3n }))
+      await s.client.admin().alterGroupOffsets("g", [...offsets, { topic: "quiet", partition: 0, offset: 0n }])
+      await runAtEnd(s)
+      const key = await growAndSend(s)
+      await s.start("b", undefined, true)
+      await s.until("the new record arrives", () => s.has(key), 70_000)
+    }))
+
+test("a new group does not take the partitions that its client has not seen yet for added ones", () =>
+  inScene(readers.poll!, async (s) => {
+    await s.create(2, 3)
+    const other = new ClientCore(s.t.clients.env, { bootstrap: s.bootstrap, metadataMaxAge: 1_000 })
+    await other.admin().createPartitions([{ name: "bulk", count: 3 }])
+    await other.producer().send({ topic: "bulk", partition: 2, value: "old" })
+    const consumer = s.client.consumer({ group: "g", topics: ["bulk"], from: "latest" })
+    assert.deepEqual(await consumer.poll({ timeout: "5s" }), [])
+    assert.equal(consumer.assignment.length, 3)
+  }))
+
+/** Starts a member that never commits. The result lets another one come and go. */
+async function withoutCommits(s: Scene) {
+  const client = new ClientCore(s.t.clients.env, { bootstrap: s.bootstrap, metadataMaxAge: 1_000 })
+  const config = { group: "g", topics: ["bulk"], autoCommit: false }
+  const consumer = client.consumer(config)
+  void consumer.run(({ key }) => s.finished.push(String(key)))
+  await s.wait(2_000)
+  const rebalance = async () => {
+    const other = s.client.consumer(config)
+    await s.wait(5_000)
+    await other.close()
+    await s.wait(5_000)
+  }
+  return { consumer, rebalance }
+}
+
+test("a member that never commits reads an added partition from its start only once", () =>
+  inScene(readers.poll!, async (s) => {
+    await s.create(2, 3)
+    const { rebalance } = await withoutCommits(s)
+    const key = await growAndSend(s)
+    await s.until("the new record arrives", () => s.has(key))
+    await rebalance()
+    assert.deepEqual(s.finished, [key])
+  }))
+
+test("a paused partition without a commit continues at its position when it returns", () =>
+  inScene(readers.poll!, async (s) => {
+    await s.create(2, 0)
+    const { consumer, rebalance } = await withoutCommits(s)
+    consumer.pause("bulk")
+    for (const partition of [0, 1]) await s.send("bulk", partition, 5)
+    await rebalance()
+    consumer.resume("bulk")
+    await s.until("all arrive", () => s.finished.length === s.sent, 5_000)
+  }))
+
+test("kafkajs: a batch that a rebalance cuts short does not report that its lag is 0", () =>
+  inScene(readers.eachMessage!, async (s) => {
+    await s.create(1, 100)
+    const consumer = kafkaOf(s).consumer({ groupId: "g" })
+    const counts: number[] = []
+    consumer.on("consumer.end_batch_process", () => counts.push(s.finished.length))
+    await consumer.subscribe({ topics: ["bulk", "quiet"], fromBeginning: true })
+    await consumer.run({ eachMessage: ({ message }) => s.wait(100).then(() => void s.finished.push(`${message.key}`)) })
+    await s.start("b")
+    await s.until("all are finished", () => s.finished.length === 100)
+    assert.deepEqual(
+      counts.filter((count) => count < 100),
+      [],
+    )
   }))
 
 test("commits of the program tell the next member which partitions are added, and it sees only its own metadata", () =>

@@ -9,7 +9,7 @@ import type { Position } from "../../client/consumer/position.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { UnreadableError, withoutAdvice } from "../../client/errors.js"
 import type { Env } from "../../core/env/env.js"
-import { withFirstPartitions } from "../engine/commit-metadata.js"
+import { firstPartitionsIn, withFirstPartitions } from "../engine/commit-metadata.js"
 import type { RunningTask, TaskHost, TaskOffset, TaskOptions } from "../engine/contract.js"
 import { Task } from "../engine/task.js"
 import type { TaskProgress } from "../engine/task-progress.js"
@@ -159,7 +159,7 @@ export class TaskSlot implements LocalTask {
   start(): void {
     const { plan, host, output, local, taskOptions } = this.parts
     for (const [topic, input] of this.#inputs) {
-      this.needsCommit ||= input.committed === undefined && this.#startOf(topic) === "latest"
+      this.needsCommit ||= this.#startOf(topic) === "latest" && !firstPartitionsIn(input.committed?.metadata ?? "")
       input.committed ??= { topic, offset: BigInt(input.position.offset), metadata: "" }
       this.#starts.set(topic, input.position.offset)
     }

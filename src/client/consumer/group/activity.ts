@@ -28,7 +28,7 @@ export interface ActivityHost {
 }
 
 export class Activity {
-  /** Set by a reader that polls again before its earlier batches are finished. Each has the time of its last progress. */
+  /** Set by a reader that polls again before its batches are finished. Each has the time of its last progress. */
   batchesInWork: (() => RecordInWork[]) | undefined
   /** Undefined: the time of a batch does not limit the next one. */
   sizes: CallSizes | undefined

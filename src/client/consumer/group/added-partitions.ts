@@ -9,6 +9,7 @@ import type { CommittedOffset } from "./offsets.js"
 
 export class AddedPartitions {
   readonly #firstCounts = new Map<string, number>()
+  readonly #noted = new Set<string>()
 
   constructor(
     /** Returns the number that the metadata of a commit carries. */
@@ -39,11 +40,17 @@ export class AddedPartitions {
         const count = this.countIn(metadata)
         if (count === undefined) continue
         this.seen(topic, count)
+        this.#noted.add(topic)
         open.delete(topic)
       }
     }
     read(own)
     if (open.size > 0) read(await fetchAll([...open]))
+  }
+
+  /** `learn` has found the number in a commit. */
+  isNoted(topic: string): boolean {
+    return this.#noted.has(topic)
   }
 
   has({ topic, partition }: TopicPartition): boolean {

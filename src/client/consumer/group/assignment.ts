@@ -15,7 +15,7 @@ import { finishedIn } from "./finished-records.js"
 import { HandedOver } from "./handed-over.js"
 import type { Membership } from "./membership.js"
 import type { GroupOffsets } from "./offsets.js"
-import type { Assigned, Processed } from "./processed.js"
+import type { Assigned, Processed, Start } from "./processed.js"
 import { RebalanceListeners } from "./rebalance-listeners.js"
 import type { SkipWarning } from "./skip-warning.js"
 import type { Starts } from "./starts.js"
@@ -40,6 +40,7 @@ export interface AssignmentParts {
   isClosing(): boolean
   /** A change has ended, or the group has finished partitions that this member has given up. */
   changed(hadPartitions: boolean): void
+  commitStarts(starts: readonly Start[]): void
   /** The member cannot continue. */
   failed(error: ClientError): void
 }
@@ -108,13 +109,15 @@ export class Assignment {
     try {
       const found = await starts.of(partitions, isMember)
       if (!isMember()) return
-      for (const { topic, partition, offset, leaderEpoch, metadata, from, isStartMark } of found) {
+      for (const { topic, partition, offset, leaderEpoch, metadata, from, isStartMark, lacksNote } of found) {
         const position = fetcher.add(topic, partition, offset >= 0 ? offset : from, leaderEpoch)
         this.#handedOver.returned(position)
         position.finished = finishedIn(metadata, offset)
         const committedFinished = position.finished === undefined ? "" : metadata
-        processed.add({ topic, partition, position, committed: offset, committedFinished, isStartMark })
+        processed.add({ topic, partition, position, committed: offset, committedFinished, isStartMark, lacksNote })
       }
+      const unnoted = processed.withoutNotes(partitions)
+      if (unnoted.length > 0) this.parts.commitStarts(unnoted)
       skipWarning?.startsAtEnd(found.filter(({ offset, from }) => offset < 0 && from === "latest"))
       await this.listeners.notify("assigned", partitions)
     } catch (error) {
@@ -125,7 +128,7 @@ export class Assignment {
   }
 
   async #revoke(partitions: readonly TopicPartition[], isLost: boolean): Promise<void> {
-    const { env, fetcher, processed, commits, isClosing } = this.parts
+    const { env, fetcher, processed, commits, starts, isClosing } = this.parts
     const going = partitions.flatMap(({ topic, partition }) => processed.of(topic, partition) ?? [])
     if (going.length === 0) return
     const { rebalanceTimeoutMs } = this.options
@@ -142,6 +145,8 @@ export class Assignment {
     await this.#revocationReported
     this.#warnOfEndedPauses(going)
     for (const each of going) this.#followIfUnfinished(each)
+    for (const { position, committed } of going)
+      if (committed < 0) starts.givenUp(position, position.isPaused ? processed.processedOffset(position) : -1)
     for (const each of going) if (processed.remove(each)) fetcher.remove(each.topic, each.partition)
   }
 

@@ -30,7 +30,7 @@ import { ConsumerMembership, type ConsumerMembershipOptions } from "./consumer-m
 import type { Joined, Membership, MembershipOptions, MembershipOwner } from "./membership.js"
 import { type MembershipHost, MembershipLoop } from "./membership-loop.js"
 import { GroupOffsets } from "./offsets.js"
-import { Processed } from "./processed.js"
+import { Processed, type Start } from "./processed.js"
 import type { RebalanceListener } from "./rebalance-listeners.js"
 import { ConsumerRun, type RunParts } from "./run.js"
 import { checkedRunOptions, type RunOptions } from "./run-options.js"
@@ -163,6 +163,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
           this.#wait.changed(hadPartitions)
           this.wakeUp()
         },
+        commitStarts: (each) => this.#commitStarts(each),
         failed: (error) => this.#refuse(error),
       },
       options,
@@ -292,7 +293,10 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   }
 
   protected override startsAtEnd(positions: readonly Position[]): void {
-    const starts = positions.flatMap((position) => this.#processed.startOf(position) ?? [])
+    this.#commitStarts(positions.flatMap((position) => this.#processed.startOf(position) ?? []))
+  }
+
+  #commitStarts(starts: readonly Start[]): void {
     if (this.commitsStarts) this.#commits.commitStarts(starts)
     else this.transactional.startsAtEnd(starts)
   }

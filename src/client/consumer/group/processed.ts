@@ -22,11 +22,13 @@ export interface Assigned extends TopicPartition {
   committedFinished: string
   /** That commit only marks where the group has begun. */
   isStartMark?: boolean
+  /** The commit must be repeated with a note, because the topic may grow before it gets another record. */
+  lacksNote?: boolean
   /** Offset of the first record that was returned to the program and is not committed. Undefined: there is none. */
   uncommittedFrom?: number | undefined
 }
 
-/** A reset to the end of a partition. Until it is committed, the next member would start at a later end. */
+/** A position that must be committed at once. Until then, the next member might start at a later end. */
 export interface Start {
   readonly assigned: Assigned
   readonly offset: number
@@ -108,6 +110,16 @@ export class Processed {
     return { assigned, offset: this.processedOffset(position), isUncommitted }
   }
 
+  /** The commits of these partitions that must be repeated with a note. */
+  withoutNotes(partitions: readonly TopicPartition[]): Start[] {
+    return partitions.flatMap(({ topic, partition }) => {
+      const assigned = this.of(topic, partition)
+      if (assigned?.lacksNote !== true) return []
+      const isUncommitted = (): boolean => this.isStill(assigned) && assigned.lacksNote === true
+      return { assigned, offset: assigned.committed, isUncommitted }
+    })
+  }
+
   /** The program has processed the records of the last poll. */
   processed(): void {
     this.#pending = undefined
@@ -118,6 +130,7 @@ export class Processed {
   committed(assigned: Assigned, { offset, metadata }: OffsetToCommit): void {
     assigned.committed = offset
     assigned.committedFinished = isFinishedText(metadata) ? withoutNote(metadata) : ""
+    assigned.lacksNote = false
     assigned.isStartMark = noteIn(metadata)?.isStart === true
     if (offset >= assigned.position.offset) assigned.uncommittedFrom = undefined
     else if (assigned.uncommittedFrom !== undefined) assigned.uncommittedFrom = offset

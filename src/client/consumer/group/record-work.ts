@@ -49,6 +49,8 @@ interface Entry {
   readonly offset: number
   readonly bytes: number
   attempts: number
+  /** Undefined: it is not running. */
+  call: Call | undefined
   /** The time of its first failure, and the reason of its last. */
   failure: { readonly sinceMs: number; readonly error: string } | undefined
 }
@@ -159,7 +161,8 @@ export class RecordWork {
   /** The records whose handlers run or have failed. */
   get inWork(): RecordInWork[] {
     const all: RecordInWork[] = []
-    for (const [{ record, failure }, sinceMs] of this.#running) if (!failure) all.push({ ...record, sinceMs })
+    for (const [{ record, failure, call }, sinceMs] of this.#running)
+      if (!failure) all.push({ ...record, sinceMs, error: call?.problem })
     for (const { stuck } of this.#partitions.values())
       for (const { record, failure } of stuck) if (failure) all.push({ ...record, ...failure })
     return all
@@ -242,7 +245,14 @@ export class RecordWork {
     }
     for (const record of records) {
       const bytes = record.value?.length ?? 0
-      const entry: Entry = { record, offset: Number(record.offset), bytes, attempts: 0, failure: undefined }
+      const entry: Entry = {
+        record,
+        offset: Number(record.offset),
+        bytes,
+        attempts: 0,
+        call: undefined,
+        failure: undefined,
+      }
       if (!partition.isDropped) this.#bytes += bytes
       partition.bytes += bytes
       partition.entries.add(entry)
@@ -328,11 +338,12 @@ export class RecordWork {
     lane.offset = entry.offset
     entry.attempts++
     const { failures, handlers, run } = this.options
-    const call = new RecordCall(run, entry, partition)
+    const call = (entry.call = new RecordCall(run, entry, partition))
     const ended = (isDone: boolean, delayMs?: number) => {
       const wasHeld = partition.position.isHeld
       this.#running.delete(entry)
       call.end()
+      entry.call = undefined
       partition.active--
       if (isDone) this.#finished(partition, entry)
       if (partition.active === 0) partition.idle?.resolve()

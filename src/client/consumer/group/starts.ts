@@ -4,25 +4,42 @@ import type { Reset } from "../position.js"
 import type { TopicPartition } from "../record-reader.js"
 import { AddedPartitions } from "./added-partitions.js"
 import { noteIn, withNote, withoutNote } from "./commit-notes.js"
+import { partitionKey } from "./membership.js"
 import type { CommittedOffset, GroupOffsets, OffsetToCommit } from "./offsets.js"
 
 export interface StartOfPartition extends CommittedOffset {
   /** Where reading starts if `offset` is negative. */
-  readonly from: Reset
+  readonly from: Reset | number
   /** The commit is a start mark. */
   readonly isStartMark: boolean
+  /** No commit of the topic has a note, and this one could. */
+  readonly lacksNote: boolean
 }
 
 export class Starts {
   /** Replaces `from` for single topics. */
   readonly fromByTopic = new Map<string, Reset>()
   readonly #added = new AddedPartitions((metadata) => noteIn(metadata)?.firstPartitions)
+  /** Partitions that this member has given up without a commit. Each has its position if it was paused, or else -1. */
+  readonly #givenUp = new Map<string, number>()
+  /** Set while the metadata may be older than the member, and so lack partitions that are older than the group. */
+  #refreshed: Promise<void> | undefined
 
   constructor(
     private readonly cluster: Cluster,
     private readonly offsets: GroupOffsets,
     private readonly options: { readonly topics: readonly string[]; readonly from: Reset },
-  ) {}
+  ) {
+    if (options.topics.every((topic) => cluster.topic(topic) === undefined)) return
+    this.#refreshed = new Promise((resolve) =>
+      cluster.onRefreshed(() => {
+        this.#refreshed = undefined
+        this.look()
+        resolve()
+      }),
+    )
+    cluster.refresh()
+  }
 
   #fromOf(topic: string): Reset {
     return this.fromByTopic.get(topic) ?? this.options.from
@@ -30,6 +47,7 @@ export class Starts {
 
   /** Takes the numbers of partitions from the metadata. */
   look(): void {
+    if (this.#refreshed !== undefined) return
     for (const topic of this.options.topics) this.#added.seen(topic, this.cluster.topic(topic)?.partitions.length ?? 0)
   }
 
@@ -37,21 +55,32 @@ export class Starts {
     return this.#added.has(partition)
   }
 
+  /** The member gives up a partition that has no commit. `pausedAt`: its position if it is paused, or else -1. */
+  givenUp({ topic, partition }: TopicPartition, pausedAt: number): void {
+    if (this.#fromOf(topic) === "latest") this.#givenUp.set(partitionKey(topic, partition), pausedAt)
+  }
+
   /** A start mark counts only for a member that would start at the end. Errors: those of `GroupOffsets.fetch`. */
   async of(partitions: readonly TopicPartition[], mayGoOn: () => boolean): Promise<StartOfPartition[]> {
     const committed = await this.offsets.fetch(partitions, mayGoOn)
-    this.look()
     const skipping = committed.filter(({ topic }) => this.#fromOf(topic) !== "earliest")
+    if (skipping.length > 0) await this.#refreshed
+    this.look()
     await this.#added.learn(skipping, (topics) => this.offsets.fetchTopics(topics, mayGoOn))
     return committed.map((each) => {
       const from = this.#fromOf(each.topic)
       const isStartMark = noteIn(each.metadata)?.isStart === true
       const isOverruled = isStartMark && from !== "latest"
+      const pausedAt = this.#givenUp.get(partitionKey(each.topic, each.partition))
+      const isNoted = this.#added.isNoted(each.topic)
+      // A group that never commits would read all of the partition again after each rebalance.
+      const isNew = this.isAdded(each) && (isNoted || pausedAt === undefined)
       return {
         ...each,
         offset: isOverruled ? -1 : each.offset,
         metadata: withoutNote(each.metadata),
-        from: this.isAdded(each) ? "earliest" : from,
+        from: isNew ? "earliest" : (pausedAt ?? -1) >= 0 ? pausedAt! : from,
+        lacksNote: from !== "earliest" && !isNoted && each.offset >= 0 && each.metadata === "",
         isStartMark: isStartMark && !isOverruled,
       }
     })

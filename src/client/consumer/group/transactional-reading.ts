@@ -137,9 +137,10 @@ export class TransactionalReading {
     // Until `process` commits its first records, it only marks where the group has begun.
     const marksStarts = this.process !== undefined && processed.all.every((each) => each.uncommittedFrom === undefined)
     const read = processed.all.flatMap((assigned) => {
-      const { topic, partition, position, committed, isStartMark } = assigned
+      const { topic, partition, position, committed, isStartMark, lacksNote } = assigned
       const offset = position.returnedOffset
-      if (offset < 0 || (offset === committed && (marksStarts || !isStartMark))) return []
+      const isRepeated = marksStarts ? lacksNote : isStartMark
+      if (offset < 0 || (offset === committed && isRepeated !== true)) return []
       const entry = { topic, partition, offset, leaderEpoch: position.epochFor(offset), metadata: "" }
       return { assigned, entry: this.starts.noted(entry, marksStarts && committed < 0) }
     })
