@@ -22,6 +22,9 @@ export function importsOf(path: string, code: string): Map<string, string[]> {
     const module = posix.join(path, "..", relative!)
     found.set(module, [...(found.get(module) ?? []), ...listed(list, 0)])
   }
+  // A test may write a program that imports a module by its URL.
+  for (const [, list, relative] of code.matchAll(/import \{([^}]*)\} from \$\{[^"\n]*"(\.\.?\/[^"]+\.js)"/g))
+    found.get(posix.join(path, "..", relative!))!.push(...listed(list!, 0))
   return found
 }
 

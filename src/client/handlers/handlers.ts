@@ -39,6 +39,16 @@ export interface HandlersOptions {
 
 const isThenable = (result: unknown): boolean => typeof (result as PromiseLike<unknown> | null)?.then === "function"
 
+function resultOf<A, C>(handler: (given: A, context: C) => unknown, given: A, context: C): unknown {
+  try {
+    return handler(given, context)
+  } catch (error) {
+    return Promise.reject(error)
+  }
+}
+
+const apply = <A>(handler: (given: A) => unknown, given: A): unknown => handler(given)
+
 export class Handlers {
   readonly running: Running = new Running()
   readonly #timers = new Set<Timer>()
@@ -67,23 +77,38 @@ export class Handlers {
     const { tracing, group } = this.options
     // Tracing reads only the fields that decoding leaves alone. The poll has counted the records.
     const operation = tracing?.look() ? tracing.begin(records as ConsumerRecord[], group, 0) : undefined
-    const called = (): Promise<void> | undefined => this.call(() => handler(records, context))
-    return operation === undefined ? called() : operation.call(called)
+    if (operation === undefined) return this.#call(handler, records, context)
+    return operation.call(() => this.#call(handler, records, context))
   }
 
-  /** Calls a function that has its arguments. `limited`: the call that a time-out aborts. */
-  call(handler: () => unknown, limited?: Call): Promise<void> | undefined {
+  /** `limited`: the call that a time-out aborts. */
+  #call<A, C>(
+    handler: (given: A, context: C) => unknown,
+    given: A,
+    context: C,
+    limited?: Call,
+  ): Promise<void> | undefined {
     const { timeoutMs, turn } = this.options
     turn?.handOut()
     const slot = this.running.begin()
-    if (timeoutMs === undefined || limited === undefined) return this.#started(handler, slot)
+    if (timeoutMs === undefined || limited === undefined)
+      return this.#awaited(resultOf(handler, given, context), slot, undefined, limited?.attempt)
+    return this.#limited(() => resultOf(handler, given, context), limited, slot, timeoutMs)
+  }
+
+  /** Calls a function of the program that takes one argument. */
+  call<A>(handler: (given: A) => unknown, given: A): Promise<void> | undefined {
+    return this.#call(apply<A>, handler, given)
+  }
+
+  #limited(start: () => unknown, call: Call, slot: Slot, timeoutMs: number): Promise<void> {
     return new Promise((resolve, reject) => {
       const timer = this.env.timers.after(timeoutMs, () => {
         const error = new TimeoutError(`the handler has not ended within timeout = ${timeoutMs} ms`)
         this.#timers.delete(timer)
         this.running.giveUp(slot)
         reject(error)
-        limited.aborter.abort(error)
+        call.aborter.abort(error)
       })
       const ended = (): void => {
         timer.cancel()
@@ -91,12 +116,15 @@ export class Handlers {
         slot.end()
       }
       this.#timers.add(timer)
-      Promise.resolve(this.#started(handler, { mark: slot.mark, end: ended }, limited.attempt)).then(resolve, reject)
+      Promise.resolve(this.#awaited(start(), { mark: slot.mark, end: ended }, timeoutMs, call.attempt)).then(
+        resolve,
+        reject,
+      )
     })
   }
 
   /** Follows a function that a stream application has called. Its operators have their own turns, spans and limits. */
-  follow(result: PromiseLike<unknown>, timeoutMs: number, attempt: number): Promise<void> {
+  follow(result: PromiseLike<unknown>, timeoutMs: number, attempt: number): Promise<void> | undefined {
     return this.#awaited(result, this.running.begin(), timeoutMs, attempt)
   }
 
@@ -133,9 +161,10 @@ export class Handlers {
   }
 
   #traced(call: Call, handler: RecordHandler<unknown>, record: unknown): Promise<void> | undefined {
-    const called = (): Promise<void> | undefined => this.call(() => handler(record, call.newContext()), call)
     const operation = this.#beginSpan(call)
-    return operation === undefined ? called() : operation.call(called)
+    const context = call.newContext()
+    if (operation === undefined) return this.#call(handler, record, context, call)
+    return operation.call(() => this.#call(handler, record, context, call))
   }
 
   #beginSpan(call: Call): Call["operation"] {
@@ -144,18 +173,8 @@ export class Handlers {
     return call.operation
   }
 
-  #started(handler: () => unknown, slot: Slot, attempt?: number): Promise<void> | undefined {
-    let result: unknown
-    try {
-      result = handler()
-    } catch (error) {
-      result = Promise.reject(error)
-    }
-    if (!isThenable(result)) return void slot.end()
-    return this.#awaited(result, slot, this.options.timeoutMs, attempt)
-  }
-
-  #awaited(result: unknown, { mark, end }: Slot, timeoutMs?: number, attempt?: number): Promise<void> {
+  #awaited(result: unknown, { mark, end }: Slot, timeoutMs?: number, attempt?: number): Promise<void> | undefined {
+    if (!isThenable(result)) return void end()
     const marked = mark.wait(result, end)
     if (this.options.areListeners === true) return marked
     return this.env.timers.expectEnd?.(marked, timeoutMs, attempt) ?? marked

@@ -196,7 +196,7 @@ export class BatchProcessing {
     }
     const call = async <Payload>(run: (payload: Payload) => unknown, offset: string | null, payload: Payload) => {
       try {
-        await this.parts.handlers.call(() => run(payload))
+        await this.parts.handlers.call(run, payload)
       } catch (thrown) {
         const what = `${eachBatch === undefined ? "eachMessage" : "eachBatch"} has failed`
         if (!(thrown instanceof Rebalancing)) logThrown(this.parts.logger, what, thrown, { topic, partition, offset })

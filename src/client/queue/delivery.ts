@@ -44,6 +44,7 @@ export interface Delivery {
 export class LockedRecord implements Delivery {
   #aborts: AbortController | undefined
   #isDecided = false
+  #key: string | undefined
 
   constructor(
     private readonly env: Env,
@@ -53,6 +54,12 @@ export class LockedRecord implements Delivery {
     readonly deliveryCount: number,
     readonly error: ClientError | undefined,
   ) {}
+
+  /** The same for each delivery of the record. It has the timestamp, because an unclean election reuses offsets. */
+  get key(): string {
+    const { partition, offset } = this.lock
+    return (this.#key ??= `${offset} ${partition.index} ${this.record.timestamp} ${partition.topicId}`)
+  }
 
   get lockedUntil(): number {
     const { clock } = this.env

@@ -14,10 +14,6 @@ import type { JobContext } from "./options.js"
 /** Results that no broker has confirmed. The oldest one is forgotten first. */
 const resultsMax = 20_000
 
-/** With the timestamp, because an offset is used again after an unclean election. */
-const keyOf = ({ lock: { partition, offset }, record }: LockedRecord): string =>
-  `${offset} ${partition.index} ${record.timestamp} ${partition.topicId}`
-
 export class Job extends Call {
   /** The newest one. */
   delivery: LockedRecord
@@ -36,7 +32,7 @@ export class Job extends Call {
   ) {
     super(run, first.record, first.deliveryCount)
     this.delivery = first
-    this.key = keyOf(first)
+    this.key = first.key
   }
 
   get isWanted(): boolean {
@@ -88,7 +84,7 @@ export class RunningJobs {
   continueWith(deliveries: readonly LockedRecord[]): LockedRecord[] {
     const others: LockedRecord[] = []
     for (const delivery of deliveries) {
-      const key = keyOf(delivery)
+      const { key } = delivery
       const job = this.#byKey.get(key)
       const result = this.#results.get(key)
       if (result !== undefined) this.finish({ key, delivery }, result)

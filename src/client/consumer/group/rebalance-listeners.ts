@@ -63,7 +63,7 @@ export class RebalanceListeners {
     env.log.log("debug", `partitions ${type}`, { groupId, partitions: event.partitions })
     const listening = [...this.#listeners].map(async (listener) => {
       try {
-        await this.handlers.call(() => listener(event))
+        await this.handlers.call(listener, event)
       } catch (error) {
         env.log.log("error", "a listener of onRebalance has failed", { groupId, error: thrownText(error) })
       }

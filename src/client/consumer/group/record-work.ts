@@ -5,6 +5,7 @@
  * A record that waits for its next attempt delays only the records that must follow it. Invariant: `unfinished`
  * contains every record whose handler has not resolved and that is not in a dead-letter topic.
  */
+import { Bag } from "../../../core/base/bag.js"
 import type { Clock, Env, Timer } from "../../../core/env/env.js"
 import { type Deferred, deferred, within } from "../../../core/env/waiting.js"
 import { inBackground } from "../../background.js"
@@ -49,8 +50,6 @@ interface Entry {
   readonly offset: number
   readonly bytes: number
   attempts: number
-  /** Undefined: it is not running. */
-  call: Call | undefined
   /** The time of its first failure, and the reason of its last. */
   failure: { readonly sinceMs: number; readonly error: string } | undefined
 }
@@ -94,10 +93,11 @@ class RecordCall extends Call {
 
   constructor(
     run: RunOfCalls,
-    { record, attempts }: Entry,
+    readonly entry: Entry,
     private readonly partition: PartitionWork,
+    readonly sinceMs: number,
   ) {
-    super(run, record, attempts)
+    super(run, entry.record, entry.attempts)
   }
 
   get isWanted(): boolean {
@@ -122,8 +122,7 @@ export class RecordWork {
   readonly #partitions = new Map<Position, PartitionWork>()
   /** The partitions that have ready lanes, in the order of their turns. */
   readonly #ready: PartitionWork[] = []
-  /** Start time of each running handler. The first one is the oldest. */
-  readonly #running = new Map<Entry, number>()
+  readonly #running = new Bag<RecordCall>()
   #count = 0
   #bytes = 0
   #isStopped = false
@@ -154,15 +153,19 @@ export class RecordWork {
 
   /** The record whose handler has been running longest. */
   get oldest(): RecordInWork | undefined {
-    for (const [{ record }, sinceMs] of this.#running) return { sinceMs, ...record }
-    return undefined
+    let oldest: RecordCall | undefined
+    this.#running.each((call) => {
+      if (oldest === undefined || call.sinceMs <= oldest.sinceMs) oldest = call
+    })
+    return oldest && { sinceMs: oldest.sinceMs, ...oldest.record }
   }
 
   /** The records whose handlers run or have failed. */
   get inWork(): RecordInWork[] {
     const all: RecordInWork[] = []
-    for (const [{ record, failure, call }, sinceMs] of this.#running)
-      if (!failure) all.push({ ...record, sinceMs, error: call?.problem })
+    this.#running.each(({ entry: { record, failure }, sinceMs, problem }) => {
+      if (!failure) all.unshift({ ...record, sinceMs, error: problem })
+    })
     for (const { stuck } of this.#partitions.values())
       for (const { record, failure } of stuck) if (failure) all.push({ ...record, ...failure })
     return all
@@ -250,7 +253,7 @@ export class RecordWork {
         offset: Number(record.offset),
         bytes,
         attempts: 0,
-        call: undefined,
+
         failure: undefined,
       }
       if (!partition.isDropped) this.#bytes += bytes
@@ -333,17 +336,16 @@ export class RecordWork {
 
   #start(lane: Lane, entry: Entry, nowMs: number): void {
     const { partition } = lane
-    this.#running.set(entry, nowMs)
     partition.active++
     lane.offset = entry.offset
     entry.attempts++
     const { failures, handlers, run } = this.options
-    const call = (entry.call = new RecordCall(run, entry, partition))
+    const call = new RecordCall(run, entry, partition, nowMs)
+    const running = this.#running.add(call)
     const ended = (isDone: boolean, delayMs?: number) => {
       const wasHeld = partition.position.isHeld
-      this.#running.delete(entry)
+      this.#running.remove(running)
       call.end()
-      entry.call = undefined
       partition.active--
       if (isDone) this.#finished(partition, entry)
       if (partition.active === 0) partition.idle?.resolve()

@@ -25,17 +25,21 @@ test("the event loop does not wait for the disk to send a region", { skip: nativ
   const file = (await new NodeDisk(native).open(join(root, "f"), { create: true })) as NodeFile
   t.after(() => file.close().then(() => rmSync(root, { recursive: true })))
   await file.writeAndSync([bytes], 0)
-  spawnSync("dd", [`if=${file.path}`, "iflag=nocache", "count=0"])
-  if (isCached(file, bytes.length - 1)) return t.skip("the file cannot be removed from the page cache")
-  const sentFromDisk: number[] = []
+  let sentFromDisk: number[] = []
   let calls = 0
   const sendfile: Native["sendfile"] = (socketFd, fileFd, position, count) => {
     calls++
     if (!isCached(file, position + (count >> 2))) sentFromDisk.push(position)
     return native.sendfile(socketFd, fileFd, position, count)
   }
-  const received = await receivedOf([[{ file, position: 0, length: bytes.length }]], { ...native, sendfile })
-  assert.ok(received.equals(bytes))
+  // The kernel loads and frees pages between the look at one of them and the send. A missing load fails each attempt.
+  for (let attempt = 0; attempt === 0 || (attempt < 3 && sentFromDisk.length > 0); attempt++) {
+    spawnSync("dd", [`if=${file.path}`, "iflag=nocache", "count=0"])
+    if (isCached(file, bytes.length - 1)) return t.skip("the file cannot be removed from the page cache")
+    sentFromDisk = []
+    const received = await receivedOf([[{ file, position: 0, length: bytes.length }]], { ...native, sendfile })
+    assert.ok(received.equals(bytes))
+  }
   assert.ok(calls > 0)
   assert.deepEqual(sentFromDisk, [])
 })
