@@ -238,7 +238,7 @@ export class BatchProcessing {
         await call(eachMessage, message.offset, { topic, partition, message, heartbeat, pause })
         progressed()
         resolve(message.offset)
-        await offsets.commitIfDue(core, partitions.all)
+        if (offsets.commitsWithinBatches) await offsets.commitIfDue(core, partitions.all)
       }
   }
 

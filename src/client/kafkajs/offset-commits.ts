@@ -43,6 +43,11 @@ export class OffsetCommits {
     return this.#config.autoCommit !== false
   }
 
+  /** False: only the end of a batch makes a commit due. */
+  get commitsWithinBatches(): boolean {
+    return (this.#config.autoCommitInterval ?? this.#config.autoCommitThreshold ?? null) !== null
+  }
+
   async commitIfDue(core: Committer, partitions: readonly Resolved[], isBatchOver = false): Promise<void> {
     const { autoCommitInterval = null, autoCommitThreshold = null } = this.#config
     const nowMs = this.parts.clock.monotonicMs()
