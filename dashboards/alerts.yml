@@ -20,6 +20,14 @@ groups:
           summary: "The {{ $labels.role }} {{ $labels.id }} is fenced, lags or is silent."
           remedy: "Start the node, or check its network to the controllers. If it is gone for good, remove it from the cluster."
 
+      - alert: OttlaSlowBroker
+        expr: max by (job, id) (max_over_time(ottla_slow_broker_wait_seconds[2m])) > 0
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: "Broker {{ $labels.id }} is slow: commits have waited {{ $value }} s for it."
+          remedy: "Check its disk, network and processor. `ottla cluster health` has the details."
+
       - alert: OttlaMirrorRunnerDown
         expr: up == 0 and on (job, instance) last_over_time(ottla_condition{mirror!=""}[1440m])
         for: 5m

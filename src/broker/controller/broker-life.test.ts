@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { silentGraceMs, slowForMs } from "./rules/broker-sessions.js"
+import { silentGraceMs } from "./rules/broker-sessions.js"
 import { idOf } from "./rules/fixtures/cluster-test.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { alterPartition } from "../../core/protocol/messages/alter-partition.js"
@@ -255,12 +255,13 @@ test("silent brokers are fenced as soon as the log accepts decisions again", () 
 
 test("a stuck broker leads only partitions without other candidates for a while, and then gets its leaderships back", () =>
   inControllerWorld(async (t) => {
+    t.settings.minInsyncReplicas = 2
     await t.start(1, 2)
     await t.topic("a", [1, 2])
     await t.topic("b", [1])
-    await t.heartbeat(1, { stalledMs: 499 })
+    await t.heartbeat(1, { syncMs: 499 })
     assert.equal(t.leader("a"), 1)
-    await t.heartbeat(1, { stalledMs: 500 })
+    await t.heartbeat(1, { syncMs: 500 })
     assert.deepEqual([t.leader("a"), t.leader("b")], [2, 1])
     assert.deepEqual(t.image.topics.get("a")!.partitions[0]!.isr, [1, 2])
     await t.passTime(demotionMs - 1000)
@@ -271,13 +272,15 @@ test("a stuck broker leads only partitions without other candidates for a while,
 
 test("a requested preferred leader is elected although it was stuck, but not while it is (KIP-183)", () =>
   inControllerWorld(async (t) => {
+    t.settings.minInsyncReplicas = 2
     await t.start(1, 2)
     await t.topic("a", [1, 2])
     const elect = (topics: readonly string[] | null) =>
       t.controller.electLeaders(topics?.map((topic) => ({ topic, partitions: [0] })) ?? null, { unclean: false })
     for (const asked of [["a"], null]) {
-      await t.heartbeat(1, { stalledMs: 500 })
+      await t.heartbeat(1, { syncMs: 500 })
       assert.equal(t.leader("a"), 2)
+      await t.heartbeat(1)
       await elect(asked)
       await t.passTime(3 * heartbeatIntervalMs)
       assert.equal(t.leader("a"), 1)
@@ -296,28 +299,6 @@ test("a broker whose disk hangs leaves the in-sync replicas, and returns when th
     assert.deepEqual([t.leader("a"), isr()], [1, [1]])
     await t.heartbeat(2, { stalledMs: 0, syncMs: 5 })
     assert.deepEqual(isr(), [1])
-  }))
-
-test("a broker whose disk was slower than the others for two seconds leads only partitions without other candidates", () =>
-  inControllerWorld(async (t) => {
-    await t.start(1, 2, 3)
-    await t.topic("a", [1, 2])
-    for (const id of [1, 2, 3]) t.silence(id)
-    const report = async (syncMs: readonly number[]) => {
-      for (const [index, ms] of syncMs.entries()) await t.heartbeat(index + 1, { syncMs: ms })
-    }
-    // All disks are slow, so none is slower.
-    for (let passedMs = 0; passedMs <= slowForMs; passedMs += 500, await t.passTime(500)) await report([120, 110, 100])
-    assert.equal(t.leader("a"), 1)
-    // One was slow for a moment.
-    for (const ms of [120, 120, 5, 120]) {
-      await report([ms, 5, 5])
-      await t.passTime(500)
-    }
-    assert.equal(t.leader("a"), 1)
-    for (let passedMs = 0; passedMs <= slowForMs; passedMs += 500, await t.passTime(500)) await report([120, 5, 5])
-    assert.equal(t.leader("a"), 2)
-    assert.deepEqual(t.image.topics.get("a")!.partitions[0]!.isr, [1, 2])
   }))
 
 test("a broker in controlled shutdown may stop when the others know the new leaders (KIP-841)", () =>
@@ -415,9 +396,9 @@ test("if all brokers were suspended, as on a shared machine, none loses its lead
     await t.start(1, 2, 3)
     await t.topic("a", [1, 2, 3])
     for (const id of [1, 2, 3]) t.silence(id)
-    for (const id of [2, 3, 1]) await t.heartbeat(id, { stalledMs: id === 1 ? 600 : 400 })
+    for (const id of [2, 3, 1]) await t.heartbeat(id, id === 1 ? { syncMs: 600 } : { stalledMs: 400 })
     assert.equal(t.leader("a"), 1)
-    await t.heartbeat(1, { stalledMs: 2000 })
+    await t.heartbeat(1, { syncMs: 2000 })
     assert.equal(t.leader("a"), 2)
   }))
 

@@ -3,7 +3,7 @@
  *
  * `rules/` has the decisions and the sessions. Time in which this process was suspended does not count against a
  * broker. Unlike in Kafka, the controller checks at once whether a broker's process has ended if its connection breaks,
- * an unreachable broker is fenced before its session ends, and a broker that was stuck hands over its leaderships.
+ * an unreachable broker is fenced before its session ends, and a stuck or slow broker hands over its roles.
  * Source: Kafka's QuorumController; KIP-631.
  */
 import type { BrokerEpoch, BrokerId, Uuid } from "../../core/base/ids.js"
@@ -22,9 +22,11 @@ import {
   staleEpoch,
 } from "./rules/heartbeat.js"
 import { type RegistrationRequest, registerBroker } from "./rules/registration.js"
+import { type Probation, SlowBrokers } from "./rules/slow-brokers.js"
 import type { Env, Timer } from "../../core/env/env.js"
 import type { SilentLeader } from "../raft/leading.js"
-import type { BrokerRegistration, Endpoint } from "../metadata/image.js"
+import { isDemotedByOperator } from "../metadata/demotions.js"
+import type { BrokerRegistration, Endpoint, MetadataImage } from "../metadata/image.js"
 import type { MetadataRecord } from "../metadata/records.js"
 import { RareWarning } from "../../core/observe/rare-warning.js"
 import { Errors, type ErrorCode } from "../../core/protocol/errors.js"
@@ -35,7 +37,8 @@ import type { unregisterBroker as unregisterBrokerApi } from "../../core/protoco
 import { type Decisions, isRefused } from "./decisions.js"
 import type { ProbeResult } from "./probe.js"
 import { UnreachableBrokers } from "./unreachable-brokers.js"
-import { HandOvers, type HandOverCause, leadersMoved, logMoves } from "./hand-overs.js"
+import { HandOvers, leadersMoved, logMoves } from "./hand-overs.js"
+import { demotionConditions, slowBrokerConditions } from "./broker-conditions.js"
 import type { Condition } from "../../core/observe/conditions.js"
 
 export interface BrokerLifeTiming {
@@ -64,6 +67,8 @@ export interface BrokerLifeOptions {
   readonly ownIncarnationId: Uuid | undefined
   /** Absent: broken connections have no effect, and only sessions count. */
   readonly probe?: (endpoint: Endpoint) => Promise<ProbeResult>
+  /** Lets another voter become the active controller, if there is one. */
+  readonly handOverQuorum?: () => void
 }
 
 /**
@@ -86,6 +91,8 @@ const fenceStepsMax = 100
 const listenMs = 20
 /** Shortest time between two checks for silent brokers, also if the log accepts no decisions. */
 const sessionCheckMinMs = 50
+/** A slow node gives up the quorum at most once in this time, because no other voter may be able to lead it. */
+const quorumHandOverMsMin = 30_000
 
 interface Probing {
   left: number
@@ -101,6 +108,8 @@ export class BrokerLife {
   #sessions: BrokerSessions | undefined
   #unreachable: UnreachableBrokers | undefined
   #handicaps = new Handicaps()
+  #slow = new SlowBrokers()
+  #quorumHandedOverMs = Number.NEGATIVE_INFINITY
   #handOvers: HandOvers
   #timer: Timer | undefined
   readonly #probings = new Map<BrokerId, Probing>()
@@ -125,15 +134,25 @@ export class BrokerLife {
 
   /** Brokers whose disk hangs, or that others cannot reach. They leave in-sync sets that have enough other members. */
   get stuck(): ReadonlySet<BrokerId> {
-    return new Set([...(this.#sessions?.stuck() ?? []), ...this.#handicaps.isolated])
+    return new Set([...(this.#sessions?.stuck() ?? []), ...this.#handicaps.cutOff])
   }
 
   get handicaps(): ReadonlyMap<BrokerId, Handicap> {
     return this.#handicaps.byBroker
   }
 
+  /** Brokers on probation. They leave in-sync sets that have at least two other members. */
+  get slow(): ReadonlyMap<BrokerId, Probation> {
+    return this.#slow.onProbation(this.#nowMs())
+  }
+
   conditions(): Condition[] {
-    return [...this.#handOvers.conditions(this.#decisions.head)]
+    const { head } = this.#decisions
+    return [
+      ...slowBrokerConditions(head, this.slow, this.#nowMs()),
+      ...demotionConditions(head),
+      ...this.#handOvers.conditions(head),
+    ]
   }
 
   /** A client has requested these leaders, so earlier reports that they were stuck are ignored. New reports count. */
@@ -151,6 +170,7 @@ export class BrokerLife {
     const sessions = new BrokerSessions(this.options.timing)
     this.#sessions = sessions
     this.#handicaps = new Handicaps()
+    this.#slow = new SlowBrokers()
     this.#handOvers = new HandOvers(this.#env.log)
     sessions.begin(head, this.#nowMs())
     // The last leader has been silent for this time, also as a broker.
@@ -270,6 +290,7 @@ export class BrokerLife {
       clockAheadMs,
       unreachableTimeoutMs: this.options.timing.unreachableTimeoutMs,
       metadataOffset: this.#decisions.committed.offset,
+      slowBrokers: [...new Set([...this.slow.keys(), ...this.stuck])],
     }
   }
 
@@ -299,13 +320,7 @@ export class BrokerLife {
   ): { records: MetadataRecord[]; response: HeartbeatResult; isSettled: boolean } {
     const { brokerId } = request
     const nowMs = this.#nowMs()
-    sessions.heard(brokerId, request.brokerEpoch, nowMs, request.currentMetadataOffset)
-    this.#handicaps.reported(before.image, brokerId, request)
-    const isSlow = sessions.diskReported(brokerId, request.syncMs, nowMs)
-    const isStuck = sessions.stallReported(brokerId, request.stalledMs, this.options.timing.handOverStallMs, nowMs)
-    // If this process is constantly late, the others are late too, and their heartbeats may be in flight.
-    const isDemoted = (isSlow || isStuck) && Math.max(request.stalledMs, request.syncMs) >= this.#patienceMs
-    if (isDemoted || this.#handicaps.isolated.has(brokerId)) sessions.demote(brokerId, nowMs)
+    const slowNow = this.#judge(sessions, before.image, request, nowMs)
     const view = this.#decisions.view(before.image)
     const shutdownOffset = sessions.shutdownOffset(brokerId)
     const { records, result } = onHeartbeat(view, request, {
@@ -315,36 +330,71 @@ export class BrokerLife {
     })
     if (ignoresMirrors(view.image, request)) this.#withoutMirroring.log({ brokerId })
     if (result.state === "controlled-shutdown") sessions.shutsDown(brokerId, nextOffset + records.length - 1)
-    this.#noteFault(view, request, isDemoted ? (isStuck ? "stalled" : "slow") : undefined)
+    this.#noteFault(view, brokerId)
     this.#logChange(view, request, result, records)
     if (records.length === changesPerHeartbeat) this.options.later(() => void this.#handOverMore(sessions, request))
+    // The heartbeat of a slow broker may come much later.
+    for (const id of slowNow) {
+      this.#noteFault(view, id)
+      const broker = view.image.brokers.get(id)!
+      this.options.later(() => void this.#handOverMore(sessions, broker))
+    }
     // A large change may be in progress, and a broker that waited for it would exceed its session.
     const isKnown = this.#decisions.committed.brokers.get(brokerId) === view.image.brokers.get(brokerId)
     const isSettled = isKnown && !request.wantShutDown && (result.state === "unfenced" || result.state === "fenced")
     return { records, response: result, isSettled }
   }
 
-  /** The roles of an impaired broker that the last decision has not moved. */
-  async #handOverMore(sessions: BrokerSessions, { brokerId, brokerEpoch }: HeartbeatRequest): Promise<void> {
+  /** Stores what the heartbeat reports about its broker and about others. Returns the brokers that are slow from now. */
+  #judge(sessions: BrokerSessions, image: MetadataImage, request: HeartbeatRequest, nowMs: number): BrokerId[] {
+    const { brokerId, brokerEpoch, syncMs } = request
+    // A broker that was away itself has seen the others only through its own fault.
+    const isOutdated = image.brokers.get(brokerId)!.fenced || sessions.wasAway(brokerId, nowMs)
+    sessions.heard(brokerId, brokerEpoch, nowMs, request.currentMetadataOffset)
+    // If this process is constantly late, the others are late too, and their heartbeats may be in flight.
+    if (sessions.paceReported(brokerId, request, nowMs) && syncMs >= this.#patienceMs) sessions.demote(brokerId, nowMs)
+    this.#slow.reported(brokerId, isOutdated ? [] : request.commitWaits)
+    const patienceMs = (id: BrokerId): number => (id === this.options.nodeId ? 0 : this.#patienceMs)
+    const slowLinks = this.#slow.links(image, sessions, nowMs, patienceMs)
+    const handicap = isOutdated ? { ...request, unreachableBrokers: [] } : request
+    this.#handicaps.reported(image, brokerId, handicap, slowLinks, this.slow)
+    for (const id of this.#handicaps.isolated) sessions.demote(id, nowMs)
+    return this.#slow.judged(image, this.#handicaps.isolated, nowMs)
+  }
+
+  /** The roles of an impaired broker that the last decision has not moved. The quorum comes last. */
+  async #handOverMore(
+    sessions: BrokerSessions,
+    broker: { readonly brokerId: BrokerId; readonly brokerEpoch: BrokerEpoch },
+  ): Promise<void> {
     if (this.#sessions !== sessions) return
-    await this.#decisions.submitParts((view) => {
+    const { brokerId, brokerEpoch } = broker
+    const done = await this.#decisions.submitParts((view) => {
       const isPresent = staleEpoch(view, brokerId, brokerEpoch) === undefined
       const records = isPresent ? stepAside(view, brokerId) : []
       this.#logStep(view, brokerId, records)
-      if (records.length === changesPerHeartbeat)
-        this.options.later(() => void this.#handOverMore(sessions, { brokerId, brokerEpoch } as HeartbeatRequest))
-      return { records, response: {} }
+      const isLast = records.length < changesPerHeartbeat
+      if (!isLast) this.options.later(() => void this.#handOverMore(sessions, broker))
+      return { records, response: { isLast } }
     })
+    const isOwn = brokerId === this.options.nodeId && this.#sessions === sessions && this.slow.has(brokerId)
+    if (!isOwn || isRefused(done) || !done.isLast) return
+    if (this.#nowMs() - this.#quorumHandedOverMs < quorumHandOverMsMin) return
+    this.#quorumHandedOverMs = this.#nowMs()
+    this.options.handOverQuorum?.()
   }
 
-  #noteFault(view: ControllerView, request: HeartbeatRequest, demotion: HandOverCause | undefined): void {
-    const { brokerId, stalledMs, syncMs, fullLogDirs, exhaustedLogDirs } = request
-    const slowness = demotion ?? (view.stuck.has(brokerId) ? "stalled" : undefined)
+  #noteFault(view: ControllerView, brokerId: BrokerId): void {
+    const evidence = this.slow.get(brokerId)?.evidence
+    const { fullLogDirs = [], exhaustedLogDirs = [] } = this.handicaps.get(brokerId) ?? {}
+    const { stalledMs, syncMs } = this.#sessions!.paceOf(brokerId)
     if (view.image.brokers.get(brokerId)!.fenced) this.#handOvers.forget(brokerId)
-    if (this.#handicaps.isolated.has(brokerId)) this.#handOvers.impaired(brokerId, "link", {})
-    else if (slowness !== undefined) this.#handOvers.impaired(brokerId, slowness, { stalledMs, syncMs })
+    if (this.#handicaps.cutOff.has(brokerId)) this.#handOvers.impaired(brokerId, "link", {})
+    else if (view.stuck.has(brokerId)) this.#handOvers.impaired(brokerId, "stalled", { stalledMs, syncMs })
+    else if (evidence !== undefined) this.#handOvers.impaired(brokerId, "slow", { ...evidence })
     else if (fullLogDirs.length + exhaustedLogDirs.length > 0) this.#handOvers.impaired(brokerId, "full", {})
-    else if (!view.demoted.has(brokerId)) this.#handOvers.recovered(view.image, brokerId)
+    else if (isDemotedByOperator(view.image, brokerId)) this.#handOvers.impaired(brokerId, "demoted", {})
+    else if (!view.isDemoted(brokerId)) this.#handOvers.recovered(view.image, brokerId)
   }
 
   #logStep({ image, index }: ControllerView, brokerId: BrokerId, records: readonly MetadataRecord[]): void {

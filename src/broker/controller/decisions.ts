@@ -55,6 +55,7 @@ export interface DecisionsOptions {
   /** Brokers whose disk hangs, or that other brokers cannot reach. */
   readonly stuck: () => ReadonlySet<BrokerId>
   readonly handicaps: () => ReadonlyMap<BrokerId, Handicap>
+  readonly slow: () => ReadonlySet<BrokerId>
 }
 
 export class Decisions {
@@ -81,8 +82,8 @@ export class Decisions {
 
   /** The sets of the index belong to this view until the next one is created. */
   view(image: MetadataImage): ControllerView {
-    const { topicSettings, demoted, stuck, handicaps } = this.options
-    return new ControllerView(image, this.#index, topicSettings, demoted(), stuck(), handicaps())
+    const { topicSettings, demoted, stuck, handicaps, slow } = this.options
+    return new ControllerView(image, this.#index, topicSettings, demoted(), stuck(), handicaps(), slow())
   }
 
   begin(): void {

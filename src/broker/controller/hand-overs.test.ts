@@ -16,10 +16,11 @@ const conditions = (t: ControllerWorld): string[] => t.controller.conditions().m
 
 test("a stuck broker is logged once with its reason, and is a warning until it leads again", () =>
   inControllerWorld(async (t) => {
+    t.settings.minInsyncReplicas = 2
     await t.start(1, 2)
     await t.topic("a", ...Array.from({ length: 2 * changesPerHeartbeat + 1 }, () => [1, 2]))
     const lines = linesOf(t)
-    for (let beat = 0; beat < 3; beat++) await t.heartbeat(1, { stalledMs: 500 })
+    for (let beat = 0; beat < 3; beat++) await t.heartbeat(1, { syncMs: 500 })
     await t.passTime(demotionMs + 1000)
     const reason = "its process, its disk or its metadata stood still"
     assert.deepEqual(lines.splice(0), [`warn a broker gives up its leaderships: ${reason}`])

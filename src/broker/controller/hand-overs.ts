@@ -6,6 +6,7 @@
 import type { BrokerId } from "../../core/base/ids.js"
 import type { Logger } from "../../core/env/env.js"
 import type { Condition } from "../../core/observe/conditions.js"
+import { isDemotedByOperator } from "../metadata/demotions.js"
 import { type MetadataImage, topicById } from "../metadata/image.js"
 import type { MetadataRecord } from "../metadata/records.js"
 
@@ -13,10 +14,11 @@ const handOverCauses = {
   link: { reason: "its link to another broker is broken", check: "the network between the brokers" },
   full: { reason: "one of its log directories takes no records", check: "its free space and file descriptors" },
   stalled: { reason: "its process, its disk or its metadata stood still", check: "its processor, memory and disk" },
-  slow: { reason: "its disk is much slower than those of the other brokers", check: "its disk" },
+  slow: { reason: "commits have waited for it", check: "its disk, its network and its processor" },
+  demoted: { reason: "an operator has demoted it", check: "that it works" },
 } as const
 
-export type HandOverCause = keyof typeof handOverCauses
+type HandOverCause = keyof typeof handOverCauses
 
 interface HandOver {
   cause: HandOverCause
@@ -86,7 +88,8 @@ export class HandOvers {
 
   *conditions(image: MetadataImage): Iterable<Condition> {
     for (const [brokerId, { cause }] of this.#byBroker) {
-      if (image.brokers.get(brokerId)?.fenced !== false || !lacksLeaderships(image, brokerId)) continue
+      if (image.brokers.get(brokerId)?.fenced !== false || isDemotedByOperator(image, brokerId)) continue
+      if (!lacksLeaderships(image, brokerId)) continue
       const { reason, check } = handOverCauses[cause]
       yield {
         kind: "leaderships",

@@ -96,6 +96,8 @@ export interface ControllerOptions {
   readonly ownIncarnationId: Uuid | undefined
   /** Absent: broken connections have no effect. */
   readonly probe?: (endpoint: Endpoint) => Promise<ProbeResult>
+  /** See `BrokerLifeOptions`. */
+  readonly handOverQuorum?: () => void
   /** Resolves when this broker has applied all committed metadata. */
   readonly applied: () => Promise<void>
 }
@@ -121,6 +123,7 @@ export class MetadataController {
       demoted: () => this.#brokers.demoted,
       stuck: () => this.#brokers.stuck,
       handicaps: () => this.#brokers.handicaps,
+      slow: () => new Set(this.#brokers.slow.keys()),
     })
     this.#decisions = decisions
     this.#brokers = new BrokerLife({ ...options, decisions, timing: options.brokerTiming })
@@ -141,7 +144,12 @@ export class MetadataController {
     return this.#brokers.clocks()
   }
 
-  /** The brokers that have had to give up their leaderships. */
+  /** The brokers that are on probation. */
+  slowBrokers(): BrokerLife["slow"] {
+    return this.#brokers.slow
+  }
+
+  /** The brokers that are slow, demoted, or have had to give up their leaderships. */
   conditions(): Condition[] {
     return this.#brokers.conditions()
   }

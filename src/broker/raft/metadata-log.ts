@@ -396,6 +396,13 @@ export class MetadataLog {
     return this.#server.handle(api, request, version)
   }
 
+  /** A leader lets another voter lead, if there is one. This node stays in the quorum. */
+  handOver(): void {
+    if (this.#isStopped || this.#core.role !== "leader" || this.#core.voters.size < 2) return
+    this.#core.resign(this.#nowMs)
+    this.#perform()
+  }
+
   /**
    * Leaves the quorum. A leader first tells the other voters that it stops, and waits up to `handoverMs` for their
    * responses. The log stays readable until its directory closes it.
@@ -403,8 +410,7 @@ export class MetadataLog {
   async resign(): Promise<void> {
     if (this.#isStopped) return
     if (this.#core.role === "leader" && this.#core.voters.size > 1) {
-      this.#core.resign(this.#nowMs)
-      this.#perform()
+      this.handOver()
       const untilMs = this.#nowMs + handoverMs
       for (;;) {
         if ((this.#core.uninformedVoters ?? 0) === 0 || this.#nowMs >= untilMs) break

@@ -16,7 +16,7 @@ import {
 } from "../../core/base/ids.js"
 import { backoffMs } from "../../core/env/waiting.js"
 import type { PartitionImage } from "../metadata/image.js"
-import { effectiveMinIsr } from "../../core/base/min-isr.js"
+import { copiesWithoutSlowReplica, effectiveMinIsr } from "../../core/base/min-isr.js"
 
 /** The time, and the state of the brokers with replicas. */
 export interface ReplicaBrokers {
@@ -31,6 +31,8 @@ export interface ReplicaBrokers {
   eligibleEpoch(brokerId: BrokerId): BrokerEpoch | undefined
   /** Whether the broker is registered and unfenced. */
   isAlive(brokerId: BrokerId): boolean
+  /** The controller keeps them out of in-sync sets that have enough other members. */
+  readonly slowBrokers?: ReadonlySet<BrokerId>
 }
 
 /** What a follower reports with each fetch. */
@@ -113,6 +115,7 @@ export class LeaderState {
     /** The log's end when this leadership began. */
     readonly epochStartOffset: Offset,
     readonly sinceMs: number,
+    private readonly minInsyncReplicas: () => number = () => 1,
   ) {
     invariant(state.leader === nodeId, "only the leader in the metadata may lead")
     this.#state = state
@@ -228,10 +231,17 @@ export class LeaderState {
   }
 
   #isEligible(follower: Follower, brokers: ReplicaBrokers): boolean {
-    if (brokers.nowMs() < follower.refusedUntilMs) return false
+    if (brokers.nowMs() < follower.refusedUntilMs || this.#isKeptOut(follower, brokers)) return false
     const brokerEpoch = brokers.eligibleEpoch(follower.brokerId)
     // KIP-903: before a restart, the broker may have reported a position that its disk no longer has.
     return brokerEpoch !== undefined && (follower.brokerEpoch === -1 || follower.brokerEpoch === brokerEpoch)
+  }
+
+  #isKeptOut({ brokerId }: Follower, { slowBrokers }: ReplicaBrokers): boolean {
+    if (slowBrokers?.has(brokerId) !== true) return false
+    let copies = 0
+    for (const id of this.#state.isr) if (!slowBrokers.has(id)) copies++
+    return copies >= copiesWithoutSlowReplica(this.minInsyncReplicas())
   }
 
   /**

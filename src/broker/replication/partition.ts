@@ -39,6 +39,8 @@ export interface PartitionHome extends ReplicaBrokers {
   readonly nodeId: BrokerId
   /** Epoch of this broker's current registration. */
   brokerEpoch(): BrokerEpoch
+  /** The replica has appended batches of this size, as a leader or a follower. */
+  appended(partition: Partition, bytes: number): void
   /** The partition proposes another in-sync set: the controller must be asked. */
   isrProposed(partition: Partition): void
   /** `logEndOffset` or `flushedOffset` of a following replica has changed, or it has gone offline. */
@@ -254,7 +256,9 @@ export class Partition implements LogListener {
       return
     }
     invariant(this.#leader === undefined, "a leadership must end before the next one begins")
-    this.#leader = new LeaderState(this.home.nodeId, this.#state, this.#log.logEndOffset, this.home.nowMs())
+    const { nodeId } = this.home
+    const minInsyncReplicas = (): number => this.#log.config.minInsyncReplicas
+    this.#leader = new LeaderState(nodeId, this.#state, this.#log.logEndOffset, this.home.nowMs(), minInsyncReplicas)
     this.offsets.advanceHighWatermark()
   }
 
@@ -375,12 +379,15 @@ export class Partition implements LogListener {
       release,
       retainedBytes,
     })
-    if (result.ok && !result.duplicate) {
-      this.traffic.bytesIn += batch.length
-      this.traffic.recordsIn += result.lastOffset - result.baseOffset + 1
-      this.offsets.appended(result.lastOffset + 1, batch.length)
-    }
+    if (result.ok && !result.duplicate) this.#appendedAsLeader(result.baseOffset, result.lastOffset, batch.length)
     return result
+  }
+
+  #appendedAsLeader(baseOffset: Offset, lastOffset: Offset, bytes: number): void {
+    this.traffic.bytesIn += bytes
+    this.traffic.recordsIn += lastOffset - baseOffset + 1
+    this.home.appended(this, bytes)
+    this.offsets.appended(lastOffset + 1, bytes)
   }
 
   /**
@@ -400,7 +407,9 @@ export class Partition implements LogListener {
     const isCold = !this.#wasRead && !this.offsets.readers.hasConsumers
     const { nowMs, release } = options
     const result = this.#log.append(batches, { origin: "replication", leaderEpoch: -1, nowMs, release, isCold })
-    if (result.ok) this.offsets.readers.appended(result.lastOffset + 1, batches.length)
+    if (!result.ok) return result
+    this.home.appended(this, batches.length)
+    this.offsets.readers.appended(result.lastOffset + 1, batches.length)
     return result
   }
 
@@ -416,11 +425,7 @@ export class Partition implements LogListener {
       canWait: true,
       ...options,
     })
-    if (result.ok) {
-      this.traffic.bytesIn += batches.length
-      this.traffic.recordsIn += result.lastOffset - result.baseOffset + 1
-      this.offsets.appended(result.lastOffset + 1, batches.length)
-    }
+    if (result.ok) this.#appendedAsLeader(result.baseOffset, result.lastOffset, batches.length)
     return result
   }
 

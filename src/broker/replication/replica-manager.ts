@@ -21,6 +21,7 @@ import { reasons } from "../storage/deletion/deletion-reasons.js"
 import type { Log } from "../storage/log/log.js"
 import type { LogManager } from "../storage/log-manager.js"
 import { AbsentPartitions } from "../storage/producers/refused-batches.js"
+import { CommitWaits } from "./commit-waits.js"
 import { DirectoryAssignments } from "./directory-assignments.js"
 import { DirectoryMoves } from "./directory-moves.js"
 import { type DescribedDirectory, describeDirectories } from "./directory-report.js"
@@ -73,10 +74,17 @@ export interface ReplicaManagerOptions {
   readonly cluster?: ClusterOptions
 }
 
+/** Sending a byte costs this share of the work of storing one. */
+const sendingWeight = 0.25
+
 export class ReplicaManager implements PartitionHome {
   readonly #partitions = new Map<string, (Partition | undefined)[]>()
   /** What the logs of partitions must wait for that this broker does not have yet. */
   readonly absentPartitions = new AbsentPartitions()
+  readonly commitWaits: CommitWaits
+  /** The bytes that this broker has stored, and a share of those that it has sent to consumers and returning replicas. */
+  workBytes = 0
+  #slowBrokers: ReadonlySet<BrokerId> = new Set()
   readonly #led: LedPartitions
   readonly #moves: DirectoryMoves
   readonly #fetchers: ReplicaFetchers | undefined
@@ -99,6 +107,7 @@ export class ReplicaManager implements PartitionHome {
     this.#refusedLeaderships = new RefusedLeaderships(env)
     this.#promises = new FlushPromises({ logs, configOf: options.configOf })
     this.#led = new LedPartitions(env, this.lagTimeMaxMs)
+    this.commitWaits = new CommitWaits({ env, nodeId, brokers: this })
     this.#moves = new DirectoryMoves({
       env,
       logs,
@@ -195,6 +204,22 @@ export class ReplicaManager implements PartitionHome {
 
   isAlive(brokerId: BrokerId): boolean {
     return this.#image.brokers.get(brokerId)?.fenced === false
+  }
+
+  get slowBrokers(): ReadonlySet<BrokerId> {
+    return this.#slowBrokers
+  }
+
+  /** The controller has named the slow brokers. */
+  onSlowBrokers(brokerIds: readonly BrokerId[]): void {
+    if (brokerIds.length === this.#slowBrokers.size && brokerIds.every((id) => this.#slowBrokers.has(id))) return
+    this.#slowBrokers = new Set(brokerIds)
+    this.#led.brokersChanged()
+  }
+
+  appended(partition: Partition, bytes: number): void {
+    this.workBytes += bytes
+    if (partition.isLeader) this.commitWaits.watch(partition)
   }
 
   isrProposed(partition: Partition): void {
@@ -442,9 +467,18 @@ export class ReplicaManager implements PartitionHome {
     return follower !== undefined && !leadership!.waitsFor(follower, log.writtenOffset, this)
   }
 
-  /** Counts bytes that were sent to a follower for the replication quota. */
+  /** Counts bytes that were sent to a follower. */
   replicated(partition: Partition, replicaId: BrokerId, bytes: number): void {
     this.#leaderQuota?.budgetFor(partition, replicaId)?.spend(bytes)
+    if (bytes === 0) return
+    this.commitWaits.sent(replicaId, bytes)
+    if (!partition.state.isr.includes(replicaId)) this.workBytes += sendingWeight * bytes
+  }
+
+  /** Counts bytes that were sent to a consumer. */
+  consumed(partition: Partition, bytes: number): void {
+    partition.traffic.bytesOut += bytes
+    this.workBytes += sendingWeight * bytes
   }
 
   /** A copy of the log in another directory may have records that are truncated now, so the copy is started again. */
@@ -501,6 +535,7 @@ export class ReplicaManager implements PartitionHome {
     this.#assignments.stop()
     const working = this.#logs.stop()
     this.#led.stop()
+    this.commitWaits.stop()
     this.#isrChanges?.stop()
     this.#fetchers?.stop()
     for (const partitions of this.#partitions.values())

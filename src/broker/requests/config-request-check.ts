@@ -3,13 +3,14 @@
  * broker cannot use, before the rest of the request is forwarded to the controller.
  *
  * The settings of a broker are changed through that broker, as in Apache Kafka. Only the broker that receives the
- * request can check this. Unlike in Kafka, any broker accepts that another one is cordoned as a whole, or not at all,
- * because the other one may be lost. `complete` adds these results to the response of the controller. Source: Kafka's
- * ConfigAdminManager.preprocess.
+ * request can check this. Unlike in Kafka, any broker accepts that another one is demoted, or is cordoned as a whole or
+ * not at all, because the other one may be lost. `complete` adds these results to the response of the controller.
+ * Source: Kafka's ConfigAdminManager.preprocess.
  */
 import type { BrokerId } from "../../core/base/ids.js"
 import { Reader } from "../../core/base/reader.js"
 import { cordonSetting, namesNoPath } from "../../core/config/cordoned-directories.js"
+import { demotedSetting } from "../../core/config/demoted-brokers.js"
 import { resourceTypes } from "../metadata/image.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { Api, RequestOf, ResponseOf } from "../../core/protocol/message.js"
@@ -77,17 +78,18 @@ const changesOf = ({ configs }: Resource): Map<string, string | null> =>
     ]),
   )
 
-const cordonsWholeBroker = (change: Resource["configs"][number]): boolean =>
-  change.name === cordonSetting &&
-  "configOperation" in change &&
-  (change.configOperation === deleteOperation ||
-    (change.configOperation === setOperation && namesNoPath(change.value ?? "")))
+function needsNoCheck(change: Resource["configs"][number]): boolean {
+  if (!("configOperation" in change)) return false
+  const { name, configOperation, value } = change
+  if (name !== cordonSetting) return name === demotedSetting
+  return configOperation === deleteOperation || (configOperation === setOperation && namesNoPath(value ?? ""))
+}
 
 function refusal(resource: Resource, nodeId: BrokerId): [[Resource, Answer]] | undefined {
   const { resourceType, resourceName } = resource
   if (resourceType !== resourceTypes.broker || !/^\d+$/.test(resourceName) || Number(resourceName) === nodeId)
     return undefined
-  if (resource.configs.length === 1 && cordonsWholeBroker(resource.configs[0]!)) return undefined
+  if (resource.configs.length === 1 && needsNoCheck(resource.configs[0]!)) return undefined
   const errorMessage = `Unexpected broker id, expected ${nodeId}, but received ${resourceName}`
   return [[resource, { errorCode: Errors.INVALID_REQUEST, errorMessage, resourceType, resourceName }]]
 }

@@ -2,14 +2,16 @@
  * Sends clients to other brokers while this broker gets no metadata, because of its disk or its link to the controller.
  *
  * Such a broker would not learn that it has lost its leaderships, and its clients would wait for their time limits. So
- * it asks the other brokers. In a cluster without a controller none knows more, and all go on serving.
- * This only refuses requests. No acknowledgement depends on it.
+ * it asks the other brokers. In a cluster without a controller none knows more, and all go on serving. If none answers,
+ * this broker is either cut off or the last survivor. So it sends its clients away for a moment, again and again, and
+ * serves those that stay. This only refuses requests. No acknowledgement depends on it.
  */
 import type { BrokerId, Offset } from "../../core/base/ids.js"
 import type { Env } from "../../core/env/env.js"
 import { backoffMs, Pauses } from "../../core/env/waiting.js"
 import type { BrokerPeers } from "../../core/net/broker-peers.js"
 import { PeerError } from "../../core/net/peer.js"
+import { RareWarning } from "../../core/observe/rare-warning.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
 import { describeLeaderships } from "../../core/protocol/messages/describe-leaderships.js"
 import type { Partition } from "../replication/partition.js"
@@ -17,12 +19,17 @@ import type { PublishedMetadata } from "./published-metadata.js"
 
 /** Pauses between two questions. */
 const askMsMin = 50
-const askMsMax = 500
+const askMsMax = 200
 const answerMs = 1000
 /** Brokers that are asked at the same time, because one of them may be unreachable. */
 const askedMax = 2
 /** How long a request waits until this broker has received the newer metadata. */
 const catchUpMs = 100
+/** A broker is alone after this time if no other one has accepted a connection, and otherwise after two questions. */
+const aloneAfterMs = 500
+/** A broker that is alone sends its clients away for the first part of each period. A new leader exists by its end. */
+export const awayMs = 3000
+export const awayPeriodMs = 12_000
 
 export interface OutdatedMetadataOptions {
   readonly env: Env
@@ -44,13 +51,17 @@ export class OutdatedMetadata {
   #newestOffset: Offset = -1
   readonly #asked = new Set<BrokerId>()
   readonly #pauses: Pauses
+  readonly #aloneWarning: RareWarning
   #isWatching = false
   /** Monotonic time of the last answer, or of the start of the doubt. */
   #answeredMs = 0
   #isAssumed = false
+  /** Brokers that have refused the last connection. Their process has ended, so they lead nothing. */
+  readonly #ended = new Set<BrokerId>()
 
   constructor(private readonly options: OutdatedMetadataOptions) {
     this.#pauses = new Pauses(options.env.timers)
+    this.#aloneWarning = new RareWarning(options.env, "this broker reaches no other one: it sends its clients away")
   }
 
   get isInDoubt(): boolean {
@@ -90,11 +101,13 @@ export class OutdatedMetadata {
     this.#isWatching = true
     this.#answeredMs = env.clock.monotonicMs()
     for (let round = 1; !this.#pauses.isOver && isInDoubt(); round++) {
-      if (env.clock.monotonicMs() - this.#answeredMs > 2 * answerMs) this.#assumeIfUnfit()
       const others = [...metadata.image.brokers.keys()].filter((id) => id !== nodeId)
+      this.#assume(this.#sendsAway(others))
       for (let turn = 0; turn < Math.min(askedMax, others.length); turn++)
         this.#ask(others[(round * askedMax + turn) % others.length]!).catch(onBroken)
       await this.#pauses.pause(backoffMs(round, askMsMin, askMsMax))
+      // After a long turn of the event loop, timers run before sockets are read.
+      await new Promise<void>((resolve) => env.timers.soon(resolve))
     }
     this.#isWatching = false
     peers.close()
@@ -111,12 +124,15 @@ export class OutdatedMetadata {
         ?.request(describeLeaderships, request, { timeoutMs: answerMs })
       if (answer === undefined) return
       this.#answeredMs = this.options.env.clock.monotonicMs()
-      if (this.#isAssumed) this.#forget()
+      this.#ended.delete(brokerId)
+      this.#assume(false)
       const isNews = answer.response.metadataOffset > Math.max(request.metadataOffset, this.#knownOffset)
       if (isNews && this.#isWatching && !this.#pauses.isOver) this.#learn(answer.response)
       answer.release()
     } catch (error) {
       if (!(error instanceof PeerError)) throw error
+      if (error.code === "refused") this.#ended.add(brokerId)
+      else this.#ended.delete(brokerId)
     } finally {
       this.#asked.delete(brokerId)
     }
@@ -138,11 +154,27 @@ export class OutdatedMetadata {
     this.#supersede(({ topicId, partition }) => led.get(topicId)?.has(partition) !== true)
   }
 
-  /** Without file descriptors, a broker can neither store metadata nor ask another one. */
-  #assumeIfUnfit(): void {
-    if (this.isOutdated || this.options.takesMetadata()) return
+  #sendsAway(others: readonly BrokerId[]): boolean {
+    const { env, peers, takesMetadata } = this.options
+    const silentMs = env.clock.monotonicMs() - this.#answeredMs
+    if (silentMs < aloneAfterMs) return false
+    // Without file descriptors, a broker can neither store metadata nor ask another one.
+    if (silentMs > 2 * answerMs && !takesMetadata()) return true
+    if (others.every((id) => this.#ended.has(id))) return false
+    const isOnlyLate = others.some((id) => this.#asked.has(id) && peers.of(id)?.isAccepted === true)
+    if (isOnlyLate && !this.#isAssumed && silentMs <= 2 * answerMs) return false
+    return (silentMs - aloneAfterMs) % awayPeriodMs < awayMs
+  }
+
+  /** Acts as if other brokers had taken over, or ends that. What another broker has reported comes first. */
+  #assume(isAssumed: boolean): void {
+    if (isAssumed === this.#isAssumed || (isAssumed && this.isOutdated)) return
+    if (!isAssumed) {
+      this.#forget()
+      return
+    }
     this.#isAssumed = true
-    this.options.env.log.log("warn", "this broker can neither store nor ask for metadata: it sends its clients away")
+    this.#aloneWarning.log({})
     this.#supersede(({ state }) => state.isr.length > 1)
   }
 

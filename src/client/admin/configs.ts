@@ -1,4 +1,5 @@
 /** Admin requests that read and change the settings of topics, brokers and groups. */
+import { demotedSetting } from "../../core/config/demoted-brokers.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
 import { describeConfigs as describeConfigsApi } from "../../core/protocol/messages/describe-configs.js"
 import { incrementalAlterConfigs as incrementalAlterConfigsApi } from "../../core/protocol/messages/incremental-alter-configs.js"
@@ -196,8 +197,9 @@ export async function incrementalAlterConfigs(
     )
   const call = routing.begin(options)
   // With Ottla, a broker that does not run is cordoned through another one.
-  const isCordon = ({ type, changes }: Item) =>
-    type === "broker" && changes.length === 1 && changes[0]!.name === "cordoned.log.dirs"
+  const changesOnly = (name: string, { type, changes }: Item) =>
+    type === "broker" && changes.length === 1 && changes[0]!.name === name
+  const isCordon = (item: Item) => changesOnly("cordoned.log.dirs", item)
   const running = resources.some(isCordon) ? await routing.runningBrokers(call) : []
   const outcomes = await placed(
     resources,
@@ -209,7 +211,8 @@ export async function incrementalAlterConfigs(
       routing.byBroker(items, call, async (nodeId, batch) =>
         parse(batch, await routing.node(nodeId, incrementalAlterConfigsApi, requestOf(batch), call)),
       ),
-    (item) => isCordon(item) && !running.includes(Number(item.name)),
+    // A broker is often demoted because clients cannot reach it.
+    (item) => changesOnly(demotedSetting, item) || (isCordon(item) && !running.includes(Number(item.name))),
   )
   return results(
     resources.map(({ type, name }) => ({ type, name })),

@@ -1,5 +1,5 @@
 /**
- * Defines from when operators are warned of disks, certificates, mirrors, clocks and voters.
+ * Defines from when operators are warned of disks, certificates, mirrors, clocks, voters and slow brokers.
  *
  * Nodes and `ottla cluster health` apply these limits. The alert rules only read the results.
  */
@@ -21,6 +21,9 @@ export const clockSkewMsMax = 60_000
 
 /** With fewer voters, a quorum has no majority when one of them stops. */
 export const votersMin = 3
+
+/** A shorter wait of a commit never makes a broker slow. */
+export const slowWaitMsMin = 75
 
 const voterSilentMsMax = 5000
 const voterLagMax = 1000

@@ -56,6 +56,13 @@ export class Lateness {
     this.#dueMs = nowMs
   }
 
+  /** The longest delay that has ended within this time. */
+  longestMs(withinMs: number): number {
+    this.#measure()
+    const sinceMs = this.env.clock.monotonicMs() - withinMs
+    return Math.max(0, ...this.#lost.map(({ atMs, ms }) => (atMs >= sinceMs ? ms : 0)))
+  }
+
   /** Additional time to wait before another node counts as unresponsive. */
   readonly patienceMs = (): number => {
     this.#measure()

@@ -6,6 +6,7 @@ export const conditionKinds = [
   "directory-failed",
   "metadata-behind",
   "broker-unreachable",
+  "slow-broker",
   "file-descriptors",
   "memory",
   "event-loop",

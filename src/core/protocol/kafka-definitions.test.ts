@@ -76,14 +76,17 @@ const ownTagsFrom = 10_000
 /** All fields that Ottla adds to messages of Kafka. */
 const ownFields = [
   "AllocateProducerIdsRequest.usedProducerId",
+  "BrokerHeartbeatRequest.commitWaits",
   "BrokerHeartbeatRequest.exhaustedLogDirs",
   "BrokerHeartbeatRequest.fullLogDirs",
+  "BrokerHeartbeatRequest.graceMs",
   "BrokerHeartbeatRequest.stalledMs",
   "BrokerHeartbeatRequest.syncMs",
   "BrokerHeartbeatRequest.unreachableBrokers",
   "BrokerHeartbeatRequest.wallMs",
   "BrokerHeartbeatResponse.clockAheadMs",
   "BrokerHeartbeatResponse.metadataOffset",
+  "BrokerHeartbeatResponse.slowBrokers",
   "BrokerHeartbeatResponse.unreachableTimeoutMs",
   "BrokerRegistrationRequest.directories",
   "BrokerRegistrationRequest.machineId",

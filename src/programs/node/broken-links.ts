@@ -3,7 +3,7 @@
  *
  * A leader that answers no fetch is asked on another connection, so a large response on a slow link does not count.
  * The questions go on until the broker answers, also after it has lost its leaderships. A broker that accepts the
- * connection and is only late has a working link: its session and `replica.lag.time.max.ms` cover a slow process.
+ * connection and is only late has a working link: `replication/commit-waits` finds a slow one.
  */
 import type { BrokerId } from "../../core/base/ids.js"
 import type { Env } from "../../core/env/env.js"
@@ -14,7 +14,7 @@ import { PeerError } from "../../core/net/peer.js"
 import { apiVersions } from "../../core/protocol/messages/api-versions.js"
 
 /** A fetch is overdue for this long before the first question. */
-const overdueMs = 1000
+export const overdueMs = 1000
 const answerMs = 2000
 const askAgainMs = 500
 /** Longer than a session, so that a broker that has ended or hangs is fenced instead. */
@@ -33,6 +33,7 @@ export interface BrokenLinksOptions {
 export class BrokenLinks {
   readonly #suspects = new Set<BrokerId>()
   readonly #pauses: Pauses
+  #forgottenMs = Number.NEGATIVE_INFINITY
 
   constructor(private readonly options: BrokenLinksOptions) {
     this.#pauses = new Pauses(options.env.timers)
@@ -42,6 +43,12 @@ export class BrokenLinks {
   check(): void {
     for (const brokerId of this.options.silentLeaders(overdueMs))
       if (!this.#suspects.has(brokerId)) this.#watch(brokerId).catch(this.options.onBroken)
+  }
+
+  /** The failures so far do not count. */
+  forget(): void {
+    this.#forgottenMs = this.options.env.clock.monotonicMs()
+    this.options.unreachable.clear()
   }
 
   stop(): void {
@@ -58,7 +65,7 @@ export class BrokenLinks {
       const problem = await this.#ask(brokerId)
       if (problem === undefined || !isServing()) break
       // One late answer can be a pause of this process.
-      const isBroken = failures > 1 && env.clock.monotonicMs() - sinceMs >= brokenAfterMs
+      const isBroken = failures > 1 && env.clock.monotonicMs() - Math.max(sinceMs, this.#forgottenMs) >= brokenAfterMs
       if (isBroken && !unreachable.has(brokerId)) {
         unreachable.add(brokerId)
         env.log.log("warn", "another broker cannot be reached, although it is not fenced", { brokerId, problem })

@@ -1,13 +1,18 @@
 /**
- * Collects what keeps this broker from its work: full and slow disks, missing metadata and broken links.
+ * Collects what keeps this broker from its work: full and hanging disks, missing metadata, broken links, and the
+ * brokers for which its commits wait.
  *
  * The heartbeat reports it, and the controller moves the roles (`controller/rules/handicaps.ts`).
  */
 import type { BrokerId, Offset, Uuid } from "../../core/base/ids.js"
 import type { Clock } from "../../core/env/env.js"
 import type { Condition } from "../../core/observe/conditions.js"
+import type { CommitWait } from "../../broker/replication/commit-waits.js"
+import { waitsRememberedMs } from "../../broker/replication/recent-waits.js"
+import type { ReplicaManager } from "../../broker/replication/replica-manager.js"
 import type { LogManager } from "../../broker/storage/log-manager.js"
 import { ranks } from "../../broker/storage/space/rules.js"
+import { LoadGrace } from "./load-grace.js"
 
 /** A broker that was stuck for this time loses its leaderships. */
 export const handOverStallMs = 1500
@@ -26,6 +31,8 @@ export interface FaultReport {
   readonly fullLogDirs: Uuid[]
   readonly exhaustedLogDirs: Uuid[]
   readonly unreachableBrokers: BrokerId[]
+  readonly commitWaits: CommitWait[]
+  readonly graceMs: number
 }
 
 export interface BrokerFaultsOptions {
@@ -33,6 +40,9 @@ export interface BrokerFaultsOptions {
   readonly logs: LogManager
   /** This node has the committed metadata below it. It may not have applied all of it yet. */
   readonly metadataEnd: () => Offset
+  readonly replicas: Pick<ReplicaManager, "commitWaits" | "workBytes">
+  /** The longest delay of the event loop within this time. */
+  readonly longestStallMs: (withinMs: number) => number
 }
 
 interface Sighting {
@@ -48,8 +58,11 @@ export class BrokerFaults {
   /** The first and the last heartbeat that has found newer metadata than `end`. */
   #behind: { readonly end: Offset; readonly firstMs: number; lastMs: number } | undefined
   #isDiskSlow = false
+  readonly grace: LoadGrace
 
-  constructor(private readonly options: BrokerFaultsOptions) {}
+  constructor(private readonly options: BrokerFaultsOptions) {
+    this.grace = new LoadGrace(options.clock, () => options.replicas.workBytes)
+  }
 
   /** The controller has committed the record at this offset. */
   onCommitted(offset: Offset): void {
@@ -75,7 +88,7 @@ export class BrokerFaults {
   }
 
   report(): FaultReport {
-    const { logs } = this.options
+    const { logs, replicas, longestStallMs } = this.options
     const pace = logs.diskPace()
     this.#isDiskSlow = this.#counts("slow", Math.max(pace.stalledMs, pace.syncMs) >= handOverStallMs)
     const stalledMs = Math.max(pace.stalledMs, this.isBehind ? this.behindMs : 0)
@@ -86,11 +99,13 @@ export class BrokerFaults {
       if (this.#counts(`exhausted ${directoryId}`, !space.takes(ranks.follower))) exhaustedLogDirs.push(directoryId)
     }
     return {
-      stalledMs,
+      stalledMs: Math.round(Math.max(stalledMs, longestStallMs(waitsRememberedMs))),
       syncMs: Math.round(Math.max(stalledMs, pace.syncMs, this.#isDiskSlow ? handOverStallMs : 0)),
       fullLogDirs,
       exhaustedLogDirs,
       unreachableBrokers: [...this.unreachable],
+      commitWaits: replicas.commitWaits.report(),
+      graceMs: this.grace.measure(),
     }
   }
 

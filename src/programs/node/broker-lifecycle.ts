@@ -4,7 +4,7 @@
  * Keeps the broker epoch of this process. The controller decides whether the broker is fenced, and when it may shut
  * down. Source: Kafka's BrokerLifecycleManager; KIP-631.
  */
-import type { Uuid } from "../../core/base/ids.js"
+import type { BrokerId, Uuid } from "../../core/base/ids.js"
 import { probingShare } from "../../core/config/timing-checks.js"
 import type { Env, Timer } from "../../core/env/env.js"
 import { pause, resultWithin } from "../../core/env/waiting.js"
@@ -40,6 +40,7 @@ export interface BrokerLifecycleOptions {
   readonly onRegistered: (brokerEpoch: number) => Promise<void>
   /** The difference of this broker's wall clock from most others, reported by the controller. 0 if they agree. */
   readonly onClockAhead: (ms: number) => void
+  readonly onSlowBrokers: (brokerIds: readonly BrokerId[]) => void
   /** The controller does not know this process any more, so the node must stop. */
   readonly onDisowned: (reason: string) => void
 }
@@ -57,8 +58,6 @@ export class BrokerLifecycle {
   #stopped = false
   #timer: Timer | undefined
   #beating: Promise<void> | undefined
-  /** When the next heartbeat was due. A late timer shows that the event loop was blocked. */
-  #dueMs = 0
   #isFenced = true
   /** When the last answered heartbeat was sent. */
   #standingSinceMs = Number.NEGATIVE_INFINITY
@@ -196,7 +195,6 @@ export class BrokerLifecycle {
     if (this.#stopped) return
     const { env } = this.options
     this.#timer?.cancel()
-    this.#dueMs = env.clock.monotonicMs() + delayMs
     const run = () => {
       this.#beating ??= this.#beat().finally(() => {
         this.#beating = undefined
@@ -220,7 +218,7 @@ export class BrokerLifecycle {
     const sentMs = env.clock.monotonicMs()
     let heartbeat: Heartbeat | undefined
     try {
-      heartbeat = await channel.request(brokerHeartbeat, this.#request(Math.max(0, sentMs - this.#dueMs)), {
+      heartbeat = await channel.request(brokerHeartbeat, this.#request(), {
         timeoutMs: sessionTimeoutMs,
       })
     } catch (error) {
@@ -238,6 +236,7 @@ export class BrokerLifecycle {
       this.#silenceThenMs = this.options.majoritySilenceMs()
       this.options.faults.onCommitted(heartbeat.metadataOffset)
       this.options.onClockAhead(heartbeat.clockAheadMs)
+      this.options.onSlowBrokers(heartbeat.slowBrokers)
       // While a request is not granted, heartbeats are sent more often, because the result depends on others.
       const isWaiting = (!this.#wantsFence && heartbeat.isFenced) || this.#wantsShutDown
       if (isWaiting) delayMs = Math.min(delayMs, 20)
@@ -253,9 +252,11 @@ export class BrokerLifecycle {
     this.#schedule(Math.max(1, delayMs))
   }
 
-  #request(lateMs: number): RequestInputOf<typeof brokerHeartbeat> {
+  #request(): RequestInputOf<typeof brokerHeartbeat> {
     const { metadataOffset, offlineDirectories, faults } = this.options
     const report = faults.report()
+    // What a broker without a controller has seen of others may be its own fault.
+    const outdated = this.mayBeFenced ? { unreachableBrokers: [], commitWaits: [] } : {}
     const cordoned = this.options.cordonedDirectories()
     this.#reportedCordons = cordoned?.join() ?? ""
     return {
@@ -267,7 +268,7 @@ export class BrokerLifecycle {
       offlineLogDirs: [...offlineDirectories()],
       cordonedLogDirs: cordoned && [...cordoned],
       ...report,
-      stalledMs: Math.round(Math.max(lateMs, report.stalledMs)),
+      ...outdated,
       wallMs: this.options.env.clock.wallMs(),
     }
   }

@@ -36,6 +36,7 @@ import { compactionConditions } from "./compaction-conditions.js"
 import type { LogManager } from "../../broker/storage/log-manager.js"
 import { brokerHandlers } from "../../broker/requests/api/index.js"
 import { BrokerFaults } from "./broker-faults.js"
+import { overdueMs } from "./broken-links.js"
 import { BrokerLifecycle } from "./broker-lifecycle.js"
 import { ControllerChannel, type LocalController } from "../../broker/requests/controller-channel.js"
 import { assignmentRequest } from "./directory-assignments.js"
@@ -94,6 +95,8 @@ export interface BrokerRoleOptions extends NodeFacts {
   readonly local: LocalController | undefined
   /** How long this node has not heard from a majority while it is the active controller. */
   readonly majoritySilenceMs: () => number
+  /** The longest delay of the event loop within this time. */
+  readonly longestStallMs: (withinMs: number) => number
   readonly metadataLog: Pick<MetadataLog, "highWatermark" | "takesAppends">
   /** Nodes that vote in the quorum. */
   readonly voters: () => readonly BrokerId[]
@@ -130,26 +133,6 @@ export class BrokerRole {
     const onBroken = (error: unknown) => onFatal(stackOf(error))
     this.channel = new ControllerChannel({ env, nodeId, connect: options.connectController, local })
     this.#metadata = new PublishedMetadata(env)
-    this.faults = new BrokerFaults({ clock: env.clock, logs, metadataEnd: () => options.metadataLog.highWatermark })
-    this.#lifecycle = new BrokerLifecycle({
-      env,
-      channel: this.channel,
-      heartbeatIntervalMs: config.int("broker.heartbeat.interval.ms"),
-      sessionTimeoutMs: config.int("broker.session.timeout.ms"),
-      registrationTimeoutMs: config.int("initial.broker.registration.timeout.ms"),
-      majoritySilenceMs,
-      metadataOffset: () => this.#metadata.image.offset,
-      offlineDirectories: () => logs.failedDirectoryIds(),
-      cordonedDirectories: () =>
-        supportsCordons(node.image()) ? logs.cordonedDirectories().map(({ directoryId }) => directoryId) : null,
-      faults: this.faults,
-      onRegistered: (brokerEpoch) => {
-        const synced = topicsToSync(node.image(), (topic) => configs.logConfig(topic))
-        return lifeConfirmed(logs, options.incarnationId, brokerEpoch, synced)
-      },
-      onClockAhead: (ms) => logs.trustedClock.isAheadBy(ms),
-      onDisowned: onFatal,
-    })
     const throttleShare = new ThrottleShare(nodeId, () => options.node.image())
     this.replicas = new ReplicaManager({
       env,
@@ -191,6 +174,33 @@ export class BrokerRole {
           socketTimeoutMs: config.int("replica.socket.timeout.ms"),
         },
       },
+    })
+    this.faults = new BrokerFaults({
+      clock: env.clock,
+      logs,
+      metadataEnd: () => options.metadataLog.highWatermark,
+      replicas: this.replicas,
+      longestStallMs: options.longestStallMs,
+    })
+    this.#lifecycle = new BrokerLifecycle({
+      env,
+      channel: this.channel,
+      heartbeatIntervalMs: config.int("broker.heartbeat.interval.ms"),
+      sessionTimeoutMs: config.int("broker.session.timeout.ms"),
+      registrationTimeoutMs: config.int("initial.broker.registration.timeout.ms"),
+      majoritySilenceMs,
+      metadataOffset: () => this.#metadata.image.offset,
+      offlineDirectories: () => logs.failedDirectoryIds(),
+      cordonedDirectories: () =>
+        supportsCordons(node.image()) ? logs.cordonedDirectories().map(({ directoryId }) => directoryId) : null,
+      faults: this.faults,
+      onRegistered: (brokerEpoch) => {
+        const synced = topicsToSync(node.image(), (topic) => configs.logConfig(topic))
+        return lifeConfirmed(logs, options.incarnationId, brokerEpoch, synced)
+      },
+      onClockAhead: (ms) => logs.trustedClock.isAheadBy(ms),
+      onSlowBrokers: (brokerIds) => this.replicas.onSlowBrokers(brokerIds),
+      onDisowned: onFatal,
     })
     this.#producerIds = new ProducerIds({
       log: env.log,
@@ -254,6 +264,7 @@ export class BrokerRole {
     const faultWatch = faultWatchPart(context, {
       faults: this.faults,
       lifecycle: this.#lifecycle,
+      isCutOff: () => services.isCutOff(),
       takesMetadata: () => options.metadataLog.takesAppends,
       onSuperseded: () => this.#serveWhenApplied(this.#metadata.image),
     })
@@ -477,6 +488,20 @@ export class BrokerRole {
     for (const part of this.#parts) await part.collect(samples, env.longWork)
   }
 
+  /**
+   * A node that does not reach a leader cannot serve its HTTP clients. Only the end of the link that the controller has
+   * taken out fails, so that a load balancer keeps the other one.
+   */
+  #linkChecks(): Check[] {
+    const { slowBrokers } = this.replicas
+    if (!slowBrokers.has(this.options.node.nodeId)) return []
+    const { brokers } = this.#metadata.image
+    const missed = [...new Set([...this.faults.unreachable, ...this.replicas.silentLeaders(overdueMs)])].filter(
+      (id) => brokers.get(id)?.fenced === false && !slowBrokers.has(id),
+    )
+    return missed.length === 0 ? [] : [{ name: "links", isOk: false, detail: `cannot reach broker ${missed.join(", ")}` }]
+  }
+
   /** Whether clients can be served. `committed` is the newest committed metadata that this node knows. */
   readiness(committed: MetadataImage): Check[] {
     const { nodeId } = this.options.node
@@ -500,6 +525,7 @@ export class BrokerRole {
           ? `other nodes have metadata after offset ${image.offset}`
           : `has applied metadata up to offset ${image.offset} of ${committed.offset}`,
       },
+      ...this.#linkChecks(),
     ]
   }
 }

@@ -1,5 +1,6 @@
-/** Reports what only the active controller knows: too few voters, absent nodes, and clocks that differ. */
+/** Reports what only the active controller knows: too few voters, absent and slow nodes, and clocks that differ. */
 import { machineOf } from "../../broker/controller/rules/controller-view.js"
+import type { Probation } from "../../broker/controller/rules/slow-brokers.js"
 import type { MetadataImage } from "../../broker/metadata/image.js"
 import type { MetadataLog } from "../../broker/raft/metadata-log.js"
 import { metadataTopic } from "../../broker/raft/raft-log.js"
@@ -50,6 +51,11 @@ export function differentClocks(clocks: readonly { brokerId: BrokerId; aheadMs: 
       remedy: "check the time synchronization of all brokers",
     },
   ]
+}
+
+export function collectSlowBrokers(samples: Samples, slow: ReadonlyMap<BrokerId, Probation>): void {
+  for (const [id, { evidence }] of slow)
+    if (evidence !== undefined) samples.add("ottla_slow_broker_wait_seconds", evidence.waitMs / 1000, { id })
 }
 
 /** The brokers and voters that `ottla cluster health` reports as fenced or lagging. */

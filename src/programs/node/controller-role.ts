@@ -34,6 +34,7 @@ export interface ControllerRoleOptions {
   readonly later: (run: () => void) => void
   /** See `BrokerLifeOptions`. */
   readonly patienceMs: () => number
+  readonly handOverQuorum: () => void
   /** Records that `kafka-storage format` has written for a new cluster. */
   readonly bootstrapRecords: readonly MetadataRecord[] | undefined
   /** See `TopicDefaults`. */
@@ -69,6 +70,7 @@ export class ControllerRole {
       machine,
       later: options.later,
       patienceMs: options.patienceMs,
+      handOverQuorum: options.handOverQuorum,
       topicSettings: node.configs.topicSettings,
       featureRules: {
         nodeId: node.nodeId,

@@ -59,7 +59,7 @@ import { checkListeners, startError } from "./start-checks.js"
 import { peersWith } from "./security/node-links.js"
 import { NodeSecurity } from "./security/node-security.js"
 import { certificateConditions } from "./security/certificate-conditions.js"
-import { collectAbsentNodes, differentClocks, noVoterToSpare } from "./cluster-watch.js"
+import { collectAbsentNodes, collectSlowBrokers, differentClocks, noVoterToSpare } from "./cluster-watch.js"
 import type { CertificateStore } from "../../core/security/tls/certificate-store.js"
 
 export { StartError } from "./start-checks.js"
@@ -213,6 +213,7 @@ export class Node {
           machine: this.#machine,
           later,
           patienceMs: lateness.patienceMs,
+          handOverQuorum: () => metadataLog.handOver(),
           bootstrapRecords,
           ignoresCase: logs.directories.some(({ holders }) => holders.ignoresCase),
           initialUsers: security.initialUsers,
@@ -254,6 +255,7 @@ export class Node {
           certificates: security.certificates,
           local: this.#controller?.local,
           majoritySilenceMs: () => metadataLog.majoritySilenceMs,
+          longestStallMs: (withinMs) => lateness.longestMs(withinMs),
           metadataLog,
           voters: () => metadataLog.voters.ids,
           voterAddresses: () => metadataLog.describe().voters,
@@ -440,8 +442,10 @@ export class Node {
     collectDirectories(samples, this.logs)
     collectCleaner(samples, this.logs.cleaner)
     await this.#broker?.collect(samples)
-    if (this.#controller?.controller.isActive)
+    if (this.#controller?.controller.isActive) {
+      collectSlowBrokers(samples, this.#controller.controller.slowBrokers())
       await collectAbsentNodes(samples, this.#machine.committed, this.metadataLog)
+    }
     this.#seriesConditions = seriesConditions(samples)
     samples.add("ottla_event_loop_late_seconds_total", this.lateness.eventLoop.totalMs / 1000)
     collectResources(samples, this.env.resources, this.conditions())

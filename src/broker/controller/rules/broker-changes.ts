@@ -7,7 +7,9 @@
  */
 import type { BrokerId, Uuid } from "../../../core/base/ids.js"
 import { cordonSetting } from "../../../core/config/cordoned-directories.js"
+import { demotedSetting } from "../../../core/config/demoted-brokers.js"
 import { storedCordon } from "../../metadata/cordons.js"
+import { storedDemotion } from "../../metadata/demotions.js"
 import { resourceTypes } from "../../metadata/image.js"
 import type { MetadataRecord } from "../../metadata/records.js"
 import { Errors } from "../../../core/protocol/errors.js"
@@ -87,13 +89,13 @@ export function beginControlledShutdown(view: ControllerView, brokerId: BrokerId
 export const changesPerHeartbeat = 100
 
 /**
- * A broker that is impaired or was stuck hands over its leaderships to better members of the ISRs. If it cannot copy
- * records, it also leaves the ISRs that have enough members without it, as if it had fallen behind, but sooner.
+ * A broker that is impaired or demoted hands over its leaderships to better members of the ISRs. If it is slow or
+ * cannot copy records, it also leaves the ISRs that have enough members without it, as if it had fallen behind.
  */
 export function stepAside(view: ControllerView, brokerId: BrokerId): MetadataRecord[] {
   const records: MetadataRecord[] = []
   const isImpaired = view.isImpaired(brokerId)
-  if (!isImpaired && !view.demoted.has(brokerId)) return records
+  if (!isImpaired && !view.isDemoted(brokerId)) return records
   for (const place of isImpaired ? view.index.inIsr(brokerId) : view.index.leads(brokerId)) {
     if (records.length >= changesPerHeartbeat) break
     const { isr, leader } = view.partition(place)
@@ -149,8 +151,8 @@ export function cordonDirectories(
 }
 
 /**
- * Removes the registration of a broker. Its replicas remain assigned to it until an operator moves them. Its cordon is
- * removed too, because a later broker with this id would get no replicas.
+ * Removes the registration of a broker. Its replicas remain assigned to it until an operator moves them. Its cordon and
+ * its demotion are removed too, because a later broker with this id would get no replicas or leaderships.
  */
 export function unregisterBroker(
   view: ControllerView,
@@ -162,16 +164,15 @@ export function unregisterBroker(
       records: [],
       result: failure(Errors.BROKER_ID_NOT_REGISTERED, `Broker ID ${brokerId} is not currently registered`),
     }
-  const uncordon = {
-    resourceType: resourceTypes.broker,
-    resourceName: String(brokerId),
-    name: cordonSetting,
-    value: null,
-  }
+  const unset = (name: string): MetadataRecord => ({
+    type: "ConfigRecord",
+    value: { resourceType: resourceTypes.broker, resourceName: String(brokerId), name, value: null },
+  })
   const records = [
     // The broker may return with its disks, so it remains an eligible leader.
     ...leaveIsrs(view, brokerId, keepsAll, false),
-    ...(storedCordon(view.image, brokerId) === undefined ? [] : [{ type: "ConfigRecord", value: uncordon } as const]),
+    ...(storedCordon(view.image, brokerId) === undefined ? [] : [unset(cordonSetting)]),
+    ...(storedDemotion(view.image, brokerId) === undefined ? [] : [unset(demotedSetting)]),
     { type: "UnregisterBrokerRecord", value: { brokerId, brokerEpoch: broker.brokerEpoch } } as const,
   ]
   return { records, result: { ok: undefined } }

@@ -15,18 +15,21 @@ interface Session {
   forgivenMs: number
   /** Heartbeats that this controller has not answered yet. Meanwhile the broker sends no further one. */
   unanswered: number
-  /** The longest recent pause that the broker reported, and the time of the report. */
-  stalledMs: number
-  stalledAtMs: number
   /** Whether this controller has received a heartbeat of the broker, and the connection is still open. */
   isConnected: boolean
   metadataOffset: Offset
   shutdownOffset: Offset | undefined
-  /** Duration of a sync on this broker, as last reported. */
-  syncMs: number
-  /** Time since when every report of the broker was slower than those of the others. */
-  slowSinceMs: number | undefined
+  pace: Pace
 }
+
+/** What a broker has last reported about its own speed. The fields are those of BrokerHeartbeat. */
+export interface Pace {
+  readonly syncMs: number
+  readonly stalledMs: number
+  readonly graceMs: number
+}
+
+const unknownPace: Pace = { syncMs: 0, stalledMs: 0, graceMs: 0 }
 
 export interface SessionTiming {
   readonly sessionTimeoutMs: number
@@ -38,13 +41,8 @@ export interface SessionTiming {
   readonly demotionMs: number
 }
 
-/** A disk is slow if a sync takes `slowFactor` times as long as on most other brokers, and `slowByMs` more. */
-export const slowFactor = 4
-export const slowByMs = 80
-/** A broker was paused alone if its pause is this many times as long as those of the others. */
-export const stallFactor = 4
-/** A broker whose disk is slow for this long without a break is demoted. */
-export const slowForMs = 2000
+/** Another broker is faster if its syncs and its stalls are this many times shorter than a delay. */
+const fasterFactor = 4
 
 /** A broker is quiet if it was silent for a session divided by this: two heartbeats of the usual four. */
 export const quietParts = 2
@@ -100,25 +98,6 @@ export class BrokerSessions {
     session.lastContactMs = Math.max(session.lastContactMs, nowMs)
   }
 
-  /**
-   * Stores how long a broker was paused. True: so long that it should hand over its leaderships, and much longer than
-   * most others recently. If all share a slow machine or disk, no other broker is a better leader.
-   */
-  stallReported(brokerId: BrokerId, stalledMs: number, handOverMs: number, nowMs: number): boolean {
-    const session = this.#sessions.get(brokerId)
-    if (session === undefined) return false
-    const lately = ({ stalledMs: ms, stalledAtMs }: Session) =>
-      nowMs - stalledAtMs <= this.timing.sessionTimeoutMs ? ms : 0
-    if (stalledMs >= lately(session)) Object.assign(session, { stalledMs, stalledAtMs: nowMs })
-    if (stalledMs < handOverMs) return false
-    const others: number[] = []
-    for (const [id, other] of this.#sessions)
-      if (id !== brokerId && other.lastContactMs + this.timing.sessionTimeoutMs >= nowMs) others.push(lately(other))
-    // Of two others the better one counts, because it can take over.
-    const usualMs = others.sort((a, b) => a - b)[(others.length - 1) >> 1] ?? 0
-    return stalledMs >= stallFactor * usualMs
-  }
-
   /** The connection of the broker's heartbeats was closed. */
   disconnected(brokerId: BrokerId, brokerEpoch: BrokerEpoch): void {
     const session = this.#sessions.get(brokerId)
@@ -134,6 +113,11 @@ export class BrokerSessions {
     if (session === undefined) return true
     const patienceMs = session.isConnected ? this.timing.sessionTimeoutMs / quietParts : silentGraceMs
     return nowMs - session.lastContactMs >= Math.min(patienceMs, this.timing.sessionTimeoutMs)
+  }
+
+  /** Whether a heartbeat that arrives now ends a silence of two intervals or more. */
+  wasAway(brokerId: BrokerId, nowMs: number): boolean {
+    return nowMs - (this.lastContactMs(brokerId) ?? nowMs) >= this.timing.sessionTimeoutMs / quietParts
   }
 
   lastContactMs(brokerId: BrokerId): number | undefined {
@@ -155,35 +139,35 @@ export class BrokerSessions {
   }
 
   pardon(brokerId: BrokerId): void {
-    const session = this.#sessions.get(brokerId)
-    if (session === undefined) return
     this.#demotedUntilMs.delete(brokerId)
-    session.slowSinceMs = undefined
   }
 
-  /**
-   * Stores the sync time that a heartbeat reports. True: the disk has been slower than those of the others for a while.
-   */
-  diskReported(brokerId: BrokerId, syncMs: number, nowMs: number): boolean {
+  /** Stores what a heartbeat says about the speed of its broker. True: the broker is stuck. */
+  paceReported(brokerId: BrokerId, { syncMs, stalledMs, graceMs }: Pace, nowMs: number): boolean {
     const session = this.#sessions.get(brokerId)
     if (session === undefined) return false
-    session.syncMs = syncMs
-    if (syncMs >= this.timing.handOverStallMs) this.#stuck.add(brokerId)
+    session.pace = { syncMs, stalledMs, graceMs }
+    const isStuck = syncMs >= this.timing.handOverStallMs && this.areOthersFaster(brokerId, syncMs, nowMs, "half")
+    if (isStuck) this.#stuck.add(brokerId)
     else this.#stuck.delete(brokerId)
-    const isSlow = syncMs >= slowByMs && this.#isSlowerThanOthers(brokerId, syncMs, nowMs)
-    session.slowSinceMs = isSlow ? (session.slowSinceMs ?? nowMs) : undefined
-    return isSlow && nowMs - session.slowSinceMs! >= slowForMs
+    return isStuck
   }
 
-  #isSlowerThanOthers(brokerId: BrokerId, syncMs: number, nowMs: number): boolean {
-    const others: number[] = []
-    for (const [id, other] of this.#sessions)
-      if (id !== brokerId && other.lastContactMs + this.timing.sessionTimeoutMs >= nowMs) others.push(other.syncMs)
-    const usualMs = others.sort((a, b) => a - b)[others.length >> 1]
-    return usualMs !== undefined && syncMs >= slowByMs + slowFactor * usualMs
+  paceOf(brokerId: BrokerId): Pace {
+    return this.#sessions.get(brokerId)?.pace ?? unknownPace
   }
 
-  /** Brokers whose disk has completed nothing for `handOverStallMs`. */
+  /** Whether half or most of the other brokers are much faster than this delay. If not, moving roles does not help. */
+  areOthersFaster(brokerId: BrokerId, delayMs: number, nowMs: number, share: "half" | "most"): boolean {
+    let lead = 0
+    for (const [id, { lastContactMs, pace }] of this.#sessions) {
+      if (id === brokerId || lastContactMs + this.timing.sessionTimeoutMs < nowMs) continue
+      lead += fasterFactor * Math.max(pace.syncMs, pace.stalledMs) <= delayMs ? 1 : -1
+    }
+    return share === "half" ? lead >= 0 : lead > 0
+  }
+
+  /** Brokers whose disk has completed nothing for `handOverStallMs`, while others work. */
   stuck(): Set<BrokerId> {
     return new Set(this.#stuck)
   }
@@ -263,13 +247,10 @@ export class BrokerSessions {
       lastContactMs: nowMs,
       forgivenMs: 0,
       unanswered: 0,
-      stalledMs: 0,
-      stalledAtMs: Number.NEGATIVE_INFINITY,
       isConnected: false,
       metadataOffset: -1,
       shutdownOffset: undefined,
-      syncMs: 0,
-      slowSinceMs: undefined,
+      pace: unknownPace,
     }
     this.#sessions.set(brokerId, session)
     this.#stuck.delete(brokerId)

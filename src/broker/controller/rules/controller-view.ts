@@ -13,6 +13,7 @@ import {
   type PartitionImage,
   type TopicImage,
 } from "../../metadata/image.js"
+import { isDemotedByOperator } from "../../metadata/demotions.js"
 import type { MetadataRecord } from "../../metadata/records.js"
 import { rankOfTopic, ranks } from "../../storage/space/rules.js"
 import type { Handicap } from "./handicaps.js"
@@ -24,7 +25,7 @@ import {
   replicaDirectory,
 } from "./partition-change.js"
 import type { PartitionIndex, Place } from "./partition-index.js"
-import { effectiveMinIsr } from "../../../core/base/min-isr.js"
+import { copiesWithoutSlowReplica, effectiveMinIsr } from "../../../core/base/min-isr.js"
 
 export const elrFeature = "eligible.leader.replicas.version"
 
@@ -84,17 +85,20 @@ const noHandicaps: ReadonlyMap<BrokerId, Handicap> = new Map()
 
 export class ControllerView {
   readonly #settings = new Map<string, TopicSettings>()
+  readonly #demotions = new Map<BrokerId, boolean>()
   readonly elrEnabled: boolean
 
   constructor(
     readonly image: MetadataImage,
     readonly index: PartitionIndex,
     private readonly settingsOf: TopicSettingsOf,
-    /** Brokers that were stuck. They lead only partitions that no other broker can lead. */
-    readonly demoted: ReadonlySet<BrokerId> = noBrokers,
+    /** Brokers that were stuck or slow a short time ago. */
+    private readonly demoted: ReadonlySet<BrokerId> = noBrokers,
     /** Brokers whose disk hangs, or that other brokers cannot reach. */
     readonly stuck: ReadonlySet<BrokerId> = noBrokers,
     private readonly handicaps: ReadonlyMap<BrokerId, Handicap> = noHandicaps,
+    /** Brokers for which commits have waited, until the end of their probation. */
+    private readonly slow: ReadonlySet<BrokerId> = noBrokers,
   ) {
     this.elrEnabled = (image.features.get(elrFeature) ?? 0) >= 1
     index.follow(image.topics)
@@ -115,14 +119,24 @@ export class ControllerView {
     return this.#isActive(brokerId)
   }
 
-  /** Whether the broker may have to give up leaderships or leave ISRs. */
-  isImpaired(brokerId: BrokerId): boolean {
-    return this.stuck.has(brokerId) || this.handicaps.has(brokerId)
+  /** Whether the broker leads only partitions that no other broker can lead. */
+  isDemoted(brokerId: BrokerId): boolean {
+    let isDemoted = this.#demotions.get(brokerId)
+    if (isDemoted === undefined) {
+      isDemoted = this.demoted.has(brokerId) || this.slow.has(brokerId) || isDemotedByOperator(this.image, brokerId)
+      this.#demotions.set(brokerId, isDemoted)
+    }
+    return isDemoted
   }
 
-  /** False: the broker is stuck, or the directory is full. If that is not chosen yet: all directories are. */
+  /** Whether the broker may have to give up leaderships or leave ISRs. */
+  isImpaired(brokerId: BrokerId): boolean {
+    return this.stuck.has(brokerId) || this.slow.has(brokerId) || this.handicaps.has(brokerId)
+  }
+
+  /** False: the broker is stuck or slow, or the directory is full. If that is not chosen yet: all directories are. */
   takesRecords(brokerId: BrokerId, directoryId?: Uuid): boolean {
-    if (this.stuck.has(brokerId) && this.demoted.has(brokerId)) return false
+    if (this.slow.has(brokerId) || (this.stuck.has(brokerId) && this.demoted.has(brokerId))) return false
     return !this.#isAmong(this.handicaps.get(brokerId)?.fullLogDirs, brokerId, directoryId)
   }
 
@@ -135,17 +149,19 @@ export class ControllerView {
   /**
    * Whether this member cannot copy records, and `isr` has enough members that can. A member without room also leaves
    * below the minimum if the leader takes records: producers are then refused, instead of waiting and sending again.
-   * Internal topics can still use the reserve.
+   * Internal topics can still use the reserve. A slow member leaves only if at least two fast ones remain.
    */
   isBetterWithout(place: Place, isr: readonly BrokerId[], brokerId: BrokerId): boolean {
     const partition = this.partition(place)
     const copies = (id: BrokerId): boolean =>
       !this.stuck.has(id) &&
       !this.#isAmong(this.handicaps.get(id)?.exhaustedLogDirs, id, replicaDirectory(partition, id))
-    if (copies(brokerId)) return false
+    const { minInsyncReplicas } = this.settings(place.topic)
+    const isFast = (id: BrokerId): boolean => copies(id) && !this.slow.has(id)
+    if (copies(brokerId))
+      return this.slow.has(brokerId) && isr.filter(isFast).length >= copiesWithoutSlowReplica(minInsyncReplicas)
     const appends = (id: BrokerId): boolean => copies(id) && this.takesRecords(id, replicaDirectory(partition, id))
     if (!this.stuck.has(brokerId) && rankOfTopic(place.topic) === ranks.producer && isr.some(appends)) return true
-    const { minInsyncReplicas } = this.settings(place.topic)
     return isr.filter(copies).length >= effectiveMinIsr(minInsyncReplicas, partition.replicas, partition.addingReplicas)
   }
 
@@ -192,7 +208,7 @@ export class ControllerView {
     return {
       canLead,
       hasDirectory: (id, directoryId) => hasDirectory(this.image, id, directoryId),
-      isDemoted: (id) => this.demoted.has(id),
+      isDemoted: (id) => this.isDemoted(id),
       takesRecords: (id, directoryId) => this.takesRecords(id, directoryId),
       minInsyncReplicas,
       elrEnabled: this.elrEnabled,

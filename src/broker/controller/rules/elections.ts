@@ -96,15 +96,14 @@ export interface ElectionPass {
 }
 
 /**
- * Returns partitions to their preferred leaders (`auto.leader.rebalance.enable`). A broker that was stuck recently gets
- * none.
+ * Returns partitions to their preferred leaders (`auto.leader.rebalance.enable`). A demoted broker gets none.
  */
 export function balanceLeaders(view: ControllerView): ElectionPass {
   const records: MetadataRecord[] = []
   for (const place of view.index.notPreferred) {
     if (records.length >= electionsPerPassMax) return { records, isMore: true }
     const [preferred] = view.partition(place).replicas
-    if (!view.isActive(preferred!) || view.demoted.has(preferred!)) continue
+    if (!view.isActive(preferred!) || view.isDemoted(preferred!)) continue
     const record = view.change(place, { election: "preferred" })
     if (record !== undefined) records.push(record)
   }

@@ -27,7 +27,7 @@ export interface PartitionRules {
   canLead(brokerId: BrokerId): boolean
   /** Whether the broker has the directory of its replica. Undefined: the directory was never reported. */
   hasDirectory(brokerId: BrokerId, directoryId: Uuid | undefined): boolean
-  /** The broker is active, but it was stuck, so it leads only if no other replica can. */
+  /** The broker is active, but it was stuck or slow, or is demoted: it leads only if no other replica can. */
   isDemoted(brokerId: BrokerId): boolean
   /** False: the replica is full or still stuck, so even a demoted one is a better leader. */
   takesRecords(brokerId: BrokerId, directoryId: Uuid | undefined): boolean

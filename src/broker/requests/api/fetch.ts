@@ -169,7 +169,7 @@ class FetchRound extends Expiring implements Deferred {
   #countSent({ watched, asked, partition, recordBytes }: Check): void {
     const replica = partition as Partition
     if (this.#reading.replicaId < 0) {
-      replica.traffic.bytesOut += recordBytes
+      this.services.replicas.consumed(replica, recordBytes)
       return
     }
     this.services.replicas.replicated(replica, this.#reading.replicaId, recordBytes)

@@ -1,5 +1,5 @@
 /** Declares the broker settings of the identity and registration of a node, new topics and metrics. */
-import { none, required, restart } from "../config-entry.js"
+import { live, none, required, restart } from "../config-entry.js"
 
 export const nodeSettings = [
   restart("auto.create.topics.enable", "boolean", "true", { text: "Creates a topic when a client first uses it." }),
@@ -58,6 +58,10 @@ export const nodeSettings = [
   restart("num.partitions", "int", "1", {
     text: "Number of partitions of a topic that is created without one.",
     valid: "[1,...]",
+  }),
+  live("ottla.broker.demoted", "boolean", "false", {
+    text: "The broker leads only partitions that no other broker can lead. `ottla cluster demote` sets it. It has no effect in a file.",
+    updateMode: "per-broker",
   }),
   restart("ottla.broker.unreachable.timeout.ms", "int", "900", {
     text: "A broker is fenced after this time without a heartbeat if its address does not respond either. 0: only `broker.session.timeout.ms` counts; this is the default if that setting or `broker.heartbeat.interval.ms` is set.",

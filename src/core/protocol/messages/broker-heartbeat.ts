@@ -28,7 +28,7 @@ export const brokerHeartbeat = api({
       nullableVersions: "2+",
       default: null,
     }),
-    // the longest time since the last heartbeat for which a log directory or the event loop did not respond
+    // the longest recent time for which a log directory or the event loop did not respond
     stalledMs: int64({ taggedVersions: "0+", tag: 10_000, default: 0 }),
     // how long a sync takes, or the current one has taken so far, in the slowest log directory
     syncMs: int64({ taggedVersions: "0+", tag: 10_001, default: 0 }),
@@ -40,6 +40,13 @@ export const brokerHeartbeat = api({
     exhaustedLogDirs: array(uuid(), { taggedVersions: "0+", tag: 10_004 }),
     // unfenced brokers that have not answered this one for some seconds
     unreachableBrokers: array(int32(), { taggedVersions: "0+", tag: 10_005 }),
+    // the brokers for which the commits of this one have waited in the last seconds, with the usual length of a wait
+    commitWaits: array(
+      { brokerId: int32(), brokerEpoch: int64(), waitMs: int32() },
+      { taggedVersions: "0+", tag: 10_006 },
+    ),
+    // how much longer commits may wait for this broker, because it is busy or has just started
+    graceMs: int32({ taggedVersions: "0+", tag: 10_007, default: 0 }),
   },
   response: {
     throttleTimeMs: int32(),
@@ -53,5 +60,7 @@ export const brokerHeartbeat = api({
     unreachableTimeoutMs: int32({ taggedVersions: "0+", tag: 10_001, default: 0 }),
     // the last committed record of the metadata
     metadataOffset: int64({ taggedVersions: "0+", tag: 10_002, default: -1 }),
+    // brokers that stay out of the in-sync sets that have enough other members
+    slowBrokers: array(int32(), { taggedVersions: "0+", tag: 10_003 }),
   },
 })

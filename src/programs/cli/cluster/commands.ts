@@ -4,6 +4,7 @@ import { defineCommand } from "../define-command.js"
 import type { Io } from "../../command/io.js"
 import type { BackupFlags } from "./backup.js"
 import type { ReassignFlags } from "./change.js"
+import type { DemoteFlags } from "./demote.js"
 import type { MoveFlags } from "./moves.js"
 import { UsageError } from "../../command/errors.js"
 import { connection, dryRun, text, texts } from "../flags.js"
@@ -142,6 +143,28 @@ const drainNode = defineCommand({
     const [{ runCommand }, change] = await Promise.all([import("./session.js"), import("./change.js")])
     return (io: Io, flags: ClusterFlags & MoveFlags, id: number) =>
       runCommand(io, flags, (session) => change.drainNode(session, flags, id))
+  },
+})
+
+const demote = defineCommand({
+  docs: {
+    brief: "Take the leaderships away from a node until this is undone",
+    fullDescription:
+      "Use it for a node that clients cannot reach, or that you distrust. Other replicas lead its partitions and coordinate its groups. It keeps its replicas, so no data moves. The demotion survives restarts, and the node need not be reachable.\nExamples:\n  ottla cluster demote 3\n  ottla cluster demote 3 --undo",
+  },
+  parameters: {
+    flags: {
+      ...common,
+      dryRun,
+      undo: { kind: "boolean", brief: "End the demotion, and return the leaderships", default: false },
+    },
+    aliases,
+    positional: nodeParameter("Id of the node"),
+  },
+  loader: async () => {
+    const [{ runCommand }, { demoteNode }] = await Promise.all([import("./session.js"), import("./demote.js")])
+    return (io: Io, flags: ClusterFlags & DemoteFlags, id: number) =>
+      runCommand(io, flags, (session) => demoteNode(session, flags, id))
   },
 })
 
@@ -412,6 +435,7 @@ export const clusterRoutes = buildRouteMap({
     balance,
     drain,
     drainNode,
+    demote,
     reassign,
     removeBroker,
     removeNode,

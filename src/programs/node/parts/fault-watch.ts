@@ -14,13 +14,15 @@ const blockedAfterMs = 3000
 export interface FaultWatchOptions {
   readonly faults: BrokerFaults
   readonly lifecycle: BrokerLifecycle
+  /** See `Services.isCutOff`. */
+  readonly isCutOff: () => boolean
   readonly takesMetadata: () => boolean
   readonly onSuperseded: () => void
 }
 
 export function faultWatchPart(
   context: PartContext,
-  { faults, lifecycle, takesMetadata, onSuperseded }: FaultWatchOptions,
+  { faults, lifecycle, isCutOff, takesMetadata, onSuperseded }: FaultWatchOptions,
 ): BrokerPart<"outdatedMetadata"> {
   const { node, nodeId, metadata, image, logs, replicas, onBroken } = context
   const { env } = node
@@ -38,17 +40,28 @@ export function faultWatchPart(
     metadata,
     peers: new BrokerPeers(context),
     partitions: () => replicas.partitions(),
-    isInDoubt: () => lifecycle.mayBeFenced || faults.isDiskSlow || faults.behindMs > checkMs || !takesMetadata(),
+    isInDoubt: () =>
+      isCutOff() ||
+      faults.isDiskSlow ||
+      faults.behindMs > checkMs ||
+      replicas.slowBrokers.has(nodeId) ||
+      !takesMetadata(),
     takesMetadata,
     onChanged: onSuperseded,
     onBroken,
   })
+  replicas.commitWaits.onNews = () => lifecycle.beatNow()
   let timer: Timer | undefined
   let isStopped = false
   let fullBefore = 0
   let cutOffChecks = 0
   const check = (): void => {
     timer = env.timers.after(checkMs, check)
+    // What a broker without a controller sees of others may be its own fault.
+    if (isCutOff()) {
+      links.forget()
+      replicas.commitWaits.forget()
+    }
     links.check()
     outdatedMetadata.check()
     cutOffChecks = lifecycle.isCutOff ? cutOffChecks + 1 : 0
@@ -62,6 +75,7 @@ export function faultWatchPart(
     services: { outdatedMetadata },
     onMetadata: () => outdatedMetadata.onMetadata(),
     onServing({ brokers }) {
+      faults.grace.onServing()
       // A single broker cannot give its work to another one.
       if (brokers.size > 1 && !isStopped) timer ??= env.timers.after(checkMs, check)
     },

@@ -1,0 +1,3 @@
+/** Names the setting that `ottla cluster demote` stores for a broker. */
+
+export const demotedSetting = "ottla.broker.demoted"

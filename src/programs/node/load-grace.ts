@@ -1,0 +1,43 @@
+/**
+ * Computes how much longer commits may wait for this broker before it counts as slow, because it is busy or has just
+ * started. Its heartbeat reports that.
+ */
+import type { Clock } from "../../core/env/env.js"
+
+export const graceMsMax = 800
+/** Code is not compiled and caches are empty during this time after the start. */
+export const warmUpMs = 10_000
+const graceMsPerMegabytePerSecond = 8
+/** After this time a load has a third of its weight. */
+const memoryMs = 2000
+
+export class LoadGrace {
+  #servingSinceMs = Number.POSITIVE_INFINITY
+  #bytes = 0
+  #measuredMs: number
+  #bytesPerSecond = 0
+
+  /** `bytesSoFar` returns the work of the broker since its start, in bytes. */
+  constructor(
+    private readonly clock: Clock,
+    private readonly bytesSoFar: () => number,
+  ) {
+    this.#measuredMs = clock.monotonicMs()
+  }
+
+  onServing(): void {
+    this.#servingSinceMs = Math.min(this.#servingSinceMs, this.clock.monotonicMs())
+  }
+
+  /** A higher load counts at once, and a lower one gradually. */
+  measure(): number {
+    const [nowMs, bytes] = [this.clock.monotonicMs(), this.bytesSoFar()]
+    const passedMs = nowMs - this.#measuredMs
+    const newBytesPerSecond = (1000 * (bytes - this.#bytes)) / Math.max(passedMs, memoryMs / 4)
+    this.#bytesPerSecond = Math.max(newBytesPerSecond, this.#bytesPerSecond * Math.exp(-passedMs / memoryMs))
+    this.#bytes = bytes
+    this.#measuredMs = nowMs
+    if (nowMs - this.#servingSinceMs < warmUpMs) return graceMsMax
+    return Math.min(graceMsMax, Math.round((this.#bytesPerSecond / 1e6) * graceMsPerMegabytePerSecond))
+  }
+}
