@@ -1,9 +1,15 @@
 /** Lists deliberate faults that show only when a disk or a link does not heal. */
 import type { Mutant } from "./mutants.js"
 
-const one = (name: string, file: string, find: string, replace: string): Mutant => ({
-  name: `lasting: ${name}`,
-  workload: "lasting",
+const one = (
+  name: string,
+  file: string,
+  find: string,
+  replace: string,
+  workload: Mutant["workload"] = "lasting",
+): Mutant => ({
+  name: `${workload}: ${name}`,
+  workload,
   edits: [{ file: `${file}.js`, find, replace }],
 })
 
@@ -22,5 +28,12 @@ export const lastingMutants: readonly Mutant[] = [
     "client/admin/diagnosis/cluster-health",
     "isReached ? problems : warnings",
     "warnings",
+  ),
+  one(
+    "leaders do not measure their commits",
+    "broker/replication/replica-manager",
+    "this.commitWaits.watch(partition)",
+    "void 0",
+    "slow",
   ),
 ]

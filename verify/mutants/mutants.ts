@@ -38,6 +38,7 @@ export interface Mutant {
     | "log"
     | "journal"
     | "lasting"
+    | "slow"
     | "groups"
     | "reading"
     | "cluster"

@@ -6,7 +6,7 @@
  */
 import { cpuMs } from "../harness/thread-cpu.js"
 import { brokerWorkload } from "../workloads/broker-workload.js"
-import { balancerWorkload, clusterWorkload, lastingWorkload } from "../workloads/cluster-workload.js"
+import { balancerWorkload, clusterWorkload, lastingWorkload, slowWorkload } from "../workloads/cluster-workload.js"
 import { groupWorkload } from "../workloads/group-workload.js"
 import { journalWorkload } from "../workloads/journal-workload.js"
 import { logWorkload } from "../workloads/log-workload.js"
@@ -54,6 +54,7 @@ export const workloads: readonly Workload[] = [
   failBackWorkload,
   clusterWorkload,
   lastingWorkload,
+  slowWorkload,
   balancerWorkload,
   mirrorWorkload,
   tieredWorkload,

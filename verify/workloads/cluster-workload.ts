@@ -310,5 +310,6 @@ const workloadOf = (name: string, drawOptions: (random: SeededRandom) => Cluster
 })
 
 export const clusterWorkload: Workload = workloadOf("cluster", drawClusterOptions)
-export const lastingWorkload: Workload = workloadOf("lasting", drawLastingOptions)
+export const lastingWorkload: Workload = workloadOf("lasting", (random) => drawLastingOptions(random, "broken"))
+export const slowWorkload: Workload = workloadOf("slow", (random) => drawLastingOptions(random, "slow"))
 export const balancerWorkload: Workload = workloadOf("balancer", drawBalancerOptions)

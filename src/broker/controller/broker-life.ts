@@ -353,7 +353,8 @@ export class BrokerLife {
     sessions.heard(brokerId, brokerEpoch, nowMs, request.currentMetadataOffset)
     // If this process is constantly late, the others are late too, and their heartbeats may be in flight.
     if (sessions.paceReported(brokerId, request, nowMs) && syncMs >= this.#patienceMs) sessions.demote(brokerId, nowMs)
-    this.#slow.reported(brokerId, isOutdated ? [] : request.commitWaits)
+    const commitWaits = request.commitWaits.filter((wait) => !isOutdated || wait.brokerId === brokerId)
+    this.#slow.reported(brokerId, commitWaits)
     const patienceMs = (id: BrokerId): number => (id === this.options.nodeId ? 0 : this.#patienceMs)
     const slowLinks = this.#slow.links(image, sessions, nowMs, patienceMs)
     const handicap = isOutdated ? { ...request, unreachableBrokers: [] } : request

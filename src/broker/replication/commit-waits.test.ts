@@ -17,11 +17,11 @@ interface Replica {
 }
 
 /** A record arrives each millisecond. Returns the reported waits by broker, and how often a partition was read. */
-async function measure(replicas: Record<number, Replica>, partitions = 1) {
+async function measure(replicas: Record<number, Replica>, partitions = 1, stallsMs: number[] = []) {
   let result = { waits: {} as Record<number, number>, reads: 0 }
   await simulate(1, async (world: World) => {
     const { env } = world.addNode("node-1")
-    const waits = new CommitWaits({ env, nodeId: 1, brokers: { eligibleEpoch: () => 7 } })
+    const waits = new CommitWaits({ env, nodeId: 1, brokers: { eligibleEpoch: () => 7 }, stallsMs: () => stallsMs })
     const leadership = new LeaderState(1, state, 0, 0)
     const [log, safe] = [{ logEndOffset: 0, config: { minInsyncReplicas: 2 } }, [0, 0, 0, 0]]
     let reads = 0
@@ -72,6 +72,11 @@ test("nobody is named if the others are nearly as slow", async () => {
 
 test("a leader that no follower answers names itself", async () => {
   assert.equal(await reported({ 2: { roundMs: 10_000 }, 3: { roundMs: 10_000 } }), "1")
+})
+
+test("a leader that has stood still twice names itself, and not after one stall", async () => {
+  assert.deepEqual((await measure({}, 1, [1500])).waits, {})
+  assert.deepEqual((await measure({}, 1, [400, 1500])).waits, { 1: 400 })
 })
 
 test("the work does not grow with the number of partitions", async () => {

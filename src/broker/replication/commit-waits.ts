@@ -3,13 +3,14 @@
  *
  * A commit waits for a replica while that lacks records that enough others have. A wait ends with each progress, so a
  * queue in front of a busy replica is no long wait. Only a sample of the partitions with new records is watched.
+ * Commits also wait for this broker while its process stands still.
  */
 import type { BrokerEpoch, BrokerId, Offset } from "../../core/base/ids.js"
 import { copiesWithoutSlowReplica } from "../../core/base/min-isr.js"
 import { slowWaitMsMin } from "../../core/base/thresholds.js"
 import type { Env, Timer } from "../../core/env/env.js"
 import type { Follower, LeaderState, ReplicaBrokers } from "./leader-state.js"
-import { RecentWaits, waitStepMs } from "./recent-waits.js"
+import { RecentWaits, waitsRememberedMs, waitStepMs } from "./recent-waits.js"
 
 export const watchedPartitionsMax = 64
 /** A broker is reported when commits have waited for it for this much of the remembered time. */
@@ -23,8 +24,6 @@ export const blockedMs = 1000
 const turnBytes = 8 * 1024 * 1024
 /** A step that is this late shows that this process stood still. */
 const stallMsMin = 100
-/** Steps go on after the last commit, to notice a process that stands still between its requests. */
-const idleStepsMax = 4
 /** A replica outside the in-sync set that has not fetched for this time may be offline, and is not measured. */
 const absentMs = 5000
 
@@ -61,6 +60,8 @@ export interface CommitWaitsOptions {
   readonly env: Pick<Env, "clock" | "timers">
   readonly nodeId: BrokerId
   readonly brokers: Pick<ReplicaBrokers, "eligibleEpoch" | "slowBrokers">
+  /** The lengths of the times in which this process has stood still, within `waitsRememberedMs`. */
+  readonly stallsMs: () => readonly number[]
 }
 
 export class CommitWaits {
@@ -69,24 +70,24 @@ export class CommitWaits {
   readonly #watched = new Map<LedPartition, Waits | undefined>()
   readonly #recent = new Map<BrokerId, { readonly brokerEpoch: BrokerEpoch; readonly waits: RecentWaits }>()
   #usual = new RecentWaits()
-  #stalls = new RecentWaits()
   #blockedMs = 0
+  #hasAppended = false
+  #appendedMs = Number.NEGATIVE_INFINITY
   readonly #sent = new Map<BrokerId, { bytes: number }>()
   #announced: readonly CommitWait[] = []
   #timer: Timer | undefined
   #steppedMs = 0
-  #idleSteps = 0
   #isStopped = false
 
   constructor(private readonly options: CommitWaitsOptions) {}
 
-  /** The leader has appended records. */
+  /** The replica has appended records, as a leader or a follower. */
   watch(partition: LedPartition): void {
     const watched = this.#watched
-    if (watched.size >= watchedPartitionsMax || partition.leadership!.followers.length < 2) return
+    this.#hasAppended = true
+    if (watched.size >= watchedPartitionsMax || (partition.leadership?.followers.length ?? 0) < 2) return
     if (watched.has(partition) || this.#isStopped) return
     watched.set(partition, undefined)
-    this.#idleSteps = 0
     if (this.#timer === undefined) this.#stepLater()
   }
 
@@ -100,24 +101,26 @@ export class CommitWaits {
   report(): CommitWait[] {
     const { env, nodeId, brokers } = this.options
     const nowMs = env.clock.monotonicMs()
-    const usualMs = Math.max(this.#usual.lengthMs(nowMs, usualFromMs), this.#stalls.lengthMs(nowMs, usualFromMs))
+    if (this.#hasAppended) this.#appendedMs = nowMs
+    this.#hasAppended = false
+    const stallsMs = nowMs - this.#appendedMs < waitsRememberedMs ? this.options.stallsMs() : []
+    const usualMs = Math.max(this.#usual.lengthMs(nowMs, usualFromMs), stallLengthMs(stallsMs, usualFromMs))
     const found = new Map<BrokerId, number>()
     for (const [brokerId, { brokerEpoch, waits }] of this.#recent) {
       const waitMs = brokerEpoch === brokers.eligibleEpoch(brokerId) ? waits.lengthMs(nowMs, reportedFromMs) : 0
       if (waitMs >= Math.max(slowWaitMsMin, usualFactor * usualMs)) found.set(brokerId, waitMs)
     }
     const blocked = this.#blockedMs >= blockedMs ? Math.round(this.#blockedMs) : 0
-    const ownMs = Math.max(found.get(nodeId) ?? 0, blocked, this.#stalls.lengthMs(nowMs, reportedFromMs))
+    const ownMs = Math.max(found.get(nodeId) ?? 0, blocked, stallLengthMs(stallsMs, reportedFromMs))
     if (ownMs > 0) found.set(nodeId, ownMs)
     return [...found].map(([id, waitMs]) => ({ brokerId: id, brokerEpoch: brokers.eligibleEpoch(id) ?? -1, waitMs }))
   }
 
-  /** What was measured so far does not count. */
+  /** The waits so far do not count. */
   forget(): void {
     this.#watched.clear()
     this.#recent.clear()
     this.#usual = new RecentWaits()
-    this.#stalls = new RecentWaits()
     this.#blockedMs = 0
     this.#announced = []
   }
@@ -142,10 +145,7 @@ export class CommitWaits {
 
   readonly #step = (): void => {
     const nowMs = this.options.env.clock.monotonicMs()
-    const lateMs = nowMs - this.#steppedMs - waitStepMs
-    const hasStalled = lateMs >= stallMsMin
-    // One stall is not enough for a report, because it is over.
-    if (hasStalled) this.#stalls.add(nowMs, lateMs, Math.min(lateMs, reportedFromMs / 2))
+    const hasStalled = nowMs - this.#steppedMs - waitStepMs >= stallMsMin
     const longest = new Map<BrokerId, number>()
     const isCrowded = this.#watched.size >= watchedPartitionsMax
     for (const [partition, before] of this.#watched) {
@@ -160,13 +160,13 @@ export class CommitWaits {
       else this.#watched.delete(partition)
     }
     this.#blockedMs = longest.get(enough) ?? 0
-    let isLong = hasStalled
+    let isLong = false
     for (const [brokerId, waitMs] of longest) {
       if (waitMs < 2 * waitStepMs) continue
       this.#recentOf(brokerId).add(nowMs, waitMs)
       isLong ||= waitMs >= slowWaitMsMin
     }
-    if (this.#watched.size > 0 || this.#idleSteps++ < idleStepsMax) this.#stepLater()
+    if (this.#watched.size > 0) this.#stepLater()
     else this.#timer = undefined
     if (isLong) this.#announce()
   }
@@ -220,4 +220,14 @@ export class CommitWaits {
     this.#announced = report
     this.onNews()
   }
+}
+
+/** As `RecentWaits.lengthMs`. One stall is not enough for a report, because it is over. */
+function stallLengthMs(stallsMs: readonly number[], totalMs: number): number {
+  let sumMs = 0
+  for (const ms of [...stallsMs].sort((a, b) => b - a)) {
+    sumMs += Math.min(ms, reportedFromMs / 2)
+    if (sumMs >= totalMs) return Math.round(ms)
+  }
+  return 0
 }

@@ -15,10 +15,10 @@ export class RecentWaits {
   readonly #slots = new Float32Array(slotCount)
   #newestStep = Number.NEGATIVE_INFINITY
 
-  /** A wait has lasted for `waitMs` now. Only its last `countedMs` count as waiting time. */
-  add(nowMs: number, waitMs: number, countedMs = waitMs): void {
+  /** A wait has lasted for `waitMs` now. */
+  add(nowMs: number, waitMs: number): void {
     this.#forgetOld(nowMs)
-    const steps = Math.min(slotCount, Math.round(countedMs / waitStepMs))
+    const steps = Math.min(slotCount, Math.round(waitMs / waitStepMs))
     for (let back = 0; back < steps; back++) {
       const slot = slotOf(this.#newestStep - back)
       this.#slots[slot] = Math.max(this.#slots[slot]!, waitMs)

@@ -48,6 +48,8 @@ export interface ClusterOptions {
   /** Epoch of this broker's current registration. */
   readonly brokerEpoch: () => BrokerEpoch
   readonly throttles: ThrottleSettings
+  /** See `CommitWaitsOptions`. Absent: none. */
+  readonly stallsMs?: () => readonly number[]
   readonly settings: FetcherSettings & {
     /** `replica.lag.time.max.ms` */
     readonly lagTimeMaxMs: number
@@ -107,7 +109,7 @@ export class ReplicaManager implements PartitionHome {
     this.#refusedLeaderships = new RefusedLeaderships(env)
     this.#promises = new FlushPromises({ logs, configOf: options.configOf })
     this.#led = new LedPartitions(env, this.lagTimeMaxMs)
-    this.commitWaits = new CommitWaits({ env, nodeId, brokers: this })
+    this.commitWaits = new CommitWaits({ env, nodeId, brokers: this, stallsMs: () => cluster?.stallsMs?.() ?? [] })
     this.#moves = new DirectoryMoves({
       env,
       logs,
@@ -219,7 +221,7 @@ export class ReplicaManager implements PartitionHome {
 
   appended(partition: Partition, bytes: number): void {
     this.workBytes += bytes
-    if (partition.isLeader) this.commitWaits.watch(partition)
+    this.commitWaits.watch(partition)
   }
 
   isrProposed(partition: Partition): void {

@@ -56,11 +56,11 @@ export class Lateness {
     this.#dueMs = nowMs
   }
 
-  /** The longest delay that has ended within this time. */
-  longestMs(withinMs: number): number {
+  /** The lengths of the delays that have ended within this time. */
+  delaysMs(withinMs: number): number[] {
     this.#measure()
     const sinceMs = this.env.clock.monotonicMs() - withinMs
-    return Math.max(0, ...this.#lost.map(({ atMs, ms }) => (atMs >= sinceMs ? ms : 0)))
+    return this.#lost.flatMap(({ atMs, ms }) => (atMs >= sinceMs ? ms : []))
   }
 
   /** Additional time to wait before another node counts as unresponsive. */

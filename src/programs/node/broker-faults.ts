@@ -8,7 +8,6 @@ import type { BrokerId, Offset, Uuid } from "../../core/base/ids.js"
 import type { Clock } from "../../core/env/env.js"
 import type { Condition } from "../../core/observe/conditions.js"
 import type { CommitWait } from "../../broker/replication/commit-waits.js"
-import { waitsRememberedMs } from "../../broker/replication/recent-waits.js"
 import type { ReplicaManager } from "../../broker/replication/replica-manager.js"
 import type { LogManager } from "../../broker/storage/log-manager.js"
 import { ranks } from "../../broker/storage/space/rules.js"
@@ -41,8 +40,8 @@ export interface BrokerFaultsOptions {
   /** This node has the committed metadata below it. It may not have applied all of it yet. */
   readonly metadataEnd: () => Offset
   readonly replicas: Pick<ReplicaManager, "commitWaits" | "workBytes">
-  /** The longest delay of the event loop within this time. */
-  readonly longestStallMs: (withinMs: number) => number
+  /** The lengths of the recent delays of the event loop. */
+  readonly stallsMs: () => readonly number[]
 }
 
 interface Sighting {
@@ -88,7 +87,7 @@ export class BrokerFaults {
   }
 
   report(): FaultReport {
-    const { logs, replicas, longestStallMs } = this.options
+    const { logs, replicas, stallsMs } = this.options
     const pace = logs.diskPace()
     this.#isDiskSlow = this.#counts("slow", Math.max(pace.stalledMs, pace.syncMs) >= handOverStallMs)
     const stalledMs = Math.max(pace.stalledMs, this.isBehind ? this.behindMs : 0)
@@ -99,7 +98,7 @@ export class BrokerFaults {
       if (this.#counts(`exhausted ${directoryId}`, !space.takes(ranks.follower))) exhaustedLogDirs.push(directoryId)
     }
     return {
-      stalledMs: Math.round(Math.max(stalledMs, longestStallMs(waitsRememberedMs))),
+      stalledMs: Math.round(Math.max(stalledMs, ...stallsMs())),
       syncMs: Math.round(Math.max(stalledMs, pace.syncMs, this.#isDiskSlow ? handOverStallMs : 0)),
       fullLogDirs,
       exhaustedLogDirs,

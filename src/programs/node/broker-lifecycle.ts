@@ -256,7 +256,8 @@ export class BrokerLifecycle {
     const { metadataOffset, offlineDirectories, faults } = this.options
     const report = faults.report()
     // What a broker without a controller has seen of others may be its own fault.
-    const outdated = this.mayBeFenced ? { unreachableBrokers: [], commitWaits: [] } : {}
+    const aboutItself = report.commitWaits.filter(({ brokerId }) => brokerId === this.#brokerId)
+    const outdated = this.mayBeFenced ? { unreachableBrokers: [], commitWaits: aboutItself } : {}
     const cordoned = this.options.cordonedDirectories()
     this.#reportedCordons = cordoned?.join() ?? ""
     return {

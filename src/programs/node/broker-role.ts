@@ -31,6 +31,7 @@ import type { Check } from "../../core/observe/health.js"
 import { assignReplicasToDirs } from "../../core/protocol/messages/assign-replicas-to-dirs.js"
 import type { MetadataLog } from "../../broker/raft/metadata-log.js"
 import { topicsToSync } from "../../broker/replication/flush-promises.js"
+import { waitsRememberedMs } from "../../broker/replication/recent-waits.js"
 import { ReplicaManager } from "../../broker/replication/replica-manager.js"
 import { compactionConditions } from "./compaction-conditions.js"
 import type { LogManager } from "../../broker/storage/log-manager.js"
@@ -95,8 +96,8 @@ export interface BrokerRoleOptions extends NodeFacts {
   readonly local: LocalController | undefined
   /** How long this node has not heard from a majority while it is the active controller. */
   readonly majoritySilenceMs: () => number
-  /** The longest delay of the event loop within this time. */
-  readonly longestStallMs: (withinMs: number) => number
+  /** The lengths of the delays of the event loop within this time. */
+  readonly delaysMs: (withinMs: number) => readonly number[]
   readonly metadataLog: Pick<MetadataLog, "highWatermark" | "takesAppends">
   /** Nodes that vote in the quorum. */
   readonly voters: () => readonly BrokerId[]
@@ -133,6 +134,7 @@ export class BrokerRole {
     const onBroken = (error: unknown) => onFatal(stackOf(error))
     this.channel = new ControllerChannel({ env, nodeId, connect: options.connectController, local })
     this.#metadata = new PublishedMetadata(env)
+    const stallsMs = (): readonly number[] => options.delaysMs(waitsRememberedMs)
     const throttleShare = new ThrottleShare(nodeId, () => options.node.image())
     this.replicas = new ReplicaManager({
       env,
@@ -156,6 +158,7 @@ export class BrokerRole {
         endpointOf: (brokerId) => this.#endpointOf(brokerId),
         alterPartition: (request) => this.#ask(alterPartition, request),
         brokerEpoch: () => this.#lifecycle.brokerEpoch,
+        stallsMs,
         throttles: {
           leaderRate: () => configs.brokerNumber("leader.replication.throttled.rate"),
           followerRate: () => configs.brokerNumber("follower.replication.throttled.rate"),
@@ -180,7 +183,7 @@ export class BrokerRole {
       logs,
       metadataEnd: () => options.metadataLog.highWatermark,
       replicas: this.replicas,
-      longestStallMs: options.longestStallMs,
+      stallsMs,
     })
     this.#lifecycle = new BrokerLifecycle({
       env,
@@ -499,7 +502,9 @@ export class BrokerRole {
     const missed = [...new Set([...this.faults.unreachable, ...this.replicas.silentLeaders(overdueMs)])].filter(
       (id) => brokers.get(id)?.fenced === false && !slowBrokers.has(id),
     )
-    return missed.length === 0 ? [] : [{ name: "links", isOk: false, detail: `cannot reach broker ${missed.join(", ")}` }]
+    return missed.length === 0
+      ? []
+      : [{ name: "links", isOk: false, detail: `cannot reach broker ${missed.join(", ")}` }]
   }
 
   /** Whether clients can be served. `committed` is the newest committed metadata that this node knows. */

@@ -145,7 +145,11 @@ test("of two nodes without a link, one gives up its roles and is not ready, and 
     for (let second = 0; second < 20; second++, await t.passTime(1000))
       for (const id of ids) {
         const checks = t.of(id).node!.readiness()
-        assert.equal(checks.every(({ isOk }) => isOk), !cluster.isOut(id), JSON.stringify(checks))
+        assert.equal(
+          checks.every(({ isOk }) => isOk),
+          !cluster.isOut(id),
+          JSON.stringify(checks),
+        )
       }
     assert.equal(ends.filter((id) => cluster.isOut(id)).length, 1)
     assert.equal(cluster.changes, changes)

@@ -8,8 +8,10 @@ interface LastingFault {
   readonly isOfDisk: boolean
   /** With a good majority, clients with default settings get no answer for at most this time. */
   readonly gapMsMax: number
+  /** The node still works, with delays of `slowMs`. */
+  readonly isSlowness?: true
   /** Returns the repair. */
-  begin(machine: SimulatedNode, others: readonly SimulatedNode[], random: SeededRandom): End
+  begin(machine: SimulatedNode, others: readonly SimulatedNode[], random: SeededRandom, slowMs: number): End
 }
 
 const changes: readonly DiskOperationKind[] = [
@@ -27,7 +29,47 @@ function withDisk({ disk }: SimulatedNode, options: Partial<SimulatedNode["disk"
   return () => void Object.assign(disk.options, before)
 }
 
-export const lastingFaults = {
+/** Strikes again and again, so that the node is delayed for most of the time. */
+function repeatedly({ world }: SimulatedNode, slowMs: number, strike: () => void): End {
+  let isOver = false
+  const run = async (): Promise<void> => {
+    for (; !isOver; await world.sleep(1.2 * slowMs)) strike()
+  }
+  void run()
+  return () => {
+    isOver = true
+  }
+}
+
+const slowness = { isOfDisk: false, gapMsMax: 12_000, isSlowness: true } as const
+
+const slowNodes = {
+  "slow disk": {
+    ...slowness,
+    begin: (machine, _others, _random, slowMs) =>
+      withDisk(machine, { syncLatencyNs: { least: slowMs * 1e6, spread: (slowMs * 1e6) / 16 } }),
+  },
+  "stuttering disk": {
+    ...slowness,
+    begin: (machine, _others, _random, slowMs) => repeatedly(machine, slowMs, () => machine.disk.hang(slowMs)),
+  },
+  "slow processor": {
+    ...slowness,
+    begin: (machine, _others, _random, slowMs) => repeatedly(machine, slowMs, () => machine.pause(slowMs)),
+  },
+  "slow links": {
+    ...slowness,
+    begin({ name, world: { network } }, others, _random, slowMs) {
+      const ways = others.flatMap((other) => [[name, other.name] as const, [other.name, name] as const])
+      for (const [from, to] of ways) network.slowLink(from, to, { least: (slowMs * 1e6) / 2, spread: 0 })
+      return () => {
+        for (const [from, to] of ways) network.quickLink(from, to)
+      }
+    },
+  },
+} satisfies Record<string, LastingFault>
+
+const brokenNodes = {
   "full disk": {
     isOfDisk: true,
     gapMsMax: 8000,
@@ -90,8 +132,10 @@ export const lastingFaults = {
   },
 } satisfies Record<string, LastingFault>
 
+export const lastingFaults: Record<LastingOptions["fault"], LastingFault> = { ...brokenNodes, ...slowNodes }
+
 export interface LastingOptions {
-  readonly fault: keyof typeof lastingFaults
+  readonly fault: keyof typeof brokenNodes | keyof typeof slowNodes
   /** Each broker leads, follows and coordinates. `most` leaves no good majority. */
   readonly on: "active controller" | "other voter" | "broker" | "most"
   readonly minInsyncReplicas: number
@@ -99,8 +143,11 @@ export interface LastingOptions {
   readonly steadyMs: number
 }
 
-export const drawLasting = (random: SeededRandom): LastingOptions => ({
-  fault: random.pick(Object.keys(lastingFaults) as LastingOptions["fault"][]),
+const faultsOfKind = { any: lastingFaults, broken: brokenNodes, slow: slowNodes }
+export type LastingKind = keyof typeof faultsOfKind
+
+export const drawLasting = (random: SeededRandom, kind: LastingKind): LastingOptions => ({
+  fault: random.pick(Object.keys(faultsOfKind[kind]) as LastingOptions["fault"][]),
   on: random.pick(["active controller", "active controller", "other voter", "broker", "broker", "most"] as const),
   minInsyncReplicas: random.pick([1, 2, 2]),
   steadyMs: random.chance(0.1) ? 45_000 : 12_000,

@@ -1,7 +1,8 @@
 /**
- * Gives a healthy cluster a fault that does not heal, and checks two rules while it lasts.
+ * Gives a healthy cluster a fault that does not heal, and checks three rules while it lasts.
  *
  * LIV5: with a good majority, writes continue. LIV6: if writes fail for long, `cluster health` does not say "healthy".
+ * LIV7: a healthy majority commits about as fast as before, however slow the remaining node is.
  * The fault is repaired only after these checks, so that the usual checks of the end can follow.
  */
 import { readHealth } from "../../../src/client/admin/placement/read-state.js"
@@ -18,17 +19,26 @@ const steadyWithinMs = 120_000
 /** LIV6 applies to a write that has waited for this time. */
 const longWaitMs = 9000
 const stepMs = 250
+/** LIV7 applies from this time after the start of the fault, which includes the warm-up of a broker. */
+const fastFromMs = 15_000
+const measuredMs = 6000
+/** Writes that have another leader or fewer replicas than before differ by this much. */
+const noiseMs = 20
 
 export async function lastingPhase(faults: ClusterFaults, options: LastingOptions): Promise<void> {
   const { model, world, members } = faults
   const random = world.random.fork("lasting fault")
   const writers = new SteadyWriters(model, faults.clients[0]!.env, options.minInsyncReplicas)
   await writers.start()
-  await untilSteady(faults, writers, "before the fault", random.between(1500, 3500), steadyWithinMs)
-
   const fault = lastingFaults[options.fault]
+  const calmMs = fault.isSlowness ? measuredMs : random.between(1500, 3500)
+  await untilSteady(faults, writers, "before the fault", calmMs, steadyWithinMs)
+  const healthyMs = writers.medianMs(world.nowMs - calmMs)
+  const slowMs = Math.round(Math.min(1400, Math.max(random.magnitude(400, 1400), 10 * healthyMs)))
+  const beganMs = world.nowMs
+
   const victims = victimsOf(options, random.shuffle([...members]), faults.activeController())
-  const name = `${options.fault} on ${victims.map((victim) => victim.name).join(", ")}`
+  const name = `${options.fault}${fault.isSlowness ? ` (${slowMs} ms)` : ""} on ${victims.map((victim) => victim.name).join(", ")}`
   model.remark(() => `FAULT ${name}, lasting`)
   model.counts.lastingFaults += 1
   // Without a write to the disk, this policy has acknowledged records that the disk now refuses.
@@ -39,6 +49,7 @@ export async function lastingPhase(faults: ClusterFaults, options: LastingOption
       node,
       machines.filter((each) => each !== node),
       random,
+      slowMs,
     ),
   )
 
@@ -55,6 +66,14 @@ export async function lastingPhase(faults: ClusterFaults, options: LastingOption
   const watching = watchHealth()
   if (options.on === "most") await world.sleep(options.steadyMs)
   else await untilSteady(faults, writers, `LIV5: with ${name}`, options.steadyMs, fault.gapMsMax)
+  if (fault.isSlowness && options.on !== "most" && slowMs >= 10 * healthyMs) {
+    await world.sleep(Math.max(0, beganMs + fastFromMs + measuredMs - world.nowMs))
+    const medianMs = writers.medianMs(beganMs + fastFromMs)
+    if (medianMs > 2 * healthyMs + noiseMs)
+      model.violated(
+        `LIV7: with ${name}, writes take ${Math.round(medianMs)} ms, and before ${Math.round(healthyMs)} ms`,
+      )
+  }
   isLasting = false
   await watching
 

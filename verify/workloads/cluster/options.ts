@@ -4,7 +4,7 @@
  */
 import type { FlushPolicy } from "../../../src/core/config/log-config.js"
 import type { SeededRandom } from "../../../src/core/sim/random.js"
-import { drawLasting } from "./lasting-faults.js"
+import { type LastingKind, drawLasting } from "./lasting-faults.js"
 
 export interface NodeSpec {
   readonly id: number
@@ -224,7 +224,7 @@ export function drawClusterOptions(random: SeededRandom) {
     /** Interval at which the logs of the nodes are compared. */
     inspectMs: random.magnitude(200, 5_000),
     /** A fault that begins after the others have ended, and stays. */
-    lasting: brokers >= 3 && random.chance(0.2) ? drawLasting(random) : undefined,
+    lasting: brokers >= 3 && random.chance(0.2) ? drawLasting(random, "any") : undefined,
     /** False: the run ends without a busy processor and a power cut of all nodes. */
     hasLongEnding: true,
     balancer: undefined as BalancerOptions | undefined,
@@ -234,10 +234,11 @@ export function drawClusterOptions(random: SeededRandom) {
 export type ClusterOptionsDrawn = ReturnType<typeof drawClusterOptions>
 
 /** Short runs with only a lasting fault. */
-export function drawLastingOptions(random: SeededRandom): ClusterOptionsDrawn {
+export function drawLastingOptions(random: SeededRandom, kind: LastingKind): ClusterOptionsDrawn {
   const options = drawClusterOptions(random)
   // Larger clusters take longer, so half of them are drawn again.
-  if (options.nodes.length < 3 || (options.nodes.length > 3 && random.chance(0.5))) return drawLastingOptions(random)
+  if (options.nodes.length < 3 || (options.nodes.length > 3 && random.chance(0.5)))
+    return drawLastingOptions(random, kind)
   const clients = { producers: 1, consumers: 1, batches: 48, thinkMsMax: 512, refusesStoredChance: 0 }
   return {
     ...options,
@@ -246,7 +247,7 @@ export function drawLastingOptions(random: SeededRandom): ClusterOptionsDrawn {
     faultGapMs: 1,
     runMs: 500,
     inspectMs: 5000,
-    lasting: drawLasting(random),
+    lasting: drawLasting(random, kind),
     hasLongEnding: false,
   }
 }

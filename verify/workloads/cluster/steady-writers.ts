@@ -16,6 +16,7 @@ export class SteadyWriters {
   /** The writes that are not acknowledged yet. */
   readonly #waiting = new Map<string, { readonly sinceMs: number; error?: string }>()
   readonly #acknowledged = new Set<string>()
+  readonly #writes: { readonly partition: number; readonly beganMs: number; readonly tookMs: number }[] = []
   readonly #running: Promise<void>[] = []
   #numbers = 0
   #isOver = false
@@ -48,7 +49,9 @@ export class SteadyWriters {
     const producer = this.#client.producer()
     for (const partition of this.#partitions) {
       this.#repeat(`records of partition ${partition}`, 400, async (value) => {
+        const beganMs = this.model.world.nowMs
         await producer.send({ topic, partition, value })
+        this.#writes.push({ partition, beganMs, tookMs: this.model.world.nowMs - beganMs })
         this.#acknowledged.add(value)
       })
       this.#repeat(`offsets of group ${partition}`, 1500, async (value) =>
@@ -92,6 +95,15 @@ export class SteadyWriters {
     const [what, { sinceMs, error }] = [...this.#waiting][0] ?? ["nothing", { sinceMs: this.model.world.nowMs }]
     const ms = Math.round(this.model.world.nowMs - sinceMs)
     return { ms, text: `${what}: no acknowledgement for ${ms} ms${error === undefined ? "" : ` (${error})`}` }
+  }
+
+  /** The median time of the records that were sent since then, in the partition in which it is longest. */
+  medianMs(sinceMs: number): number {
+    const medians = this.#partitions.map((partition) => {
+      const own = this.#writes.filter((write) => write.partition === partition && write.beganMs >= sinceMs)
+      return own.map(({ tookMs }) => tookMs).sort((a, b) => a - b)[own.length >> 1] ?? Number.POSITIVE_INFINITY
+    })
+    return Math.max(...medians)
   }
 
   /** Ends the writes, and checks that each acknowledged record is read once. */

@@ -110,7 +110,8 @@ export class SlowBrokers {
   onProbation(nowMs: number): Map<BrokerId, Probation> {
     const running = new Map<BrokerId, Probation>()
     if (this.#probations.size === 0) return running
-    for (const [brokerId, probation] of this.#probations) if (probation.untilMs > nowMs) running.set(brokerId, probation)
+    for (const [brokerId, probation] of this.#probations)
+      if (probation.untilMs > nowMs) running.set(brokerId, probation)
     return running
   }
 }

@@ -47,7 +47,9 @@ test("a demotion outlasts elections of preferred leaders and restarts, is a warn
     await t.passTime(1000)
     assert.deepEqual(roles(t), ["1 of 1,2,3"])
     assert.match((await health(sessionOf(t, admin))).text.join("\n"), /warning: .*broker 3 is demoted.*--undo/)
-    assert.deepEqual(await demote(t, admin, 3, { undo: true }), ["node 3 may lead again, and 1 leadership returned to it"])
+    assert.deepEqual(await demote(t, admin, 3, { undo: true }), [
+      "node 3 may lead again, and 1 leadership returned to it",
+    ])
     await t.passTime(1000)
     assert.deepEqual(roles(t), ["3 of 1,2,3"])
     assert.doesNotMatch((await health(sessionOf(t, admin))).text.join("\n"), /demoted/)
