@@ -186,7 +186,8 @@ The kinds of conditions are ${conditionKinds.map(code).join(", ")}. These warn e
 | \`certificate\` | A node's certificate or its authority is in the last fifth of its life, for at most 30 days. An expired certificate is not healthy. |
 | \`mirror\` | A mirrored partition has failed, or a problem has kept it from copying for a minute. |
 | \`quorum\` | The cluster has three or more machines, but fewer than three voters. |
-| \`leaderships\` | A broker [has had to give up its leaderships](messages.md#in-the-log-of-a-node), and has not got them back. |
+| \`slow-broker\` | A broker is [on probation](clusters.md#slow-nodes), because commits have waited for it. The active controller reports it. |
+| \`leaderships\` | A broker [has had to give up its leaderships](messages.md#in-the-log-of-a-node), and has not got them back, or it is [demoted](../operate/recovery.md#a-node-is-slow-or-unreachable). |
 | \`balancer\` | The [balancer](../operate/balancer.md) cannot go on without a person. |
 | \`compaction\` | Compaction has [kept tombstones or transaction markers](storage.md#tombstones-and-transaction-markers) for a replica that is not in sync. |
 

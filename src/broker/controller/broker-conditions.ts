@@ -14,12 +14,12 @@ export function* slowBrokerConditions(
   for (const [brokerId, { evidence, untilMs }] of slow) {
     if (evidence === undefined || !isAlive(image, brokerId)) continue
     const { leaderId, waitMs, syncMs } = evidence
-    const waits = `commits on broker ${leaderId} have waited ${durationText(waitMs)}`
+    const waits = `commits on broker ${leaderId} have waited ${durationText(waitMs)} for it`
     const left = durationText(Math.ceil((untilMs - nowMs) / 1000) * 1000)
     yield {
       kind: "slow-broker",
       level: "near",
-      text: `broker ${brokerId} is slow: ${waits}, while its syncs took ${durationText(syncMs)}. It is out of the in-sync replicas where enough others remain, until it has been fast for ${left} more`,
+      text: `broker ${brokerId} is slow: ${waits}, and its syncs took ${durationText(syncMs)}. It is out of the in-sync replicas where enough others remain, until it has been fast for ${left} more`,
       remedy: `check the disk, the network and the processor of broker ${brokerId}`,
     }
   }

@@ -148,10 +148,12 @@ export class BrokerLife {
 
   conditions(): Condition[] {
     const { head } = this.#decisions
+    // A broken link is the better explanation.
+    const slow = new Map([...this.slow].filter(([id, { evidence }]) => evidence && !this.#handicaps.cutOff.has(id)))
     return [
-      ...slowBrokerConditions(head, this.slow, this.#nowMs()),
+      ...slowBrokerConditions(head, slow, this.#nowMs()),
       ...demotionConditions(head),
-      ...this.#handOvers.conditions(head),
+      ...this.#handOvers.conditions(head, (id) => slow.has(id) || isDemotedByOperator(head, id)),
     ]
   }
 

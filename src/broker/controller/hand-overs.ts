@@ -6,7 +6,6 @@
 import type { BrokerId } from "../../core/base/ids.js"
 import type { Logger } from "../../core/env/env.js"
 import type { Condition } from "../../core/observe/conditions.js"
-import { isDemotedByOperator } from "../metadata/demotions.js"
 import { type MetadataImage, topicById } from "../metadata/image.js"
 import type { MetadataRecord } from "../metadata/records.js"
 
@@ -86,9 +85,10 @@ export class HandOvers {
     this.#byBroker.delete(brokerId)
   }
 
-  *conditions(image: MetadataImage): Iterable<Condition> {
+  /** `isExplained`: the broker has a condition of its own. */
+  *conditions(image: MetadataImage, isExplained: (brokerId: BrokerId) => boolean): Iterable<Condition> {
     for (const [brokerId, { cause }] of this.#byBroker) {
-      if (image.brokers.get(brokerId)?.fenced !== false || isDemotedByOperator(image, brokerId)) continue
+      if (image.brokers.get(brokerId)?.fenced !== false || isExplained(brokerId)) continue
       if (!lacksLeaderships(image, brokerId)) continue
       const { reason, check } = handOverCauses[cause]
       yield {

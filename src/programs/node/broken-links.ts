@@ -41,8 +41,12 @@ export class BrokenLinks {
 
   /** To be called regularly. */
   check(): void {
-    for (const brokerId of this.options.silentLeaders(overdueMs))
-      if (!this.#suspects.has(brokerId)) this.#watch(brokerId).catch(this.options.onBroken)
+    for (const brokerId of this.options.silentLeaders(overdueMs)) this.suspect(brokerId)
+  }
+
+  /** Asks the broker until it answers. */
+  suspect(brokerId: BrokerId): void {
+    if (!this.#suspects.has(brokerId)) this.#watch(brokerId).catch(this.options.onBroken)
   }
 
   /** The failures so far do not count. */

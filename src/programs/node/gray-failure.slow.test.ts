@@ -101,8 +101,8 @@ test("a leader whose event loop was blocked for longer than clients wait loses i
     t.of(id).machine.pause(2400)
     await t.passTime(4000)
     const other = otherThan(id)
-    assert.ok((await states(t, other)).every(({ leaderId, isrNodes }) => leaderId !== id && isrNodes.length === 3))
-    for (const pulse of pulses) assert.ok(pulse.longestGapMs(fromMs) < 3500)
+    assert.ok((await states(t, other)).every(({ leaderId }) => leaderId !== id))
+    for (const pulse of pulses) assert.ok(pulse.longestGapMs(fromMs) < 2000)
   })
 })
 

@@ -111,7 +111,7 @@ test("health and the metrics name the slow node and the evidence", () =>
     assert.ok(problems.length > 0)
     assert.match(
       warnings.find(({ kind }) => kind === "slow-broker")!.text,
-      new RegExp(`broker ${id} is slow: commits on broker \\d have waited [\\d.]+ s, while its syncs took [\\d.]+ m?s`),
+      new RegExp(`broker ${id} is slow: commits on broker \\d have waited [\\d.]+ s for it, and its syncs took [\\d.]+ m?s`),
     )
     const metrics = JSON.stringify(await t.of(cluster.controller).node!.metrics())
     assert.match(metrics, /ottla_slow_broker_wait_seconds/)

@@ -54,6 +54,7 @@ export function faultWatchPart(
   let timer: Timer | undefined
   let isStopped = false
   let fullBefore = 0
+  let slowBefore = replicas.slowBrokers
   let cutOffChecks = 0
   const check = (): void => {
     timer = env.timers.after(checkMs, check)
@@ -63,6 +64,9 @@ export function faultWatchPart(
       replicas.commitWaits.forget()
     }
     links.check()
+    // A slow broker may have lost its leaderships before a fetch from it was overdue.
+    for (const id of replicas.slowBrokers) if (id !== nodeId && !slowBefore.has(id)) links.suspect(id)
+    slowBefore = replicas.slowBrokers
     outdatedMetadata.check()
     cutOffChecks = lifecycle.isCutOff ? cutOffChecks + 1 : 0
     if (cutOffChecks % (blockedAfterMs / checkMs) === 1)
