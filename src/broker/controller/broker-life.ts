@@ -26,7 +26,7 @@ import { type Probation, SlowBrokers } from "./rules/slow-brokers.js"
 import type { Env, Timer } from "../../core/env/env.js"
 import type { SilentLeader } from "../raft/leading.js"
 import { isDemotedByOperator } from "../metadata/demotions.js"
-import type { BrokerRegistration, Endpoint, MetadataImage } from "../metadata/image.js"
+import { type BrokerRegistration, type Endpoint, isAlive, type MetadataImage } from "../metadata/image.js"
 import type { MetadataRecord } from "../metadata/records.js"
 import { RareWarning } from "../../core/observe/rare-warning.js"
 import { Errors, type ErrorCode } from "../../core/protocol/errors.js"
@@ -109,6 +109,7 @@ export class BrokerLife {
   #unreachable: UnreachableBrokers | undefined
   #handicaps = new Handicaps()
   #slow = new SlowBrokers()
+  #activeSinceMs = 0
   #quorumHandedOverMs = Number.NEGATIVE_INFINITY
   #handOvers: HandOvers
   #timer: Timer | undefined
@@ -173,6 +174,7 @@ export class BrokerLife {
     this.#sessions = sessions
     this.#handicaps = new Handicaps()
     this.#slow = new SlowBrokers()
+    this.#activeSinceMs = this.#nowMs()
     this.#handOvers = new HandOvers(this.#env.log)
     sessions.begin(head, this.#nowMs())
     // The last leader has been silent for this time, also as a broker.
@@ -362,7 +364,9 @@ export class BrokerLife {
     const handicap = isOutdated ? { ...request, unreachableBrokers: [] } : request
     this.#handicaps.reported(image, brokerId, handicap, slowLinks, this.slow)
     for (const id of this.#handicaps.isolated) sessions.demote(id, nowMs)
-    return this.#slow.judged(image, this.#handicaps.isolated, nowMs)
+    const isNew = nowMs - this.#activeSinceMs < this.options.timing.sessionTimeoutMs
+    const inherited = isNew && !isOutdated ? request.slowBrokers.filter((id) => isAlive(image, id)) : []
+    return this.#slow.judged(image, new Set([...this.#handicaps.isolated, ...inherited]), nowMs)
   }
 
   /** The roles of an impaired broker that the last decision has not moved. The quorum comes last. */

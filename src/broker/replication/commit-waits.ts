@@ -10,14 +10,18 @@ import { copiesWithoutSlowReplica } from "../../core/base/min-isr.js"
 import { slowWaitMsMin } from "../../core/base/thresholds.js"
 import type { Env, Timer } from "../../core/env/env.js"
 import type { Follower, LeaderState, ReplicaBrokers } from "./leader-state.js"
-import { RecentWaits, waitsRememberedMs, waitStepMs } from "./recent-waits.js"
+import { RecentWaits, recentMs, rememberedMs, waitStepMs } from "./recent-waits.js"
 
 export const watchedPartitionsMax = 64
-/** A broker is reported when commits have waited for it for this much of the remembered time. */
+/** A broker is reported when commits have waited for it for this much of `recentMs`. */
 export const reportedFromMs = 600
-/** Its waits must be this many times as long as those that commits have without it, during `usualFromMs`. */
+/** Its waits must be this many times as long as those that commits have without it. */
 const usualFactor = 3
-const usualFromMs = 200
+/** Which of those count: a few recent ones, or more that go back further, as on an overloaded machine. */
+const usualSpans = [
+  { totalMs: 200, withinMs: recentMs },
+  { totalMs: 400, withinMs: rememberedMs },
+] as const
 /** If enough replicas make no progress for this time, the leader reports itself: all its followers seem slow. */
 export const blockedMs = 1000
 /** A wait also ends when the follower has been sent this much of other partitions, which take turns in a backlog. */
@@ -60,8 +64,8 @@ export interface CommitWaitsOptions {
   readonly env: Pick<Env, "clock" | "timers">
   readonly nodeId: BrokerId
   readonly brokers: Pick<ReplicaBrokers, "eligibleEpoch" | "slowBrokers">
-  /** The lengths of the times in which this process has stood still, within `waitsRememberedMs`. */
-  readonly stallsMs: () => readonly number[]
+  /** The lengths of the times in which this process has stood still, within this time. */
+  readonly stallsMs: (withinMs: number) => readonly number[]
 }
 
 export class CommitWaits {
@@ -99,19 +103,24 @@ export class CommitWaits {
 
   /** The brokers for which commits have waited in the last seconds. This one can be among them. */
   report(): CommitWait[] {
-    const { env, nodeId, brokers } = this.options
+    const { env, nodeId, brokers, stallsMs } = this.options
     const nowMs = env.clock.monotonicMs()
     if (this.#hasAppended) this.#appendedMs = nowMs
     this.#hasAppended = false
-    const stallsMs = nowMs - this.#appendedMs < waitsRememberedMs ? this.options.stallsMs() : []
-    const usualMs = Math.max(this.#usual.lengthMs(nowMs, usualFromMs), stallLengthMs(stallsMs, usualFromMs))
+    const usualMs = Math.max(
+      ...usualSpans.flatMap(({ totalMs, withinMs }) => [
+        this.#usual.lengthMs(nowMs, totalMs, withinMs),
+        stallLengthMs(stallsMs(withinMs), totalMs),
+      ]),
+    )
     const found = new Map<BrokerId, number>()
     for (const [brokerId, { brokerEpoch, waits }] of this.#recent) {
       const waitMs = brokerEpoch === brokers.eligibleEpoch(brokerId) ? waits.lengthMs(nowMs, reportedFromMs) : 0
       if (waitMs >= Math.max(slowWaitMsMin, usualFactor * usualMs)) found.set(brokerId, waitMs)
     }
     const blocked = this.#blockedMs >= blockedMs ? Math.round(this.#blockedMs) : 0
-    const ownMs = Math.max(found.get(nodeId) ?? 0, blocked, stallLengthMs(stallsMs, reportedFromMs))
+    const stalledMs = nowMs - this.#appendedMs < recentMs ? stallLengthMs(stallsMs(recentMs), reportedFromMs) : 0
+    const ownMs = Math.max(found.get(nodeId) ?? 0, blocked, stalledMs)
     if (ownMs > 0) found.set(nodeId, ownMs)
     return [...found].map(([id, waitMs]) => ({ brokerId: id, brokerEpoch: brokers.eligibleEpoch(id) ?? -1, waitMs }))
   }

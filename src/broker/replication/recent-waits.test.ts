@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { RecentWaits, waitsRememberedMs } from "./recent-waits.js"
+import { RecentWaits, recentMs, rememberedMs } from "./recent-waits.js"
 
 test("the length is that of the shortest among the longest waits that fill the time", () => {
   const waits = new RecentWaits()
@@ -15,5 +15,6 @@ test("waits at the same time count once, and old ones not at all", () => {
   const waits = new RecentWaits()
   for (let partition = 0; partition < 10; partition++) waits.add(1000, 300)
   assert.deepEqual([waits.lengthMs(1000, 300), waits.lengthMs(1000, 400)], [300, 0])
-  assert.equal(waits.lengthMs(900 + waitsRememberedMs, 300), 0)
+  assert.deepEqual([waits.lengthMs(900 + recentMs, 300), waits.lengthMs(900 + recentMs, 300, rememberedMs)], [0, 300])
+  assert.equal(waits.lengthMs(900 + rememberedMs, 300, rememberedMs), 0)
 })

@@ -7,8 +7,10 @@
 
 /** Waits are measured in steps of this time. */
 export const waitStepMs = 20
-export const waitsRememberedMs = 3000
-const slotCount = waitsRememberedMs / waitStepMs
+/** The time in which waits count against a broker, and the time that shows what is usual. */
+export const recentMs = 3000
+export const rememberedMs = 10_000
+const slotCount = rememberedMs / waitStepMs
 
 export class RecentWaits {
   /** A ring that has, for each step, the length of the longest wait during it. */
@@ -26,12 +28,15 @@ export class RecentWaits {
   }
 
   /** The largest length for which the waits of at least that length have taken `totalMs`. 0: there were too few. */
-  lengthMs(nowMs: number, totalMs: number): number {
+  lengthMs(nowMs: number, totalMs: number, withinMs = recentMs): number {
     this.#forgetOld(nowMs)
+    const waitsMs: number[] = []
+    for (let back = 0; back < withinMs / waitStepMs; back++) {
+      const waitMs = this.#slots[slotOf(this.#newestStep - back)]!
+      if (waitMs > 0) waitsMs.push(waitMs)
+    }
     const needed = Math.ceil(totalMs / waitStepMs)
-    let count = 0
-    for (const waitMs of this.#slots) if (waitMs > 0) count++
-    return count < needed ? 0 : Math.round(this.#slots.slice().sort()[slotCount - needed]!)
+    return waitsMs.length < needed ? 0 : Math.round(waitsMs.sort((a, b) => b - a)[needed - 1]!)
   }
 
   #forgetOld(nowMs: number): void {

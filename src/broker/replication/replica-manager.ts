@@ -49,7 +49,7 @@ export interface ClusterOptions {
   readonly brokerEpoch: () => BrokerEpoch
   readonly throttles: ThrottleSettings
   /** See `CommitWaitsOptions`. Absent: none. */
-  readonly stallsMs?: () => readonly number[]
+  readonly stallsMs?: (withinMs: number) => readonly number[]
   readonly settings: FetcherSettings & {
     /** `replica.lag.time.max.ms` */
     readonly lagTimeMaxMs: number
@@ -109,7 +109,7 @@ export class ReplicaManager implements PartitionHome {
     this.#refusedLeaderships = new RefusedLeaderships(env)
     this.#promises = new FlushPromises({ logs, configOf: options.configOf })
     this.#led = new LedPartitions(env, this.lagTimeMaxMs)
-    this.commitWaits = new CommitWaits({ env, nodeId, brokers: this, stallsMs: () => cluster?.stallsMs?.() ?? [] })
+    this.commitWaits = new CommitWaits({ env, nodeId, brokers: this, stallsMs: cluster?.stallsMs ?? (() => []) })
     this.#moves = new DirectoryMoves({
       env,
       logs,

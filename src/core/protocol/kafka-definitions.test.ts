@@ -80,6 +80,7 @@ const ownFields = [
   "BrokerHeartbeatRequest.exhaustedLogDirs",
   "BrokerHeartbeatRequest.fullLogDirs",
   "BrokerHeartbeatRequest.graceMs",
+  "BrokerHeartbeatRequest.slowBrokers",
   "BrokerHeartbeatRequest.stalledMs",
   "BrokerHeartbeatRequest.syncMs",
   "BrokerHeartbeatRequest.unreachableBrokers",

@@ -8,6 +8,7 @@ import type { BrokerId, Offset, Uuid } from "../../core/base/ids.js"
 import type { Clock } from "../../core/env/env.js"
 import type { Condition } from "../../core/observe/conditions.js"
 import type { CommitWait } from "../../broker/replication/commit-waits.js"
+import { recentMs, rememberedMs } from "../../broker/replication/recent-waits.js"
 import type { ReplicaManager } from "../../broker/replication/replica-manager.js"
 import type { LogManager } from "../../broker/storage/log-manager.js"
 import { ranks } from "../../broker/storage/space/rules.js"
@@ -32,6 +33,7 @@ export interface FaultReport {
   readonly unreachableBrokers: BrokerId[]
   readonly commitWaits: CommitWait[]
   readonly graceMs: number
+  readonly slowBrokers: BrokerId[]
 }
 
 export interface BrokerFaultsOptions {
@@ -39,9 +41,9 @@ export interface BrokerFaultsOptions {
   readonly logs: LogManager
   /** This node has the committed metadata below it. It may not have applied all of it yet. */
   readonly metadataEnd: () => Offset
-  readonly replicas: Pick<ReplicaManager, "commitWaits" | "workBytes">
-  /** The lengths of the recent delays of the event loop. */
-  readonly stallsMs: () => readonly number[]
+  readonly replicas: Pick<ReplicaManager, "commitWaits" | "slowBrokers" | "workBytes">
+  /** The lengths of the delays of the event loop within this time. */
+  readonly stallsMs: (withinMs: number) => readonly number[]
 }
 
 interface Sighting {
@@ -91,6 +93,7 @@ export class BrokerFaults {
     const pace = logs.diskPace()
     this.#isDiskSlow = this.#counts("slow", Math.max(pace.stalledMs, pace.syncMs) >= handOverStallMs)
     const stalledMs = Math.max(pace.stalledMs, this.isBehind ? this.behindMs : 0)
+    const repeatedStallMs = [...stallsMs(rememberedMs)].sort((a, b) => b - a)[1] ?? 0
     const fullLogDirs: Uuid[] = []
     const exhaustedLogDirs: Uuid[] = []
     for (const { directoryId, full, space } of logs.directories) {
@@ -98,13 +101,14 @@ export class BrokerFaults {
       if (this.#counts(`exhausted ${directoryId}`, !space.takes(ranks.follower))) exhaustedLogDirs.push(directoryId)
     }
     return {
-      stalledMs: Math.round(Math.max(stalledMs, ...stallsMs())),
+      stalledMs: Math.round(Math.max(stalledMs, repeatedStallMs, ...stallsMs(recentMs))),
       syncMs: Math.round(Math.max(stalledMs, pace.syncMs, this.#isDiskSlow ? handOverStallMs : 0)),
       fullLogDirs,
       exhaustedLogDirs,
       unreachableBrokers: [...this.unreachable],
       commitWaits: replicas.commitWaits.report(),
       graceMs: this.grace.measure(),
+      slowBrokers: [...replicas.slowBrokers],
     }
   }
 

@@ -31,7 +31,6 @@ import type { Check } from "../../core/observe/health.js"
 import { assignReplicasToDirs } from "../../core/protocol/messages/assign-replicas-to-dirs.js"
 import type { MetadataLog } from "../../broker/raft/metadata-log.js"
 import { topicsToSync } from "../../broker/replication/flush-promises.js"
-import { waitsRememberedMs } from "../../broker/replication/recent-waits.js"
 import { ReplicaManager } from "../../broker/replication/replica-manager.js"
 import { compactionConditions } from "./compaction-conditions.js"
 import type { LogManager } from "../../broker/storage/log-manager.js"
@@ -97,7 +96,7 @@ export interface BrokerRoleOptions extends NodeFacts {
   /** How long this node has not heard from a majority while it is the active controller. */
   readonly majoritySilenceMs: () => number
   /** The lengths of the delays of the event loop within this time. */
-  readonly delaysMs: (withinMs: number) => readonly number[]
+  readonly stallsMs: (withinMs: number) => readonly number[]
   readonly metadataLog: Pick<MetadataLog, "highWatermark" | "takesAppends">
   /** Nodes that vote in the quorum. */
   readonly voters: () => readonly BrokerId[]
@@ -129,12 +128,11 @@ export class BrokerRole {
   #isServing = false
 
   constructor(private readonly options: BrokerRoleOptions) {
-    const { config, node, logs, connect, local, majoritySilenceMs, listenerName, onFatal } = options
+    const { config, node, logs, connect, local, majoritySilenceMs, stallsMs, listenerName, onFatal } = options
     const { env, nodeId, configs } = node
     const onBroken = (error: unknown) => onFatal(stackOf(error))
     this.channel = new ControllerChannel({ env, nodeId, connect: options.connectController, local })
     this.#metadata = new PublishedMetadata(env)
-    const stallsMs = (): readonly number[] => options.delaysMs(waitsRememberedMs)
     const throttleShare = new ThrottleShare(nodeId, () => options.node.image())
     this.replicas = new ReplicaManager({
       env,

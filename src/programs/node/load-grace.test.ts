@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { graceMsMax, LoadGrace, warmUpMs } from "./load-grace.js"
+import { graceMsMax, LoadGrace, warmUpGraceMs, warmUpMs } from "./load-grace.js"
 
 test("a broker has a grace while it warms up and while it is busy, and none when it has been idle for a while", () => {
   let [nowMs, bytes] = [0, 0]
@@ -10,9 +10,9 @@ test("a broker has a grace while it warms up and while it is busy, and none when
     bytes += megabytes * 1e6
     return grace.measure()
   }
-  assert.equal(after(2 * warmUpMs, 0), graceMsMax)
+  assert.equal(after(2 * warmUpMs, 0), warmUpGraceMs)
   grace.onServing()
-  assert.deepEqual([after(warmUpMs - 1, 0), after(1, 0)], [graceMsMax, 0])
+  assert.deepEqual([after(warmUpMs - 1, 0), after(1, 0)], [warmUpGraceMs, 0])
   assert.deepEqual([after(500, 10), after(500, 500)], [160, graceMsMax])
   assert.ok(after(1000, 0) > graceMsMax / 2)
   assert.equal(after(30_000, 0), 0)

@@ -7,6 +7,7 @@ import type { Clock } from "../../core/env/env.js"
 export const graceMsMax = 800
 /** Code is not compiled and caches are empty during this time after the start. */
 export const warmUpMs = 10_000
+export const warmUpGraceMs = 1200
 const graceMsPerMegabytePerSecond = 8
 /** After this time a load has a third of its weight. */
 const memoryMs = 2000
@@ -37,7 +38,7 @@ export class LoadGrace {
     this.#bytesPerSecond = Math.max(newBytesPerSecond, this.#bytesPerSecond * Math.exp(-passedMs / memoryMs))
     this.#bytes = bytes
     this.#measuredMs = nowMs
-    if (nowMs - this.#servingSinceMs < warmUpMs) return graceMsMax
+    if (nowMs - this.#servingSinceMs < warmUpMs) return warmUpGraceMs
     return Math.min(graceMsMax, Math.round((this.#bytesPerSecond / 1e6) * graceMsPerMegabytePerSecond))
   }
 }

@@ -255,7 +255,7 @@ export class Node {
           certificates: security.certificates,
           local: this.#controller?.local,
           majoritySilenceMs: () => metadataLog.majoritySilenceMs,
-          delaysMs: (withinMs) => lateness.delaysMs(withinMs),
+          stallsMs: (withinMs) => lateness.delaysMs(withinMs),
           metadataLog,
           voters: () => metadataLog.voters.ids,
           voterAddresses: () => metadataLog.describe().voters,

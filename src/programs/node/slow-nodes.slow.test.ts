@@ -57,13 +57,13 @@ for (const [name, begin] of Object.entries(faults))
         const healthy = await cluster.watch(1000)
         const id = victimOf(cluster, isController)
         const end = begin(t, id)
-        const first = await cluster.watch(7000)
+        const first = await cluster.watch(9000)
         context.diagnostic(JSON.stringify(first))
         assert.ok(Math.max(first.writeMs, first.readMs) <= (isController ? 4000 : 2000), JSON.stringify(first))
         assert.ok(cluster.isOut(id))
         assert.notEqual(cluster.controller, id)
         const { changes } = cluster
-        const late = await cluster.watch(probationMs + 4000)
+        const late = await cluster.watch(probationMs + 2000)
         assert.ok(late.medianMs <= 2 * healthy.medianMs && late.writeMs < 75, JSON.stringify(late))
         assert.equal(cluster.changes, changes)
         end()
@@ -75,7 +75,7 @@ for (const name of ["syncs of 100 ms", "syncs of a second", "a tenth of its proc
     inWatchedCluster(
       async (cluster, t) => {
         faults[name]!(t, 1)
-        await cluster.until(() => cluster.isOut(1), 4000)
+        await cluster.until(() => cluster.isOut(1), 7000)
       },
       { assignments: [[1, 2, 3]] },
     ))
@@ -97,7 +97,7 @@ test("a node on probation returns at once when another one dies", () =>
   inWatchedCluster(async (cluster, t) => {
     const [slow, dead] = ids.filter((id) => id !== cluster.controller)
     slowDisk(t, slow!, 100)
-    await cluster.until(() => cluster.isOut(slow!), 3000)
+    await cluster.until(() => cluster.isOut(slow!), 7000)
     t.world.network.partition([[`node-${dead}`], [`node-${slow}`, `node-${cluster.controller}`, "clients"]])
     await cluster.until(() => cluster.partitions.every(({ isr }) => isr.includes(slow!) && isr.length === 2), 3000)
   }))
@@ -111,7 +111,9 @@ test("health and the metrics name the slow node and the evidence", () =>
     assert.ok(problems.length > 0)
     assert.match(
       warnings.find(({ kind }) => kind === "slow-broker")!.text,
-      new RegExp(`broker ${id} is slow: commits on broker \\d have waited [\\d.]+ s for it, and its syncs took [\\d.]+ m?s`),
+      new RegExp(
+        `broker ${id} is slow: commits on broker \\d have waited [\\d.]+ s for it, and its syncs took [\\d.]+ m?s`,
+      ),
     )
     const metrics = JSON.stringify(await t.of(cluster.controller).node!.metrics())
     assert.match(metrics, /ottla_slow_broker_wait_seconds/)

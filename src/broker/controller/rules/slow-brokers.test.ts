@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { type ControllerWorld, heartbeatIntervalMs, inControllerWorld } from "../fixtures/controller-world.js"
-import { distanceMs, probationMs, relapseWithinMs } from "./slow-brokers.js"
+import { distanceMs, persistentMs, probationMs, relapseWithinMs } from "./slow-brokers.js"
 
 const inThree = (story: (t: ControllerWorld) => Promise<void>) =>
   inControllerWorld(async (t) => {
@@ -24,6 +24,16 @@ async function report(t: ControllerWorld, leaderId: number, waitMs: number, ...b
   return slowBrokers
 }
 
+/** Returns the slow brokers after broker 1 has reported broker 2 for this time. */
+async function reportFor(t: ControllerWorld, forMs: number, waitMs: number, syncMs = 0) {
+  for (const id of [1, 2]) t.silence(id)
+  for (const endMs = t.world.nowMs + forMs; ; await t.passTime(heartbeatIntervalMs / 2)) {
+    await t.heartbeat(2, { syncMs })
+    const slow = await report(t, 1, waitMs, 2)
+    if (t.world.nowMs >= endMs) return slow
+  }
+}
+
 test("a reported broker gives up its leaderships at once, and leaves only where two and the minimum remain", () =>
   inThree(async (t) => {
     await t.topic("pair", [2, 1])
@@ -38,9 +48,16 @@ test("a reported broker gives up its leaderships at once, and leaves only where 
 
 test("a wait that distance can explain counts only if the broker's disk is that slow", () =>
   inThree(async (t) => {
-    assert.deepEqual(await report(t, 1, distanceMs - 1, 2), [])
-    await t.heartbeat(2, { syncMs: 100 })
-    assert.deepEqual(await report(t, 1, 100, 2), [2])
+    assert.deepEqual(await reportFor(t, 2 * persistentMs, distanceMs - 1), [])
+    assert.deepEqual(await reportFor(t, 2 * persistentMs, 100, 100), [2])
+  }))
+
+test("short waits count only if they go on", () =>
+  inThree(async (t) => {
+    assert.deepEqual(await reportFor(t, persistentMs - 1000, 400), [])
+    await report(t, 1, 0)
+    assert.deepEqual(await reportFor(t, persistentMs - 1000, 400), [])
+    assert.deepEqual(await reportFor(t, 1100, 400), [2])
   }))
 
 test("a busy broker may keep commits waiting for longer", () =>

@@ -2,7 +2,8 @@
  * Judges the reports of leaders about the brokers for which their commits wait, and keeps a broker that was taken out
  * on probation. `replication/commit-waits` measures the waits, and `handicaps` decides which end of a link is at fault.
  *
- * This state is in no log. Each heartbeat repeats a report, so a new controller judges again, with a first probation.
+ * This state is in no log. Heartbeats repeat the reports and the slow brokers, and a new controller begins with a first
+ * probation.
  */
 import type { BrokerEpoch, BrokerId } from "../../../core/base/ids.js"
 import { slowWaitMsMin } from "../../../core/base/thresholds.js"
@@ -11,7 +12,10 @@ import type { BrokerSessions } from "./broker-sessions.js"
 import type { Link } from "./handicaps.js"
 
 /** Shorter waits count only if the broker's disk explains them. A replica at 60 ms needs up to two round trips. */
-export const distanceMs = 160
+export const distanceMs = 180
+/** A wait of this length counts at once. Shorter ones must be reported for `persistentMs`, longer than one burst is. */
+export const urgentMs = 600
+export const persistentMs = 4000
 /** A broker returns when nobody has reported it for this time. It doubles with each relapse. */
 export const probationMs = 10_000
 export const probationMsMax = 320_000
@@ -42,6 +46,8 @@ export interface Probation {
 export class SlowBrokers {
   /** Only the leaders that report a wait. */
   readonly #reports = new Map<BrokerId, readonly Report[]>()
+  /** Since when each broker has been reported without a break. */
+  #sinceMs = new Map<BrokerId, number>()
   readonly #evidence = new Map<BrokerId, Evidence>()
   /** Also those that have ended within `relapseWithinMs`. */
   readonly #probations = new Map<BrokerId, Probation>()
@@ -62,6 +68,7 @@ export class SlowBrokers {
     patienceMs: (brokerId: BrokerId) => number,
   ): Link[] {
     const links: Link[] = []
+    const sinceMs = new Map<BrokerId, number>()
     this.#evidence.clear()
     for (const [leaderId, reports] of this.#reports) {
       if (brokers.get(leaderId)?.fenced !== false || sessions.isQuiet(leaderId, nowMs)) {
@@ -74,6 +81,9 @@ export class SlowBrokers {
         const isDisk = syncMs >= Math.max(slowWaitMsMin, waitMs / 4)
         if (waitMs < Math.max((isDisk ? slowWaitMsMin : distanceMs) + graceMs, patienceMs(brokerId))) continue
         if (!sessions.areOthersFaster(brokerId, waitMs, nowMs, "most")) continue
+        sinceMs.set(brokerId, this.#sinceMs.get(brokerId) ?? nowMs)
+        const isOut = (this.#probations.get(brokerId)?.untilMs ?? 0) > nowMs
+        if (waitMs < urgentMs && !isOut && nowMs - sinceMs.get(brokerId)! < persistentMs) continue
         const link: Link = [brokerId, isDisk ? brokerId : leaderId]
         links.push(link)
         for (const end of link)
@@ -81,6 +91,7 @@ export class SlowBrokers {
             this.#evidence.set(end, { leaderId, waitMs, syncMs: sessions.paceOf(end).syncMs })
       }
     }
+    this.#sinceMs = sinceMs
     return links
   }
 

@@ -47,6 +47,8 @@ export const brokerHeartbeat = api({
     ),
     // how much longer commits may wait for this broker, because it is busy or has just started
     graceMs: int32({ taggedVersions: "0+", tag: 10_007, default: 0 }),
+    // those of the last response, for a new controller
+    slowBrokers: array(int32(), { taggedVersions: "0+", tag: 10_008 }),
   },
   response: {
     throttleTimeMs: int32(),
