@@ -25,6 +25,7 @@ import { killLoop, powerCut } from "./crashes/loop.js"
 import { kafkaSuite } from "./kafka-suite/suite.js"
 import { librdkafkaSuite } from "./librdkafka/suite.js"
 import { parseOptions, positive } from "./options.js"
+import { partial } from "./partial/command.js"
 import { production } from "./production/command.js"
 import { streamsKillLoop } from "./streams-kill-loop.js"
 import { tieredKillLoopCommand } from "./tiered/checks.js"
@@ -47,6 +48,7 @@ const commands: Readonly<Record<string, (options: Readonly<Record<string, string
   "small-disk": smallDisk,
   churn,
   production,
+  partial,
   "cluster-kill-loop": clusterKillLoop,
   "cluster-power-cut": clusterPowerCut,
   "cluster-tools": clusterTools,
@@ -79,6 +81,7 @@ npm run compat -- small-disk [--partitions N] [--overlay yes]
 npm run compat -- cluster-kill-loop [--rounds N] [--seconds S] [--seed N] [--partitions N] [--faults leader,controller,...] [--clients few|bank] [--without librdkafka] [--network namespaces|proxies] [--journal FILE]
 npm run compat -- cluster-power-cut [--cuts N] [--seconds S] [--seed N] [--clients few|bank] [--without librdkafka] [--faults power-one,power-pair,power-all,dead-disk,full-disk] [--journal FILE]
 npm run compat -- production [--seed N] [--steps upgrade,kill,...]
+npm run compat -- partial [--rows disk-100,cut,...|faults|controls] [--runs N] [--jobs N] [--seconds S] [--build DIR] [--slack N] [--logs DIR]
 npm run compat -- churn [--minutes N]
 npm run compat -- cluster-tools [--only WORDS]
 npm run compat -- kafka-suite [--against kafka] [--groups quick,share | --except quick] [--classes TransactionsTest] [--methods REGEX] [--continue] [--once] [--jobs N] [--list] [--logs DIR]

@@ -6,8 +6,8 @@
  */
 import { spawnSync } from "node:child_process"
 import { existsSync, mkdirSync, writeFileSync } from "node:fs"
-import { join } from "node:path"
-import { repository, run, tail } from "../verify/harness/processes.js"
+import { basename, join } from "node:path"
+import { repository, run, runOk, tail, temporaryDirectory } from "../verify/harness/processes.js"
 
 export { freePort } from "../verify/harness/free-port.js"
 export * from "../verify/harness/processes.js"
@@ -72,6 +72,13 @@ export async function pathOf(...names: string[]): Promise<string> {
     if (code === 0) return stdout.trim()
   }
   throw new Skip(`${names[0]} is missing`)
+}
+
+/** Compiles a C file of `compat/`, and returns the path of the result. Errors: Skip. */
+export async function compiled(source: string, ...flags: string[]): Promise<string> {
+  const result = join(temporaryDirectory("compiled"), basename(source, ".c"))
+  await runOk(await pathOf("gcc"), ["-O2", "-Wall", ...flags, "-o", result, join(repository, "compat", source)])
+  return result
 }
 
 /** Runs the installer unless the program exists, and returns its path. Errors: Skip. */

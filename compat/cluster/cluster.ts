@@ -5,6 +5,7 @@
  * A node has at most one process at a time, always with the same data directory. `view.ts` reads the state of the
  * cluster.
  */
+import type { SpawnOptions } from "node:child_process"
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
@@ -28,6 +29,9 @@ export interface ClusterOptions {
   readonly directories: readonly string[]
   readonly settings?: Readonly<Record<string, string>>
   readonly nodeOptions?: readonly string[]
+  /** `dist/ottla.js` of another build. */
+  readonly program?: string
+  readonly spawnOf?: (node: number) => SpawnOptions
   /** Settings that differ between the nodes, for example the rack. */
   readonly settingsOf?: (node: number) => Readonly<Record<string, string>>
 }
@@ -79,6 +83,8 @@ export class ClusterNode {
       ...broker.advertised,
       killed,
       nodeOptions: this.options.nodeOptions ?? [],
+      program: this.options.program,
+      spawn: this.options.spawnOf?.(this.id) ?? {},
       dataDirectory: this.directory,
       commandPrefix: network.commandPrefix(this.id),
       settings: {

@@ -1,9 +1,4 @@
-/**
- * `npm run compat -- production`: installs the programs, and runs `rehearsal.ts` in namespaces of its own.
- *
- * The rehearsal has no route to this machine's network. When it ends, for whatever reason, the kernel removes its
- * processes, links and mounts.
- */
+/** `npm run compat -- production`: installs the programs, and runs `rehearsal.ts` in namespaces of its own. */
 import { randomInt } from "node:crypto"
 import { once } from "node:events"
 import { mkdirSync, rmSync } from "node:fs"
@@ -11,12 +6,12 @@ import { join } from "node:path"
 import { buildRelease, releases } from "../../verify/promises/releases.js"
 import { pythonWith } from "../clients/kafka-python.js"
 import { installPacked } from "../clients/packed.js"
-import { namespacesArePossible } from "../cluster/namespaces.js"
 import { positive } from "../options.js"
 import { installPostgres } from "../postgres/server.js"
 import { SeededRandom } from "../random.js"
 import { runner } from "../upgrade/checks.js"
-import { pathOf, repository, runOk, Skip, start, temporaryDirectory, workDirectory } from "../work.js"
+import { pathOf, runOk, temporaryDirectory, workDirectory } from "../work.js"
+import { needIsolation, startIsolated } from "./isolation.js"
 import type { Programs } from "./site.js"
 import { namedSteps, orderedSteps, type StepName } from "./steps.js"
 
@@ -28,22 +23,10 @@ export interface Plan {
   readonly logFile: string
 }
 
-const isolation = ["--net", "--mount", "--pid", "--mount-proc", "--kill-child"]
-
-/** Gives the rehearsal its own names of namespaces, temporary files and host names. */
-const enter = `ip link set lo up
-mount -t tmpfs tmpfs /run/netns
-mount -t tmpfs tmpfs "$TMPDIR"
-echo "127.0.0.1 localhost" >"$TMPDIR/hosts"
-echo "hosts: files" >"$TMPDIR/nsswitch.conf"
-for file in hosts nsswitch.conf; do mount --bind "$TMPDIR/$file" "/etc/$file"; done
-exec "$@"`
-
 export async function production(options: Readonly<Record<string, string>>): Promise<boolean> {
   const seed = positive(options, "seed", randomInt(1, 1_000_000))
   const steps = options.steps === undefined ? orderedSteps(new SeededRandom(seed)) : namedSteps(options.steps)
-  const obstacle = namespacesArePossible()
-  if (obstacle !== undefined) throw new Skip(`no network namespaces: ${obstacle}`)
+  needIsolation()
   for (const program of ["nginx", "haproxy"]) await pathOf(program, `/usr/sbin/${program}`)
   const shop = temporaryDirectory("shop")
   const current = join(shop, "node_modules", "ottla")
@@ -57,11 +40,7 @@ export async function production(options: Readonly<Record<string, string>>): Pro
   mkdirSync(workDirectory, { recursive: true })
   rmSync(logFile, { force: true })
   const plan: Plan = { seed, steps, logFile, programs: { current, first: release ?? current, shop, python } }
-  const program = [process.execPath, ...process.execArgv, join(repository, "build/compat/production/rehearsal.js")]
-  const child = start("unshare", [...isolation, "sh", "-ec", enter, "sh", ...program, JSON.stringify(plan)], {
-    env: { ...process.env, TMPDIR: temporaryDirectory("production") },
-    stdio: ["ignore", "inherit", "inherit"],
-  })
+  const child = startIsolated("production/rehearsal.js", plan, { stdio: ["ignore", "inherit", "inherit"] })
   const [code] = await once(child, "exit")
   return code === 0
 }

@@ -1,13 +1,25 @@
-/** Mounts a small file system, and fills it as another program would. */
+/** Mounts a small file system, and fills or freezes it as another program would. */
 import { spawnSync } from "node:child_process"
-import { appendFileSync, mkdirSync, rmSync, statfsSync } from "node:fs"
-import { join } from "node:path"
-import { atEnd, onPath, runOk, Skip, temporaryDirectory } from "../work.js"
+import { appendFileSync, mkdirSync, rmSync, statfsSync, statSync } from "node:fs"
+import { dirname, join } from "node:path"
+import { atEnd, expect, onPath, runOk, Skip, temporaryDirectory } from "../work.js"
 
 export type FileSystemKind = "tmpfs" | "ext4"
 
+const isMountPoint = (path: string): boolean => statSync(path).dev !== statSync(dirname(path)).dev
+
+/** Blocks all writes to the small ext4 at `path` until `over` settles. Another process may have mounted it. */
+export async function whileFrozen(path: string, over: Promise<unknown>): Promise<void> {
+  expect(isMountPoint(path), `${path} is not the root of a file system`)
+  await runOk("fsfreeze", ["--freeze", path])
+  await over.finally(() => runOk("fsfreeze", ["--unfreeze", path]))
+}
+
 export class SmallFileSystem {
-  private constructor(readonly path: string) {}
+  private constructor(
+    readonly path: string,
+    readonly unmount: () => void,
+  ) {}
 
   /** Errors: `Skip`. */
   static async mount(kind: FileSystemKind, size = "40M"): Promise<SmallFileSystem> {
@@ -19,8 +31,12 @@ export class SmallFileSystem {
     const source = kind === "ext4" ? ["-o", "loop", image] : ["-t", "tmpfs", "-o", `size=${size}`, "tmpfs"]
     const { status, stderr } = spawnSync("mount", [...source, path], { encoding: "utf8" })
     if (status !== 0) throw new Skip(`this machine does not allow the mount: ${stderr.trim()}`)
-    atEnd(() => void spawnSync("umount", ["-l", path], { stdio: "ignore" }))
-    return new SmallFileSystem(path)
+    const unmount = atEnd(() => {
+      // A process that waits for a frozen file system cannot be killed.
+      if (kind === "ext4" && isMountPoint(path)) spawnSync("fsfreeze", ["--unfreeze", path], { stdio: "ignore" })
+      spawnSync("umount", ["-l", path], { stdio: "ignore" })
+    })
+    return new SmallFileSystem(path, unmount)
   }
 
   /** The bytes that can be added until this part of the file system is used. */

@@ -1,0 +1,162 @@
+/**
+ * Runs the light load of a trial, with Ottla's client and its defaults. Each application has a client of its own.
+ *
+ * Each node leads one partition of each topic. The faulty node coordinates the consumer group, the queue, the
+ * transactions and the commits.
+ */
+import { setTimeout as sleep } from "node:timers/promises"
+import type { ConsumerRecord } from "../../src/client/index.js"
+import { findCoordinator } from "../../src/core/protocol/messages/find-coordinator.js"
+import { eventually } from "../../verify/harness/until.js"
+import { numbersBelow } from "../production/work.js"
+import { succeeded } from "../upgrade/stage.js"
+import { expect } from "../work.js"
+import { type CallKind, Calls } from "./calls.js"
+import { LoadBalancer } from "./load-balancer.js"
+import { SentRecords } from "./sent-records.js"
+import { nodeIds, type Stage } from "./stage.js"
+
+/** It is also the precision of the gaps of writers, readers and jobs. */
+const writeEveryMs = 100
+/** The pause between two transactions, commits or HTTP writes. */
+const callEveryMs = 600
+const retryAfterMs = 100
+const partitions = numbersBelow(nodeIds.length)
+const keyTypes = { group: 0, transaction: 1 }
+/** One of so many ids almost surely has the wanted coordinator. */
+const candidateIds = 40
+
+export class Load {
+  readonly calls = new Calls(() => performance.now())
+  /** No new call begins meanwhile. */
+  isPaused = false
+  readonly #events = new SentRecords("events")
+  readonly #bookings = new SentRecords("bookings")
+  readonly #posts = new SentRecords("posts")
+  /** The functions that end the reads of each value of `events`. */
+  readonly #reads = new Map<string, Record<"readers" | "jobs", () => void>>()
+  readonly #violations: string[] = []
+
+  constructor(private readonly stage: Stage) {}
+
+  /** Resolves when all applications have been started. */
+  async start(coordinator: number): Promise<void> {
+    await Promise.all(this.#topics.map(({ topic }) => this.stage.createTopic(topic, nodeIds)))
+    const [group, queue, committer, transactionalId] = await Promise.all([
+      this.#idAt(coordinator, "group", "readers"),
+      this.#idAt(coordinator, "group", "jobs"),
+      this.#idAt(coordinator, "group", "commits"),
+      this.#idAt(coordinator, "transaction", "transactions"),
+    ])
+    this.#read(group, queue)
+    this.#write()
+    this.#transact(transactionalId)
+    this.#commit(committer)
+    this.#post()
+  }
+
+  /** Compares the topics with what was acknowledged. */
+  async audit(): Promise<{ acknowledged: number; violations: string[] }> {
+    const client = this.stage.connect("audit")
+    const all = { from: "earliest", until: "latest", isolationLevel: "read_committed" } as const
+    const found = await Promise.all(
+      this.#topics.map((sent) => sent.violations(client.consumer({ topics: [sent.topic], ...all }))),
+    )
+    const acknowledged = this.#topics.reduce((sum, { acknowledgedCount }) => sum + acknowledgedCount, 0)
+    return { acknowledged, violations: [...this.#violations, ...found.flat()] }
+  }
+
+  get #topics(): SentRecords[] {
+    return [this.#events, this.#bookings, this.#posts]
+  }
+
+  #idAt(node: number, type: keyof typeof keyTypes, prefix: string): Promise<string> {
+    const request = { keyType: keyTypes[type], coordinatorKeys: numbersBelow(candidateIds).map((n) => `${prefix}-${n}`) }
+    return eventually(`node ${node} coordinates an id for ${prefix}`, async () => {
+      const { coordinators } = await this.stage.view.ask((client) => client.request(findCoordinator, 4, request))
+      const found = coordinators.find(({ errorCode, nodeId }) => errorCode === 0 && nodeId === node)
+      expect(found !== undefined, JSON.stringify(coordinators[0]))
+      return found.key
+    })
+  }
+
+  #write(): void {
+    const producer = this.stage.connect("writers").producer()
+    const send = async (partition: number): Promise<void> => {
+      const value = this.#events.next(partition)
+      const end = this.calls.begin("writers", partition)
+      this.#reads.set(value, {
+        readers: this.calls.begin("readers", partition),
+        jobs: this.calls.begin("jobs", partition),
+      })
+      const { offset } = await producer.send({ topic: this.#events.topic, partition, value })
+      this.#events.acknowledge(value, offset)
+      end()
+    }
+    setInterval(() => {
+      if (!this.isPaused) for (const partition of partitions) send(partition).catch(this.#failed("writers"))
+    }, writeEveryMs)
+  }
+
+  #read(group: string, queue: string): void {
+    const from = { topics: [this.#events.topic], from: "earliest" } as const
+    const handler = (kind: "readers" | "jobs") => (record: ConsumerRecord) => {
+      const read = this.#reads.get(String(record.value))
+      if (read === undefined) this.#violations.push(`${kind} got a record that was never sent: ${record.value}`)
+      read?.[kind]()
+    }
+    const consumer = this.stage.connect("readers").consumer({ group, ...from })
+    consumer.run(handler("readers")).catch(this.#failed("readers"))
+    const worker = this.stage.connect("jobs").queue({ group: queue, ...from })
+    worker.run(handler("jobs")).catch(this.#failed("jobs"))
+  }
+
+  #transact(transactionalId: string): void {
+    const producer = this.stage.connect("transactions").producer({ transactionalId })
+    const { topic } = this.#bookings
+    void this.#repeat("transactions", () => async () => {
+      const records = partitions.map((partition) => ({ topic, partition, value: this.#bookings.next(partition) }))
+      await producer.transaction((transaction) => transaction.sendAll(records))
+      for (const { value } of records) this.#bookings.acknowledge(value)
+    })
+  }
+
+  #commit(group: string): void {
+    const admin = this.stage.connect("commits").admin()
+    const offsets = [{ topic: this.#events.topic, partition: 0, offset: 0n }]
+    void this.#repeat("commits", () => async () => succeeded(await admin.alterGroupOffsets(group, offsets)))
+  }
+
+  #post(): void {
+    const balancer = new LoadBalancer(this.stage)
+    let count = 0
+    void this.#repeat("http", () => {
+      // The balancer takes the nodes in turn. So each node gets writes for each partition.
+      const partition = Math.floor(count++ / nodeIds.length) % partitions.length
+      const value = this.#posts.next(partition)
+      return () => balancer.write(this.#posts.topic, partition, value).then(() => this.#posts.acknowledge(value))
+    })
+  }
+
+  /** Makes one call after the other. `prepare` returns the attempt of a call, which is repeated until it succeeds. */
+  async #repeat(kind: CallKind, prepare: () => () => Promise<unknown>): Promise<never> {
+    const hasSucceeded = (attempt: Promise<unknown>): Promise<boolean> =>
+      attempt.then(
+        () => true,
+        (error: unknown) => {
+          this.stage.log(kind, `an attempt has failed: ${error}`)
+          return false
+        },
+      )
+    for (; ; await sleep(callEveryMs)) {
+      if (this.isPaused) continue
+      const [attempt, end] = [prepare(), this.calls.begin(kind, 0)]
+      while (!(await hasSucceeded(attempt()))) await sleep(retryAfterMs)
+      end()
+    }
+  }
+
+  #failed(kind: CallKind): (error: unknown) => void {
+    return (error) => void this.#violations.push(`${kind} failed: ${error}`)
+  }
+}

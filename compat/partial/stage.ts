@@ -1,0 +1,149 @@
+/**
+ * Sets up the cluster of one trial: three nodes with default settings, and a host for the operator's commands.
+ *
+ * Unlike the site of the rehearsal it has no TLS and no scaled settings, because the targets are for the defaults.
+ */
+import { appendFileSync } from "node:fs"
+import { get } from "node:http"
+import { join } from "node:path"
+import type * as library from "../../src/client/index.js"
+import { eventually } from "../../verify/harness/until.js"
+import { importFrom } from "../../verify/promises/releases.js"
+import { Cluster } from "../cluster/cluster.js"
+import { NamespaceNetwork } from "../cluster/namespaces.js"
+import { clients } from "../cluster/network.js"
+import { ClusterView } from "../cluster/view.js"
+import { SlowDisk } from "../production/slow-disk.js"
+import { SmallFileSystem } from "../resources/small-file-system.js"
+import { succeeded } from "../upgrade/stage.js"
+import { run, type RunResult } from "../work.js"
+import { Links } from "./links.js"
+import { NameServer } from "./name-server.js"
+
+export const nodeIds: readonly number[] = [1, 2, 3]
+export const operatorHost = 4
+export const httpPort = 8082
+const memoryDiskSize = "256M"
+const readinessMsMax = 1_000
+const commandMsMax = 10_000
+
+export interface StagePlan {
+  /** The root of a built checkout, for nodes, commands and clients. */
+  readonly build: string
+  /** The compiled `slow-syncs.c`. */
+  readonly slowSyncs: string
+  /** A folder for each node. Undefined: each gets a tmpfs. */
+  readonly directories: readonly string[] | undefined
+  /** Gets the output of nodes, commands and clients. */
+  readonly logFile: string
+}
+
+export class Stage {
+  readonly cluster: Cluster
+  /** It asks at the nodes' addresses, so it needs no name server. */
+  readonly view: ClusterView
+  readonly names: NameServer
+  readonly #disks: readonly SlowDisk[]
+
+  private constructor(
+    private readonly plan: StagePlan,
+    private readonly hasNames: boolean,
+    private readonly network: NamespaceNetwork,
+    readonly links: Links,
+    private readonly Client: typeof library.Client,
+    directories: readonly string[],
+  ) {
+    this.#disks = nodeIds.map(() => new SlowDisk(plan.slowSyncs))
+    this.names = new NameServer(new Map(nodeIds.map((id) => [this.#hostOf(id), this.addressOf(id)])))
+    const controllerOf = (id: number): string => `${this.#hostOf(id)}:${network.controllerListener(id).bind.port}`
+    this.cluster = new Cluster({
+      ...{ network, directories, program: this.#program },
+      // Linux shares the cores between sessions, so a busy node does not starve the others.
+      spawnOf: (id) => ({ detached: true, env: this.disk(id).env }),
+      settingsOf: (id) => ({
+        "advertised.listeners": `PLAINTEXT://${this.#brokerOf(id)},CONTROLLER://${controllerOf(id)}`,
+        "controller.quorum.voters": nodeIds.map((voter) => `${voter}@${controllerOf(voter)}`).join(","),
+        "ottla.http.listeners": `http://${this.addressOf(id)}:${httpPort}`,
+      }),
+    })
+    this.view = new ClusterView(this.cluster.bootstrap)
+  }
+
+  /** Starts no node. `hasNames`: nodes and clients use host names, which `names` resolves. */
+  static async create(plan: StagePlan, hasNames: boolean): Promise<Stage> {
+    const network = await NamespaceNetwork.open(operatorHost)
+    const links = await Links.open(network, [clients, ...nodeIds, operatorHost])
+    const inMemory = async (): Promise<string> => (await SmallFileSystem.mount("tmpfs", memoryDiskSize)).path
+    const directories = plan.directories ?? (await Promise.all(nodeIds.map(inMemory)))
+    const { Client } = await importFrom<typeof library>(plan.build, "dist/client.mjs")
+    const stage = new Stage(plan, hasNames, network, links, Client, directories)
+    if (hasNames) await stage.names.listen(stage.addressOf(clients))
+    return stage
+  }
+
+  disk(id: number): SlowDisk {
+    return this.#disks[id - 1]!
+  }
+
+  addressOf(host: number): string {
+    return this.network.brokerListener(host).bind.host
+  }
+
+  /** Returns a client with its default settings. */
+  connect(name: string): library.Client {
+    const log = (...parts: unknown[]): void => this.log(name, JSON.stringify(parts))
+    const bootstrap = nodeIds.map((id) => this.#brokerOf(id)).join(",")
+    return new this.Client({ bootstrap, logger: { info: log, warn: log, error: log } })
+  }
+
+  /** Creates a topic with one partition for each of the leaders, and a replica on each node. */
+  async createTopic(name: string, leaders: readonly number[], configs: Record<string, string> = {}): Promise<void> {
+    await using client = this.connect("admin")
+    const assignments = leaders.map((leader) => nodeIds.map((_, index) => ((leader - 1 + index) % nodeIds.length) + 1))
+    succeeded(await client.admin().createTopics([{ name, assignments, configs }]))
+  }
+
+  controller(): Promise<number> {
+    return eventually("there is an active controller", () => this.view.controller())
+  }
+
+  /** Runs `ottla` on the operator's host, with this node as its bootstrap. Undefined: it has not ended in time. */
+  async command(at: number, ...words: string[]): Promise<RunResult | undefined> {
+    const program = [...this.network.commandPrefix(operatorHost), process.execPath, this.#program]
+    // In production, commands do not take their CPU time from the applications.
+    const args = ["-n", "5", ...program, ...words, "-b", this.#brokerOf(at)]
+    const result = await run("nice", args, { timeoutMs: commandMsMax }).catch(() => undefined)
+    this.log("operator", `ottla ${words.join(" ")}: ${JSON.stringify(result ?? "no result")}`)
+    return result
+  }
+
+  /** The status of /readyz, as the clients see it. Undefined: no response. */
+  readiness(id: number): Promise<number | undefined> {
+    const options = { agent: false, signal: AbortSignal.timeout(readinessMsMax) }
+    return new Promise((resolve) => {
+      get(`http://${this.addressOf(id)}:${httpPort}/readyz`, options, (response) =>
+        resolve(response.resume().statusCode),
+      ).on("error", () => resolve(undefined))
+    })
+  }
+
+  log(source: string, line: string): void {
+    appendFileSync(this.plan.logFile, `${new Date().toISOString()} ${source}: ${line}\n`)
+  }
+
+  logNodes(): void {
+    for (const { id, output } of this.cluster.nodes) this.log(`output of node ${id}`, `\n${output}`)
+  }
+
+  get #program(): string {
+    return join(this.plan.build, "dist/ottla.js")
+  }
+
+  #hostOf(id: number): string {
+    return this.hasNames ? `kafka${id}.test` : this.addressOf(id)
+  }
+
+  #brokerOf(id: number): string {
+    return `${this.#hostOf(id)}:${this.network.brokerListener(id).bind.port}`
+  }
+}
