@@ -109,10 +109,9 @@ export class Stage {
 
   /** Runs `ottla` on the operator's host, with this node as its bootstrap. Undefined: it has not ended in time. */
   async command(at: number, ...words: string[]): Promise<RunResult | undefined> {
-    const program = [...this.network.commandPrefix(operatorHost), process.execPath, this.#program]
-    // In production, commands do not take their CPU time from the applications.
-    const args = ["-n", "5", ...program, ...words, "-b", this.#brokerOf(at)]
-    const result = await run("nice", args, { timeoutMs: commandMsMax }).catch(() => undefined)
+    const [command, ...prefix] = this.network.commandPrefix(operatorHost)
+    const args = [...prefix, process.execPath, this.#program, ...words, "-b", this.#brokerOf(at)]
+    const result = await run(command!, args, { timeoutMs: commandMsMax }).catch(() => undefined)
     this.log("operator", `ottla ${words.join(" ")}: ${JSON.stringify(result ?? "no result")}`)
     return result
   }

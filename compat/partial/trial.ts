@@ -25,8 +25,8 @@ export interface Plan extends StagePlan {
 const healthyMs = 2_000
 /** The median write counts from this time after the fault's start on. In a short row, from this share of it on. */
 const late = { fromMs: 10_000, shareMax: 0.75 }
-/** `health` and /readyz are asked so long before the fault ends. */
-const healthBeforeEndMs = 4_000
+/** `health` starts so long before that time, so that its process does not slow those writes down. */
+const healthBeforeLateMs = 3_500
 const readinessBeforeEndMs = 1_200
 const recovery = { withinMs: 40_000, everyMs: 250 }
 const startUp = { withinMs: 60_000, everyMs: 250 }
@@ -113,7 +113,7 @@ async function measure(stage: Stage): Promise<Measured> {
   const fromMs = now()
   const lateMs = fromMs + (row.leadMs ?? 0) + Math.min(late.fromMs, late.shareMax * plan.faultMs)
   const endMs = fromMs + (row.leadMs ?? 0) + plan.faultMs
-  const health = sleepUntil(endMs - healthBeforeEndMs).then(() => askHealth(cast))
+  const health = sleepUntil(lateMs - healthBeforeLateMs).then(() => askHealth(cast))
   const readiness = sleepUntil(endMs - readinessBeforeEndMs).then(() =>
     Promise.all([faulty, second, third].map(async (id) => (await stage.readiness(id)) ?? "-")),
   )

@@ -72,7 +72,7 @@ export class Damage {
     }
     const failed = (kind: ReaderKind) => (error: unknown) => void this.#violations.push(`${kind} failed: ${error}`)
     const from = { topics: [damagedTopic], from: "earliest" } as const
-    await using consumer = this.client.consumer(from)
+    await using consumer = this.client.consumer({ group: `${damagedTopic}-readers`, ...from })
     await using queue = this.client.queue({ group: damagedTopic, ...from })
     await Promise.all([
       consumer.run(note("readers"), { signal }).catch(failed("readers")),
