@@ -4,6 +4,7 @@
  * Each run of a row is a `trial.ts` with a new cluster in namespaces of its own, so each fault is a first fault.
  */
 import { existsSync, mkdirSync } from "node:fs"
+import { availableParallelism, loadavg } from "node:os"
 import { join, resolve } from "node:path"
 import type { Check } from "../check.js"
 import { positive } from "../options.js"
@@ -71,7 +72,8 @@ export async function partial(options: Options): Promise<boolean> {
   const { text, misses } = await measure(options, say)
   say(`\n${text}\n`)
   for (const miss of misses) say(`MISSED ${miss}`)
-  say(`${misses.length === 0 ? "PASS" : "FAIL"} partial, ${Math.round(process.uptime())} s`)
+  const load = `the load average is ${loadavg()[1]!.toFixed(1)} on ${availableParallelism()} cores`
+  say(`${misses.length === 0 ? "PASS" : "FAIL"} partial, ${Math.round(process.uptime())} s; ${load}`)
   return misses.length === 0
 }
 

@@ -16,10 +16,13 @@ import { LoadBalancer } from "./load-balancer.js"
 import { SentRecords } from "./sent-records.js"
 import { nodeIds, type Stage } from "./stage.js"
 
-/** It is also the precision of the gaps of writers, readers and jobs. */
-const writeEveryMs = 100
+/** A gap is measured from the first write that waits. So this is the precision of its start, and its end is exact. */
+const tickMs = 100
+/** Except at the start of a fault, only one of so many ticks has writes. That leaves CPU time for more clusters. */
+const ticksPerWrite = 2
+const closeLookMs = 2_000
 /** The pause between two transactions, commits or HTTP writes. */
-const callEveryMs = 600
+const callEveryMs = 800
 const retryAfterMs = 100
 const partitions = numbersBelow(nodeIds.length)
 const keyTypes = { group: 0, transaction: 1 }
@@ -36,6 +39,7 @@ export class Load {
   /** The functions that end the reads of each value of `events`. */
   readonly #reads = new Map<string, Record<"readers" | "jobs", () => void>>()
   readonly #violations: string[] = []
+  #closeLookEndMs = 0
 
   constructor(private readonly stage: Stage) {}
 
@@ -53,6 +57,11 @@ export class Load {
     this.#transact(transactionalId)
     this.#commit(committer)
     this.#post()
+  }
+
+  /** Writes at each tick for a while, because a fault begins. */
+  lookClosely(): void {
+    this.#closeLookEndMs = performance.now() + closeLookMs
   }
 
   /** Compares the topics with what was acknowledged. */
@@ -93,9 +102,11 @@ export class Load {
       this.#events.acknowledge(value, offset)
       end()
     }
+    let tick = 0
     setInterval(() => {
-      if (!this.isPaused) for (const partition of partitions) send(partition).catch(this.#failed("writers"))
-    }, writeEveryMs)
+      const isDue = tick++ % ticksPerWrite === 0 || performance.now() < this.#closeLookEndMs
+      if (isDue && !this.isPaused) for (const partition of partitions) send(partition).catch(this.#failed("writers"))
+    }, tickMs)
   }
 
   #read(group: string, queue: string): void {

@@ -133,6 +133,7 @@ async function measure(stage: Stage): Promise<Measured> {
       return () => void excused.delete(node)
     },
   }
+  load.lookClosely()
   await Promise.all([fault(scene), over])
   await stage.links.heal()
 
