@@ -52,6 +52,7 @@ import { promotion } from "./mirror/promotion.js"
 import { mirrorRate } from "./mirror/rate.js"
 import { debezium } from "./neighbours/debezium.js"
 import { flink } from "./neighbours/flink.js"
+import { partialSample } from "./partial/command.js"
 import { platformChecks } from "./platforms/checks.js"
 import { postgresDrivers } from "./postgres/drivers.js"
 import { postgresKills } from "./postgres/kills.js"
@@ -164,6 +165,7 @@ export const operationChecks: readonly Check[] = [
   ...fullDiskChecks,
   oneFullDisk,
   unreachableBroker,
+  partialSample,
   ...budgetChecks,
   busyCluster,
   manualRecovery,

@@ -5,7 +5,7 @@
 import type { Check } from "./check.js"
 import { checks, clientChecks, operationChecks } from "./checks.js"
 
-/** The main clients, the package on another Node, the newest upgrade, and the tests of the newest release. */
+/** The main clients, the package on another Node, the newest upgrade, the tests of the newest release, two faults. */
 const ciChecks: readonly string[] = [
   "wire",
   "kcat",
@@ -17,6 +17,7 @@ const ciChecks: readonly string[] = [
   "upgrade-b8909f4",
   "released-tests-b8909f4",
   "released-tests-programs",
+  "partial-sample",
 ]
 
 /** One check for each other client and feature. */
@@ -78,6 +79,7 @@ export const timedChecks: readonly string[] = [
   "share-answers",
   "shop",
   "unreachable-broker",
+  "partial-sample",
   "busy-cluster",
   "one-full-disk",
   "restore-segments",

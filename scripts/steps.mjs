@@ -57,6 +57,7 @@ const ofFull = {
   "cluster-tools": [built("compat", "cluster-tools")],
   "all-operations": [built("compat", "--tier", "operations")],
   "network-faults": loop("cluster-kill-loop", "--rounds", "8", "--faults", "silent,planned,isolated,deaf"),
+  "partial-faults": [built("compat", "partial", "--runs", "3", "--jobs", "3")],
   "bank-kills": loop("cluster-kill-loop", "--rounds", "8", "--clients", "bank"),
   "disk-faults": loop("cluster-power-cut", "--cuts", "4", "--faults", "dead-disk,full-disk"),
 }
@@ -73,6 +74,7 @@ export const fullParts = {
   3: [["churn"], ["mutants"]],
   4: [["all-clients", "moving-leaders", "cluster-tools"]],
   5: [["all-operations", "network-faults", "bank-kills", "disk-faults"]],
+  6: [["partial-faults"]],
 }
 
 const quickest = ["types", "lint", "format", "comments", "docs"]

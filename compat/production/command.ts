@@ -13,6 +13,7 @@ import { runner } from "../upgrade/checks.js"
 import { pathOf, runOk, temporaryDirectory, workDirectory } from "../work.js"
 import { needIsolation, startIsolated } from "./isolation.js"
 import type { Programs } from "./site.js"
+import { buildSlowSyncs } from "./slow-disk.js"
 import { namedSteps, orderedSteps, type StepName } from "./steps.js"
 
 export interface Plan {
@@ -30,16 +31,17 @@ export async function production(options: Readonly<Record<string, string>>): Pro
   for (const program of ["nginx", "haproxy"]) await pathOf(program, `/usr/sbin/${program}`)
   const shop = temporaryDirectory("shop")
   const current = join(shop, "node_modules", "ottla")
-  const [release, python] = await Promise.all([
+  const [release, python, slowSyncs] = await Promise.all([
     steps.includes("upgrade") ? buildRelease(runner, releases.at(-1)!) : undefined,
     pythonWith("confluent_kafka", "confluent-kafka==2.16.1"),
+    buildSlowSyncs(),
     installPacked("examples/shop", shop).then(() => runOk("npm", ["run", "build"], { cwd: shop })),
     installPostgres(),
   ])
   const logFile = join(workDirectory, `production-${seed}.log`)
   mkdirSync(workDirectory, { recursive: true })
   rmSync(logFile, { force: true })
-  const plan: Plan = { seed, steps, logFile, programs: { current, first: release ?? current, shop, python } }
+  const plan: Plan = { seed, steps, logFile, programs: { current, first: release ?? current, shop, python, slowSyncs } }
   const child = startIsolated("production/rehearsal.js", plan, { stdio: ["ignore", "inherit", "inherit"] })
   const [code] = await once(child, "exit")
   return code === 0

@@ -58,10 +58,6 @@ export class Damage {
     }
   }
 
-  get isRead(): boolean {
-    return Object.values(this.#received).every(({ size }) => size === recordCount)
-  }
-
   /** Runs a consumer and a worker until the signal. `received` is called once for each record and kind of reader. */
   async read(signal: AbortSignal, received?: (kind: ReaderKind, isLast: boolean) => void): Promise<void> {
     const note = (kind: ReaderKind) => (record: ConsumerRecord) => {

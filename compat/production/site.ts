@@ -18,6 +18,7 @@ import { SmallFileSystem } from "../resources/small-file-system.js"
 import { CreatedCluster, portOffsets } from "../security/created-cluster.js"
 import { succeeded } from "../upgrade/stage.js"
 import { expect, run, type RunResult, tail } from "../work.js"
+import { SlowDisk } from "./slow-disk.js"
 
 export interface Programs {
   /** The root of the installed package. */
@@ -28,11 +29,14 @@ export interface Programs {
   readonly shop: string
   /** A Python with confluent-kafka. */
   readonly python: string
+  /** The compiled `slow-syncs.c`. */
+  readonly slowSyncs: string
 }
 
 export interface Machine {
   readonly id: number
   readonly disk: SmallFileSystem
+  readonly slowDisk: SlowDisk
   node?: BrokerProcess
 }
 
@@ -175,7 +179,7 @@ export class Site {
       program: join(this.installed, "dist/ottla.js"),
       commandPrefix: [...this.network.commandPrefix(id), ...named],
       // Linux shares the cores between sessions, so a node that starts or copies does not starve the others.
-      spawn: { detached: true },
+      spawn: { detached: true, env: machine.slowDisk.env },
     })
     machine.node.onLine((line) => this.log(`node ${id}`, line))
     await machine.node.printed(readyLine)
@@ -221,7 +225,7 @@ export class Site {
 
   async #addMachine(): Promise<Machine> {
     expect(this.#lastId < machinesMax, `the site has only ${machinesMax} machines`)
-    const machine: Machine = { id: ++this.#lastId, disk: await SmallFileSystem.mount("tmpfs", diskSize) }
+    const machine: Machine = { id: ++this.#lastId, disk: await SmallFileSystem.mount("tmpfs", diskSize), slowDisk: new SlowDisk(this.programs.slowSyncs) }
     this.machines.push(machine)
     this.#publishNames()
     return machine

@@ -9,6 +9,7 @@ import { clients } from "../cluster/network.js"
 import type { SeededRandom } from "../random.js"
 import { succeeded } from "../upgrade/stage.js"
 import { expect, expectEqual, tail, temporaryDirectory } from "../work.js"
+import { Damage, damagedTopic, damagedTopicConfigs } from "./damage.js"
 import type { Ledger } from "./ledger.js"
 import type { Machine, Site } from "./site.js"
 import { compactedTopic } from "./works/compaction.js"
@@ -23,7 +24,7 @@ interface Scene {
 interface Step {
   /** Returns what it has done. The ledger then waits until the cluster is healthy. */
   run(scene: Scene): Promise<string>
-  /** It kills a node or cuts a link, so writes may wait for longer. */
+  /** It kills a node, cuts a link or slows a disk down, so writes may wait for longer. */
   readonly isFault?: boolean
   readonly after?: readonly StepName[]
 }
@@ -32,17 +33,21 @@ export type StepName =
   | "upgrade"
   | "kill"
   | "cut-link"
+  | "slow-disk"
+  | "damaged-block"
   | "new-address"
   | "new-node"
   | "late-return"
   | "drain"
   | "lost-node"
 
-/** The steps after `upgrade` test how the current version moves, keeps and replaces replicas. */
+/** The steps after `upgrade` test how the current version moves, keeps, repairs and replaces replicas. */
 export const steps: Readonly<Record<StepName, Step>> = {
   upgrade: { run: upgrade },
   kill: { run: kill, isFault: true },
   "cut-link": { run: cutLink, isFault: true },
+  "slow-disk": { run: slowDisk, isFault: true, after: ["upgrade"] },
+  "damaged-block": { run: damagedBlock, after: ["upgrade"] },
   "new-address": { run: newAddress },
   "new-node": { run: newNode, after: ["upgrade"] },
   "late-return": { run: lateReturn, after: ["upgrade"] },
@@ -57,6 +62,7 @@ const absenceMs = retentionMs + 8_000
 /** The replicas of a fourth node do not fit on three such disks, and the balancer does not relieve them yet. */
 const crowdedShare = 0.82
 const lookEveryMs = 1_000
+const slowSyncMs = 1_000
 
 export function orderedSteps(random: SeededRandom): StepName[] {
   const order: StepName[] = []
@@ -143,6 +149,53 @@ async function cutLink(scene: Scene): Promise<string> {
   await expectFailOver(scene, machine)
   await network.heal()
   return name
+}
+
+/** No command helps: the node must lose its roles by itself, and the ledger then waits for its return. */
+async function slowDisk(scene: Scene): Promise<string> {
+  const { site, ledger } = scene
+  const { machine, name } = await choose(scene)
+  const { id } = machine
+  machine.slowDisk.delaySyncs(slowSyncMs)
+  const roles = async (): Promise<string[]> => {
+    const { partitions, quorum } = await readState(site.admin)
+    const isController = typeof quorum === "string" || quorum.leaderId === id
+    return [...(isController ? ["the quorum"] : []), ...partitions.filter(({ isr }) => isr.includes(id)).map(nameOf)]
+  }
+  const what = `node ${id} neither leads nor is in sync`
+  await ledger.waitFor(what, () => roles().catch((error) => [String(error)]), lookEveryMs)
+  await ledger.expectProgress()
+  await expectHealthSays(scene, new RegExp(`node ${id}: `))
+  machine.slowDisk.heal()
+  return name
+}
+
+/** One bit of an old segment changes on a leader. Then a consumer and a worker read the partition. */
+async function damagedBlock({ site, ledger }: Scene): Promise<string> {
+  await site.createTopic(damagedTopic, 1, damagedTopicConfigs)
+  await using client = await site.connect(await site.createUser(damagedTopic))
+  // The balancer may still move the new partition.
+  await ledger.expectHealthy()
+  const placed = async () => succeeded(await site.admin.describeTopics([damagedTopic]))[0]!.partitions[0]!
+  const { replicas } = await placed()
+  const machine = site.machines.find(({ id }) => id === replicas[0])!
+  const damage = new Damage(client, machine.node!.options.dataDirectory)
+  await damage.fill()
+  await machine.node!.stop()
+  damage.changeBit()
+  await site.start(machine)
+  await ledger.waitFor(`node ${machine.id} leads the damaged partition`, async () => {
+    await site.admin.electLeaders()
+    return (await placed()).leader === machine.id ? [] : ["another node leads"]
+  })
+  const wasRepaired = damage.isRepaired
+  const reading = new AbortController()
+  const read = damage.read(reading.signal)
+  await ledger
+    .waitFor("all records are read, and the segment is repaired", () => damage.violations(), lookEveryMs)
+    .finally(() => reading.abort())
+  await read
+  return `node ${machine.id}${wasRepaired ? ", repaired before the first read" : ""}`
 }
 
 async function newAddress(scene: Scene): Promise<string> {

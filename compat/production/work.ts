@@ -15,7 +15,7 @@ export interface Work {
 }
 
 export interface RunningWork {
-  /** Called before each step. `isFault`: it kills a node or cuts a link. */
+  /** Called before each step. `isFault`: it kills a node, cuts a link or slows a disk down. */
   beginStep?(isFault: boolean): Promise<void>
   /** Counts by their names, such as the position of each reader. Each must grow after each step. */
   progress(): Readonly<Record<string, number>>
