@@ -24,6 +24,7 @@ const closeLookMs = 2_000
 /** The pause between two transactions, commits or HTTP writes. */
 const callEveryMs = 800
 const retryAfterMs = 100
+const loggedCallMsMin = 1_000
 const partitions = numbersBelow(nodeIds.length)
 const keyTypes = { group: 0, transaction: 1 }
 /** One of so many ids almost surely has the wanted coordinator. */
@@ -161,9 +162,11 @@ export class Load {
       )
     for (; ; await sleep(callEveryMs)) {
       if (this.isPaused) continue
-      const [attempt, end] = [prepare(), this.calls.begin(kind, 0)]
+      const [attempt, end, beganMs] = [prepare(), this.calls.begin(kind, 0), performance.now()]
       while (!(await hasSucceeded(attempt()))) await sleep(retryAfterMs)
       end()
+      const tookMs = Math.round(performance.now() - beganMs)
+      if (tookMs > loggedCallMsMin) this.stage.log(kind, `a call has taken ${tookMs} ms`)
     }
   }
 
