@@ -21,6 +21,10 @@ export class LoadBalancer {
     for (const id of nodeIds) void this.#probe(id)
   }
 
+  get hasAllNodes(): boolean {
+    return this.#ready.size === nodeIds.length
+  }
+
   /** One attempt. The value is also the idempotency key. */
   async write(topic: string, partition: number, value: string): Promise<void> {
     if (this.#ready.size === 0) throw new Error("no node is ready")

@@ -7,7 +7,7 @@
 import { setTimeout as sleep } from "node:timers/promises"
 import type { ConsumerRecord } from "../../src/client/index.js"
 import { findCoordinator } from "../../src/core/protocol/messages/find-coordinator.js"
-import { eventually } from "../../verify/harness/until.js"
+import { eventually, until } from "../../verify/harness/until.js"
 import { numbersBelow } from "../production/work.js"
 import { succeeded } from "../upgrade/stage.js"
 import { expect } from "../work.js"
@@ -29,6 +29,8 @@ const partitions = numbersBelow(nodeIds.length)
 const keyTypes = { group: 0, transaction: 1 }
 /** One of so many ids almost surely has the wanted coordinator. */
 const candidateIds = 40
+
+type Attempt = () => Promise<unknown>
 
 export class Load {
   readonly calls = new Calls(() => performance.now())
@@ -57,7 +59,7 @@ export class Load {
     this.#write()
     this.#transact(transactionalId)
     this.#commit(committer)
-    this.#post()
+    await this.#post()
   }
 
   /** Writes at each tick for a while, because a fault begins. */
@@ -139,35 +141,38 @@ export class Load {
     void this.#repeat("commits", () => async () => succeeded(await admin.alterGroupOffsets(group, offsets)))
   }
 
-  #post(): void {
+  async #post(): Promise<void> {
     const balancer = new LoadBalancer(this.stage)
     let count = 0
-    void this.#repeat("http", () => {
+    const prepare = (): Attempt => {
       // The balancer takes the nodes in turn. So each node gets writes for each partition.
       const partition = Math.floor(count++ / nodeIds.length) % partitions.length
       const value = this.#posts.next(partition)
       return () => balancer.write(this.#posts.topic, partition, value).then(() => this.#posts.acknowledge(value))
-    })
+    }
+    await until("all nodes are ready", () => balancer.hasAllNodes)
+    // The first write with a key at each node takes seconds, which must not count as a gap.
+    void Promise.all(nodeIds.map(() => this.#call("http", prepare()))).then(() => this.#repeat("http", prepare))
   }
 
-  /** Makes one call after the other. `prepare` returns the attempt of a call, which is repeated until it succeeds. */
-  async #repeat(kind: CallKind, prepare: () => () => Promise<unknown>): Promise<never> {
-    const hasSucceeded = (attempt: Promise<unknown>): Promise<boolean> =>
-      attempt.then(
-        () => true,
-        (error: unknown) => {
-          this.stage.log(kind, `an attempt has failed: ${error}`)
-          return false
-        },
-      )
-    for (; ; await sleep(callEveryMs)) {
-      if (this.isPaused) continue
-      const [attempt, end, beganMs] = [prepare(), this.calls.begin(kind, 0), performance.now()]
-      while (!(await hasSucceeded(attempt()))) await sleep(retryAfterMs)
-      end()
-      const tookMs = Math.round(performance.now() - beganMs)
-      if (tookMs > loggedCallMsMin) this.stage.log(kind, `a call has taken ${tookMs} ms`)
-    }
+  /** Makes one call after the other. */
+  async #repeat(kind: CallKind, prepare: () => Attempt): Promise<never> {
+    for (; ; await sleep(callEveryMs)) if (!this.isPaused) await this.#call(kind, prepare())
+  }
+
+  /** Repeats the attempt until it succeeds. */
+  async #call(kind: CallKind, attempt: Attempt): Promise<void> {
+    const [end, beganMs] = [this.calls.begin(kind, 0), performance.now()]
+    for (; ; await sleep(retryAfterMs))
+      try {
+        await attempt()
+        break
+      } catch (error) {
+        this.stage.log(kind, `an attempt has failed: ${error}`)
+      }
+    end()
+    const tookMs = Math.round(performance.now() - beganMs)
+    if (tookMs > loggedCallMsMin) this.stage.log(kind, `a call has taken ${tookMs} ms`)
   }
 
   #failed(kind: CallKind): (error: unknown) => void {

@@ -73,7 +73,11 @@ async function watchRoles(view: ClusterView, excused: ReadonlySet<number>, remov
     const wereAllExcused = excused.size === nodeIds.length
     const after = await readPlacement(view).catch(() => before)
     if (before !== undefined && after !== undefined)
-      for (const id of removedNodes(before, after)) if (!excused.has(id)) removed.add(id)
+      for (const id of removedNodes(before, after)) {
+        if (excused.has(id)) continue
+        removed.add(id)
+        stage.log("trial", `node ${id} has lost a role`)
+      }
     before = wereAllExcused || excused.size === nodeIds.length ? undefined : after
   }
 }
