@@ -23,7 +23,11 @@ const totalBytesMax = 3_000_000_000
 export async function writeBulk(stage: Stage, bulk: Bulk, lasts: () => boolean): Promise<number> {
   const { partitions, producers, valueBytes, ...options } = bulk
   const value = randomBytes(valueBytes)
-  const records = numbersBelow(sendBytes / valueBytes).map((n) => ({ topic: bulkTopic, partition: n % partitions, value }))
+  const records = numbersBelow(sendBytes / valueBytes).map((n) => ({
+    topic: bulkTopic,
+    partition: n % partitions,
+    value,
+  }))
   let bytes = 0
   const produce = async (): Promise<void> => {
     await using client = stage.connect("bulk")

@@ -18,11 +18,24 @@ function callsAt(nowMs: number, ...lanes: [number, number?][][]): Calls {
 }
 
 test("a pause of the application is no gap", () => {
-  assert.equal(callsAt(9_000, [[0, 10], [8_000, 8_020]]).longestGapMs("jobs", 0), 20)
+  assert.equal(
+    callsAt(9_000, [
+      [0, 10],
+      [8_000, 8_020],
+    ]).longestGapMs("jobs", 0),
+    20,
+  )
 })
 
 test("a call that is left behind is a gap, although later ones end", () => {
-  assert.equal(callsAt(9_000, [[0, 5_000], [100, 110], [200, 210]]).longestGapMs("jobs", 0), 5_000)
+  assert.equal(
+    callsAt(9_000, [
+      [0, 5_000],
+      [100, 110],
+      [200, 210],
+    ]).longestGapMs("jobs", 0),
+    5_000,
+  )
 })
 
 test("a call that has not ended waits until now", () => {

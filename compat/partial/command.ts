@@ -44,7 +44,11 @@ async function measure(options: Options, say: (line: string) => void): Promise<{
   const unknown = Object.keys(options).find((name) => !optionNames.includes(name))
   expect(unknown === undefined, `there is no option --${unknown}; use --${optionNames.join(" --")}`)
   const names = namedRows(options.rows ?? "faults,controls")
-  const [runs, jobs, slack] = ["runs", "jobs", "slack"].map((name) => positive(options, name, 1)) as [number, number, number]
+  const [runs, jobs, slack] = ["runs", "jobs", "slack"].map((name) => positive(options, name, 1)) as [
+    number,
+    number,
+    number,
+  ]
   const common = await install(names, options)
   const logs = resolve(options.logs ?? temporaryDirectory("partial-logs"))
   mkdirSync(logs, { recursive: true })
@@ -60,7 +64,9 @@ async function measure(options: Options, say: (line: string) => void): Promise<{
       say(`${Math.round(process.uptime())} s: ${row}, run ${run}: ${misses.join("; ") || "ok"}`)
     }
   const judged = names.map((name) => judge(name, outcomes.get(name)!, slack))
-  const acknowledged = [...outcomes.values()].flat().reduce((sum, each) => sum + ("failure" in each ? 0 : each.acknowledged), 0)
+  const acknowledged = [...outcomes.values()]
+    .flat()
+    .reduce((sum, each) => sum + ("failure" in each ? 0 : each.acknowledged), 0)
   return {
     text: `${formatTable(judged)}\n${acknowledged} acknowledged records were compared with the logs.`,
     misses: judged.flatMap(({ cells, misses }) => (misses.length === 0 ? [] : [`${cells[0]}: ${misses.join("; ")}`])),
@@ -83,7 +89,10 @@ export const partialSample: Check = {
   about: "a slow disk, and a node without its peers",
   needsBroker: false,
   async run() {
-    const { text, misses } = await measure({ rows: "disk-1000,no-peers", jobs: "2", seconds: "10", slack: "4" }, () => {})
+    const { text, misses } = await measure(
+      { rows: "disk-1000,no-peers", jobs: "2", seconds: "10", slack: "4" },
+      () => {},
+    )
     expect(misses.length === 0, `${misses.join("\n")}\n${text}`)
     return undefined
   },

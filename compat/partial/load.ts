@@ -83,7 +83,10 @@ export class Load {
   }
 
   #idAt(node: number, type: keyof typeof keyTypes, prefix: string): Promise<string> {
-    const request = { keyType: keyTypes[type], coordinatorKeys: numbersBelow(candidateIds).map((n) => `${prefix}-${n}`) }
+    const request = {
+      keyType: keyTypes[type],
+      coordinatorKeys: numbersBelow(candidateIds).map((n) => `${prefix}-${n}`),
+    }
     return eventually(`node ${node} coordinates an id for ${prefix}`, async () => {
       const { coordinators } = await this.stage.view.ask((client) => client.request(findCoordinator, 4, request))
       const found = coordinators.find(({ errorCode, nodeId }) => errorCode === 0 && nodeId === node)

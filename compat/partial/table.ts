@@ -9,8 +9,8 @@ export interface Measured {
   readonly lateWriteMs: number
   /** From the end of the fault until all replicas are in sync, or until the trial gives up. */
   readonly inSyncMs: number
-  /** Whether `ottla cluster health` names the faulty node. */
-  readonly health: "yes" | "warns" | "no" | "fails"
+  /** Whether `ottla cluster health` names the faulty node. "late": the command has not ended in time. */
+  readonly health: "yes" | "warns" | "no" | "late" | "fails"
   /** The statuses of /readyz, with that of the faulty node first. */
   readonly readiness: string
   /** In a control, the nodes that have lost a role. */
@@ -65,11 +65,17 @@ export function judge(name: string, outcomes: readonly Outcome[], slack: number)
     name,
     ...gaps,
     `${middle((run) => run.healthyWriteMs).toFixed(0)} > ${middle((run) => run.lateWriteMs).toFixed(0)}`,
-    cell(ratio.toFixed(1), isControl || ratio <= slack * targets.writeRatio, `writes take ${ratio.toFixed(1)} times as long`),
+    cell(
+      ratio.toFixed(1),
+      isControl || ratio <= slack * targets.writeRatio,
+      `writes take ${ratio.toFixed(1)} times as long`,
+    ),
     cell(seconds(inSyncMs), inSyncMs <= targets.inSyncMs, `not in sync for ${seconds(inSyncMs)} s`),
     distinct(({ health }) => health),
     distinct(({ readiness }) => readiness),
-    isControl ? cell(alarms === 0 ? "none" : `${alarms} of ${runs.length}`, alarms === 0, "a node has lost a role") : "",
+    isControl
+      ? cell(alarms === 0 ? "none" : `${alarms} of ${runs.length}`, alarms === 0, "a node has lost a role")
+      : "",
     runs.at(-1)!.notes.join("; "),
   ]
   return { cells, misses: [...new Set(misses)] }

@@ -84,7 +84,8 @@ async function watchRoles(view: ClusterView, excused: ReadonlySet<number>, remov
 
 async function askHealth({ stage, faulty, second }: Cast): Promise<Measured["health"]> {
   const result = await stage.command(second, "cluster", "health", "-o", "json")
-  if (!result?.stdout.startsWith("{")) return "fails"
+  if (result === undefined) return "late"
+  if (!result.stdout.startsWith("{")) return "fails"
   const { problems, warnings } = JSON.parse(result.stdout) as {
     problems: { text: string; affected: string[] }[]
     warnings: string[]

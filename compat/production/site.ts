@@ -225,7 +225,11 @@ export class Site {
 
   async #addMachine(): Promise<Machine> {
     expect(this.#lastId < machinesMax, `the site has only ${machinesMax} machines`)
-    const machine: Machine = { id: ++this.#lastId, disk: await SmallFileSystem.mount("tmpfs", diskSize), slowDisk: new SlowDisk(this.programs.slowSyncs) }
+    const machine: Machine = {
+      id: ++this.#lastId,
+      disk: await SmallFileSystem.mount("tmpfs", diskSize),
+      slowDisk: new SlowDisk(this.programs.slowSyncs),
+    }
     this.machines.push(machine)
     this.#publishNames()
     return machine
