@@ -83,10 +83,8 @@ export class Load {
   }
 
   #idAt(node: number, type: keyof typeof keyTypes, prefix: string): Promise<string> {
-    const request = {
-      keyType: keyTypes[type],
-      coordinatorKeys: numbersBelow(candidateIds).map((n) => `${prefix}-${n}`),
-    }
+    const coordinatorKeys = numbersBelow(candidateIds).map((number) => `${prefix}-${number}`)
+    const request = { key: "", keyType: keyTypes[type], coordinatorKeys }
     return eventually(`node ${node} coordinates an id for ${prefix}`, async () => {
       const { coordinators } = await this.stage.view.ask((client) => client.request(findCoordinator, 4, request))
       const found = coordinators.find(({ errorCode, nodeId }) => errorCode === 0 && nodeId === node)

@@ -8,9 +8,15 @@ export interface Placement {
 }
 
 const askMs = 3_000
+const allTopics = {
+  topics: null,
+  allowAutoTopicCreation: false,
+  includeClusterAuthorizedOperations: false,
+  includeTopicAuthorizedOperations: false,
+}
 
 export async function readPlacement(view: ClusterView): Promise<Placement> {
-  const { topics } = await view.ask((client) => client.request(metadata, 12, { topics: null }, askMs))
+  const { topics } = await view.ask((client) => client.request(metadata, 12, allTopics, askMs))
   const partitions = topics.flatMap(({ name, partitions }) =>
     partitions.map(
       ({ partitionIndex, leaderId: leader, replicaNodes: replicas, isrNodes: isr }) =>
