@@ -83,7 +83,7 @@ export async function partial(options: Options): Promise<boolean> {
   return misses.length === 0
 }
 
-/** Two rows for CI, whose machines are noisy. Without the remedies, both miss even these targets by far. */
+/** Two rows for CI, whose machines are noisy. Without the remedies, both miss even these targets. */
 export const partialSample: Check = {
   name: "partial-sample",
   about: "a slow disk, and a node without its peers",
