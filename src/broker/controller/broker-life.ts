@@ -349,7 +349,7 @@ export class BrokerLife {
     return { records, response: result, isSettled }
   }
 
-  /** Stores what the heartbeat reports about its broker and about others. Returns the brokers that are slow from now. */
+  /** Stores what the heartbeat reports about its broker and about others. Returns the newly slow brokers. */
   #judge(sessions: BrokerSessions, image: MetadataImage, request: HeartbeatRequest, nowMs: number): BrokerId[] {
     const { brokerId, brokerEpoch, syncMs } = request
     // A broker that was away itself has seen the others only through its own fault.

@@ -84,7 +84,7 @@ export class ReplicaManager implements PartitionHome {
   /** What the logs of partitions must wait for that this broker does not have yet. */
   readonly absentPartitions = new AbsentPartitions()
   readonly commitWaits: CommitWaits
-  /** The bytes that this broker has stored, and a share of those that it has sent to consumers and returning replicas. */
+  /** The bytes that this broker has stored, and a share of those sent to consumers and returning replicas. */
   workBytes = 0
   #slowBrokers: ReadonlySet<BrokerId> = new Set()
   readonly #led: LedPartitions

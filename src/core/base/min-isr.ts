@@ -11,5 +11,5 @@ import type { BrokerId } from "./ids.js"
 export const effectiveMinIsr = (wanted: number, replicas: readonly BrokerId[], adding: readonly BrokerId[]): number =>
   Math.min(wanted, Math.max(1, replicas.length - adding.length))
 
-/** Returns how many in-sync replicas must remain when a slow one leaves. A record never depends on one disk for that. */
+/** Returns how many in-sync replicas must remain when a slow one leaves. One disk alone is never enough. */
 export const copiesWithoutSlowReplica = (minInsyncReplicas: number): number => Math.max(2, minInsyncReplicas)

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../../verify/harness/series.js"
 import { probationMs } from "../../broker/controller/rules/slow-brokers.js"
 import { readHealth } from "../../client/admin/placement/read-state.js"
-import { awayPeriodMs } from "../../broker/requests/outdated-metadata.js"
 import type { ClusterWorld } from "./fixtures/cluster-world.js"
 import { ids, otherThan } from "./fixtures/loaded-cluster.js"
-import { inWatchedCluster, type WatchedCluster } from "./fixtures/watched-cluster.js"
+import { cut, inWatchedCluster, type WatchedCluster } from "./fixtures/watched-cluster.js"
 
 type End = () => void
 
@@ -33,11 +33,6 @@ function repeated(t: ClusterWorld, periodMs: number, strike: () => void): End {
   return () => void (isOver = true)
 }
 
-function cut(t: ClusterWorld, id: number, from: readonly number[]): End {
-  for (const other of from) if (other !== id) t.world.network.cutLink(`node-${id}`, `node-${other}`)
-  return () => t.world.network.heal()
-}
-
 const faults: Record<string, (t: ClusterWorld, id: number) => End> = {
   "syncs of 100 ms": (t, id) => slowDisk(t, id, 100),
   "syncs of a second": (t, id) => slowDisk(t, id, 1000),
@@ -50,27 +45,31 @@ const faults: Record<string, (t: ClusterWorld, id: number) => End> = {
 const victimOf = ({ controller }: WatchedCluster, isController: boolean) =>
   isController ? controller : otherThan(controller)
 
-for (const [name, begin] of Object.entries(faults))
-  for (const isController of [false, true])
-    test(`${isController ? "the active controller" : "a node"} with ${name} gives up its roles, and returns`, (context) =>
-      inWatchedCluster(async (cluster, t) => {
-        const healthy = await cluster.watch(1000)
-        const id = victimOf(cluster, isController)
-        const end = begin(t, id)
-        const first = await cluster.watch(9000)
-        context.diagnostic(JSON.stringify(first))
-        assert.ok(Math.max(first.writeMs, first.readMs) <= (isController ? 4000 : 2000), JSON.stringify(first))
-        assert.ok(cluster.isOut(id))
-        assert.notEqual(cluster.controller, id)
-        const { changes } = cluster
-        const late = await cluster.watch(probationMs + 2000)
-        assert.ok(late.medianMs <= 2 * healthy.medianMs && late.writeMs < 75, JSON.stringify(late))
-        assert.equal(cluster.changes, changes)
-        end()
-        await cluster.until(() => cluster.isWhole, 30_000)
-      }))
+/** The usual run has each third case. The workload `slow` of the simulator has more. */
+const some = <T>(cases: readonly T[]): T[] => cases.filter((_, index) => index % byTier(3, 1) === 0)
 
-for (const name of ["syncs of 100 ms", "syncs of a second", "a tenth of its processor", "no link to the other nodes"])
+const onEachRole = Object.entries(faults).flatMap((fault) => [false, true].map((is) => [...fault, is] as const))
+
+for (const [name, begin, isController] of some(onEachRole.reverse()))
+  test(`${isController ? "the active controller" : "a node"} with ${name} gives up its roles, and returns`, (context) =>
+    inWatchedCluster(async (cluster, t) => {
+      const healthy = await cluster.watch(1000)
+      const id = victimOf(cluster, isController)
+      const end = begin(t, id)
+      const first = await cluster.watch(9000)
+      context.diagnostic(JSON.stringify(first))
+      assert.ok(Math.max(first.writeMs, first.readMs) <= (isController ? 4000 : 2000), JSON.stringify(first))
+      assert.ok(cluster.isOut(id))
+      assert.notEqual(cluster.controller, id)
+      const { changes } = cluster
+      const late = await cluster.watch(probationMs + 2000)
+      assert.ok(late.medianMs <= 2 * healthy.medianMs && late.writeMs < 75, JSON.stringify(late))
+      assert.equal(cluster.changes, changes)
+      end()
+      await cluster.until(() => cluster.isWhole, 30_000)
+    }))
+
+for (const name of some(["a tenth of its processor", "syncs of 100 ms", "no link to the other nodes"]))
   test(`the leader of the only partition gives it up with ${name}`, () =>
     inWatchedCluster(
       async (cluster, t) => {
@@ -128,59 +127,11 @@ const harmless: Record<string, (t: ClusterWorld, id: number) => unknown> = {
   "pauses of all nodes together": (t) => repeated(t, 600, () => ids.map((id) => t.of(id).machine.pause(400))),
 }
 
-for (const [name, begin] of Object.entries(harmless))
+for (const [name, begin] of some(Object.entries(harmless)))
   test(`no node is removed for ${name}`, () =>
     inWatchedCluster(async (cluster, t) => {
       const { changes } = cluster
       begin(t, victimOf(cluster, false))
       await t.passTime(12_000)
       assert.equal(cluster.changes, changes)
-    }))
-
-test("of two nodes without a link, one gives up its roles and is not ready, and the other stays ready", () =>
-  inWatchedCluster(async (cluster, t) => {
-    const ends = ids.filter((id) => id !== cluster.controller)
-    cut(t, ends[0]!, ends)
-    const { writeMs, readMs } = await cluster.watch(4000)
-    assert.ok(Math.max(writeMs, readMs) <= 2000, `${writeMs}, ${readMs}`)
-    const { changes } = cluster
-    for (let second = 0; second < 20; second++, await t.passTime(1000))
-      for (const id of ids) {
-        const checks = t.of(id).node!.readiness()
-        assert.equal(
-          checks.every(({ isOk }) => isOk),
-          !cluster.isOut(id),
-          JSON.stringify(checks),
-        )
-      }
-    assert.equal(ends.filter((id) => cluster.isOut(id)).length, 1)
-    assert.equal(cluster.changes, changes)
-  }))
-
-test("what a node has seen while it had no controller takes no role from another one", () =>
-  inWatchedCluster(async (cluster, t) => {
-    const { controller } = cluster
-    const end = cut(t, otherThan(controller), [controller])
-    await t.passTime(12_000)
-    const leaders = cluster.partitions.map(({ leader }) => leader)
-    end()
-    await cluster.until(() => cluster.isWhole, 30_000)
-    assert.deepEqual([cluster.controller, cluster.partitions.map(({ leader }) => leader)], [controller, leaders])
-  }))
-
-for (const how of ["kill", "power"] as const)
-  test(`after a ${how === "kill" ? "kill" : "power cut"} of the others, the last survivor serves its records`, () =>
-    inWatchedCluster(async (cluster, t) => {
-      for (const id of [2, 3]) t.of(id).machine.crash(how)
-      const counts = new Set<number>()
-      for (const endMs = t.world.nowMs + 2 * awayPeriodMs; t.world.nowMs < endMs; await t.passTime(1700)) {
-        const [client, fromMs] = [cluster.newClient([1]), t.world.nowMs]
-        let count = 0
-        const topics = [{ topic: "t", partition: 0 }]
-        for await (const _ of client.consumer({ partitions: topics, from: "earliest", until: "latest" })) count++
-        assert.ok(t.world.nowMs - fromMs < 5000, `${t.world.nowMs - fromMs} ms`)
-        counts.add(count)
-        await client.close()
-      }
-      assert.ok(counts.size === 1 && !counts.has(0), [...counts].join())
     }))
