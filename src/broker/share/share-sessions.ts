@@ -51,6 +51,7 @@ export class ShareSession {
   constructor(
     readonly groupId: string,
     readonly memberId: string,
+    readonly connection: RequestConnection,
   ) {}
 }
 
@@ -87,10 +88,13 @@ export class ShareSessions {
     const previous = this.#groups.get(groupId)?.get(memberId)
     if (previous !== undefined) this.#remove(previous)
     if (this.#size >= this.sizeMax) return Errors.SHARE_SESSION_LIMIT_REACHED
-    const session = new ShareSession(groupId, memberId)
+    const session = new ShareSession(groupId, memberId, connection)
     this.#groups.set(groupId, (this.#groups.get(groupId) ?? new Map()).set(memberId, session))
     this.#size++
     session.forgetConnection = connection.onClosed(() => this.end(session, "disconnected"))
+    // Ottla's worker has left a dead connection, whose end may never arrive here. Its last response can be lost.
+    if (previous !== undefined && previous.keepLocksMs > 0 && previous.connection !== connection)
+      this.events.onChange(previous, "disconnected")
     this.events.onChange(session, "opened")
     return session
   }

@@ -14,7 +14,7 @@ import type { Api, RequestInputOf, ResponseOf } from "../../core/protocol/messag
 import { metadata } from "../../core/protocol/messages/metadata.js"
 import type { ConnectionSecurity } from "../../core/security/connection-security.js"
 import { inBackground } from "../background.js"
-import type { BrokerConnection } from "../connections/broker-connection.js"
+import { type BrokerConnection, onlyReads, silentMsMin } from "../connections/broker-connection.js"
 import { Connections } from "../connections/connections.js"
 import { denialOf } from "../connections/denial.js"
 import { AuthenticationError, BrokerError, type ClientError, ClosedError, ConnectionError } from "../errors.js"
@@ -22,7 +22,8 @@ import { type Observer, unobserved } from "../tracing/observer.js"
 import { Reachability } from "../connections/reachability.js"
 import { TopicInterest, topicIdleMsMax } from "./topic-interest.js"
 import { AwaitedTopics } from "./awaited-topics.js"
-import { describeError, UnreachableAddresses } from "../connections/unreachable-addresses.js"
+import { askInTurn } from "./ask-in-turn.js"
+import { describeError, placeOf, UnreachableAddresses } from "../connections/unreachable-addresses.js"
 
 export interface ClusterOptions {
   readonly bootstrap: readonly PeerAddress[]
@@ -86,6 +87,7 @@ export class Cluster {
   #refreshedMs = Number.NEGATIVE_INFINITY
   #views = 0
   #ownLanes = 0
+  #hasSeveralBrokers = false
   #preferred = { name: "", untilMs: 0 }
   #timer: Timer | undefined
   #isClosed = false
@@ -181,6 +183,41 @@ export class Cluster {
       })
   }
 
+  /**
+   * Requests the metadata again, from a broker that is not silent if there is one. Resolves with whether one of the
+   * partitions has another leader than this broker.
+   */
+  async hasOtherLeader(
+    nodeId: number,
+    partitions: Iterable<{ readonly topic: string; readonly partition: number }>,
+  ): Promise<boolean> {
+    const hasOther = (): boolean =>
+      [...partitions].some(({ topic, partition }) => {
+        const leaderId = this.#topics.get(topic)?.partitions[partition]?.leaderId ?? -1
+        return leaderId >= 0 && leaderId !== nodeId
+      })
+    if (!hasOther()) await this.#askOthers()
+    return hasOther()
+  }
+
+  /** Like `hasOtherLeader`. Resolves with whether the broker is no longer one of the running brokers. */
+  async hasLeft(nodeId: number): Promise<boolean> {
+    await this.#askOthers()
+    return !this.#brokers.has(nodeId)
+  }
+
+  /** The metadata has always had only one broker, so no other one can take over its work. */
+  get hasOneBroker(): boolean {
+    return this.#views > 0 && !this.#hasSeveralBrokers
+  }
+
+  async #askOthers(): Promise<void> {
+    if (this.#isClosed || !this.#hasSeveralBrokers) return
+    // A request that is in flight is not repeated.
+    if (!this.#refreshing) this.refresh()
+    await new Promise<void>((resolve) => this.onRefreshed(resolve))
+  }
+
   #refreshNow(): void {
     inBackground(this.env, "requesting metadata", this.#refresh())
   }
@@ -248,7 +285,7 @@ export class Cluster {
   #take({ brokers, topics }: ResponseOf<typeof metadata>, hasReliableEpochs: boolean): void {
     this.#views++
     this.#brokers.clear()
-    for (const { nodeId, host, port } of brokers) this.#brokers.set(nodeId, { host, port })
+    this.learn(brokers)
     for (const { errorCode, name, topicId, partitions } of topics) {
       if (name === null || !this.interest.has(name)) continue
       const before = this.#topics.get(name)
@@ -319,6 +356,7 @@ export class Cluster {
 
   /**
    * Sends a request to the known brokers, one after the other, and then to the bootstrap servers, until one responds.
+   * If the request only reads, a silent broker does not keep the next one from being asked.
    * The memory of the response is not reused.
    * Errors: ConnectionError, which names every address with its error; BrokerError if the broker does not support the
    * API; AuthenticationError.
@@ -365,34 +403,44 @@ export class Cluster {
       known.sort(([a], [b]) => Number(b === this.#preferred.name) - Number(a === this.#preferred.name))
     const bootstrap = this.options.bootstrap.map((address) => [`${address.host}:${address.port}`, address] as const)
     const all: (readonly [string, PeerAddress])[] = [...known, ...bootstrap]
-    const isSilent = ([, address]: (typeof all)[number]) => this.#connections.isSilent(address)
-    // Addresses that did not respond the last time come last.
-    for (const [name, address] of [...all.filter((each) => !isSilent(each)), ...all.filter(isSilent)]) {
-      if (this.#isClosed) throw new ClosedError("the client")
-      const place = `${address.host}:${address.port}`
-      if (denials.has(place)) continue
-      this.#reachability?.tries(place)
-      try {
-        const connection = this.#shared(name, lane, address)
-        const answer = await connection.request(api, request, { timeoutMs }).catch(async (error: unknown) => {
-          if (connection.mayNeedLogin) await connection.reach(timeoutMs)
-          throw error
-        })
-        answers(place)
-        return answer
-      } catch (error) {
-        if (!(error instanceof PeerError)) throw error
-        if (error.code === "unsupported") {
+    const silent = this.#connections.silentPlaces()
+    const isSilent = ([, address]: (typeof all)[number]) => silent.has(placeOf(address))
+    const ordered = [...all.filter((each) => !isSilent(each)), ...all.filter(isSilent)]
+    const turns = { timers: this.env.timers, patienceMs: onlyReads(api) ? silentMsMin : undefined }
+    const found = await askInTurn(
+      turns,
+      ordered,
+      ([, address]) => placeOf(address),
+      async ([name, address], isOver) => {
+        if (this.#isClosed) throw new ClosedError("the client")
+        const place = `${address.host}:${address.port}`
+        if (denials.has(place)) return undefined
+        this.#reachability?.tries(place)
+        try {
+          const connection = this.#shared(name, lane, address)
+          const answer = await connection.request(api, request, { timeoutMs }).catch(async (error: unknown) => {
+            if (connection.mayNeedLogin) await connection.reach(timeoutMs)
+            throw error
+          })
           answers(place)
-          throw unsupported(api, error)
+          return answer
+        } catch (error) {
+          if (!(error instanceof PeerError)) throw error
+          if (error.code === "unsupported") {
+            answers(place)
+            throw unsupported(api, error)
+          }
+          if (isOver()) return undefined
+          const denial = denialOf(error)
+          if (denial !== undefined) denials.set(place, denial)
+          const problem = describeError(error, address)
+          this.#reachability?.failed(place, problem)
+          problems.push(problem)
+          return undefined
         }
-        const denial = denialOf(error)
-        if (denial !== undefined) denials.set(place, denial)
-        const problem = describeError(error, address)
-        this.#reachability?.failed(place, problem)
-        problems.push(problem)
-      }
-    }
+      },
+    )
+    if (found !== undefined) return found
     const [denial] = denials.values()
     if (denial !== undefined) this.#reachability?.denied()
     throw denial ?? new ConnectionError(`no broker responds to ${api.name}. ${problems.join("; ")}`)
@@ -415,7 +463,8 @@ export class Cluster {
     if (address === undefined) throw new ConnectionError(`broker ${nodeId} is not known`)
     const peer = api.isUnlisted ? this.connect(address) : this.broker(nodeId, lane)!
     try {
-      return (await peer.request(api, request, { timeoutMs })).response
+      const hasMoved = onlyReads(api) || api.name === "OffsetCommit" ? () => this.hasLeft(nodeId) : undefined
+      return (await peer.request(api, request, { timeoutMs, hasMoved })).response
     } catch (error) {
       if (!(error instanceof PeerError)) throw error
       if (error.code === "unsupported") throw unsupported(api, error)
@@ -446,6 +495,7 @@ export class Cluster {
   /** Stores the addresses of brokers that a response contained. */
   learn(brokers: readonly (PeerAddress & { readonly nodeId: number })[]): void {
     for (const { nodeId, host, port } of brokers) this.#brokers.set(nodeId, { host, port })
+    this.#hasSeveralBrokers ||= this.#brokers.size > 1
   }
 
   close(): void {

@@ -6,13 +6,14 @@
  * Invariant: after `close` no request is in flight.
  */
 import type { Env } from "../../core/env/env.js"
-import { type Peer, type PeerAddress, PeerError } from "../../core/net/peer.js"
+import { type PeerAddress, PeerError } from "../../core/net/peer.js"
 import { Errors, errorByCode, errorName } from "../../core/protocol/errors.js"
 import type { Api, RequestInputOf, ResponseOf } from "../../core/protocol/message.js"
 import { findCoordinator } from "../../core/protocol/messages/find-coordinator.js"
 import type { Cluster } from "./cluster.js"
+import type { BrokerConnection } from "../connections/broker-connection.js"
 import { denialOf } from "../connections/denial.js"
-import { BrokerError, type ClientError, ClosedError, ConnectionError, GroupError } from "../errors.js"
+import { BrokerError, ClientError, ClosedError, ConnectionError, GroupError } from "../errors.js"
 
 /** Selects the connection of a request. */
 export type Lane = "membership" | "offsets" | "transaction"
@@ -22,10 +23,26 @@ const kinds = {
   transaction: { keyType: 1, name: "transactional id", owner: "the producer" },
 } as const
 
+/** Asks a broker that is not silent, if there is one. False also if there is no answer. */
+export async function hasOtherCoordinator(
+  cluster: Cluster,
+  kind: keyof typeof kinds,
+  id: string,
+  { host, port }: PeerAddress,
+): Promise<boolean> {
+  if (cluster.hasOneBroker) return false
+  const request = { key: "", keyType: kinds[kind].keyType, coordinatorKeys: [id] }
+  const response = await cluster.askAny(findCoordinator, request).catch((error: unknown) => {
+    if (!(error instanceof ClientError)) throw error
+  })
+  const found = response?.coordinators[0]
+  return found?.errorCode === Errors.NONE && (found.host !== host || found.port !== port)
+}
+
 export class Coordinator {
   #address: PeerAddress | undefined
   #finding: Promise<PeerAddress> | undefined
-  readonly #peers = new Map<Lane, Peer>()
+  readonly #peers = new Map<Lane, BrokerConnection>()
   #isClosed = false
 
   constructor(
@@ -65,7 +82,8 @@ export class Coordinator {
     const address = this.#address ?? (await this.#find())
     if (this.#isClosed) throw new ClosedError(kinds[this.kind].owner)
     try {
-      const { response, release } = await this.#peer(lane, address).request(api, request, { timeoutMs })
+      const hasMoved = () => hasOtherCoordinator(this.cluster, this.kind, this.id, address)
+      const { response, release } = await this.#peer(lane, address).request(api, request, { timeoutMs, hasMoved })
       try {
         return take(response)
       } finally {
@@ -88,7 +106,7 @@ export class Coordinator {
     this.#address = undefined
   }
 
-  #peer(lane: Lane, address: PeerAddress): Peer {
+  #peer(lane: Lane, address: PeerAddress): BrokerConnection {
     const known = this.#peers.get(lane)
     if (known !== undefined && known.address.host === address.host && known.address.port === address.port) return known
     known?.close()

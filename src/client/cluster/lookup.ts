@@ -346,9 +346,10 @@ export class Lookup {
       await new Promise<void>((resolve) => this.cluster.onRefreshed(resolve))
       return undefined
     }
+    const hasMoved = () => this.cluster.hasLeft(nodeId)
     try {
       // Records are views of the response's memory, which stays with them.
-      return (await peer.request(api, request, { timeoutMs: this.requestTimeoutMs })).response
+      return (await peer.request(api, request, { timeoutMs: this.requestTimeoutMs, hasMoved })).response
     } catch (error) {
       if (error instanceof PeerError && error.code !== "denied") return undefined
       throw denialOf(error) ?? error

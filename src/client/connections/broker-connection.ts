@@ -1,21 +1,42 @@
 /**
  * The client's connection to one broker. It publishes an event for each request, for tracing, and reports whether the
- * broker responds.
+ * broker responds. If it is silent and a request belongs to another broker by now, its requests fail at once.
  *
  * The rest of the client writes all requests in the format of the latest version. If the broker only has an older one,
  * this class converts requests and responses (`version-conversion.ts`).
  */
+import { Bag } from "../../core/base/bag.js"
 import { isTransfer } from "../../core/net/link-progress.js"
 import { type PeerAddress, type PeerAnswer, PeerError } from "../../core/net/peer.js"
-import type { ConnectionOptions } from "../../core/net/open-connection.js"
+import type { ConnectionOptions, Symptom } from "../../core/net/open-connection.js"
 import { PeerConnection } from "../../core/net/peer-connection.js"
 import type { Api, RequestInputOf } from "../../core/protocol/message.js"
+import { inBackground } from "../background.js"
 import { type VersionConversion, versionConversionOf } from "./version-conversion.js"
 import type { Observed, RequestEvent } from "../tracing/observer.js"
 import type { ResponseWatchdog } from "./response-watchdog.js"
 
-/** A connection that was idle for this time is checked together with its next request. */
-export const checkedIdleMs = 2_000
+/** After this silence, the client turns to other brokers. */
+export const silentMsMin = 450
+
+export interface RequestOptions {
+  readonly timeoutMs: number
+  /**
+   * Asks other brokers whether the request belongs to one of them by now. It is called again and again while this
+   * broker is silent. Only for a request that its caller repeats.
+   */
+  readonly hasMoved?: (() => Promise<boolean>) | undefined
+  /** A repetition would store its records twice. */
+  readonly mayDouble?: boolean
+}
+
+/** Whether a request of this API can be repeated without any effect. */
+export const onlyReads = ({ name }: Api): boolean => /^(Metadata|FindCoordinator|OffsetFetch|List)|Describe/.test(name)
+
+interface Asked {
+  readonly api: Api
+  readonly options: RequestOptions
+}
 
 /** Callbacks of the part that manages the connections. */
 export interface ConnectionKeeper {
@@ -26,11 +47,16 @@ export interface ConnectionKeeper {
   failed(error: PeerError): void
   /** A transfer of records has made no progress in its time. */
   timedOut(error: PeerError): void
+  /** The connection was dead, and a new one works. */
+  replaced(): void
   /** This side has closed the connection permanently. */
   closed(): void
 }
 
 export class BrokerConnection extends PeerConnection {
+  readonly #asked = new Bag<Asked>()
+  #isInquiring = false
+
   constructor(
     address: PeerAddress,
     private readonly connectionOptions: ConnectionOptions,
@@ -45,24 +71,21 @@ export class BrokerConnection extends PeerConnection {
     this.keeper.closed()
   }
 
-  override request<A extends Api>(
-    api: A,
-    request: RequestInputOf<A>,
-    options: { readonly timeoutMs: number },
-  ): Promise<PeerAnswer<A>> {
+  override request<A extends Api>(api: A, request: RequestInputOf<A>, options: RequestOptions): Promise<PeerAnswer<A>> {
     const shape = versionConversionOf(api) as VersionConversion<A> | undefined
     const { watch, heard } = this.keeper
-    // Heartbeats keep their connection in use, and checks would double their number.
-    if (!api.name.endsWith("Heartbeat")) this.confirmAfter(checkedIdleMs, options.timeoutMs)
+    const entry = this.#asked.add({ api, options })
     watch.asked()
     const asked =
       shape === undefined ? super.request(api, request, options) : this.#shaped(shape, api, request, options)
     asked.then(
       () => {
+        this.#asked.remove(entry)
         watch.answered()
         heard()
       },
       (error: unknown) => {
+        this.#asked.remove(entry)
         watch.answered()
         if (!(error instanceof PeerError)) return
         if (error.code !== "unsupported") this.keeper.failed(error)
@@ -70,6 +93,43 @@ export class BrokerConnection extends PeerConnection {
       },
     )
     return this.observed.hasSubscribers ? this.#observe(api, asked) : asked
+  }
+
+  get isSilent(): boolean {
+    const nowMs = this.connectionOptions.env.clock.monotonicMs()
+    return nowMs - (this.overdueSinceMs ?? nowMs) >= silentMsMin
+  }
+
+  protected override silent(): void {
+    super.silent()
+    if (!this.isSilent || this.#isInquiring) return
+    this.#isInquiring = true
+    const inquiry = this.#leaveIfMoved().finally(() => (this.#isInquiring = false))
+    inBackground(this.connectionOptions.env, "asking other brokers where requests belong", inquiry)
+  }
+
+  async #leaveIfMoved(): Promise<void> {
+    const asked = this.#inFlight()
+    if (!asked.every(isRepeatable)) return
+    const moves = await Promise.all(asked.map(({ options }) => options.hasMoved?.()))
+    const still = this.#inFlight()
+    if (this.isSilent && still.every(isRepeatable) && asked.some((each, at) => moves[at] && still.includes(each)))
+      this.giveUp("does not respond, and another broker has taken over")
+  }
+
+  #inFlight(): Asked[] {
+    const all: Asked[] = []
+    this.#asked.each((each) => all.push(each))
+    return all
+  }
+
+  /** A ping is ahead of all other requests. If it has not arrived, neither have they. */
+  protected override mayReplace(symptom: Symptom): boolean {
+    return symptom === "unanswered" || !this.#inFlight().some(({ options }) => options.mayDouble)
+  }
+
+  protected override replaced(): void {
+    this.keeper.replaced()
   }
 
   override post<A extends Api>(
@@ -109,3 +169,5 @@ export class BrokerConnection extends PeerConnection {
     }
   }
 }
+
+const isRepeatable = ({ api, options }: Asked): boolean => options.hasMoved !== undefined || onlyReads(api)

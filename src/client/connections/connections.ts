@@ -4,12 +4,8 @@
  * A machine that loses power does not close its connections. So if a broker does not respond for some time, a request
  * on a new connection checks whether it is still there. If it is not, all its requests fail immediately and can be
  * retried elsewhere. A broker that is only slow passes this check.
- *
- * A proxy can forget an idle connection without closing it. So after a pause, a request that needs no work is sent
- * ahead of the next one. If the broker passes the check and has still not answered it, the connection is replaced.
  */
 import type { Env } from "../../core/env/env.js"
-import { pause } from "../../core/env/waiting.js"
 import { BufferPool } from "../../core/base/buffer-pool.js"
 import { SharedReceiveBuffer } from "../../core/net/frame-reader.js"
 import type { PeerAddress, PeerError } from "../../core/net/peer.js"
@@ -17,7 +13,7 @@ import type { ConnectionOptions } from "../../core/net/open-connection.js"
 import { PeerConnection } from "../../core/net/peer-connection.js"
 import type { ConnectionSecurity } from "../../core/security/connection-security.js"
 import { inBackground } from "../background.js"
-import { BrokerConnection, checkedIdleMs } from "./broker-connection.js"
+import { BrokerConnection, silentMsMin } from "./broker-connection.js"
 import type { Observer } from "../tracing/observer.js"
 import { ResponseWatchdog } from "./response-watchdog.js"
 import { describeError, placeOf, type UnreachableAddresses } from "./unreachable-addresses.js"
@@ -30,8 +26,6 @@ const quietMsMax = 2_000
 const checkMsMax = 4_000
 /** How long a machine has to accept a connection, which does not depend on that queue: two attempts of TCP. */
 const acceptMsMax = 2_000
-/** How much later than on a new connection a broker that was busy may respond on an old one. */
-const confirmationMsMax = 500
 /** Time between log lines about time-outs. */
 const warningIntervalMs = 30_000
 
@@ -98,15 +92,19 @@ export class Connections {
           this.unreachable.failed(place, describeError(error, address), error.code === "timed out")
       },
       timedOut: ({ message }) => this.#warn(message),
+      replaced: () => this.#onReplaced(place),
       closed: () => this.#open.delete(connection),
     })
     this.#open.add(connection)
     return connection
   }
 
-  /** Whether the address did not pass its last check. */
-  isSilent(address: PeerAddress): boolean {
-    return this.#silent.has(placeOf(address))
+  /** The addresses that did not pass their last check, or whose responses are overdue. */
+  silentPlaces(): Set<string> {
+    const places = new Set(this.#silent)
+    for (const each of this.#open)
+      if (each instanceof BrokerConnection && each.isSilent) places.add(placeOf(each.address))
+    return places
   }
 
   /** Whether a broker currently throttles this client because of a quota. */
@@ -120,7 +118,6 @@ export class Connections {
     if (this.#isClosed || this.#checked.has(name)) return
     this.#checked.add(name)
     const progressMs = this.#progressMs(name)
-    const beganMs = this.env.clock.monotonicMs()
     // The check needs no login, and must not depend on an identity provider.
     const security = { encrypt: this.#options.security?.encrypt }
     const connection = new PeerConnection(address, { ...this.#options, security })
@@ -136,12 +133,7 @@ export class Connections {
     connection.close()
     this.#open.delete(connection)
     this.#checked.delete(name)
-    if (this.#isClosed) return
-    if (isThere) {
-      // These attempts may have gone to an earlier IP address of the broker.
-      for (const each of this.#to(name)) if (each.isUnacceptedSince(beganMs - acceptMsMax / 2)) each.giveUp()
-      return this.#replaceForgotten(name, beganMs)
-    }
+    if (this.#isClosed || isThere) return
     // A transfer can fill a slow link, so that the check does not get through.
     if (this.#progressMs(name) > progressMs) return
     this.#silent.add(name)
@@ -156,16 +148,10 @@ export class Connections {
     return Math.max(...this.#to(name).map((each) => each.progressMs()))
   }
 
-  async #replaceForgotten(name: string, checkedMs: number): Promise<void> {
-    const unconfirmed = (): PeerConnection[] => this.#to(name).filter((each) => each.isUnconfirmedSince(checkedMs))
-    if (unconfirmed().length === 0) return
-    await pause(this.env.timers, confirmationMsMax)
-    const forgotten = unconfirmed()
-    if (forgotten.length === 0) return
-    this.#warn(`${name} responds only on new connections: a proxy or firewall has probably dropped the idle ones`)
+  #onReplaced(place: string): void {
+    this.#warn(`${place} responds only on new connections: a proxy or firewall has probably dropped the old ones`)
     // Otherwise the next attempt would take another one. Those that are not shared can have a session at the broker.
-    const idle = [...this.#shared.values()].filter(({ idleMs }) => idleMs >= checkedIdleMs)
-    for (const each of [...forgotten, ...idle]) each.giveUp()
+    for (const each of this.#shared.values()) if (each.idleMs >= silentMsMin) each.giveUp()
   }
 
   #warn(reason: string): void {

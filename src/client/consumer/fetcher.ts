@@ -7,7 +7,7 @@
 import { groupBy } from "../../core/base/group-by.js"
 import type { Env, Timer } from "../../core/env/env.js"
 import { backoffMs } from "../../core/env/waiting.js"
-import { type Peer, type PeerAddress, PeerError } from "../../core/net/peer.js"
+import { type PeerAddress, PeerError } from "../../core/net/peer.js"
 
 import { Errors, errorByCode } from "../../core/protocol/errors.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
@@ -15,6 +15,7 @@ import { fetch } from "../../core/protocol/messages/fetch.js"
 import { listOffsets } from "../../core/protocol/messages/list-offsets.js"
 import type { Cluster } from "../cluster/cluster.js"
 import { inBackground } from "../background.js"
+import type { BrokerConnection } from "../connections/broker-connection.js"
 import { brokerTimeoutMs } from "../connections/broker-timeout.js"
 import { denialOf, denialPauseMs } from "../connections/denial.js"
 import { BrokerError, type ClientError } from "../errors.js"
@@ -69,7 +70,7 @@ interface Broker {
    * Used only for fetch requests. They wait for records at the broker, and other requests on this connection would wait
    * behind them.
    */
-  peer: Peer | undefined
+  peer: BrokerConnection | undefined
   isAsked: boolean
   /** The request in flight was ended by closing its connection. This is no failure. */
   isInterrupted: boolean
@@ -306,7 +307,7 @@ export class Fetcher {
           topics: [...byTopic].map(([name, partitions]) => ({ name, partitions })),
           timeoutMs: brokerTimeoutMs(requestTimeoutMs),
         },
-        { timeoutMs: requestTimeoutMs },
+        { timeoutMs: requestTimeoutMs, hasMoved: () => this.cluster.hasOtherLeader(nodeId, positions) },
       )
       const atEnd: Position[] = []
       for (const { position, generation, reset } of asked) {
@@ -373,7 +374,7 @@ export class Fetcher {
     return broker
   }
 
-  #peer(broker: Broker, { host, port }: PeerAddress): Peer {
+  #peer(broker: Broker, { host, port }: PeerAddress): BrokerConnection {
     const known = broker.peer
     if (known !== undefined && known.address.host === host && known.address.port === port) return known
     known?.close()
@@ -452,8 +453,13 @@ export class Fetcher {
       this.cluster.refresh()
     }
     const fetched = this.cluster.observer.fetching?.(nodeId)
+    // A follower that is read instead of the leader keeps its request as long as it runs.
+    const hasMoved = () =>
+      positions.some(({ preferredReplica }) => preferredReplica?.nodeId === nodeId)
+        ? this.cluster.hasLeft(nodeId)
+        : this.cluster.hasOtherLeader(nodeId, positions)
     const over = peer
-      .request(fetch, request, { timeoutMs: this.options.requestTimeoutMs + maxWaitMs })
+      .request(fetch, request, { timeoutMs: this.options.requestTimeoutMs + maxWaitMs, hasMoved })
       // The memory of the response is kept, because the records refer to it.
       .then(({ response }) => {
         if (this.#isClosed) return

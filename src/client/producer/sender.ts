@@ -374,6 +374,14 @@ export class Sender {
     // A broker that refuses a request without a response, for example because it is no longer the leader, closes the
     // connection.
     const ended = () => this.cluster.refresh()
+    const mayDouble = !this.options.isIdempotent
+    const hasMoved = mayDouble
+      ? undefined
+      : () =>
+          this.cluster.hasOtherLeader(
+            leaderId,
+            sent.map(({ queue }) => queue),
+          )
     const over =
       acks === 0
         ? this.cluster
@@ -382,7 +390,7 @@ export class Sender {
             .then(() => this.#posted(sent), lost)
         : this.cluster
             .broker(leaderId, lane.connection)!
-            .request(produceApi, request, { timeoutMs })
+            .request(produceApi, request, { timeoutMs, hasMoved, mayDouble })
             .then(({ response, release }) => {
               this.#answered(sent, response)
               release()

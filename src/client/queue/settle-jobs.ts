@@ -157,7 +157,12 @@ export class JobSettler {
     try {
       const connection = this.cluster.broker(nodeId, this.#lane)!
       const timeoutMs = this.cluster.options.requestTimeoutMs
-      const answer = await connection.request(settleJobs, { groupId, memberId, partitions }, { timeoutMs })
+      const hasMoved = () =>
+        this.cluster.hasOtherLeader(
+          nodeId,
+          parts.map((part) => part[0]!.order),
+        )
+      const answer = await connection.request(settleJobs, { groupId, memberId, partitions }, { timeoutMs, hasMoved })
       response = answer.response
       answer.release()
     } catch (error) {

@@ -7,13 +7,14 @@
  */
 import type { Uuid } from "../../core/base/ids.js"
 import type { Env } from "../../core/env/env.js"
-import { type Peer, type PeerAnswer, PeerError } from "../../core/net/peer.js"
+import { type PeerAnswer, PeerError } from "../../core/net/peer.js"
 import { Errors, errorByCode } from "../../core/protocol/errors.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
 import { shareAcknowledge } from "../../core/protocol/messages/share-acknowledge.js"
 import { shareFetch } from "../../core/protocol/messages/share-fetch.js"
 import { inBackground } from "../background.js"
 import type { Cluster } from "../cluster/cluster.js"
+import type { BrokerConnection } from "../connections/broker-connection.js"
 import { denialOf, denialPauseMs } from "../connections/denial.js"
 import { BrokerError, ClientError } from "../errors.js"
 import type { AcquiredRange } from "./acquired-records.js"
@@ -85,7 +86,7 @@ export class ShareSession {
   /** How long the last fetch was allowed to wait. */
   #waitMs = 0
   #acknowledging: Listed | undefined
-  #connection: Peer | undefined
+  #connection: BrokerConnection | undefined
   #isClosed = false
 
   constructor(
@@ -213,7 +214,7 @@ export class ShareSession {
     let answer: PeerAnswer<typeof shareFetch>
     try {
       const timeoutMs = cluster.options.requestTimeoutMs + maxWaitMs
-      answer = await this.#peer.request(shareFetch, request, { timeoutMs })
+      answer = await this.#peer.request(shareFetch, request, { timeoutMs, hasMoved: this.#hasMoved })
       if (answer.version < versionMin) throw new PeerError("unsupported", "it has only version 1 of ShareFetch")
     } catch (error) {
       this.isFull = false
@@ -228,6 +229,14 @@ export class ShareSession {
     if (maxRecords > 0 && count === 0 && this.fetchAtMs <= nowMs) this.emptyMs = nowMs
     if (count === 0) answer.release()
     else this.#acquiredMs = this.host.env.clock.monotonicMs()
+  }
+
+  readonly #hasMoved = (): Promise<boolean> => {
+    const fetched = [...this.partitions.values()].filter(({ isInSession }) => isInSession)
+    return this.host.cluster.hasOtherLeader(
+      this.nodeId,
+      fetched.map(({ topic, index }) => ({ topic, partition: index })),
+    )
   }
 
   #waitMsMax(nowMs: number): number {
@@ -287,7 +296,7 @@ export class ShareSession {
     let answer: PeerAnswer<typeof shareAcknowledge>
     try {
       const timeoutMs = cluster.options.requestTimeoutMs + this.#waitMs
-      answer = await this.#peer.request(shareAcknowledge, request, { timeoutMs })
+      answer = await this.#peer.request(shareAcknowledge, request, { timeoutMs, hasMoved: this.#hasMoved })
     } catch (error) {
       return this.#disconnected(error, listed)
     } finally {
@@ -389,7 +398,7 @@ export class ShareSession {
     this.#connection = this.host.cluster.connect(address)
   }
 
-  get #peer(): Peer {
+  get #peer(): BrokerConnection {
     if (this.#connection === undefined) throw new PeerError("unreachable", `broker ${this.nodeId} is not known`)
     return this.#connection
   }

@@ -305,7 +305,16 @@ export interface Network {
     address: { host: string; port: number; backlog?: number },
     accept: (connection: Connection) => void,
   ): Promise<Listener>
-  connect(address: { host: string; port: number }): Promise<Connection>
+  /**
+   * Rejects with a `NetworkError`. While the lookup of a name is slow, it uses the last known address. `signal` lets it
+   * give up the attempt; it may succeed nevertheless.
+   */
+  connect(address: { host: string; port: number }, signal?: AbortSignal): Promise<Connection>
+  /**
+   * A hint: a later `connect` to this host should not have to wait for the lookup of its name.
+   * @internal
+   */
+  prepare?(host: string): void
 }
 
 export type WebMethod = "GET" | "POST" | "PUT" | "DELETE"
@@ -380,6 +389,15 @@ export interface Receiver {
   failed?(error: unknown): void
 }
 
+/**
+ * What has become of the sent bytes. `acknowledged`: the other machine has all, even if its program has not read them.
+ * `repeated`: the kernel has got no acknowledgement in its time, and sends them again. `pending`: neither.
+ */
+export type SentState = "acknowledged" | "pending" | "repeated"
+
+/** A `SentState` can be this old, and older on a machine with thousands of sockets. */
+export const sentStateAgeMsMax = 100
+
 export interface Connection {
   readonly remoteAddress: string
   readonly remotePort: number
@@ -402,6 +420,21 @@ export interface Connection {
    * the kernel has all of it. A call can take milliseconds.
    */
   undeliveredBytes?(): number
+  /**
+   * Undefined: the system does not tell. A call can take milliseconds.
+   * @internal
+   */
+  sentState?(): SentState | undefined
+  /**
+   * The name of the peer has turned out to have other addresses than the one that this connection has used.
+   * @internal
+   */
+  readonly hasOldAddress?: boolean
+  /**
+   * Like `destroy`, but the kernel drops its bytes too, so that they cannot arrive after those of a later connection.
+   * @internal
+   */
+  abort?(): void
   /** Sends the queued data, then closes the connection. */
   end(): void
   /** Closes the connection immediately and discards the queued data. */

@@ -54,6 +54,10 @@ export class LinkProgress {
     return Math.max(this.heardMs, this.#uploadedMs)
   }
 
+  uploadFailed(): void {
+    this.nextUploadFactor = Math.min(uploadFactorMax, 2 * this.uploadFactor)
+  }
+
   /** Calls `late` when the time of a request that is sent now is over. It starts again after a throttle time. */
   deadline(timeoutMs: number, countsProgress: boolean, late: (limitMs: number) => void): Timer {
     this.sentMs = this.env.clock.monotonicMs()
@@ -98,7 +102,7 @@ class Deadline implements Timer {
     const leftMs = Math.max(sentMs, progressMs, link.quietUntilMs) + limitMs - this.env.clock.monotonicMs()
     if (leftMs >= 1) this.#checkAfter(leftMs)
     else {
-      if (isUpload) link.nextUploadFactor = Math.min(uploadFactorMax, 2 * link.uploadFactor)
+      if (isUpload) link.uploadFailed()
       this.late(limitMs)
     }
   }

@@ -4,7 +4,7 @@
  * Starts TLS, negotiates the API versions and logs in. The first request near the end of a session, and those after it,
  * wait for a new login (KIP-368).
  * Large responses are read directly into recycled memory. After a throttled response nothing is sent until the throttle
- * time is over (KIP-219).
+ * time is over (KIP-219). `examine` looks for signs that the connection is dead.
  * Invariant: every request ends once, with a response or a PeerError.
  */
 import { requiresTls } from "./denial-texts.js"
@@ -17,6 +17,7 @@ import { Errors, errorName } from "../protocol/errors.js"
 import type { Api, RequestInputOf } from "../protocol/message.js"
 import { apiVersions } from "../protocol/messages/api-versions.js"
 import { fetch } from "../protocol/messages/fetch.js"
+import { saslHandshake } from "../protocol/messages/sasl-handshake.js"
 import { encodeRequest, responseBody } from "../protocol/request-header.js"
 import { waitsAfterAnswer } from "../protocol/throttling.js"
 import { BufferLease, type BufferPool } from "../base/buffer-pool.js"
@@ -25,6 +26,7 @@ import { isTransfer, LinkProgress } from "./link-progress.js"
 import { checkNoLoginIsNeeded, type LoginChannel, logIn, relayTo } from "./login.js"
 import { type PeerAddress, type PeerAnswer, PeerError, type PeerErrorCode, type PeerRequest } from "./peer.js"
 import type { RequestWatcher, WatchedRequest } from "./request-watcher.js"
+import { silenceStepMs } from "./silence-watch.js"
 import type { ConnectionSecurity, SaslLogin } from "../security/connection-security.js"
 
 /** A longer response closes the connection. A fetch or snapshot response with one oversize batch fits. */
@@ -43,6 +45,19 @@ const renewalPercentMax = 90
 const renewalPauseMsMin = 1000
 /** The progress of fewer bytes is not worth a measurement. */
 const uploadBytesMin = 32 * 1024
+/** After this time without use, a ping goes ahead of the next request. */
+const pingAfterIdleMs = 2_000
+/** A busy peer answers a ping within this time. */
+const pingMsMax = 2_000
+/** The usual wait of requests whose wait depends on others: the members of a group, or the records for an HTTP poll. */
+const openWaitMs = 1_000
+const openWaits: ReadonlySet<string> = new Set(["JoinGroup", "SyncGroup", "ForwardHttp"])
+
+/**
+ * Why a connection seems to be dead: the other machine does not acknowledge its bytes, or the peer does not answer a
+ * request that needs no work.
+ */
+export type Symptom = "unacknowledged" | "unanswered"
 
 export interface ConnectionOptions {
   readonly env: Env
@@ -70,7 +85,13 @@ interface Waiting {
   readonly countsProgress: boolean
   /** The bytes of all earlier requests. */
   readonly sentBefore: number
-  readonly timer: Timer
+  /** Monotonic time. */
+  readonly sentMs: number
+  /** How long the peer is expected to wait before it responds. */
+  readonly waitMs: number
+  readonly timeoutMs: number
+  /** Undefined: it is a ping, which has no limit. */
+  readonly timer: Timer | undefined
   readonly watched: WatchedRequest | undefined
   readonly resolve: (answer: PeerAnswer<never>) => void
   readonly reject: (error: PeerError) => void
@@ -79,8 +100,6 @@ interface Waiting {
 export class OpenConnection implements Receiver, FrameConsumer {
   isClosed = false
   readonly progress: LinkProgress
-  /** When `confirm` was called. Undefined: bytes have arrived since. */
-  unconfirmedSinceMs: number | undefined
   /** The peer has closed the connection at the first request, as a broker does that wants a login. */
   mayNeedLogin = false
   /** A request other than those of the handshakes has got a response. */
@@ -94,6 +113,8 @@ export class OpenConnection implements Receiver, FrameConsumer {
   #quietTimer: Timer | undefined
   /** No byte has been received yet. */
   #isSilent = true
+  /** The connection below TLS. */
+  readonly #socket: Connection
   readonly #reader: FrameReader
   readonly #waiting: Waiting[] = []
   /** Requests without a response that the operating system has not taken yet. */
@@ -104,10 +125,13 @@ export class OpenConnection implements Receiver, FrameConsumer {
   #versions: Versions = new Map([[apiVersions.key, { min: versionsVersion, max: versionsVersion }]])
 
   /** Opens a connection. `negotiate` must succeed before the first request. Rejects with PeerError. */
-  static async open(address: PeerAddress, options: ConnectionOptions): Promise<OpenConnection> {
+  static async open(
+    address: PeerAddress,
+    options: ConnectionOptions,
+    connecting: Promise<Connection> = options.env.network.connect(address),
+  ): Promise<OpenConnection> {
     try {
-      const connection = await options.env.network.connect(address)
-      return new OpenConnection(connection, address, options)
+      return new OpenConnection(await connecting, address, options)
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error
       throw new PeerError(error.code === "ECONNREFUSED" ? "refused" : "unreachable", error.message)
@@ -119,6 +143,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
     private readonly address: PeerAddress,
     private readonly options: ConnectionOptions,
   ) {
+    this.#socket = connection
     this.progress = new LinkProgress(options.env, () => this.#undeliveredBytes())
     this.#reader = new FrameReader(options.shared, options.pool, answerBytesMax, this)
     this.#reader.frameBytesMin = answerBytesMin
@@ -235,24 +260,55 @@ export class OpenConnection implements Receiver, FrameConsumer {
     return this.options.env.clock.monotonicMs() - Math.max(heardMs, sentMs, quietUntilMs)
   }
 
-  /** Sends a request that the peer answers at once. Later requests do not wait for it, and report any failure. */
-  confirm(timeoutMs: number): void {
-    if (!this.#isProven || !this.#versions.has(apiVersions.key)) return
-    this.unconfirmedSinceMs = this.options.env.clock.monotonicMs()
-    // A new login is such a request too.
-    if (this.#maybeRenew(timeoutMs)) return
-    // The limit of the next request comes first, so that the error names it.
-    this.request(apiVersions, software, 2 * timeoutMs).then(
-      ({ release }) => release(),
-      () => {},
-    )
+  /** It should be replaced, and no request is in flight. */
+  get isOutdated(): boolean {
+    return this.#socket.hasOldAddress === true && this.idleMs > 0
+  }
+
+  /** Monotonic time from which the next bytes of the peer are overdue. Undefined: no request is in flight. */
+  get overdueSinceMs(): number | undefined {
+    const first = this.#waiting[0]
+    const { heardMs, quietUntilMs } = this.progress
+    return first && Math.max(first.sentMs, heardMs, quietUntilMs) + first.waitMs
+  }
+
+  /**
+   * Looks for a sign that the connection is dead while a response is overdue. The time of a response is no such sign,
+   * because the peer may be slow. But its kernel acknowledges bytes at once. If it has all, a ping gives it new ones.
+   */
+  examine(): Symptom | undefined {
+    const { progress, overdueSinceMs } = this
+    if (overdueSinceMs === undefined) return undefined
+    const nowMs = this.options.env.clock.monotonicMs()
+    const silentMs = nowMs - Math.max(overdueSinceMs, progress.measure())
+    // An upload that must start again gets more patience, so that it ends on a link that loses many packets.
+    if (silentMs + 1 < silenceStepMs * (progress.hasUpload ? progress.uploadFactor ** 2 : 1)) return undefined
+    const state = this.#socket.sentState?.()
+    if (state === "repeated") return "unacknowledged"
+    const { api, sentMs, timeoutMs } = this.#waiting[0]!
+    // A proxy acknowledges bytes, even if it has forgotten where they belong.
+    if (api === apiVersions || api === saslHandshake) return silentMs + 1 >= pingMsMax ? "unanswered" : undefined
+    // The peer reads the ping after the first request. It would close the connection if the session has ended by then.
+    const isInSession = this.#renewal === undefined || this.#renewal.atMs > sentMs + timeoutMs
+    if (state === "acknowledged" && isInSession && nowMs - progress.sentMs >= silentMs / 2) this.#ping()
+    return undefined
+  }
+
+  /** Sends a request that needs no work. Nothing waits for its response. */
+  #ping(): void {
+    const isFull = this.#waiting.length + this.#posting >= peerRequestsMax
+    if (isFull || this.#failHandshake !== undefined || !this.#versions.has(apiVersions.key)) return
+    this.#ask(apiVersions, software, Number.POSITIVE_INFINITY, ({ release }) => release(), nothing)
   }
 
   request<A extends Api>(api: A, request: PeerRequest<A>, timeoutMs: number): Promise<PeerAnswer<A>> {
     const watched = this.options.watcher?.created(this.name, api)
     return new Promise((resolve, reject) => {
-      if (this.#maySend(timeoutMs)) this.#ask(api, request, timeoutMs, resolve, reject, watched)
-      else this.#hold(() => this.#ask(api, request, timeoutMs, resolve, reject, watched), reject, timeoutMs)
+      if (this.#maySend(timeoutMs)) {
+        // Heartbeats keep their connection in use, and pings would double their number.
+        if (this.#isProven && this.idleMs >= pingAfterIdleMs && !api.name.endsWith("Heartbeat")) this.#ping()
+        this.#ask(api, request, timeoutMs, resolve, reject, watched)
+      } else this.#hold(() => this.#ask(api, request, timeoutMs, resolve, reject, watched), reject, timeoutMs)
     })
   }
 
@@ -264,22 +320,39 @@ export class OpenConnection implements Receiver, FrameConsumer {
     reject: (error: PeerError) => void,
     watched: WatchedRequest | undefined = this.options.watcher?.created(this.name, api),
   ): void {
-    const { version, correlationId, frame, memory } = this.#encoded(api, request)
+    const { version, correlationId, frame, memory, waitMs } = this.#encoded(api, request)
     watched?.sent(version, correlationId)
     // A request behind a transfer must wait for it, and its time-out would end the transfer too.
     const countsProgress =
       (isTransfer(api) && !this.options.ignoresProgress) || this.#waiting.at(-1)?.countsProgress === true
-    const timer = this.progress.deadline(timeoutMs, countsProgress, (limitMs) => {
-      const what = this.#reader.isPartial ? "did not complete its response to" : "did not respond to"
-      this.end("timed out", `${what} ${api.name} within ${Math.round(limitMs)} ms`)
+    const timer =
+      timeoutMs === Number.POSITIVE_INFINITY
+        ? undefined
+        : this.progress.deadline(timeoutMs, countsProgress, (limitMs) => {
+            const what = this.#reader.isPartial ? "did not complete its response to" : "did not respond to"
+            this.end("timed out", `${what} ${api.name} within ${Math.round(limitMs)} ms`)
+          })
+    if (timer === undefined) this.progress.sentMs = this.options.env.clock.monotonicMs()
+    const { sentBytes: sentBefore, sentMs } = this.progress
+    this.#waiting.push({
+      api,
+      version,
+      correlationId,
+      countsProgress,
+      sentBefore,
+      sentMs,
+      waitMs,
+      timeoutMs,
+      timer,
+      watched,
+      resolve,
+      reject,
     })
-    const sentBefore = this.progress.sentBytes
-    this.#waiting.push({ api, version, correlationId, countsProgress, sentBefore, timer, watched, resolve, reject })
     this.#send(frame, () => memory.release())
   }
 
   #take({ api, version, timer, watched, resolve }: Waiting, bytes: Buffer, release: () => void): void {
-    timer.cancel()
+    timer?.cancel()
     const reader = responseBody(bytes, api, version)
     const isRefusedVersion = api.key === apiVersions.key && bytes[4] === 0 && bytes[5] === Errors.UNSUPPORTED_VERSION
     // KIP-511: such a response has version 0.
@@ -400,7 +473,8 @@ export class OpenConnection implements Receiver, FrameConsumer {
     const memory = new BufferLease(this.options.pool)
     const frame = this.#frame(api, version, correlationId, body, memory)
     this.#nextCorrelationId = (correlationId + 1) & 0x7fffffff
-    return { version, correlationId, frame: frame as readonly Payload[], memory }
+    const waitMs = (body as { readonly maxWaitMs?: number }).maxWaitMs ?? (openWaits.has(api.name) ? openWaitMs : 0)
+    return { version, correlationId, frame: frame as readonly Payload[], memory, waitMs }
   }
 
   #frame<A extends Api>(api: A, version: number, correlationId: number, body: RequestInputOf<A>, memory: BufferLease) {
@@ -428,6 +502,8 @@ export class OpenConnection implements Receiver, FrameConsumer {
     try {
       this.#gone(error)
     } finally {
+      // The requests are repeated on another connection, and must not arrive here afterwards.
+      if (error.code === "timed out" && this.#postsEnded === undefined) this.#socket.abort?.()
       this.connection.destroy()
     }
   }
@@ -451,7 +527,6 @@ export class OpenConnection implements Receiver, FrameConsumer {
 
   received(count: number): void {
     this.progress.heardMs = this.options.env.clock.monotonicMs()
-    this.unconfirmedSinceMs = undefined
     if (this.#isSilent) {
       this.#isSilent = false
       const other = otherProtocol(this.name, this.options.shared.bytes.subarray(0, count))
@@ -537,7 +612,7 @@ export function unsent(error: unknown): unknown {
 }
 
 function fail({ timer, watched, reject }: Waiting, error: PeerError): void {
-  timer.cancel()
+  timer?.cancel()
   watched?.failed(error)
   reject(error)
 }

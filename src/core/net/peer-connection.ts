@@ -4,32 +4,55 @@
  *
  * Requests that arrive while the connection is being opened wait for it and are sent in the order of the calls. No
  * request is sent twice.
+ *
+ * A dead connection is replaced: if an overdue one has a symptom (`OpenConnection.examine`), the next one is opened
+ * beside it. Only if that works and the symptom remains, its requests fail as timed out. So a slow peer, and a fault of
+ * the network that a new connection would not avoid, end no request.
  */
+import { sentStateAgeMsMax } from "../env/env.js"
+import { Pauses } from "../env/waiting.js"
 import type { Api } from "../protocol/message.js"
+import { type Attempts, connectRepeatedly } from "./connect-attempts.js"
 import { afterInput } from "./link-progress.js"
-import { type ConnectionOptions, OpenConnection, unsent } from "./open-connection.js"
+import { type ConnectionOptions, OpenConnection, type Symptom, unsent } from "./open-connection.js"
 import { type Peer, type PeerAddress, type PeerAnswer, PeerError, type PeerRequest } from "./peer.js"
+import { SilenceWatch } from "./silence-watch.js"
 
 /** After this time without use a connection is replaced. A proxy may have forgotten it in spite of TCP keep-alive. */
 export const connectionIdleMsMax = 180_000
+/** How long a symptom must remain after the peer has responded on a new connection. */
+const graceMs: Readonly<Record<Symptom, number>> = { unacknowledged: sentStateAgeMsMax, unanswered: 500 }
+/** Time limit for each handshake of a connection that may replace a dead one. */
+const replacementMsMax = 4_000
 
 export class PeerConnection implements Peer {
   #open: OpenConnection | undefined
   #opening: Promise<OpenConnection> | undefined
+  #attempts: Attempts | undefined
   /** The peer has accepted it, and the handshakes are not complete. */
   #coming: OpenConnection | undefined
   /** Reject the requests that wait for a connection. */
   readonly #connecting = new Set<(code: "closed" | "timed out") => void>()
   #isAccepted = false
   #isClosed = false
-  #openingSinceMs = 0
+  /** Since when requests wait for a connection. */
+  #connectingSinceMs = 0
+  readonly #watch: SilenceWatch
+  readonly #pauses: Pauses
   /** The last request that waits for the connection. Later requests are sent after it. */
   #queued: Promise<unknown> | undefined
 
   constructor(
     readonly address: PeerAddress,
     private readonly options: ConnectionOptions,
-  ) {}
+  ) {
+    this.#watch = new SilenceWatch(
+      options.env,
+      () => this.overdueSinceMs,
+      () => this.silent(),
+    )
+    this.#pauses = new Pauses(options.env.timers)
+  }
 
   request<A extends Api>(
     api: A,
@@ -62,7 +85,8 @@ export class PeerConnection implements Peer {
 
   /** The connection, if a request can be sent on it now. Then no further promise or timer is needed. */
   #ready(): OpenConnection | undefined {
-    if (this.idleMs >= connectionIdleMsMax) this.#open!.close()
+    if (this.idleMs >= connectionIdleMsMax || this.#open?.isOutdated === true) this.#open!.close()
+    if (!this.#isClosed) this.#watch.start()
     return this.#queued === undefined && !this.#isClosed && this.#open?.isClosed === false ? this.#open : undefined
   }
 
@@ -89,6 +113,7 @@ export class PeerConnection implements Peer {
     } finally {
       if (this.#queued === turn) this.#queued = undefined
     }
+    this.#watch.start()
     return send(open, Math.max(1, deadlineMs - clock.monotonicMs()))
   }
 
@@ -106,6 +131,7 @@ export class PeerConnection implements Peer {
       }
     })
     const timer = afterInput(timers, timeoutMs, () => end("timed out"))
+    if (this.#connecting.size === 0) this.#connectingSinceMs = beganMs
     this.#connecting.add(end)
     try {
       return await Promise.race([this.#connection(timeoutMs), ended])
@@ -119,6 +145,9 @@ export class PeerConnection implements Peer {
   close(): void {
     this.#isClosed = true
     for (const end of this.#connecting) end("closed")
+    this.#watch.stop()
+    this.#pauses.end()
+    this.#attempts?.cancel()
     this.#coming?.close()
     this.#open?.close()
   }
@@ -126,16 +155,17 @@ export class PeerConnection implements Peer {
   /**
    * Rejects all requests, in flight or waiting for a connection, as timed out. The next request opens a new connection.
    */
-  giveUp(): void {
+  giveUp(what = "has not responded for too long"): void {
     for (const end of this.#connecting) end("timed out")
     this.#opening = undefined
+    this.#attempts?.cancel()
     this.#coming?.close()
-    this.#open?.end("timed out", "has not responded for too long")
+    this.#open?.end("timed out", what)
   }
 
   /** Whether the last attempt to connect was accepted. The process that listens there may be no broker. */
   get isAccepted(): boolean {
-    return this.#isAccepted
+    return this.#isAccepted || this.isOpen
   }
 
   /** The peer has closed the connection at its first request. The next request finds out whether it wants a login. */
@@ -165,20 +195,29 @@ export class PeerConnection implements Peer {
     return this.isOpen ? this.#open!.progress.measure() : Number.NEGATIVE_INFINITY
   }
 
-  /** Asks the peer for a sign that it still has this connection, if that has been idle for `idleMsMin`. */
-  confirmAfter(idleMsMin: number, timeoutMs: number): void {
-    const { idleMs } = this
-    if (idleMs >= idleMsMin && idleMs < connectionIdleMsMax) this.#open!.confirm(timeoutMs)
+  /** Monotonic time from which a response or a connection is overdue. Undefined: no request waits. */
+  get overdueSinceMs(): number | undefined {
+    return this.#connecting.size > 0 ? this.#connectingSinceMs : this.#open?.overdueSinceMs
   }
 
-  /** Whether a sign that was asked for at this monotonic time or earlier is still missing. */
-  isUnconfirmedSince(timeMs: number): boolean {
-    return this.isOpen && (this.#open!.unconfirmedSinceMs ?? Number.POSITIVE_INFINITY) <= timeMs
+  /** Called again and again while a response or a connection is overdue. */
+  protected silent(): void {
+    if (this.#examine() !== undefined && this.#opening === undefined)
+      // After a failure, the next call tries again.
+      this.#beginOpening(replacementMsMax).catch(() => {})
   }
 
-  /** Whether an attempt to connect that began at this monotonic time or earlier is still not accepted. */
-  isUnacceptedSince(timeMs: number): boolean {
-    return this.#opening !== undefined && !this.#isAccepted && this.#openingSinceMs <= timeMs
+  /** False: a request in flight would do harm if its caller repeated it, so it keeps its whole time limit. */
+  protected mayReplace(_symptom: Symptom): boolean {
+    return true
+  }
+
+  /** A dead connection was replaced. */
+  protected replaced(): void {}
+
+  #examine(): Symptom | undefined {
+    const symptom = this.#open?.examine()
+    return symptom !== undefined && this.mayReplace(symptom) ? symptom : undefined
   }
 
   get #name(): string {
@@ -192,7 +231,10 @@ export class PeerConnection implements Peer {
   #connection(timeoutMs: number): Promise<OpenConnection> {
     if (this.#isClosed) return Promise.reject(this.#closedHere())
     if (this.#open !== undefined && !this.#open.isClosed) return Promise.resolve(this.#open)
-    if (this.#opening !== undefined) return this.#opening
+    return this.#opening ?? this.#beginOpening(timeoutMs)
+  }
+
+  #beginOpening(timeoutMs: number): Promise<OpenConnection> {
     const opening: Promise<OpenConnection> = this.#connect(timeoutMs, () => this.#opening === opening).finally(() => {
       if (this.#opening === opening) this.#opening = undefined
     })
@@ -201,20 +243,33 @@ export class PeerConnection implements Peer {
   }
 
   async #connect(timeoutMs: number, isWanted: () => boolean): Promise<OpenConnection> {
+    const isNeeded = (): boolean => this.#connecting.size > 0 || this.#examine() !== undefined
     this.#isAccepted = false
-    this.#openingSinceMs = this.options.env.clock.monotonicMs()
-    const open = await OpenConnection.open(this.address, this.options)
+    this.#attempts = connectRepeatedly(this.options.env, this.address, isNeeded)
+    const open = await OpenConnection.open(this.address, this.options, this.#attempts.connection)
     this.#isAccepted = true
     if (this.#isClosed || !isWanted()) open.close()
     else this.#coming = open
     try {
       await open.negotiate(timeoutMs, this.#open?.mayNeedLogin)
+      const symptom = this.#examine()
+      if (symptom !== undefined) await this.#pauses.pause(graceMs[symptom])
     } catch (error) {
       // The question about a login may itself be the reason, so it is repeated only if the peer has said yes.
-      if (isWanted() && (error as PeerError).code !== "denied") this.#open = undefined
+      if (isWanted() && !this.isOpen && (error as PeerError).code !== "denied") this.#open = undefined
       throw error
     } finally {
       if (this.#coming === open) this.#coming = undefined
+    }
+    if (this.isOpen) {
+      const old = this.#open!
+      if (open.isClosed || this.#examine() === undefined) {
+        open.close()
+        return old
+      }
+      if (old.progress.hasUpload) old.progress.uploadFailed()
+      old.end("timed out", "responds only on new connections")
+      this.replaced()
     }
     open.progress.uploadFactor = this.#open?.progress.nextUploadFactor ?? 1
     this.#open = open

@@ -7,7 +7,7 @@
  */
 import { invariant } from "../base/assert.js"
 import { crc32c } from "../base/crc32c.js"
-import { type Connection, isFileRegion, NetworkError, type Payload, type Receiver } from "../env/env.js"
+import { type Connection, isFileRegion, NetworkError, type Payload, type Receiver, type SentState } from "../env/env.js"
 import type { Incarnation, Machine } from "./machine.js"
 import type { SimulatedNetwork } from "./network.js"
 import type { StreamTap } from "./wire-tap.js"
@@ -24,6 +24,8 @@ type Packet = { readonly bytes: Buffer } | { readonly end: true }
 const regionPieceBytes = 65_536
 /** After `end`, the peer has this time to close its side too. */
 const lingerNs = 1_000_000_000
+/** Linux sends a probe after 200 ms without an acknowledgement, and counts a retransmission after 200 ms more. */
+const repeatedAfterNs = 400_000_000
 
 /** The name of the event in which a packet arrives. The program of the machine may read it in this event. */
 export const arrivalLabel = (machine: Machine): string => `packet to ${machine.name}`
@@ -35,6 +37,10 @@ export class SimulatedConnection implements Connection {
   #closeError: NetworkError | undefined
   /** True if this end's machine lost power: packets that had not arrived are not sent again. */
   #vanished = false
+
+  /** A firewall drops all packets that this end sends, for good. */
+  isForgotten = false
+  #isAborted = false
 
   #queue: Queued[] = []
   #queuedBytes = 0
@@ -96,6 +102,16 @@ export class SimulatedConnection implements Connection {
     return this.#queuedBytes + this.#unread
   }
 
+  sentState(): SentState {
+    if (this.#held.length === 0) return this.#lastArrivalNs > this.network.scheduler.nowNs ? "pending" : "acknowledged"
+    return this.network.scheduler.nowNs - this.#heldSinceNs < repeatedAfterNs ? "pending" : "repeated"
+  }
+
+  get #isPassable(): boolean {
+    const { machine } = this.peer
+    return machine.powered && !this.isForgotten && this.network.passable(this.machine, machine)
+  }
+
   get isOpen(): boolean {
     return this.#open
   }
@@ -149,6 +165,12 @@ export class SimulatedConnection implements Connection {
     if (!this.incarnation.alive || !this.#open) return
     this.#sayGoodbye()
     this.#close(undefined)
+  }
+
+  abort(): void {
+    if (!this.incarnation.alive || !this.#open) return
+    this.#isAborted = true
+    this.destroy()
   }
 
   /** Breaks the connection for both ends. */
@@ -308,7 +330,7 @@ export class SimulatedConnection implements Connection {
   /** `atOnce`: deliver the packet in its own event, in which the program may already read it. */
   #arrive(packet: Packet, atOnce = false): void {
     const { peer } = this
-    if (this.#held.length > 0 || !peer.machine.powered || !this.network.passable(this.machine, peer.machine)) {
+    if (this.#held.length > 0 || !this.#isPassable) {
       if (this.#held.length === 0) this.#heldSinceNs = this.network.scheduler.nowNs
       this.#held.push(packet)
       this.#scheduleRetry()
@@ -333,8 +355,9 @@ export class SimulatedConnection implements Connection {
     this.#retrying = true
     this.network.scheduler.after(this.network.options.retransmitNs, this.network.wires, "retransmit", () => {
       this.#retrying = false
-      const { peer, network } = this
-      if (peer.machine.powered && network.passable(this.machine, peer.machine)) {
+      const { network } = this
+      if (this.#isAborted) return
+      if (this.#isPassable) {
         const held = this.#held
         this.#held = []
         for (const packet of held) this.#arrive(packet)
@@ -426,14 +449,14 @@ export class SimulatedConnection implements Connection {
    */
   #sayGoodbye(): void {
     const { peer, network } = this
-    if (this.#arrivedBytes === 0 && network.random.chance(0.5)) {
+    if (!this.#isAborted && this.#arrivedBytes === 0 && network.random.chance(0.5)) {
       if (!this.#endSent) this.#transmit({ end: true })
       this.#endSent = true
       return
     }
     const attempt = () => {
       if (!peer.#open) return
-      if (!peer.machine.powered) return
+      if (!peer.machine.powered || this.isForgotten) return
       if (!network.passable(this.machine, peer.machine)) {
         network.scheduler.after(network.options.retransmitNs, network.wires, "reset again", attempt)
         return

@@ -6,6 +6,7 @@
  *   loss appears as delay, as with TCP.
  * - A link may be cut in one or both directions. Bytes wait and arrive after it heals, or the connection times out.
  * - A connection may stall or be reset at any moment. A reset loses the data in flight.
+ * - A firewall may forget connections. They carry nothing more, and new ones work.
  * - A killed process resets or ends its connections. A machine without power sends nothing: its peers have half-open
  *   connections until they send and time out, or until the machine is back and refuses.
  * - A completed send does not mean that the peer has read the data. Buffers are limited: a peer that does not read
@@ -107,7 +108,7 @@ export class SimulatedNetwork {
   of(machine: Machine, incarnation: Incarnation): Network {
     return {
       listen: (address, accept) => this.#listen(machine, incarnation, address, accept),
-      connect: (address) => this.#connect(machine, incarnation, address),
+      connect: (address, signal) => this.#connect(machine, incarnation, address, signal),
     }
   }
 
@@ -127,6 +128,13 @@ export class SimulatedNetwork {
       const isAccepted = this.#listeners.get(end.machine)!.has(end.localPort)
       if (isAccepted && end.machine.name === to && end.peer.machine.name === from) end.reset()
     }
+  }
+
+  /** Like a firewall that loses its table: the present connections of the machine carry nothing more. */
+  forgetConnections(name: string): void {
+    for (const end of this.#connections)
+      if (end.machine !== end.peer.machine && (end.machine.name === name || end.peer.machine.name === name))
+        end.isForgotten = true
   }
 
   healLink(from: string, to: string): void {
@@ -240,7 +248,12 @@ export class SimulatedNetwork {
     })
   }
 
-  #connect(machine: Machine, incarnation: Incarnation, address: { host: string; port: number }): Promise<Connection> {
+  #connect(
+    machine: Machine,
+    incarnation: Incarnation,
+    address: { host: string; port: number },
+    signal?: AbortSignal,
+  ): Promise<Connection> {
     if (!incarnation.alive) return new Promise(() => {})
     const target = this.#resolve(machine, address.host)
     const startedNs = this.scheduler.nowNs
@@ -255,6 +268,7 @@ export class SimulatedNetwork {
       }
       const knock = () => {
         if (!incarnation.alive) return
+        if (signal?.aborted) return fail("ECANCELED", 0)
         const isBlocked = this.#blocked.has(`${machine.name}>${target.name}`)
         if (isBlocked || !target.powered || !this.passable(machine, target) || !this.passable(target, machine)) {
           const waitedNs = this.scheduler.nowNs - startedNs

@@ -56,6 +56,7 @@ import { ClientQuotas } from "../../broker/requests/quotas/client-quotas.js"
 import { RequestCounts } from "../../broker/requests/request-counts.js"
 import type { NodeServices, RequestConnection } from "../../broker/requests/services.js"
 import { checkListeners, startError } from "./start-checks.js"
+import { PeerNames } from "./peer-names.js"
 import { peersWith } from "./security/node-links.js"
 import { NodeSecurity } from "./security/node-security.js"
 import { certificateConditions } from "./security/certificate-conditions.js"
@@ -104,6 +105,7 @@ const securityProtocolCodes: Readonly<Record<ListenerEndpoint["protocol"], numbe
 export class Node {
   readonly #configs: ConfigView
   readonly #authorizer: Authorizer
+  readonly #peerNames: PeerNames
   readonly #machine: StateMachine<MetadataImage, MetadataRecord>
   readonly #controller: ControllerRole | undefined
   readonly #membership: ControllerMembership | undefined
@@ -154,6 +156,7 @@ export class Node {
     // Kafka also shows node.id under its old name.
     const values = new Map(config.values).set("broker.id", String(config.nodeId))
     const later = (run: () => void): void => env.longWork.later(run, "cluster")
+    this.#peerNames = new PeerNames(env.network, config)
     this.#metadataEvents = new PacedEvents({ workPerTurn: metadataRecordsPerTurn, later })
     this.#machine = new StateMachine<MetadataImage, MetadataRecord>(
       {
@@ -676,6 +679,7 @@ export class Node {
     this.env.work?.("acted on", Math.max(0, image.offset - this.#actedOnOffset))
     this.#actedOnOffset = image.offset
     this.#authorizer.updatedIndex()
+    this.#peerNames.onMetadata(image)
     if (this.#logsAreOpen) this.#broker?.onMetadata(image)
     this.#logOverruledSettings()
     if (this.metadataLog.bytesSinceSnapshot > this.config.long("metadata.log.max.record.bytes.between.snapshots"))

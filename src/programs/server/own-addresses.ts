@@ -3,11 +3,11 @@
  *
  * An advertised address is for clients. Behind a mapped port or a Service of Kubernetes, the process cannot reach it.
  */
-import { lookup } from "node:dns/promises"
 import { hostname, networkInterfaces } from "node:os"
 import { isWildcardHost } from "../../core/config/listeners.js"
 import type { ServerConfig } from "../../core/config/server-config.js"
 import type { Env } from "../../core/env/env.js"
+import { hostAddresses } from "../../core/env/node/host-addresses.js"
 
 interface Address {
   readonly host: string
@@ -41,10 +41,11 @@ export const ownAddressesOf = ({ listeners, quorum }: ServerConfig): OwnAddress[
 async function reachable({ advertised, bound }: OwnAddress): Promise<Address> {
   const loopback = loopbackOfWildcard.get(bound.host)
   if (loopback === undefined) return bound
-  const family = bound.host === "0.0.0.0" ? 4 : 0
   // The name may be unknown, and a sandbox may refuse the list of interfaces.
-  const local = await lookup(advertised.host, { all: true, family })
-    .then((found) => {
+  const local = await hostAddresses
+    .find(advertised.host)
+    .then(({ addresses }) => {
+      const found = addresses.filter(({ family }) => family === 4 || bound.host !== "0.0.0.0")
       const own = Object.values(networkInterfaces()).flat()
       return found.find(({ address }) => own.some((each) => each?.address === address))
     })
@@ -56,9 +57,10 @@ export const reachingOwn = (env: Env, addresses: readonly OwnAddress[]): Env => 
   ...env,
   network: {
     listen: (address, accept) => env.network.listen(address, accept),
-    async connect(address) {
+    prepare: (host) => env.network.prepare?.(host),
+    async connect(address, signal) {
       const own = addresses.find(({ advertised }) => isSame(advertised, address))
-      return env.network.connect(own === undefined ? address : await reachable(own))
+      return env.network.connect(own === undefined ? address : await reachable(own), signal)
     },
   },
 })

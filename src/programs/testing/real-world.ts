@@ -36,7 +36,7 @@ const timerMsMax = 2 ** 31 - 1
 
 /** Closing a listener waits for one turn with the global `setImmediate`, which a test may have replaced. */
 const withOwnTurns = (network: Network): Network => ({
-  connect: (address) => network.connect(address),
+  connect: (address, signal) => network.connect(address, signal),
   async listen(address, accept) {
     const listener = await network.listen(address, accept)
     const close = () => Promise.race([listener.close(), new Promise<void>((resolve) => startTurn(resolve))])

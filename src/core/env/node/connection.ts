@@ -11,14 +11,22 @@ import { writeSync, writevSync } from "node:fs"
 import * as net from "node:net"
 import { getSystemErrorName } from "node:util"
 import { type Deferred, defer } from "../../base/deferred.js"
-import { type Connection, isFileRegion, NetworkError, type FileRegion, type Payload, type Receiver } from "../env.js"
+import {
+  type Connection,
+  isFileRegion,
+  NetworkError,
+  type FileRegion,
+  type Payload,
+  type Receiver,
+  type SentState,
+} from "../env.js"
 import { NodeFile } from "./file.js"
 import { GuardedReceiver } from "./guarded-receiver.js"
 import { descriptorOf, handleOf, takeHandle } from "./internals.js"
 import { errorNumbers, type Native } from "./native.js"
 import { ensureCached } from "./page-cache.js"
 import { type RegionBuffers, regionBufferBytes } from "./region-buffers.js"
-import { unacknowledgedBytes } from "./send-queue.js"
+import { type SendQueue, sendQueueOf } from "./send-queue.js"
 import { StreamReader } from "./stream-reader.js"
 
 /** Largest amount of memory that is passed to the socket at once, and the largest size of one `sendfile`. */
@@ -52,6 +60,7 @@ export class NodeConnection implements Connection, Deferred {
   readonly remoteAddress: string
   readonly remotePort: number
   readonly localPort: number
+  hasOldAddress = false
   #socket: net.Socket
   /** For calls that bypass the socket's stream, until the socket is destroyed. Undefined: they are not possible. */
   readonly #fd: number | undefined
@@ -92,11 +101,20 @@ export class NodeConnection implements Connection, Deferred {
   }
 
   undeliveredBytes(): number {
-    const fd = this.#fd
-    const inKernel =
-      fd === undefined || this.#socket.destroyed ? 0 : unacknowledgedBytes(fd, this.#socket.remoteFamily === "IPv6")
     // `queuedBytes` has a write until its end. Only the handle shows how far it is.
-    return this.#queuedBytes + (handleOf(this.#socket)?.writeQueueSize ?? 0) + inKernel
+    return this.#queuedBytes + (handleOf(this.#socket)?.writeQueueSize ?? 0) + (this.#sendQueue()?.bytes ?? 0)
+  }
+
+  sentState(): SentState | undefined {
+    const queue = this.#sendQueue()
+    return queue && (queue.isRepeated ? "repeated" : queue.bytes > 0 ? "pending" : "acknowledged")
+  }
+
+  #sendQueue(): SendQueue | undefined {
+    const fd = this.#fd
+    return fd === undefined || this.#socket.destroyed
+      ? undefined
+      : sendQueueOf(fd, this.#socket.remoteFamily === "IPv6")
   }
 
   /** For TLS, which takes over the socket before `receive`. */
@@ -216,6 +234,11 @@ export class NodeConnection implements Connection, Deferred {
 
   destroy(): void {
     this.#socket.destroy()
+  }
+
+  abort(): void {
+    if (this.#fd === undefined || this.#socket.destroyed) this.destroy()
+    else this.#socket.resetAndDestroy()
   }
 
   #onClosed(): void {

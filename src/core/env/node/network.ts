@@ -5,8 +5,9 @@
  * left, logs this from time to time and continues. Its open connections are not affected.
  */
 import * as net from "node:net"
-import type { Connection, Listener, Logger, Network } from "../env.js"
+import { type Connection, type Listener, type Logger, type Network, NetworkError } from "../env.js"
 import { NodeConnection, networkError } from "./connection.js"
+import { type FoundAddresses, type HostAddresses, hostAddresses } from "./host-addresses.js"
 import { descriptorOf } from "./internals.js"
 import { tcpKeepAlive } from "./keep-alive.js"
 import { listenAtEach } from "./listen-addresses.js"
@@ -26,6 +27,7 @@ export class NodeNetwork implements Network {
     readonly native: Native | undefined,
     readonly log: Logger,
     buffers?: BufferPool,
+    private readonly hosts: HostAddresses = hostAddresses,
   ) {
     this.#regions = new RegionBuffers(buffers)
   }
@@ -87,18 +89,44 @@ export class NodeNetwork implements Network {
     })
   }
 
-  connect(address: { host: string; port: number }): Promise<Connection> {
+  connect({ host, port }: { host: string; port: number }, signal?: AbortSignal): Promise<Connection> {
     return new Promise((resolve, reject) => {
       const socket = new net.Socket({ allowHalfOpen: true })
-      const failed = (error: NodeJS.ErrnoException) => reject(networkError(error))
+      const giveUp = () => socket.destroy(new NetworkError("ECANCELED", `connect ECANCELED ${host}:${port}`))
+      const failed = (error: NodeJS.ErrnoException) => {
+        signal?.removeEventListener("abort", giveUp)
+        reject(networkError(error))
+      }
+      let newer: FoundAddresses["newer"]
+      const lookup: net.LookupFunction = (name, { all }, done) =>
+        void this.hosts.find(name).then(
+          (found) => {
+            const { address, family } = found.addresses[0]!
+            newer = found.newer
+            if (all === true) done(null, [...found.addresses])
+            else done(null, address, family)
+          },
+          (error: NodeJS.ErrnoException) => done(error, []),
+        )
+      signal?.addEventListener("abort", giveUp)
       socket.once("error", failed)
       socket.pause()
-      socket.connect({ host: address.host, port: address.port, noDelay: true }, () => {
+      socket.connect({ host, port, noDelay: true, lookup }, () => {
+        signal?.removeEventListener("abort", giveUp)
         socket.off("error", failed)
         socket.setKeepAlive(true, tcpKeepAlive.keepAliveInitialDelay)
-        resolve(this.#connection(socket))
+        const { remoteAddress } = socket
+        const connection = this.#connection(socket)
+        void newer?.then((addresses) => {
+          connection.hasOldAddress = addresses?.every(({ address }) => address !== remoteAddress) === true
+        })
+        resolve(connection)
       })
     })
+  }
+
+  prepare(host: string): void {
+    if (host !== "" && net.isIP(host) === 0) this.hosts.prepare(host)
   }
 
   #connection(socket: net.Socket): NodeConnection {

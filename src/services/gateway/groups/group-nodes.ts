@@ -1,11 +1,13 @@
 /** Finds the node that serves a group, and keeps the connections on which this node forwards requests. */
 import { Buffer } from "node:buffer"
 import { capabilitiesOf, capabilityQuestion } from "../../../client/cluster/capabilities.js"
+import { hasOtherCoordinator } from "../../../client/cluster/coordinator.js"
+import type { BrokerConnection } from "../../../client/connections/broker-connection.js"
 import { ClientError } from "../../../client/errors.js"
 import { Lookup } from "../../../client/cluster/lookup.js"
 import { parseBootstrap } from "../../../client/options/options.js"
 import type { Env } from "../../../core/env/env.js"
-import { type Peer, type PeerAddress, PeerError } from "../../../core/net/peer.js"
+import { type PeerAddress, PeerError } from "../../../core/net/peer.js"
 import { Errors, errorName } from "../../../core/protocol/errors.js"
 import type { Api, RequestInputOf, ResponseOf } from "../../../core/protocol/message.js"
 import { describeCluster } from "../../../core/protocol/messages/describe-cluster.js"
@@ -33,7 +35,7 @@ export class GroupNodes {
   readonly #lookup: Lookup | undefined
   readonly #places = new Map<string, Promise<Place>>()
   #placesUntilMs = 0
-  readonly #idle: Peer[] = []
+  readonly #idle: BrokerConnection[] = []
 
   constructor(
     private readonly env: Env,
@@ -105,9 +107,11 @@ export class GroupNodes {
     take: (response: ResponseOf<A>) => T,
   ): Promise<T> {
     const index = this.#idle.findLastIndex(({ address }) => address.host === to.host && address.port === to.port)
-    const peer: Peer = index < 0 ? this.#lookup!.cluster.connect(to) : this.#idle.splice(index, 1)[0]!
+    const { cluster } = this.#lookup!
+    const hasMoved = () => hasOtherCoordinator(cluster, "group", group, to)
+    const peer = index < 0 ? cluster.connect(to) : this.#idle.splice(index, 1)[0]!
     try {
-      const { response, release } = await peer.request(api, request, { timeoutMs })
+      const { response, release } = await peer.request(api, request, { timeoutMs, hasMoved })
       const taken = take(response)
       release()
       if (this.#idle.push(peer) > idleConnectionsMax) this.#idle.shift()!.close()

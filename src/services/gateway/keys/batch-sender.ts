@@ -111,14 +111,19 @@ export class BatchSender {
   ): Promise<Pick<BatchEnd, "baseOffset" | "logAppendTimeMs">> {
     const { topicId, partitions } = await this.lookup.find(name)
     const lane = this.#lanes[entry.producerId % lanesMax]!
-    const { responses } = await askBroker(this.#cluster, partitions[partition]?.leaderId ?? -1, lane, produce, {
+    const leaderId = partitions[partition]?.leaderId ?? -1
+    const request = {
       acks: -1,
       timeoutMs: brokerTimeoutMs(this.lookup.requestTimeoutMs),
       topicData: [{ name, topicId, partitionData: [{ index: partition, records }] }],
-    }).catch((error: unknown) => {
-      sent.isInDoubt ||= mayHaveArrived(error)
-      throw error
-    })
+    }
+    const hasMoved = () => this.lookup.cluster.hasOtherLeader(leaderId, [{ topic: name, partition }])
+    const { responses } = await askBroker(this.#cluster, leaderId, lane, produce, request, hasMoved).catch(
+      (error: unknown) => {
+        sent.isInDoubt ||= mayHaveArrived(error)
+        throw error
+      },
+    )
     const { errorCode, errorMessage, recordErrors, baseOffset, logAppendTimeMs } = responses[0]!.partitionResponses[0]!
     if (errorCode === Errors.NONE) return { baseOffset, logAppendTimeMs }
     sent.isInDoubt ||= !refusedBeforeAppend.has(errorCode)

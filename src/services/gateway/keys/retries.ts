@@ -34,11 +34,12 @@ export async function askBroker<A extends Api>(
   lane: Lane,
   api: A,
   request: RequestInputOf<A>,
+  hasMoved: () => Promise<boolean> = () => cluster.hasLeft(nodeId),
 ): Promise<ResponseOf<A>> {
   const peer = cluster.broker(nodeId, lane)
   if (peer === undefined) throw new ConnectionError(`no leader is known for ${api.name}`)
   try {
-    return (await peer.request(api, request, { timeoutMs: cluster.options.requestTimeoutMs })).response
+    return (await peer.request(api, request, { timeoutMs: cluster.options.requestTimeoutMs, hasMoved })).response
   } catch (error) {
     if (!(error instanceof PeerError)) throw error
     throw denialOf(error) ?? new ConnectionError(`broker ${nodeId}: ${error.message}`, error)
