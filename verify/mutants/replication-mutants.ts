@@ -118,8 +118,8 @@ export const replicationMutants: readonly Mutant[] = [
   one(
     "replication: a new leader takes all that it has to be committed",
     "broker/replication/partition.js",
-    "this.home.nowMs());\n    this.offsets.advanceHighWatermark();",
-    "this.home.nowMs());\n    this.#log.updateHighWatermark(this.#log.logEndOffset);",
+    "minInsyncReplicas);\n    this.offsets.advanceHighWatermark();",
+    "minInsyncReplicas);\n    this.#log.updateHighWatermark(this.#log.logEndOffset);",
   ),
   one(
     "replication: what waits while a leadership ends is acknowledged",

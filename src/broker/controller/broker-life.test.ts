@@ -255,7 +255,7 @@ test("silent brokers are fenced as soon as the log accepts decisions again", () 
 
 test("a stuck broker leads only partitions without other candidates for a while, and then gets its leaderships back", () =>
   inControllerWorld(async (t) => {
-    t.settings.minInsyncReplicas = 2
+    Object.assign(t.settings, { minInsyncReplicas: 2 })
     await t.start(1, 2)
     await t.topic("a", [1, 2])
     await t.topic("b", [1])
@@ -272,7 +272,7 @@ test("a stuck broker leads only partitions without other candidates for a while,
 
 test("a requested preferred leader is elected although it was stuck, but not while it is (KIP-183)", () =>
   inControllerWorld(async (t) => {
-    t.settings.minInsyncReplicas = 2
+    Object.assign(t.settings, { minInsyncReplicas: 2 })
     await t.start(1, 2)
     await t.topic("a", [1, 2])
     const elect = (topics: readonly string[] | null) =>

@@ -16,7 +16,7 @@ const conditions = (t: ControllerWorld): string[] => t.controller.conditions().m
 
 test("a stuck broker is logged once with its reason, and is a warning until it leads again", () =>
   inControllerWorld(async (t) => {
-    t.settings.minInsyncReplicas = 2
+    Object.assign(t.settings, { minInsyncReplicas: 2 })
     await t.start(1, 2)
     await t.topic("a", ...Array.from({ length: 2 * changesPerHeartbeat + 1 }, () => [1, 2]))
     const lines = linesOf(t)

@@ -39,7 +39,7 @@ test("a reported broker gives up its leaderships at once, and leaves only where 
     await t.topic("pair", [2, 1])
     assert.deepEqual(await report(t, 1, 600, 2), [2])
     assert.deepEqual([state(t), state(t, "pair")], ["1 of 1,3", "1 of 2,1"])
-    t.settings.minInsyncReplicas = 3
+    Object.assign(t.settings, { minInsyncReplicas: 3 })
     await t.topic("all", [2, 1, 3])
     await t.heartbeat(2)
     await t.passTime(20)
