@@ -25,6 +25,7 @@ import type { SimulatedDisk } from "../src/core/sim/disk.js"
 import { Inode } from "../src/core/sim/inode.js"
 import { Folder } from "../src/core/sim/names.js"
 import type { JournalEntry } from "../src/broker/storage/journal/format.js"
+import { asWritten } from "./changed-batches.js"
 import { journalOf, placeOf } from "./disk-journal.js"
 
 export interface StoredBatch {
@@ -49,7 +50,7 @@ const folderName = /^(.+)-(\d+)$/
 const logFile = /^\d{20}\.log$/
 export const metadataTopic = "__cluster_metadata"
 
-const bytesOf = (batch: StoredBatch): Buffer => batch.file.view(batch.from, batch.to)
+const bytesOf = (batch: StoredBatch): Buffer => asWritten(batch.file, batch.from, batch.to)
 
 /** The log of one replica. */
 export class StoredLog {
@@ -91,7 +92,7 @@ function batchesOf(file: Inode): readonly StoredBatch[] {
 /** Adds the complete batches between two positions to `batches`. Returns where they end. */
 function readBatches(file: Inode, from: number, end: number, batches: StoredBatch[]): number {
   while (from + batchHeaderBytes <= end) {
-    const header = file.view(from, from + batchHeaderBytes)
+    const header = asWritten(file, from, from + batchHeaderBytes)
     const to = from + batchBytes(header)
     if (to < from + batchHeaderBytes || to > end) break
     batches.push({

@@ -12,6 +12,7 @@ import type { SimulatedNode } from "../../src/core/sim/node.js"
 import { SeededRandom } from "../../src/core/sim/random.js"
 import type { World } from "../../src/core/sim/world.js"
 import { ClusterAdministrator } from "./cluster/administrator.js"
+import { ChangedBytes, checkedBytesPerSecond, withChangedBytes } from "./cluster/changed-bytes.js"
 import { ClientProducer } from "./cluster/client-producer.js"
 import { ClusterClient } from "./cluster/cluster-client.js"
 import { ClusterConsumer } from "./cluster/consumer.js"
@@ -112,11 +113,14 @@ export class ClusterRun {
     if (!isTriedFromTheStart) await ending.allServe()
     const actors = this.#startClients()
     const striking = faults.run()
+    const changedBytes = new ChangedBytes(model, this.members, this.watch, random.fork("changed bytes"))
+    void changedBytes.run()
     void this.#inspect()
     for (let left = options.runMs; left > 0; left -= 5_000) {
       await world.sleep(Math.min(left, 5_000))
       model.verify()
     }
+    await changedBytes.end()
     await faults.heal()
     await striking
     // Delayed streams are not broken, and clients wait for them until their time-out.
@@ -135,6 +139,7 @@ export class ClusterRun {
       )
     await this.#movesEnd()
     await ending.audit()
+    await changedBytes.repaired()
     await ending.converges()
     if (options.hasLongEnding) await this.#longEnding(ending)
     model.isOver = true
@@ -309,7 +314,7 @@ const workloadOf = (name: string, drawOptions: (random: SeededRandom) => Cluster
   },
 })
 
-export const clusterWorkload: Workload = workloadOf("cluster", drawClusterOptions)
 export const lastingWorkload: Workload = workloadOf("lasting", (random) => drawLastingOptions(random, "broken"))
 export const slowWorkload: Workload = workloadOf("slow", (random) => drawLastingOptions(random, "slow"))
+export const clusterWorkload: Workload = workloadOf("cluster", (random) => withChangedBytes(drawClusterOptions(random), random))
 export const balancerWorkload: Workload = workloadOf("balancer", drawBalancerOptions)

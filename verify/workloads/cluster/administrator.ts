@@ -189,7 +189,9 @@ export class ClusterAdministrator {
   /** Moves partitions to other brokers, or cancels a reassignment. */
   async #reassign(topic: ClusterTopic): Promise<void> {
     const random = this.#random
-    const count = random.chance(0.8) ? topic.options.replicationFactor : random.between(1, this.brokerIds.length)
+    // Fewer replicas could lack an intact copy of a changed batch.
+    const keepsFactor = random.chance(0.8) || this.model.options.changedBytesGapMs !== undefined
+    const count = keepsFactor ? topic.options.replicationFactor : random.between(1, this.brokerIds.length)
     const partitions = Array.from({ length: topic.partitions }, (_, partitionIndex) => partitionIndex)
       .filter(() => random.chance(0.5))
       .map((partitionIndex) => ({

@@ -87,6 +87,7 @@ export class ClusterModel {
     faults: 0,
     lastingFaults: 0,
     healthChecks: 0,
+    changedBatches: 0,
     records: 0,
     acknowledged: 0,
     retries: 0,

@@ -227,6 +227,8 @@ export function drawClusterOptions(random: SeededRandom) {
     lasting: brokers >= 3 && random.chance(0.2) ? drawLasting(random, "any") : undefined,
     /** False: the run ends without a busy processor and a power cut of all nodes. */
     hasLongEnding: true,
+    /** Mean time between changes of stored bytes. Undefined: there are none. */
+    changedBytesGapMs: undefined as number | undefined,
     balancer: undefined as BalancerOptions | undefined,
   }
 }

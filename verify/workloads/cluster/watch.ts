@@ -57,6 +57,8 @@ export class ClusterWatch implements FrameWatcher {
   readonly requests: RequestsWatch
   /** Until this time a delayed message may be in flight. */
   heldUpUntilMs = 0
+  /** Gets the records of each response to a consumer or follower, with the name of its machine. */
+  onRecords: ((key: string, to: string, records: Buffer) => void) | undefined
 
   constructor(
     readonly model: ClusterModel,
@@ -225,6 +227,7 @@ export class ClusterWatch implements FrameWatcher {
         const key = keyOf(topicId, data.partitionIndex)
         if (key === metadataKey) this.elections.leads(data.currentLeader.leaderEpoch, data.currentLeader.leaderId)
         if (data.errorCode !== Errors.NONE || data.divergingEpoch.epoch >= 0 || data.snapshotId.endOffset >= 0) continue
+        if (data.records !== null) this.onRecords?.(key, frame.to, data.records)
         const isByLeader = follower >= 0
         if (isByLeader || this.#leads(frame.from, key)) this.#committedReported(frame.from, key, data)
         const position = session?.get(key)
