@@ -92,6 +92,14 @@ groups:
           summary: "Node {{ $labels.node }} refuses or delays work: {{ $labels.kind }}."
           remedy: "Follow the remedy that `ottla cluster health` prints."
 
+      - alert: OttlaDamagedRecords
+        expr: ottla_log_damaged_offset >= 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Node {{ $labels.node }} cannot repair {{ $labels.topic }}-{{ $labels.partition }} at offset {{ $value | printf \"%.0f\" }} in {{ $labels.file }}."
+          remedy: "Start the other replicas of the partition. If none has an intact copy, follow the remedy that `ottla cluster health` prints."
+
       - alert: OttlaProducersRefused
         expr: sum by (job, node, error) (rate(ottla_request_errors_total{api="Produce", error!="NOT_LEADER_OR_FOLLOWER"}[2m])) > 0
         for: 5m

@@ -74,6 +74,36 @@ async function replay(site: Site, beside: Beside): Promise<void> {
   await beside(async () => rateOf({ ...load, ...(await drain(processes, load)) }))
 }
 
+const checkRate = "ottla.log.check.bytes.per.second"
+
+/** The check runs at 20 times its default rate. */
+async function backgroundCheck(site: Site, beside: Beside): Promise<void> {
+  await using ottla = new Client({ bootstrap: `${host}:${site.server.port}` })
+  const setRate = async (value: number) =>
+    succeeded(
+      await ottla
+        .admin()
+        .alterConfigs([{ type: "broker", name: "", changes: [{ name: checkRate, value: String(value) }] }]),
+    )
+  const checkedBytes = async (): Promise<number> => {
+    const text = await (await fetch(`${(site.server as OttlaServer).url}/metrics`)).text()
+    return Number(/^ottla_log_checked_bytes_total\S* (\S+)$/m.exec(text)![1])
+  }
+  const count = await fill(site)
+  await uncache(site)
+  const before = await checkedBytes()
+  let last = before
+  const isChecked = async (): Promise<boolean> => {
+    const bytes = await checkedBytes()
+    // A very high rate ends the pause between two checks.
+    if (bytes === last) for (const rate of [1e12, 100e6]) await setRate(rate)
+    last = bytes
+    return bytes - before >= count * recordBytes
+  }
+  await beside(() => timedRate(count, () => until("the records are checked", isChecked, { everyMs: 500 })))
+  await setRate(0)
+}
+
 async function compaction(site: Site, beside: Beside): Promise<void> {
   await fill(site, segmentSize(site, 20e6), importOf("lz4", 1, scaled(site.suite, 150_000)))
   const end = activeOffset(site)
@@ -189,6 +219,13 @@ export const rows: Readonly<Record<string, Row>> = {
     unit: "MB/s",
     ...setting("log.cleaner.backoff.ms=200"),
     run: compaction,
+  },
+  check: {
+    text: "800 MB are checked for damage in the background, at 100 MB/s",
+    unit: "MB/s",
+    isOttlaOnly: true,
+    ...setting(`${checkRate}=0`),
+    run: backgroundCheck,
   },
   deletion: { text: "a topic of 800 MB is deleted", unit: "MB/s", run: deletion },
   retention: {

@@ -5,6 +5,7 @@
  * effect alone. The text in `find` must occur exactly once: otherwise the mutant is reported as an error.
  */
 import { clusterMutants } from "./cluster-mutants.js"
+import { damageMutants } from "./damage-mutants.js"
 import { foundByTests } from "./found-by-tests.js"
 import { groupMutants } from "./group-mutants.js"
 import { journalMutants } from "./journal-mutants.js"
@@ -325,5 +326,6 @@ export const mutants: readonly Mutant[] = [
   ...restoreMutants,
   ...waitsMutants,
   ...clusterMutants,
+  ...damageMutants,
   ...operationsMutants,
 ].map((mutant) => ({ ...mutant, test: testOf.get(mutant.name) }))

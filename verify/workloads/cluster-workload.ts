@@ -280,6 +280,7 @@ function configOf(options: ClusterOptionsDrawn, spec: NodeSpec, addressOf: (spec
         "ottla.balancer.broker.absence.ms": String(options.balancer.absenceMs),
         "ottla.balancer.throttle.bytes.per.second": String(options.balancer.bytesPerSecond),
       }),
+      ...(options.changedBytesGapMs && { "ottla.log.check.bytes.per.second": String(checkedBytesPerSecond) }),
       "log.retention.check.interval.ms": String(options.expiryCheckMs),
       "producer.id.expiration.check.interval.ms": String(options.expiryCheckMs),
       // If a broker forgot a producer after a time, the producer could continue with any sequence number, and nothing
@@ -316,5 +317,7 @@ const workloadOf = (name: string, drawOptions: (random: SeededRandom) => Cluster
 
 export const lastingWorkload: Workload = workloadOf("lasting", (random) => drawLastingOptions(random, "broken"))
 export const slowWorkload: Workload = workloadOf("slow", (random) => drawLastingOptions(random, "slow"))
-export const clusterWorkload: Workload = workloadOf("cluster", (random) => withChangedBytes(drawClusterOptions(random), random))
+export const clusterWorkload: Workload = workloadOf("cluster", (random) =>
+  withChangedBytes(drawClusterOptions(random), random),
+)
 export const balancerWorkload: Workload = workloadOf("balancer", drawBalancerOptions)

@@ -86,7 +86,7 @@ async function readChunk(
     })
     if (!checked.ok || checked.bytes.length === 0) {
       const problem = `the log is damaged after offset ${chunk.endOffset}: ${checked.ok ? "a file ends" : checked.problem}`
-      partition.onDamaged(problem)
+      partition.onDamaged(problem, chunk.endOffset)
       throw new BackupError(problem)
     }
     baseOffset = Math.min(baseOffset, batchBaseOffset(part))

@@ -381,7 +381,7 @@ export class Shard<S extends ShardState<R>, R extends ShardRecord> implements Sh
     const repeated = new RepeatedTexts()
     const newReader = (payload: Buffer) => new RepeatingReader(payload, repeated)
     while (next < endOffset && this.#isWanted()) {
-      const read = await partition.log.read(next, { maxBytes: loadBytes, maxOffset: endOffset })
+      const read = await partition.log.read(next, { maxBytes: loadBytes, maxOffset: endOffset, checksAlways: true })
       if (!read.ok) {
         this.unload(`the log cannot be read at ${next}: ${read.message}`)
         return count

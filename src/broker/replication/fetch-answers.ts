@@ -106,6 +106,7 @@ export class FetchAnswers {
         currentLeaderEpoch: state.leaderEpoch,
       })
       if (!checked.ok) {
+        state.partition.doubtLeader()
         this.#refused(state, `the leader sent invalid records: ${checked.problem}`)
         return
       }

@@ -41,6 +41,8 @@ export interface ReadRequest {
   readonly currentLeaderEpoch: LeaderEpoch
   /** -1: the reader does not send it. */
   readonly lastFetchedEpoch: LeaderEpoch
+  /** See `ReadOptions`. */
+  readonly checksAlways?: boolean
 }
 
 /** How far a reader may read. `written` is for followers: everything in the leader's file. */
@@ -110,9 +112,9 @@ export function readRecords(
     records: undefined,
     aborted: undefined,
   }
-  const { fetchOffset, maxBytes, minOneMessage } = request
+  const { fetchOffset, maxBytes, minOneMessage, checksAlways } = request
   if (fetchOffset >= readableOffset) return read
-  const result = log.read(fetchOffset, { maxBytes, maxOffset: readableOffset, minOneMessage })
+  const result = log.read(fetchOffset, { maxBytes, maxOffset: readableOffset, minOneMessage, checksAlways })
   if (result instanceof Promise) return result.then(complete.bind(undefined, read, log, fetchOffset, isolation))
   return complete(read, log, fetchOffset, isolation, result)
 }

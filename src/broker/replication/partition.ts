@@ -32,6 +32,7 @@ import {
 import { PartitionOffsets } from "./partition-offsets.js"
 import { PartitionTransactions } from "./partition-transactions.js"
 import { laterEpochRemedy } from "./refused-leaderships.js"
+import type { Repairs } from "./repairs.js"
 import { replicatedOffsetOf } from "./replicated-offset.js"
 
 /** What the partitions of a broker share. */
@@ -46,7 +47,8 @@ export interface PartitionHome extends ReplicaBrokers {
   /** `logEndOffset` or `flushedOffset` of a following replica has changed, or it has gone offline. */
   followerAdvanced(partition: Partition): void
   /** Records that were reported to be on the disk cannot be read. */
-  foundDamaged(partition: Partition, problem: string): void
+  foundDamaged(partition: Partition, problem: string, offset?: Offset): void
+  readonly repairs?: Repairs | undefined
   /** The log of the partition does not serve requests any more. */
   wentOffline(partition: Partition): void
   /** The metadata names this broker as the leader in a lower epoch than the log has, so it refuses to lead. */
@@ -577,8 +579,17 @@ export class Partition implements LogListener {
     if (!this.isLeader) this.followerAdvanced()
   }
 
-  onDamaged(problem: string): void {
-    this.home.foundDamaged(this, problem)
+  onDamaged(problem: string, offset?: Offset): void {
+    this.home.foundDamaged(this, problem, offset)
+  }
+
+  seeksRepair(): boolean {
+    return this.home.repairs?.seek(this) === true
+  }
+
+  /** The leader has sent invalid batches for the end of this log. */
+  doubtLeader(): void {
+    this.home.repairs?.doubtLeader(this, this.#log.logEndOffset)
   }
 
   onOffline(): void {

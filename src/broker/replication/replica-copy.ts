@@ -35,7 +35,11 @@ export async function copyLog(source: Log, target: Log, env: Env, isStopped: () 
       continue
     }
     const offset = Math.max(target.logEndOffset, source.logStartOffset)
-    const read = await source.read(offset, { maxBytes: copyBytesMax, maxOffset: source.flushedOffset })
+    const read = await source.read(offset, {
+      maxBytes: copyBytesMax,
+      maxOffset: source.flushedOffset,
+      checksAlways: true,
+    })
     if (!read.ok) return stopped(source, read.message)
     let bytes: Buffer
     try {

@@ -32,6 +32,7 @@ import { LedPartitions } from "./led-partitions.js"
 import type { Partition, PartitionHome } from "./partition.js"
 import { preferredReplica } from "./preferred-replica.js"
 import { RefusedLeaderships } from "./refused-leaderships.js"
+import type { Repairs } from "./repairs.js"
 import type { FetcherSettings } from "./fetcher-options.js"
 import { ReplicaFetchers } from "./replica-fetchers.js"
 import { hostRetryMs, type MissingReplica, ReplicaHosting } from "./replica-hosting.js"
@@ -87,6 +88,8 @@ export class ReplicaManager implements PartitionHome {
   /** The bytes that this broker has stored, and a share of those sent to consumers and returning replicas. */
   workBytes = 0
   #slowBrokers: ReadonlySet<BrokerId> = new Set()
+  /** Set before the first image is applied. */
+  repairs: Repairs | undefined
   readonly #led: LedPartitions
   readonly #moves: DirectoryMoves
   readonly #fetchers: ReplicaFetchers | undefined
@@ -233,11 +236,12 @@ export class ReplicaManager implements PartitionHome {
   }
 
   /**
-   * If other replicas have the records, this one goes offline and starts again from them. Otherwise its readable
-   * records are still served.
+   * Without `repairs`, the replica goes offline and starts again from others that have the records. If there are none,
+   * its readable records are still served.
    */
-  foundDamaged({ log, state }: Partition, problem: string): void {
-    if (this.#logs.isKeptByOthers(state)) log.goOffline(problem)
+  foundDamaged(partition: Partition, problem: string, offset?: Offset): void {
+    if (this.repairs !== undefined) this.repairs.search(partition, offset)
+    else if (this.#logs.isKeptByOthers(partition.state)) partition.log.goOffline(problem)
   }
 
   wentOffline(partition: Partition): void {

@@ -131,6 +131,8 @@ export interface Services extends NodeServices {
   mirrorTasks(mirror: string): MirrorTasks | undefined
   /** Continues the words "the balancer". Undefined: it is off, or another broker does its work. */
   balancerStatus(): string | undefined
+  /** The age of the last complete check of the logs, if there was one. Undefined: this disk needs no checks. */
+  dataCheck(): { readonly ageMs: number | undefined } | undefined
   syncMirror(request: RequestOf<typeof syncMirror>): Promise<ResponseInputOf<typeof syncMirror>>
   /** Whether other brokers may lead this broker's partitions already. */
   isCutOff(): boolean

@@ -56,7 +56,15 @@ export class ChunkReader {
     maxBytes: number,
     isolation: ConsumerIsolation,
   ): Promise<Chunk | ErrorCode> {
-    const request = { fetchOffset, maxBytes, minOneMessage: true, currentLeaderEpoch: -1, lastFetchedEpoch: -1 }
+    // A worker makes dead letters of a damaged batch, so no bytes are trusted.
+    const request = {
+      fetchOffset,
+      maxBytes,
+      minOneMessage: true,
+      checksAlways: true,
+      currentLeaderEpoch: -1,
+      lastFetchedEpoch: -1,
+    }
     let read = await partition.read(request, isolation)
     if (read.isRemote === true)
       read = (await readRemote(this.services(), [{ slot: 0, partition, request, frame: read }], isolation))[0]!

@@ -24,6 +24,7 @@ export const conditionKinds = [
   "backup",
   "queue-retention",
   "compaction",
+  "damaged-data",
 ] as const
 
 export type ConditionKind = (typeof conditionKinds)[number]

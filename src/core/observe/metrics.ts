@@ -167,6 +167,18 @@ export const metrics = {
   ottla_log_directory_size_bytes: metric("gauge", ["node", "directory"], "Size of the disk."),
   ottla_log_directory_reserve_bytes: metric("gauge", ["node", "directory"], "Space that the reserve holds now."),
   ottla_log_directory_full: metric("gauge", ["node", "directory"], "1 while records of users are refused."),
+  ottla_log_damaged_offset: metric(
+    "gauge",
+    ["node", "topic", "partition", "file"],
+    "First damaged offset in a file, until it is repaired or deleted. For at most ten files. Without damage it is -1.",
+  ),
+  ottla_log_repairs_total: metric("counter", ["node"], "Damaged places that were repaired from other replicas."),
+  ottla_log_checked_bytes_total: metric("counter", ["node"], "Bytes that the background check has read."),
+  ottla_log_check_age_seconds: metric(
+    "gauge",
+    ["node"],
+    "Time since the last complete background check of the stored records began, or -1 if there was none.",
+  ),
   ottla_sync_duration_seconds: metric("histogram", ["node", "directory"], "Time of a sync of a log directory."),
   ottla_remote_log_size_bytes: metric(
     "gauge",

@@ -196,6 +196,7 @@ export const jsonKeys = {
     "problems",
     "warnings",
     "balancer",
+    "dataChecks",
   ],
   "cluster brokers": [
     "id",

@@ -65,6 +65,7 @@ import { keysPart, keysTopicSettings } from "./parts/keys.js"
 import { type MirroringPart, mirroringPart } from "./parts/mirroring.js"
 import type { BrokerPart, PartContext } from "./parts/part.js"
 import { partitionChangesPart } from "./parts/partition-changes.js"
+import { repairsPart } from "./parts/repairs.js"
 import { queuesPart } from "./parts/queues.js"
 import { transactionsPart, transactionTopicSettings } from "./parts/transactions.js"
 import { objectStoreOf, remoteMetadataTopicSettings, tieredPart } from "./parts/tiered.js"
@@ -254,6 +255,7 @@ export class BrokerRole {
       },
       options.brokerSecurity,
     )
+    const repairs = repairsPart(context)
     const keys = keysPart(context)
     const groups = groupsPart(context, options.isForDevelopment)
     const transactions = transactionsPart(context)
@@ -282,6 +284,7 @@ export class BrokerRole {
       queues,
       tieredStorage,
       partitionChangesPart(context),
+      repairs,
     ]
     const services: Services = {
       ...node,
@@ -299,6 +302,7 @@ export class BrokerRole {
       ...queues.services,
       ...tieredStorage.services,
       ...backups.services,
+      ...repairs.services,
       streamsTopics: new StreamsTopicCreation(topics, env),
       internalTopics,
       fetchSessions: new FetchSessions(config.int("max.incremental.fetch.session.cache.slots"), (below) =>

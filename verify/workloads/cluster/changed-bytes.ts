@@ -155,7 +155,16 @@ export class ChangedBytes {
     const bit = 1 << random.int(8)
     if (random.chance(0.8)) file.corrupt(at, (byte) => byte ^ bit)
     else for (let each = at; each < Math.min(to, at + zeroedBytesMax); each++) file.corrupt(each, () => 0)
-    const change = { member, topic, partition, baseOffset, file, from, written, changed: Buffer.from(file.view(from, to)) }
+    const change = {
+      member,
+      topic,
+      partition,
+      baseOffset,
+      file,
+      from,
+      written,
+      changed: Buffer.from(file.view(from, to)),
+    }
     if (change.changed.equals(written)) return
     noteChange(change)
     this.#changes.push(change)

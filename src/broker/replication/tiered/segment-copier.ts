@@ -80,6 +80,8 @@ export class SegmentCopier {
       const { truncations } = replica.log.local
       const local = this.#mayCopy(replica) ? await replica.log.local.toCopy(replica.copiedEnd) : undefined
       if (local === undefined) return false
+      await replica.log.damage.checkHeaders(local.startOffset)
+      if (replica.log.damage.awaitsRepair(local.startOffset, local.endOffset)) return false
       await this.#copy(replica, local, leaderEpoch, truncations)
       this.#failures = 0
       replica.problems.delete("copy")
@@ -91,7 +93,7 @@ export class SegmentCopier {
     } catch (error) {
       if (error instanceof LeadershipEnded) return false
       this.context.failed(replica, error instanceof MetadataError ? "metadata" : "copy", error)
-      if (error instanceof DamagedSegmentError) replica.partition.onDamaged(error.message)
+      if (error instanceof DamagedSegmentError) replica.partition.onDamaged(error.message, replica.copiedEnd)
       if (!(error instanceof ObjectStoreError) || this.#isStopped) return false
       await this.context.pause(backoffMs(++this.#failures, firstPauseMs, pauseMsMax))
       return true

@@ -84,6 +84,7 @@ import { offsetFetch } from "../../../core/protocol/messages/offset-fetch.js"
 import { offsetForLeaderEpoch } from "../../../core/protocol/messages/offset-for-leader-epoch.js"
 import { produce } from "../../../core/protocol/messages/produce.js"
 import { readClusterMetadata } from "../../../core/protocol/messages/read-cluster-metadata.js"
+import { readIntactBatches } from "../../../core/protocol/messages/read-intact-batches.js"
 import { readLocalStart } from "../../../core/protocol/messages/read-local-start.js"
 import { relayClient } from "../../../core/protocol/messages/relay-client.js"
 import { removeRaftVoter } from "../../../core/protocol/messages/remove-raft-voter.js"
@@ -392,6 +393,7 @@ export const brokerRules: ReadonlyMap<Api, RequestRule> = new Map([
   rule(endBackup, clusterAction),
   rule(recoverFromStore, cluster("alter")),
   rule(readLocalStart, clusterAction),
+  rule(readIntactBatches, clusterAction),
   rule(syncRemoteSegments, clusterAction, ({ partitions }, { errorCode }) => ({
     partitions: partitions.map(() => ({ errorCode, isWholeList: false, deletedBelow: 0, segments: [] })),
   })),

@@ -7,8 +7,8 @@
 import { PeerError } from "../../../core/net/peer.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import type { ResponseInputOf } from "../../../core/protocol/message.js"
-import { describeConditions } from "../../../core/protocol/messages/describe-conditions.js"
-import { controllerHandler, handler, type NodeServices } from "../services.js"
+import { dataCheckAges, describeConditions } from "../../../core/protocol/messages/describe-conditions.js"
+import { controllerHandler, handler, type NodeServices, type Services } from "../services.js"
 
 type Answer = ResponseInputOf<typeof describeConditions>
 
@@ -29,6 +29,9 @@ const ownConditions = (services: NodeServices): Answer => ({
   })),
 })
 
+const dataCheckAgeOf = (check: ReturnType<Services["dataCheck"]>): number =>
+  check === undefined ? dataCheckAges.notChecked : Math.floor(check.ageMs ?? dataCheckAges.notComplete)
+
 export const controllerConditionsHandler = controllerHandler(describeConditions, (services, { nodeId }) =>
   nodeId === services.nodeId ? ownConditions(services) : unavailable,
 )
@@ -40,6 +43,7 @@ export const brokerConditionsHandler = handler(describeConditions, async (servic
       ...ownConditions(services),
       voters: voters.map(({ id }) => ({ nodeId: id })),
       balancer: services.balancerStatus()?.slice(0, textLengthMax) ?? "",
+      dataCheckAgeMs: dataCheckAgeOf(services.dataCheck()),
     }
   const voter = voters.find(({ id }) => id === nodeId)
   if (voter === undefined) return unavailable

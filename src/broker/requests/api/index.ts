@@ -51,6 +51,7 @@ import { describeLoadHandler } from "./describe-load.js"
 import { describeLogDirsHandler } from "./describe-log-dirs.js"
 import { describeMirrorsHandler } from "./describe-mirrors.js"
 import { describeProducersHandler } from "./describe-producers.js"
+import { readIntactBatchesHandler } from "./read-intact-batches.js"
 import { describeRemoteLogsHandler, readLocalStartHandler, syncRemoteSegmentsHandler } from "./remote-logs.js"
 import { describeReplicaLogsHandler } from "./describe-replica-logs.js"
 import { describeTopicPartitionsHandler } from "./describe-topic-partitions.js"
@@ -179,6 +180,7 @@ export function brokerHandlers(): readonly ApiHandler[] {
     describeLeadershipsHandler,
     describePositionsHandler,
     readLocalStartHandler,
+    readIntactBatchesHandler,
     describeRemoteLogsHandler,
     describeLoadHandler,
     brokerConditionsHandler,

@@ -180,6 +180,10 @@ export async function lookUpOffset(
     ])
   }
   if (typeof found === "number") return failed(partitionIndex, found)
+  if (
+    log.damage.awaitsRepair(0, timestamp === maxTimestamp ? log.logEndOffset : (found?.offset ?? log.logEndOffset) + 1)
+  )
+    return failed(partitionIndex, Errors.KAFKA_STORAGE_ERROR)
   // Only records that the consumer can read count.
   if (found === undefined) return answer(-1, -1)
   if (found.offset >= end) return isEndKnown ? answer(-1, -1) : failed(partitionIndex, Errors.OFFSET_NOT_AVAILABLE)

@@ -19,15 +19,22 @@ export class BatchReader {
   position: number
   /** Exclusive. */
   readonly end: number
+  readonly #endOffset: number
 
   constructor(
     readonly file: File,
-    range: { readonly from: number; readonly end: number; readonly fromOffset: number },
+    range: {
+      readonly from: number
+      readonly end: number
+      readonly fromOffset: number
+      readonly endOffset?: number | undefined
+    },
     chunkBytes: number,
     private readonly memory: BufferSource,
   ) {
     this.position = range.from
     this.end = range.end
+    this.#endOffset = range.endOffset ?? Number.POSITIVE_INFINITY
     this.#nextOffset = range.fromOffset
     const bytes = Math.max(batchHeaderBytes, Math.min(chunkBytes, range.end - range.from))
     this.#chunk = memory.take(bytes).subarray(0, bytes)
@@ -71,6 +78,8 @@ export class BatchReader {
     }
     if (!hasValidChecksum(chunk, at, end)) throw this.#unreadable("its checksum does not match")
     this.#nextOffset = batchLastOffset(chunk, at) + 1
+    if (this.#nextOffset > this.#endOffset)
+      throw this.#unreadable(`offset ${this.#nextOffset - 1} does not belong to it`)
     this.position += end - at
     return end
   }

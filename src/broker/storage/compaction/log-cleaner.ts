@@ -60,7 +60,7 @@ export interface CleanerCounts {
 export class LogCleaner {
   readonly counts: CleanerCounts = { dirtyBytes: 0, readBytes: 0, removedBytes: 0, lastRunMs: 0 }
   /** Monotonic time of the failure. */
-  readonly #uncleanable = new Map<Log, number>()
+  readonly #uncleanable = new Map<Log, { readonly atMs: number; readonly repairs: number }>()
   #running: Promise<void> | undefined
 
   constructor(
@@ -125,8 +125,9 @@ export class LogCleaner {
     if (!log.config.cleanupPolicy.compact || log.offlineReason !== undefined || this.options.isClosed())
       return undefined
     if (log.isCleanupPaused) return undefined
-    const failedMs = this.#uncleanable.get(log)
-    if (failedMs !== undefined && this.env.clock.monotonicMs() - failedMs < uncleanableRetryMs) return undefined
+    const failed = this.#uncleanable.get(log)
+    const isAsBefore = failed?.repairs === log.damage.repairs
+    if (isAsBefore && this.env.clock.monotonicMs() - failed.atMs < uncleanableRetryMs) return undefined
     return this.#guard(log, () => log.compaction.plan(this.env.clock.wallMs()))
   }
 
@@ -157,7 +158,7 @@ export class LogCleaner {
         })
         return undefined
       }
-      this.#uncleanable.set(log, this.env.clock.monotonicMs())
+      this.#uncleanable.set(log, { atMs: this.env.clock.monotonicMs(), repairs: log.damage.repairs })
       const reason = error instanceof Error ? error.message : String(error)
       this.env.log.log("error", "a log cannot be compacted and grows: it is tried again in an hour", {
         log: log.name,

@@ -260,7 +260,8 @@ class CleaningRun {
     const { common } = this.parts
     const memory = new BufferLease(this.#env.buffers)
     await common.withFile(segment, async (file) => {
-      const range = { from: 0, end: segment.writtenBytes, fromOffset: segment.baseOffset }
+      const endOffset = common.segments.find(({ baseOffset }) => baseOffset > segment.baseOffset)?.baseOffset
+      const range = { from: 0, end: segment.writtenBytes, fromOffset: segment.baseOffset, endOffset }
       const reader = new BatchReader(file, range, this.settings.chunkBytes, memory)
       for (;;) {
         this.check()

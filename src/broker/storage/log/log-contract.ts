@@ -54,9 +54,11 @@ export interface LogListener {
   onAppendsLost(endOffset: number): void
   /**
    * Records that were reported to be on the disk cannot be read. The readable ones are still served, unless the
-   * listener takes the log offline.
+   * listener takes the log offline. The damage is at `offset` or later in its segment.
    */
-  onDamaged(problem: string): void
+  onDamaged(problem: string, offset?: number): void
+  /** `Log.damage` has a new entry. True: another replica may have the records, so their readers wait. */
+  seeksRepair?(): boolean
   /** The log does not serve requests any more. Called once. */
   onOffline(reason: string): void
 }
@@ -116,6 +118,8 @@ export interface ReadOptions {
   readonly maxOffset?: number
   /** Return the first batch even if it is larger than `maxBytes`. Default: true. */
   readonly minOneMessage?: boolean
+  /** Check bytes from a file even if this process has recently written or checked them. */
+  readonly checksAlways?: boolean | undefined
 }
 
 export type ReadResult =

@@ -7,7 +7,7 @@
  */
 import type { File } from "../../../core/env/env.js"
 import { batchLastOffset } from "../../../core/protocol/batch-header.js"
-import { scanBatches } from "../segment/batch-scan.js"
+import type { LogDamage } from "../damage/log-damage.js"
 import { checkDeletion, type Reason } from "../deletion/deletion-reasons.js"
 import type { LogCommon } from "./log-common.js"
 import type { LogMemory } from "./log-memory.js"
@@ -27,6 +27,7 @@ export class LogTruncation {
   readonly #seals: SegmentSeals
   readonly #deletion: SegmentDeletion
   readonly #positions: ReadPositions
+  readonly #damage: LogDamage
 
   constructor(
     common: LogCommon,
@@ -35,6 +36,7 @@ export class LogTruncation {
     seals: SegmentSeals,
     deletion: SegmentDeletion,
     positions: ReadPositions,
+    damage: LogDamage,
   ) {
     this.#common = common
     this.#memory = memory
@@ -42,6 +44,7 @@ export class LogTruncation {
     this.#seals = seals
     this.#deletion = deletion
     this.#positions = positions
+    this.#damage = damage
   }
 
   /**
@@ -58,6 +61,8 @@ export class LogTruncation {
       // The state at an offset in the object store is unknown here, so the log is fetched again from its start.
       // Starting at `offset` would give up all remote records when this replica leads.
       if (offset < Math.max(segments[0]!.baseOffset, remoteBelow)) return this.#empty(Math.min(offset, logStartOffset))
+      // The scan below would take a damaged header for the end, and remove the intact records behind it.
+      await this.#common.untilDone(() => this.#damage.findBefore(segments[floorSegment(segments, offset)]!, offset))
       this.#common.distrustFrom(offset)
       this.#common.lowerHighWatermark(offset)
       // The recovery point is lowered first: when other records are written above it, index entries of the old ones
@@ -69,15 +74,18 @@ export class LogTruncation {
       const cut = async (file: File): Promise<number> => {
         const kept = new Segment(segment.baseOffset, segment.createdMs, segment.jitterMs).startEmpty()
         if (segment.size < 0) segment.size = segment.writtenBytes = await file.size()
-        const scan = await scanBatches(
+        const end = segment.checks.damages.find(({ endOffset }) => endOffset > offset)?.position ?? segment.writtenBytes
+        const scan = await segment.checks.scanAround(
           file,
-          { from: 0, end: segment.writtenBytes, fromOffset: segment.baseOffset },
-          (bytes, at, _, size) => {
+          { from: 0, end, fromOffset: segment.baseOffset },
+          (bytes, at, position, size) => {
             if (batchLastOffset(bytes, at) >= offset) return false
+            kept.size = position
             kept.appendBatch(bytes, at, size, this.#common.config.indexIntervalBytes)
             return true
           },
         )
+        kept.size = scan.position
         await file.truncate(scan.position)
         await file.sync()
         segment.offsetIndex = kept.offsetIndex
@@ -87,6 +95,7 @@ export class LogTruncation {
         // `loadProducers` truncates the index of aborted transactions.
         segment.rewind({ ...kept.mark(), abortedEntries: Number.POSITIVE_INFINITY })
         segment.writtenBytes = scan.position
+        segment.checks.truncatedTo(scan.position)
         this.#positions.clear()
         segment.timestampKnown = true
         segment.indexesDurable = false

@@ -245,6 +245,7 @@ export class LogWriter implements JournaledLog {
       this.#dropMemory()
       return
     }
+    segment.checks.trust(segment.writtenBytes, segment.writtenBytes + bytes, this.#writingSinceMs)
     segment.writtenBytes += bytes
     this.#unsyncedBytes += bytes
     if (isBacklog && bytes >= bulkBytesMin) plainFile(pooled.file).beginWriteBack?.()

@@ -26,6 +26,7 @@ import {
 import { Errors } from "../../../core/protocol/errors.js"
 import { AbortedTransactions } from "../producers/aborted-transactions.js"
 import { headerProblem } from "../segment/batch-scan.js"
+import { LogDamage } from "../damage/log-damage.js"
 import type { Reason } from "../deletion/deletion-reasons.js"
 import { bufferOverheadBytes, HotBuffer } from "./hot-cache.js"
 import { LogCompaction } from "../compaction/log-compaction.js"
@@ -74,6 +75,7 @@ export class Log {
   readonly #truncation: LogTruncation
   readonly #indexes: SegmentIndexes
   readonly compaction: LogCompaction
+  readonly damage: LogDamage
   /** See `neverInSyncFile`. If such a log is empty, its partition may still have records elsewhere. */
   neverInSync = false
   /** See `incompleteFile`. */
@@ -87,14 +89,23 @@ export class Log {
     const positions = new ReadPositions()
     this.#common = common
     this.#indexes = indexes
+    const damage = (this.damage = new LogDamage(common, indexes, positions))
     this.#memory = new LogMemory(home.hotCache)
     this.#seals = new SegmentSeals(common, state.recoveryPoint)
     this.#writer = new LogWriter(common, this.#memory, this.#seals, state.unsynced)
-    this.#reader = new LogReader(common, indexes, positions)
-    this.#timestamps = new TimestampLookup(common, indexes, this.#writer)
+    this.#reader = new LogReader(common, indexes, positions, damage)
+    this.#timestamps = new TimestampLookup(common, indexes, this.#writer, damage)
     this.#aborted = new AbortedTransactions(common)
     this.#deletion = new SegmentDeletion(common, indexes, this.#seals, this.#writer, positions)
-    this.#truncation = new LogTruncation(common, this.#memory, this.#writer, this.#seals, this.#deletion, positions)
+    this.#truncation = new LogTruncation(
+      common,
+      this.#memory,
+      this.#writer,
+      this.#seals,
+      this.#deletion,
+      positions,
+      damage,
+    )
     const [memory, deletion] = [this.#memory, this.#deletion]
     this.compaction = new LogCompaction({
       common,
@@ -476,8 +487,8 @@ export class Log {
    *
    * Shape:  only headers are decoded. The first batch may start below `offset`.
    * Units:  offsets; `maxOffset` and `nextOffset` are exclusive.
-   * Errors: OFFSET_OUT_OF_RANGE, KAFKA_STORAGE_ERROR (offline), CORRUPT_MESSAGE (the file is damaged),
-   * OFFSET_MOVED_TO_TIERED_STORAGE.
+   * Errors: OFFSET_OUT_OF_RANGE, KAFKA_STORAGE_ERROR (offline, or the batch waits for its repair), CORRUPT_MESSAGE
+   * (it cannot be found or repaired), OFFSET_MOVED_TO_TIERED_STORAGE.
    */
   read(offset: number, options: ReadOptions): ReadResult | Promise<ReadResult> {
     if (this.#common.offlineReason !== undefined) return storageError(this.#common.offlineReason)
@@ -497,7 +508,13 @@ export class Log {
     if (from >= limit) return emptyRead(offset)
     const inMemory = this.#memory.read(from, limit, options.maxBytes, minOne)
     if (inMemory !== undefined) return inMemory
-    const inFile = this.#reader.read(offset, Math.min(limit, segmentOffset), options.maxBytes, minOne)
+    const inFile = this.#reader.read(
+      offset,
+      Math.min(limit, segmentOffset),
+      options.maxBytes,
+      minOne,
+      options.checksAlways === true,
+    )
     if (limit <= segmentOffset || !(inFile instanceof Promise)) return inFile
     return this.#withBacklog(inFile, limit, options.maxBytes)
   }

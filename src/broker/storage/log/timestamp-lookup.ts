@@ -2,8 +2,11 @@
  * Finds offsets by timestamp over the segments of one log.
  *
  * It searches the files, so all earlier appends are written first. `timestamp-search.ts` searches within one segment.
- * Rejects with DiskError, also if a full disk keeps records that it needs out of the files.
+ * Rejects with DiskError, also if a full disk keeps records that it needs out of the files. The batches that
+ * decide are checked, and a result is not valid while one up to its offset waits for a repair.
  */
+import { MalformedError } from "../../../core/base/reader.js"
+import type { LogDamage } from "../damage/log-damage.js"
 import type { LogCommon } from "./log-common.js"
 import type { LogWriter } from "./log-writer.js"
 import type { Segment } from "../segment/segment.js"
@@ -14,11 +17,13 @@ export class TimestampLookup {
   readonly #common: LogCommon
   readonly #indexes: SegmentIndexes
   readonly #writer: LogWriter
+  readonly #damage: LogDamage
 
-  constructor(common: LogCommon, indexes: SegmentIndexes, writer: LogWriter) {
+  constructor(common: LogCommon, indexes: SegmentIndexes, writer: LogWriter, damage: LogDamage) {
     this.#common = common
     this.#indexes = indexes
     this.#writer = writer
+    this.#damage = damage
   }
 
   /** The first record with at least this timestamp, exact to the record. Undefined: there is none. */
@@ -73,7 +78,8 @@ export class TimestampLookup {
     return this.#common.withFile(segment, async (file) => {
       await this.#indexes.load(segment, file)
       if (segment.maxTimestamp < timestamp) return undefined
-      const from = segment.offsetIndex!.positionFor(segment.timeIndex!.offsetBefore(timestamp))
+      const index = segment.offsetIndex!
+      const from = index.positionFor(segment.timeIndex!.offsetBefore(timestamp))
       const found = await findTimestamp(
         file,
         from,
@@ -82,7 +88,14 @@ export class TimestampLookup {
         timestamp,
         this.#common.logStartOffset,
         this.#common.home.env.timers,
-      )
+      ).catch(async (error: unknown) => {
+        if (!(error instanceof MalformedError)) throw error
+        await this.#damage.findInQueue(segment, from, segment.writtenBytes, "records")
+        if (!this.#damage.awaitsRepair(segment.baseOffset, Number.POSITIVE_INFINITY)) throw error
+        return undefined
+      })
+      const last = found && index.batchStartAfter(Math.max(from, index.positionFor(found.offset)))
+      await this.#damage.findInQueue(segment, from, (last ?? segment.writtenBytes) + 1, "records")
       return found && { ...found, leaderEpoch: this.#common.epochs.epochAt(found.offset) }
     })
   }

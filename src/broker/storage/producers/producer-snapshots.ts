@@ -83,7 +83,8 @@ export async function loadProducers(
     if (segment.size === 0) continue
     await withFile(segment, async (file) => {
       if (segment.size < 0) segment.size = segment.writtenBytes = await file.size()
-      await scanBatches(file, replay(segment), (bytes, at) => {
+      const start = await replayStart(file, segment, from)
+      await segment.checks.scanAround(file, { ...replay(segment), from: start }, (bytes, at) => {
         if (isProducerReset(bytes, at) && batchLastOffset(bytes, at) >= from) producers.reset()
         if (batchLastOffset(bytes, at) < from || batchProducerId(bytes, at) < 0) return true
         const aborted = producers.abortedBy(bytes, at, producers.record(bytes, at))
@@ -127,7 +128,7 @@ export async function producerSnapshotAt(
   }
   for (const segment of segmentsFrom(segments, from).filter(({ baseOffset }) => baseOffset < offset))
     await withFile(segment, async (file) => {
-      await scanBatches(file, { ...replay(segment), end: await file.size() }, (bytes, at) => {
+      await segment.checks.scanAround(file, { ...replay(segment), end: await file.size() }, (bytes, at) => {
         if (batchLastOffset(bytes, at) < from) return true
         if (isProducerReset(bytes, at)) producers.reset()
         else if (batchProducerId(bytes, at) >= 0) producers.record(bytes, at)
@@ -156,6 +157,18 @@ async function hasAbortedBelow(
   if (index === undefined) return false
   segment.aborted = index
   return true
+}
+
+/** A damaged header before `offset` would end the replay. The start of the segment if the index does not help. */
+async function replayStart(file: File, segment: Segment, offset: number): Promise<number> {
+  const from = segment.offsetIndex?.positionFor(offset - 1) ?? 0
+  if (from === 0) return 0
+  const first = await scanBatches(
+    file,
+    { from, end: segment.writtenBytes, fromOffset: segment.baseOffset },
+    (bytes, at) => batchLastOffset(bytes, at) < offset,
+  )
+  return first.problem === undefined && first.position > from ? from : 0
 }
 
 const replay = (segment: Segment) => ({

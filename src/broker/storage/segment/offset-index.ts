@@ -98,6 +98,12 @@ export class OffsetIndex {
     return slot === 0 ? 0 : int32(this.#bytes, slot * offsetIndexEntryBytes - 4)
   }
 
+  /** The first batch start in this index that is above `position`. Infinite: there is none. */
+  batchStartAfter(position: number): number {
+    const slot = this.#count((at) => int32(this.#bytes, at + 4) <= position)
+    return slot === this.#entries ? Number.POSITIVE_INFINITY : int32(this.#bytes, slot * offsetIndexEntryBytes + 4)
+  }
+
   /** Removes entries with `offset` or a larger one. */
   truncateTo(offset: number): void {
     const relative = offset - this.baseOffset

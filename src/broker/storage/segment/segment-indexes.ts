@@ -6,7 +6,6 @@
  */
 import { DiskError, type File } from "../../../core/env/env.js"
 import { batchHeaderBytes, batchMaxTimestamp } from "../../../core/protocol/batch-header.js"
-import { scanBatches } from "./batch-scan.js"
 import type { LogCommon } from "../log/log-common.js"
 import { OffsetIndex } from "./offset-index.js"
 import { Segment, segmentSuffixes } from "./segment.js"
@@ -96,10 +95,11 @@ export class SegmentIndexes {
   /** Builds the indexes in memory from the log. The files are replaced when the segment's indexes are next written. */
   async rebuild(segment: Segment, file: File): Promise<void> {
     const rebuilt = new Segment(segment.baseOffset, segment.createdMs, 0).startEmpty()
-    await scanBatches(
+    await segment.checks.scanAround(
       file,
       { from: 0, end: segment.writtenBytes, fromOffset: segment.baseOffset },
-      (bytes, at, _, size) => {
+      (bytes, at, position, size) => {
+        rebuilt.size = position
         rebuilt.appendBatch(bytes, at, size, this.#common.config.indexIntervalBytes)
         return true
       },

@@ -6,6 +6,7 @@
 import { invariant } from "../../../core/base/assert.js"
 import { batchBytes, batchLastOffset, batchMaxTimestamp } from "../../../core/protocol/batch-header.js"
 import type { LogConfig } from "../../../core/config/log-config.js"
+import { SegmentChecks } from "../damage/segment-checks.js"
 import { OffsetIndex } from "./offset-index.js"
 import { TimeIndex } from "./time-index.js"
 import { type AbortedTransaction, TransactionIndex } from "../producers/transaction-index.js"
@@ -74,6 +75,7 @@ export class Segment {
   lastRound = -1
   /** Suffix of its file names while it waits to be deleted, or to replace others. */
   nameSuffix = ""
+  readonly checks = new SegmentChecks()
 
   constructor(
     readonly baseOffset: number,

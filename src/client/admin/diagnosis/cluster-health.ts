@@ -1,4 +1,6 @@
 /** Finds the problems of a cluster in its metadata and in the reports of its nodes, for commands and the console. */
+import { durationText } from "../../../core/base/format.js"
+import { dataCheckAges } from "../../../core/protocol/messages/describe-conditions.js"
 import type { Admin } from "../admin.js"
 import type { ClusterState } from "../cluster-state.js"
 import { healthOf, type Problem } from "./health.js"
@@ -11,6 +13,12 @@ export interface NodeProblem extends Omit<Problem, "kind"> {
   readonly node: number
 }
 
+export interface DataCheck {
+  readonly node: number
+  /** Time since its last complete check began. Null: none is complete yet. */
+  readonly ageMs: number | null
+}
+
 export interface ClusterHealth<State> {
   readonly state: State
   /** Empty: the cluster is healthy. */
@@ -19,6 +27,8 @@ export interface ClusterHealth<State> {
   readonly warnings: readonly NodeProblem[]
   /** What the balancer does, and why. Undefined: it is off, or its broker does not respond. */
   readonly balancer: string | undefined
+  /** The brokers that check their stored records. */
+  readonly dataChecks: readonly DataCheck[]
 }
 
 /**
@@ -46,7 +56,23 @@ export async function diagnoseCluster<State extends ClusterState>(
   }
   const doing = [...reports.values()].find(({ balancer }) => balancer !== "")?.balancer
   const balancer = doing === undefined ? undefined : `the balancer ${doing}`
-  return { state, problems: [...healthOf(state), ...problems], warnings, balancer }
+  const dataChecks = [...reports]
+    .filter(([, { dataCheckAgeMs }]) => dataCheckAgeMs !== dataCheckAges.notChecked)
+    .map(([node, { dataCheckAgeMs }]) => ({ node, ageMs: dataCheckAgeMs < 0 ? null : dataCheckAgeMs }))
+    .sort((a, b) => a.node - b.node)
+  return { state, problems: [...healthOf(state), ...problems], warnings, balancer, dataChecks }
+}
+
+/** Names the oldest check. Undefined: no broker reports one. */
+export function dataCheckText(checks: readonly DataCheck[]): string | undefined {
+  const waiting = checks.filter(({ ageMs }) => ageMs === null).map(({ node }) => node)
+  if (waiting.length > 0)
+    return `the first check of the stored records is not complete on ${waiting.length === 1 ? "node" : "nodes"} ${waiting.join(", ")}`
+  const [oldest] = [...checks].sort((a, b) => b.ageMs! - a.ageMs!)
+  return (
+    oldest &&
+    `the last complete check of the stored records began ${durationText(oldest.ageMs!)} ago (node ${oldest.node})`
+  )
 }
 
 const nodeProblem = (kind: string, node: number, text: string, remedy: string): NodeProblem => ({

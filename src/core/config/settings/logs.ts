@@ -44,6 +44,10 @@ export const logSettings = [
   live("log.cleaner.io.max.bytes.per.second", "double", "1.7976931348623157E308", {
     text: "Largest read and write rate of the log cleaner.",
   }),
+  live("ottla.log.check.bytes.per.second", "long", "5000000", {
+    text: "Rate at which the broker checks the stored records of each log directory for damage. 0 pauses the check.",
+    valid: "[0,...]",
+  }),
   live("log.cleaner.max.compaction.lag.ms", "long", "9223372036854775807", {
     text: "Longest time before a record becomes subject to compaction.",
     valid: "[1,...]",

@@ -2,6 +2,9 @@
 import { array, bool, int16, int32, int64, string } from "../field.js"
 import { api } from "../message.js"
 
+/** Special values of `dataCheckAgeMs`. Controllers and nodes before 0.5 do not check. */
+export const dataCheckAges = { notComplete: -1, notChecked: -2 } as const
+
 export const describeConditions = api({
   name: "DescribeConditions",
   key: 20_022,
@@ -26,5 +29,7 @@ export const describeConditions = api({
     }),
     // what the balancer does, if it runs on this node
     balancer: string({ taggedVersions: "0+", tag: 0 }),
+    // time since the last complete check of the logs began
+    dataCheckAgeMs: int64({ taggedVersions: "0+", tag: 1, default: dataCheckAges.notChecked }),
   },
 })

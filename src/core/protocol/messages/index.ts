@@ -105,6 +105,7 @@ import { describeClientQuotas } from "./describe-client-quotas.js"
 import { alterClientQuotas } from "./alter-client-quotas.js"
 import { describeUserScramCredentials } from "./describe-user-scram-credentials.js"
 import { alterUserScramCredentials } from "./alter-user-scram-credentials.js"
+import { readIntactBatches } from "./read-intact-batches.js"
 import { readLocalStart } from "./read-local-start.js"
 import { relayClient } from "./relay-client.js"
 import { copyLogs, cutLogs, endBackup, recoverFromStore } from "./store-backup.js"
@@ -227,6 +228,7 @@ export const ottlaApis: readonly Api[] = [
   describeConditions,
   describeLeaderships,
   readLocalStart,
+  readIntactBatches,
   describeRemoteLogs,
   describeDeliveries,
   settleJobs,

@@ -3,6 +3,7 @@ import type { Admin } from "../../../client/index.js"
 import { sizeText, table } from "../../command/text.js"
 import type { ClusterState, VoterState } from "../../../client/admin/cluster-state.js"
 import { brokerTimeoutMs, readHealth, readQuorum, readState } from "../../../client/admin/placement/read-state.js"
+import { dataCheckText } from "../../../client/admin/diagnosis/cluster-health.js"
 import { isUnderReplicated, some } from "../../../client/admin/diagnosis/health.js"
 import { CommandError } from "../../command/errors.js"
 import type { Session, CommandResult } from "./session.js"
@@ -12,7 +13,7 @@ import { stalledTranslatedMirrors, warningsOf } from "./warnings.js"
 const affectedMax = 10
 
 export async function health({ admin, client }: Session): Promise<CommandResult> {
-  const { state, problems, warnings: near, balancer } = await readHealth(admin)
+  const { state, problems, warnings: near, balancer, dataChecks } = await readHealth(admin)
   const mirrors = client === undefined ? [] : await stalledTranslatedMirrors(client, state)
   const warnings = [...near.map(({ text }) => text), ...(await warningsOf(admin, state)), ...mirrors]
   const data = {
@@ -25,10 +26,12 @@ export async function health({ admin, client }: Session): Promise<CommandResult>
     problems: problems.map(({ kind, text, affected }) => ({ kind, text, affected })),
     warnings,
     balancer: balancer ?? null,
+    dataChecks,
   }
+  const checked = dataCheckText(dataChecks)
   const moving = data.reassigningPartitions
   const text = [
-    `cluster ${state.clusterId}: ${some(state.brokers.length, "broker")}, ${some(state.partitions.length, "partition")}${moving > 0 ? `, ${moving} being reassigned` : ""}`,
+    `cluster ${state.clusterId}: ${some(state.brokers.length, "broker")}, ${some(state.partitions.length, "partition")}${moving > 0 ? `, ${moving} being reassigned` : ""}${checked === undefined ? "" : `; ${checked}`}`,
     ...problems.map((problem) => {
       const { text, affected } = problem
       if ("node" in problem) return `  ${text}`

@@ -53,6 +53,8 @@ export interface ClusterSummary {
   readonly problems: readonly HealthProblem[]
   /** What the balancer does. Null: it is off, or one of the problems says it. */
   readonly balancer: string | null
+  /** The age of the last complete check of the stored records. Null: no broker reports it. */
+  readonly dataCheck: string | null
 }
 
 export interface Directory {

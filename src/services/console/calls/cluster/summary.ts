@@ -5,7 +5,7 @@ import {
   quorumStateOf,
   type VoterState,
 } from "../../../../client/admin/cluster-state.js"
-import { diagnoseCluster, type NodeProblem } from "../../../../client/admin/diagnosis/cluster-health.js"
+import { dataCheckText, diagnoseCluster, type NodeProblem } from "../../../../client/admin/diagnosis/cluster-health.js"
 import type { Problem } from "../../../../client/admin/diagnosis/health.js"
 import { answerMsMax, metadataOf, type TopicMetadata } from "../../../../client/admin/diagnosis/inquirer.js"
 import { ClientError } from "../../../../client/errors.js"
@@ -39,6 +39,7 @@ export async function summaryOf(user: UserClients): Promise<ClusterSummary> {
     ...found.map((each) => ("node" in each ? nodeProblemOf(each, true, brokers) : problemOf(each))),
     ...health.warnings.map((each) => ({ ...nodeProblemOf(each, false, brokers), isWarning: true as const })),
   ]
+  const checked = dataCheckText(health.dataChecks)
   const own = topics.filter((topic) => !isInternal(topic))
   return {
     clusterId,
@@ -51,6 +52,7 @@ export async function summaryOf(user: UserClients): Promise<ClusterSummary> {
       health.balancer === undefined || health.warnings.some(({ kind }) => kind === "balancer")
         ? null
         : sentence(health.balancer),
+    dataCheck: checked === undefined ? null : sentence(checked),
   }
 }
 

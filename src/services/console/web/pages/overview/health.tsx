@@ -43,6 +43,7 @@ export function Health({
         <Problem key={problem.text} {...problem} />
       ))}
       {summary.balancer !== null && <Note>{summary.balancer}</Note>}
+      {summary.dataCheck !== null && <Note>{summary.dataCheck}</Note>}
     </section>
   )
 }
