@@ -83,7 +83,7 @@ async function backgroundCheck(site: Site, beside: Beside): Promise<void> {
     succeeded(
       await ottla
         .admin()
-        .alterConfigs([{ type: "broker", name: "", changes: [{ name: checkRate, value: String(value) }] }]),
+        .incrementalAlterConfigs([{ type: "broker", name: "", changes: [{ name: checkRate, value: String(value) }] }]),
     )
   const checkedBytes = async (): Promise<number> => {
     const text = await (await fetch(`${(site.server as OttlaServer).url}/metrics`)).text()

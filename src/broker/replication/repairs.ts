@@ -172,8 +172,9 @@ export class Repairs {
     let [asked, answered] = [0, 0]
     return new Promise((resolve, reject) => {
       const askNext = (): void => {
-        if (answered === brokers.length || outcomes.includes("restored")) return resolve(outcomes)
-        if (asked === brokers.length) return
+        const isOver = answered === brokers.length || outcomes.includes("restored")
+        if (isOver) resolve(outcomes)
+        if (isOver || asked === brokers.length) return
         const index = asked++
         const timer = this.options.env.timers.after(nextReplicaAfterMs, askNext)
         ask(brokers[index]!)

@@ -85,6 +85,10 @@ function requests(name: string, topicId: string): Request[] {
       return [-1, 0, 0, 9].map((known) => ({ key: "k", known, entry: batch }))
     case "ReadLocalStart":
       return places.map(({ topicId, partition }) => ({ topicId, partition, currentLeaderEpoch: -1 }))
+    case "ReadIntactBatches":
+      return places.flatMap(({ topicId, partition }) =>
+        [-1, 0, 99].map((offset) => ({ topicId, partition, offset, maxBytes: offset, checksOnly: offset < 0 })),
+      )
     case "DescribeRemoteLogs":
     case "DescribeReplicaLogs":
       return places.map((each) => ({ topics: [{ name: each.topic, partitions: [each.partition] }] }))

@@ -1,5 +1,5 @@
 /**
- * ReadIntactBatches: returns checked batches of this broker's replica to a broker that repairs its own. An API of Ottla.
+ * ReadIntactBatches: returns checked batches of a replica to a broker that repairs its own. An API of Ottla.
  *
  * Behaviour: leaders and followers respond, also with records that are not committed. The batches end before damage.
  */

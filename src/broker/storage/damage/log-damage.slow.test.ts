@@ -98,19 +98,22 @@ test("bytes that were just written or checked are not read for a check, except b
   }, options))
 
 test("a fast reader gets no damaged batch from the bytes that are checked ahead of it", () =>
-  inLogWorld(async (t) => {
-    for (let batch = 0; batch < 12; batch++) t.append(1000)
-    await t.log.flush()
-    t.log.listener.seeksRepair = () => true
-    const large = records(1000).length
-    t.disk.flipBit(fileOf(t, 0), 7 * large + 100)
-    await t.world.sleep(trustedMs)
-    await t.read(0, { maxBytes: 2 * large })
-    await t.world.sleep(100)
-    assert.ok(t.log.damage.awaitsRepair(7000, 7001))
-    const { bytes, error } = await readFrom(t, 2000, 2 * large)
-    assert.deepEqual([bytes.length, error], [5 * large, Errors.KAFKA_STORAGE_ERROR])
-  }, { ...options, config: { segmentBytes: 1 << 20 } }))
+  inLogWorld(
+    async (t) => {
+      for (let batch = 0; batch < 12; batch++) t.append(1000)
+      await t.log.flush()
+      t.log.listener.seeksRepair = () => true
+      const large = records(1000).length
+      t.disk.flipBit(fileOf(t, 0), 7 * large + 100)
+      await t.world.sleep(trustedMs)
+      await t.read(0, { maxBytes: 2 * large })
+      await t.world.sleep(100)
+      assert.ok(t.log.damage.awaitsRepair(7000, 7001))
+      const { bytes, error } = await readFrom(t, 2000, 2 * large)
+      assert.deepEqual([bytes.length, error], [5 * large, Errors.KAFKA_STORAGE_ERROR])
+    },
+    { ...options, config: { segmentBytes: 1 << 20 } },
+  ))
 
 test("zeros over several batches are repaired in parts, and the batches behind them stay readable", () =>
   inLogWorld(async (t) => {
@@ -132,6 +135,18 @@ test("without an intact copy a wrong checksum is served, and wrong offsets are r
     assert.deepEqual((await t.read(0)).offsets, [0, 2, 4, 6])
     assert.equal((await t.read(8)).error, Errors.CORRUPT_MESSAGE)
     assert.deepEqual((await t.read(10)).offsets, [10, 12, 14])
+  }, options))
+
+test("a start does not take a changed leader epoch of the last batch for a new epoch", () =>
+  inLogWorld(async (t) => {
+    await fill(t)
+    const { latestEpoch } = t.log
+    await t.manager.close()
+    await flip(t, batches - 1, 13)
+    await t.open()
+    assert.equal(t.log.latestEpoch, latestEpoch)
+    await t.readAll()
+    assert.match(t.log.damage.list()[0]!.damage.problem, /leader epoch/)
   }, options))
 
 test("a truncation keeps the intact batches behind a damaged header", () =>

@@ -420,6 +420,8 @@ class LogOpening {
       segment.indexesDurable = false
       let from = { position: 0, offset: segment.baseOffset }
       if (epochsKnown && recoveryPoint > segment.baseOffset) from = await this.#resumeFromIndex(segment, file, bytes)
+      // The file has the epochs below the recovery point. Another one there is damage, which no checksum shows.
+      const hasEarlierEpochs = epochsKnown && this.#epochs.latestEpoch >= 0
       let tail: TailStart | undefined
       const reads = new ComparedReads(this.home.env, file, () => tail !== undefined)
       const scan = await scanBatches(
@@ -434,7 +436,7 @@ class LogOpening {
         (header, at, position, size) => {
           if (tail === undefined && batchLastOffset(header, at) >= recoveryPoint)
             tail = { position, offset: batchBaseOffset(header, at) }
-          this.#takeInEpoch(header, at)
+          if (tail !== undefined || !hasEarlierEpochs) this.#takeInEpoch(header, at)
           segment.appendBatch(header, at, size, config.indexIntervalBytes)
           if (progress !== undefined) progress.checkedBytes += size
           return true
