@@ -70,6 +70,14 @@ export class Load {
   /** Compares the topics with what was acknowledged. */
   async audit(): Promise<{ acknowledged: number; violations: string[] }> {
     const client = this.stage.connect("audit")
+    // A commit is acknowledged before its markers are written.
+    const ends = partitions.map((partition) => ({ topic: this.#bookings.topic, partition, at: "latest" }) as const)
+    const endsFor = async (readCommitted: boolean): Promise<string> =>
+      succeeded(await client.admin().listOffsets(ends, { readCommitted }))
+        .map(({ offset }) => offset)
+        .join()
+    const isStable = async (): Promise<boolean> => (await endsFor(true)) === (await endsFor(false))
+    await until("no transaction is open", isStable)
     const all = { from: "earliest", until: "latest", isolationLevel: "read_committed" } as const
     const found = await Promise.all(
       this.#topics.map((sent) => sent.violations(client.consumer({ topics: [sent.topic], ...all }))),
