@@ -18,6 +18,7 @@ export function* slowBrokerConditions(
     const left = durationText(Math.ceil((untilMs - nowMs) / 1000) * 1000)
     yield {
       kind: "slow-broker",
+      brokerId,
       level: "near",
       text: `broker ${brokerId} is slow: ${waits}, and its syncs took ${durationText(syncMs)}. It is out of the in-sync replicas where enough others remain, until it has been fast for ${left} more`,
       remedy: `check the disk, the network and the processor of broker ${brokerId}`,
@@ -30,8 +31,9 @@ export function* demotionConditions(image: MetadataImage): Iterable<Condition> {
     if (isDemotedByOperator(image, brokerId))
       yield {
         kind: "leaderships",
+        brokerId,
         level: "near",
         text: `broker ${brokerId} is demoted, and leads only partitions that no other broker can lead`,
-        remedy: "when its node works again, run `ottla cluster demote ID --undo`",
+        remedy: `when it works again, run \`ottla cluster demote ${brokerId} --undo\``,
       }
 }

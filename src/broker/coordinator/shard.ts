@@ -338,7 +338,7 @@ export class Shard<S extends ShardState<R>, R extends ShardRecord> implements Sh
       if (!this.#isWanted()) return Errors.NOT_COORDINATOR
       // A response must not depend on records that a new leader could still lose.
       if (partition.highWatermark < endOffset && (await this.#committed(endOffset)) !== Errors.NONE) {
-        this.unload("the log lost records while it was loaded")
+        this.unload("the loaded records could not be committed")
         return Errors.NOT_COORDINATOR
       }
       if (!this.#isWanted()) return Errors.NOT_COORDINATOR

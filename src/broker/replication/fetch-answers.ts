@@ -89,7 +89,8 @@ export class FetchAnswers {
 
   #append(state: FollowerState, request: number, data: PartitionData, frame: SharedRelease): void {
     const { log } = state
-    // On a full disk the pause grows, because each attempt downloads the records again.
+    // On a full disk and for invalid records the pause grows, because each attempt downloads the records again.
+    const { backoffMs } = state
     if (log.takesAppends) state.backoffMs = 0
     state.leaderHighWatermark = data.highWatermark
     state.leaderLogStartOffset = data.logStartOffset
@@ -106,6 +107,7 @@ export class FetchAnswers {
         currentLeaderEpoch: state.leaderEpoch,
       })
       if (!checked.ok) {
+        state.backoffMs = backoffMs
         state.partition.doubtLeader()
         this.#refused(state, `the leader sent invalid records: ${checked.problem}`)
         return

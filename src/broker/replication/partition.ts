@@ -280,6 +280,15 @@ export class Partition implements LogListener {
     return this.isLeader && !this.#isSuperseded
   }
 
+  /**
+   * The leader to which a refused client is sent (KIP-951). Undefined: the metadata still names this replica. With such
+   * a hint, librdkafka would not ask for metadata.
+   */
+  get leaderHint(): { readonly leaderId: BrokerId; readonly leaderEpoch: LeaderEpoch } | undefined {
+    const isStale = this.isLeader && (this.#isSuperseded || this.#leader!.blockedAt === this.highWatermark)
+    return isStale ? undefined : { leaderId: this.leaderId, leaderEpoch: this.leaderEpoch }
+  }
+
   /** A superseded replica refuses requests. Its leadership keeps its state, because only metadata ends that. */
   supersede(isSuperseded: boolean): void {
     const begins = isSuperseded && !this.#isSuperseded

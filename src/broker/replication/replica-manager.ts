@@ -211,6 +211,11 @@ export class ReplicaManager implements PartitionHome {
     return this.#image.brokers.get(brokerId)?.fenced === false
   }
 
+  /** See `LedPartitions.gainedMs`. */
+  get leadershipGainedMs(): number {
+    return this.#led.gainedMs
+  }
+
   get slowBrokers(): ReadonlySet<BrokerId> {
     return this.#slowBrokers
   }

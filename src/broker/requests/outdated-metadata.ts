@@ -28,8 +28,10 @@ const catchUpMs = 100
 /** A broker is alone after this time if no other one has accepted a connection, and otherwise after two questions. */
 const aloneAfterMs = 500
 /** A broker that is alone sends its clients away for the first part of each period. A new leader exists by its end. */
-export const awayMs = 3000
+const awayMs = 3000
+/** Periods double, because most clients have left after the first one. */
 export const awayPeriodMs = 12_000
+const awayPeriodMsMax = 60_000
 
 export interface OutdatedMetadataOptions {
   readonly env: Env
@@ -70,6 +72,13 @@ export class OutdatedMetadata {
 
   get isOutdated(): boolean {
     return this.#isAssumed || this.options.metadata.image.offset < this.#newestOffset
+  }
+
+  /** No other broker answers, although this one has been asking them for a while. */
+  get isAlone(): boolean {
+    const { env, metadata } = this.options
+    const silentMs = env.clock.monotonicMs() - this.#answeredMs
+    return this.#isWatching && metadata.image.brokers.size > 1 && silentMs > 2 * answerMs
   }
 
   /**
@@ -163,7 +172,10 @@ export class OutdatedMetadata {
     if (others.every((id) => this.#ended.has(id))) return false
     const isOnlyLate = others.some((id) => this.#asked.has(id) && peers.of(id)?.isAccepted === true)
     if (isOnlyLate && !this.#isAssumed && silentMs <= 2 * answerMs) return false
-    return (silentMs - aloneAfterMs) % awayPeriodMs < awayMs
+    let inPeriodMs = silentMs - aloneAfterMs
+    for (let periodMs = awayPeriodMs; periodMs < awayPeriodMsMax && inPeriodMs >= periodMs; periodMs *= 2)
+      inPeriodMs -= periodMs
+    return inPeriodMs % awayPeriodMsMax < awayMs
   }
 
   /** Acts as if other brokers had taken over, or ends that. What another broker has reported comes first. */

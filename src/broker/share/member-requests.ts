@@ -116,7 +116,10 @@ export class PartitionAnswers<Answer extends { currentLeader?: Leader }> {
       else known.push(answer)
     }
     if (refusal?.errorCode !== Errors.NOT_LEADER_OR_FOLLOWER) return answer
-    const { leader = -1, leaderEpoch = -1 } = topicById(this.services.image(), topicId)?.partitions[partition] ?? {}
+    const topic = topicById(this.services.image(), topicId)
+    const replica = topic && this.services.replicas.partition(topic.name, partition)
+    const isStale = replica !== undefined && replica.leaderHint === undefined
+    const { leader = -1, leaderEpoch = -1 } = (isStale ? undefined : topic?.partitions[partition]) ?? {}
     answer.currentLeader = { leaderId: leader, leaderEpoch }
     this.#leaders.add(leader)
     return answer

@@ -37,4 +37,6 @@ export interface Condition {
   readonly text: string
   /** What the operator can do. */
   readonly remedy: string
+  /** The broker at fault, if it is not the node that reports. */
+  readonly brokerId?: number
 }

@@ -41,7 +41,7 @@ export interface BrokerFaultsOptions {
   readonly logs: LogManager
   /** This node has the committed metadata below it. It may not have applied all of it yet. */
   readonly metadataEnd: () => Offset
-  readonly replicas: Pick<ReplicaManager, "commitWaits" | "slowBrokers" | "workBytes">
+  readonly replicas: Pick<ReplicaManager, "commitWaits" | "leadershipGainedMs" | "slowBrokers" | "workBytes">
   /** The lengths of the delays of the event loop within this time. */
   readonly stallsMs: (withinMs: number) => readonly number[]
 }
@@ -107,7 +107,7 @@ export class BrokerFaults {
       exhaustedLogDirs,
       unreachableBrokers: [...this.unreachable],
       commitWaits: replicas.commitWaits.report(),
-      graceMs: this.grace.measure(),
+      graceMs: this.grace.measure(replicas.leadershipGainedMs),
       slowBrokers: [...replicas.slowBrokers],
     }
   }

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { awayPeriodMs } from "../../broker/requests/outdated-metadata.js"
+import { Errors } from "../../core/protocol/errors.js"
+import { fetch } from "../../core/protocol/messages/fetch.js"
 import { ids, otherThan } from "./fixtures/loaded-cluster.js"
 import { cut, inWatchedCluster } from "./fixtures/watched-cluster.js"
 
@@ -22,6 +24,20 @@ test("of two nodes without a link, one gives up its roles and is not ready, and 
       }
     assert.equal(ends.filter((id) => cluster.isOut(id)).length, 1)
     assert.equal(cluster.changes, changes)
+  }))
+
+test("a node that is cut off names no leader in its refusals, and says that it is alone", () =>
+  inWatchedCluster(async (cluster, t) => {
+    const id = otherThan(cluster.controller)
+    cut(t, id, ids)
+    await t.passTime(2000)
+    const topics = [{ topic: "t", partitions: [{ partition: id - 1, fetchOffset: 0, partitionMaxBytes: 1 }] }]
+    const request = { maxWaitMs: 0, minBytes: 1, topics, forgottenTopicsData: [] }
+    const { responses } = await t.ask(id, fetch, request as never, { version: 12 })
+    const { errorCode, currentLeader } = responses[0]!.partitions[0]!
+    assert.deepEqual([errorCode, currentLeader?.leaderId ?? -1], [Errors.NOT_LEADER_OR_FOLLOWER, -1])
+    await t.passTime(2000)
+    assert.match(JSON.stringify(t.of(id).node!.conditions()), /reaches no other broker/)
   }))
 
 test("what a node has seen while it had no controller takes no role from another one", () =>

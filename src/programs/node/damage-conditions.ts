@@ -19,7 +19,19 @@ export interface RepairedDamage {
 }
 
 export const damagedPlaces = (repairs: Repairs): { log: Log; located: LocatedDamage }[] =>
-  [...repairs.damaged].flatMap(({ log }) => log.damage.list().map((located) => ({ log, located })))
+  [...repairs.damaged]
+    .filter(({ isStopped }) => !isStopped)
+    .flatMap(({ log }) => log.damage.list().map((located) => ({ log, located })))
+
+/** Logs that could not be opened, in directories that work. */
+export function offlineLogConditions(checks: readonly BackgroundCheck[]): Condition[] {
+  const reasons = checks.flatMap(({ directory }) => [...directory.logs].flatMap((log) => log.offlineReason ?? []))
+  const remedy =
+    "the replica is copied again when another one is in sync. Without one, restore its files from a backup or from a folder that ends in -stray"
+  return reasons
+    .slice(0, placesNamedMax)
+    .map((reason) => ({ kind, level: "reached", text: `a log is offline: ${reason}`, remedy }))
+}
 
 export function damageConditions(
   repairs: Repairs,
@@ -35,8 +47,8 @@ export function damageConditions(
     const state = isLost ? "no replica has an intact copy" : `its readers wait for a copy from ${from}`
     const text = `${log.damage.describe(located)}; ${state}${others > 0 ? `; ${plural(others, "more place")}` : ""}`
     const remedy = isLost
-      ? `restore the file from a backup and restart the node, or let readers continue at offset ${endOffset}`
-      : "start or repair the other replicas, or remove those from the partition that are gone"
+      ? `restore the file from a backup or from a -stray folder of a replica and restart the node, or let readers continue at offset ${endOffset}. A replica that lacks these records catches up only after \`ottla topic trim\` has deleted all records before that offset`
+      : "start, repair or upgrade the other replicas, or remove those from the partition that are gone"
     return { kind, level: "reached", text, remedy }
   })
   for (const { unreadable } of checks)

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { graceMsMax, LoadGrace, warmUpGraceMs, warmUpMs } from "./load-grace.js"
+import { graceMsMax, LoadGrace, takeOverMs, warmUpGraceMs, warmUpMs } from "./load-grace.js"
 
-test("a broker has a grace while it warms up and while it is busy, and none when it has been idle for a while", () => {
+test("a broker has a grace while it warms up, takes over or is busy, and none when it has been idle for a while", () => {
   let [nowMs, bytes] = [0, 0]
   const grace = new LoadGrace({ monotonicMs: () => nowMs, wallMs: () => nowMs }, () => bytes)
   const after = (ms: number, megabytes: number): number => {
@@ -16,4 +16,5 @@ test("a broker has a grace while it warms up and while it is busy, and none when
   assert.deepEqual([after(500, 10), after(500, 500)], [160, graceMsMax])
   assert.ok(after(1000, 0) > graceMsMax / 2)
   assert.equal(after(30_000, 0), 0)
+  assert.deepEqual([grace.measure(nowMs - takeOverMs + 1), grace.measure(nowMs - takeOverMs)], [graceMsMax, 0])
 })

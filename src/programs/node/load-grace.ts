@@ -1,6 +1,6 @@
 /**
- * Computes how much longer commits may wait for this broker before it counts as slow, because it is busy or has just
- * started. Its heartbeat reports that.
+ * Computes how much longer commits may wait for this broker before it counts as slow, because it is busy, or has just
+ * started or taken over. Its heartbeat reports that.
  */
 import type { Clock } from "../../core/env/env.js"
 
@@ -8,6 +8,8 @@ export const graceMsMax = 800
 /** Code is not compiled and caches are empty during this time after the start. */
 export const warmUpMs = 10_000
 export const warmUpGraceMs = 1200
+/** A new leader loads groups, transactions and queues. */
+export const takeOverMs = 5000
 const graceMsPerMegabytePerSecond = 8
 /** After this time a load has a third of its weight. */
 const memoryMs = 2000
@@ -30,8 +32,8 @@ export class LoadGrace {
     this.#servingSinceMs = Math.min(this.#servingSinceMs, this.clock.monotonicMs())
   }
 
-  /** A higher load counts at once, and a lower one gradually. */
-  measure(): number {
+  /** A higher load counts at once, and a lower one gradually. `gainedMs`: when the broker last got a leadership. */
+  measure(gainedMs = Number.NEGATIVE_INFINITY): number {
     const [nowMs, bytes] = [this.clock.monotonicMs(), this.bytesSoFar()]
     const passedMs = nowMs - this.#measuredMs
     const newBytesPerSecond = (1000 * (bytes - this.#bytes)) / Math.max(passedMs, memoryMs / 4)
@@ -39,6 +41,7 @@ export class LoadGrace {
     this.#bytes = bytes
     this.#measuredMs = nowMs
     if (nowMs - this.#servingSinceMs < warmUpMs) return warmUpGraceMs
+    if (nowMs - gainedMs < takeOverMs) return graceMsMax
     return Math.min(graceMsMax, Math.round((this.#bytesPerSecond / 1e6) * graceMsPerMegabytePerSecond))
   }
 }

@@ -28,7 +28,8 @@ import { clusterMetadataTopic } from "../../broker/requests/internal-topics.js"
 export function knownTopic(image: MetadataImage, name: string): KnownTopic | undefined {
   const topic = image.topics.get(name)
   const setting = configOverrides(image, resourceTypes.topic, name).get("remote.storage.enable")
-  return topic && { topicId: topic.topicId, isTiered: setting?.trim().toLowerCase() === "true" }
+  const isTiered = setting?.trim().toLowerCase() === "true"
+  return topic && { topicId: topic.topicId, isTiered, partitions: topic.partitions }
 }
 
 /** Errors: as `LogManager.openDirectories`. New directories are logged. */

@@ -107,6 +107,14 @@ story("replicas that are damaged at different places repair each other", { more:
   assert.match(exposition(await t.of(2).node!.metrics()).toString(), /^ottla_log_repairs_total\{.*\} 2$/m)
 })
 
+story("replicas whose last batches change while they are stopped repair each other", {}, async (site, t) => {
+  for (const id of ids) await t.stop(id)
+  for (const id of ids) site.damage(id, id === 1 ? count - 2 : count - 1)
+  await t.startAll({ ...site.settings, ...checksOften })
+  await site.repaired()
+  assert.deepEqual(await site.read(), values)
+})
+
 story("readers wait while the only intact copy is on a broker that is down", {}, async (site, t) => {
   await t.stop(3)
   for (const id of [1, 2]) site.damage(id, 5)

@@ -21,8 +21,9 @@ const ownConditions = (services: NodeServices): Answer => ({
   errorCode: Errors.NONE,
   metadataOffset: services.image().offset,
   voters: [],
-  conditions: services.conditions().map(({ kind, level, text, remedy }) => ({
+  conditions: services.conditions().map(({ kind, level, text, remedy, brokerId = -1 }) => ({
     kind,
+    brokerId,
     isReached: level === "reached",
     text: text.slice(0, textLengthMax),
     remedy,

@@ -58,7 +58,7 @@ const replicatedOffsetIn = ({ partition }: Check): number =>
 function newLeaderOf({ read: { errorCode }, partition }: Check): { leaderId: number; leaderEpoch: number } | undefined {
   const hasMoved = errorCode === Errors.NOT_LEADER_OR_FOLLOWER || errorCode === Errors.FENCED_LEADER_EPOCH
   if (!hasMoved || typeof partition === "number") return undefined
-  return { leaderId: partition.leaderId, leaderEpoch: partition.leaderEpoch }
+  return partition.leaderHint
 }
 
 /** In the order in which clients need them. */

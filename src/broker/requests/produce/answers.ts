@@ -36,5 +36,6 @@ export function invalid(index: number, { error, message, recordErrors = [] }: Re
 /** Adds the new leader for the client (KIP-951). */
 export function withLeaderIfMoved(answer: PartitionAnswer, partition: Partition, version: number): PartitionAnswer {
   if (answer.errorCode !== Errors.NOT_LEADER_OR_FOLLOWER || version < 10) return answer
-  return { ...answer, currentLeader: { leaderId: partition.leaderId, leaderEpoch: partition.leaderEpoch } }
+  const currentLeader = partition.leaderHint
+  return currentLeader === undefined ? answer : { ...answer, currentLeader }
 }

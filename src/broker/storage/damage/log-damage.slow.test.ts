@@ -179,3 +179,19 @@ test("a search by time finds a changed timestamp that hides its batch", () =>
     await t.log.offsetForTimestamp(Number(timestamp))
     assert.ok(t.log.damage.awaitsRepair(6, 7))
   }, options))
+
+for (const [what, change] of Object.entries({
+  "starts again at a later offset": (t: LogWorld) => t.log.truncateFullyAndStartAt(100, anyReason),
+  "is truncated": (t: LogWorld) => t.log.truncateTo(2, anyReason),
+}))
+  test(`checks at any moment while the log ${what} neither fail nor find damage`, () =>
+    inLogWorld(async (t) => {
+      await fill(t)
+      let isOver = false
+      const changing = change(t).then(() => (isOver = true))
+      const checks: Promise<unknown>[] = []
+      for (; !isOver; await t.world.sleep(0.05))
+        for (const offset of [0, 2 * batchesPerSegment]) checks.push(t.log.damage.checkFrom({ offset }, true))
+      await Promise.all([changing, ...checks])
+      assert.deepEqual(t.log.damage.list(), [])
+    }, options))

@@ -124,7 +124,9 @@ export class LogDamage {
     const offset = Math.max(cursor.offset, common.localStartOffset)
     if (offset >= common.segmentOffset || common.closing || common.offlineReason !== undefined) return { bytes: 0 }
     const slot = Math.max(0, floorSegment(common.segments, offset))
-    const segment = common.segments[slot]!
+    const segment = common.segments[slot]
+    // The log is being emptied.
+    if (segment === undefined) return { bytes: 0 }
     const followingOffset = common.segments[slot + 1]?.baseOffset
     const afterSegment = followingOffset === undefined ? {} : { next: { offset: followingOffset } }
     if (segment.size >= 0 && segment.writtenBytes === 0 && segment.size > 0) return { bytes: 0 }

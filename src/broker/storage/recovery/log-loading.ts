@@ -44,6 +44,7 @@ interface Listing {
 export interface KnownTopic {
   readonly topicId: Uuid
   readonly isTiered: boolean
+  readonly partitions?: readonly { readonly replicas: readonly number[] }[]
 }
 
 export interface LogLoadingOptions {
@@ -252,6 +253,7 @@ export class LogLoading {
       highWatermark,
       isStartKnown: !isFuture && directory.logStartOffsets.has(key),
       isTieredTopic: known?.isTiered === true,
+      hasOtherReplicas: !isFuture && (known?.partitions?.[tp.partition]?.replicas.length ?? 0) > 1,
       firstDirtyOffset: isFuture ? 0 : (directory.firstDirtyOffsets.get(key)?.offset ?? -1),
       names,
       isOnMedium,

@@ -1,8 +1,9 @@
 /**
  * Opens the log in a partition's folder and recovers it after a crash.
  *
- * All records below the recovery point were synced. Damage there is never removed or skipped: the log stays offline and
- * reports the reason. Above the recovery point, a crash may leave an incomplete batch, where the log is truncated.
+ * All records below the recovery point were synced. Damage there is never removed: unless another replica can repair
+ * it, the log stays offline and reports the reason.
+ * Above the recovery point, a crash may leave an incomplete batch, where the log is truncated.
  * After a clean stop the recovery point is the log's end, so almost nothing is scanned.
  */
 import { isMissing } from "../log/log-common.js"
@@ -39,7 +40,8 @@ import {
   withFirstSnapshot,
 } from "./missing-files.js"
 import { OffsetIndex } from "../segment/offset-index.js"
-import { loadProducers, removeSnapshotsAbove } from "../producers/producer-snapshots.js"
+import { loadProducers, removeSnapshotsAbove, snapshotOffsets } from "../producers/producer-snapshots.js"
+import { type RepairableBelow, scanPastRepairable } from "./repairable-batches.js"
 import { ProducerState } from "../producers/producer-state.js"
 import {
   cleanedSuffix,
@@ -60,6 +62,8 @@ export interface OpenLogOptions extends FolderFacts {
   readonly partition: number
   readonly topicId: Uuid
   readonly config: LogConfig
+  /** The newest metadata on this node gives the partition other replicas, which can repair this one. */
+  readonly hasOtherReplicas?: boolean
   /** See `LogState.journal`. */
   readonly journal?: Journal | undefined
   /** From the directory's checkpoints. 0: they do not name the log. */
@@ -136,6 +140,7 @@ class LogOpening {
   /** The part of the log that was written again, and where it begins. */
   #tail: UnsyncedSegment[] = []
   #tailOffset = Number.POSITIVE_INFINITY
+  #repairable: RepairableBelow = { offset: 0, producersOffset: 0 }
 
   constructor(
     readonly home: LogHome,
@@ -180,6 +185,10 @@ class LogOpening {
         if (!hasIndexes || signs.some((suffix) => present.has(segment.fileName(suffix)))) segment.aborted = "in file"
         this.#segments.push(segment)
       }
+      const { recoveryPoint, hasOtherReplicas } = this.options
+      const snapshots = snapshotOffsets(names).filter((offset) => offset <= recoveryPoint)
+      if (hasOtherReplicas === true)
+        this.#repairable = { offset: recoveryPoint, producersOffset: Math.max(0, ...snapshots) }
       await this.#scan(epochsKnown, logStartOffset)
     }
     if (this.#logEndOffset < this.options.recoveryPoint)
@@ -424,7 +433,7 @@ class LogOpening {
       const hasEarlierEpochs = epochsKnown && this.#epochs.latestEpoch >= 0
       let tail: TailStart | undefined
       const reads = new ComparedReads(this.home.env, file, () => tail !== undefined)
-      const scan = await scanBatches(
+      const scan = await scanPastRepairable(
         reads,
         {
           from: from.position,
@@ -433,6 +442,7 @@ class LogOpening {
           gapless: this.#isGapless,
           checkCrc: true,
         },
+        this.#repairable,
         (header, at, position, size) => {
           if (tail === undefined && batchLastOffset(header, at) >= recoveryPoint)
             tail = { position, offset: batchBaseOffset(header, at) }

@@ -33,6 +33,8 @@ const skippedBatchBytesMin = 64 * 1024
  */
 export const visibleBytes = batchHeaderBytes + 67
 
+export const checksumProblem = "checksum does not match"
+
 export interface ScanResult {
   /** End of the last valid batch that was visited. */
   readonly position: number
@@ -108,7 +110,7 @@ export async function scanBatches(
         crc = (isOld ? oldChecksumOf : crc32c)(chunk, done - chunkStart, until - chunkStart, crc)
         done = until
       }
-      if (crc !== batchChecksum(header)) return stop("checksum does not match")
+      if (crc !== batchChecksum(header)) return stop(checksumProblem)
       if (visit(header, 0, position, size) === false) return { position, nextOffset }
     }
     position += size

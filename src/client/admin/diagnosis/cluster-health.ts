@@ -45,9 +45,9 @@ export async function diagnoseCluster<State extends ClusterState>(
   const problems: NodeProblem[] = []
   const warnings: NodeProblem[] = []
   for (const [node, { conditions }] of [...reports].sort(([a], [b]) => a - b))
-    for (const { kind, isReached, text, remedy } of conditions) {
+    for (const { kind, isReached, text, remedy, brokerId } of conditions) {
       const list = isReached ? problems : warnings
-      list.push(nodeProblem(kind, node, text, remedy))
+      list.push(nodeProblem(kind, brokerId >= 0 ? brokerId : node, text, remedy))
     }
   for (const { id, fenced } of state.brokers) {
     if (fenced || !silent.has(id)) continue

@@ -26,6 +26,8 @@ export const describeConditions = api({
       isReached: bool(),
       text: string(),
       remedy: string(),
+      // the broker at fault; -1: the node that reports
+      brokerId: int32({ taggedVersions: "0+", tag: 0, default: -1 }),
     }),
     // what the balancer does, if it runs on this node
     balancer: string({ taggedVersions: "0+", tag: 0 }),

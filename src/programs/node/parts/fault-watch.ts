@@ -2,6 +2,7 @@
 import { OutdatedMetadata } from "../../../broker/requests/outdated-metadata.js"
 import type { Timer } from "../../../core/env/env.js"
 import { BrokerPeers } from "../../../core/net/broker-peers.js"
+import type { Condition } from "../../../core/observe/conditions.js"
 import { BrokenLinks } from "../broken-links.js"
 import type { BrokerFaults } from "../broker-faults.js"
 import type { BrokerLifecycle } from "../broker-lifecycle.js"
@@ -10,6 +11,13 @@ import type { BrokerPart, PartContext } from "./part.js"
 const checkMs = 200
 /** How long a leader without a controller waits for its followers. */
 const blockedAfterMs = 3000
+
+const alone: Condition = {
+  kind: "broker-unreachable",
+  level: "reached",
+  text: "reaches no other broker, so it cannot commit replicated records",
+  remedy: "start the other nodes, or check the network and the firewall of this one",
+}
 
 export interface FaultWatchOptions {
   readonly faults: BrokerFaults
@@ -83,6 +91,7 @@ export function faultWatchPart(
       // A single broker cannot give its work to another one.
       if (brokers.size > 1 && !isStopped) timer ??= env.timers.after(checkMs, check)
     },
+    conditions: () => (outdatedMetadata.isAlone ? [alone] : []),
     collect() {},
     stop() {
       isStopped = true

@@ -2,7 +2,13 @@
 import { Repairs } from "../../../broker/replication/repairs.js"
 import { BackgroundCheck } from "../../../broker/storage/damage/background-check.js"
 import { BrokerPeers } from "../../../core/net/broker-peers.js"
-import { damageConditions, damagedPlaces, placesNamedMax, type RepairedDamage } from "../damage-conditions.js"
+import {
+  damageConditions,
+  damagedPlaces,
+  offlineLogConditions,
+  placesNamedMax,
+  type RepairedDamage,
+} from "../damage-conditions.js"
 import type { BrokerPart, PartContext } from "./part.js"
 
 /** A disk that has changed bytes may do so again, so a repair is reported for this time. */
@@ -50,7 +56,10 @@ export function repairsPart(context: PartContext): BrokerPart<"dataCheck"> {
     },
     conditions() {
       const isRecent = env.clock.monotonicMs() - repairedMs < repairReportedMs
-      return damageConditions(repairs, working(), isRecent ? repaired : undefined)
+      return [
+        ...damageConditions(repairs, working(), isRecent ? repaired : undefined),
+        ...offlineLogConditions(working()),
+      ]
     },
     collect(samples) {
       const files = new Set<string>()
