@@ -3,6 +3,7 @@
  *
  * Sends requests as a client does, on its own connections, and reads everything back.
  */
+import { probationMsMax } from "../../../src/broker/controller/rules/slow-brokers.js"
 import { Errors } from "../../../src/core/protocol/errors.js"
 import type { RequestInputOf } from "../../../src/core/protocol/message.js"
 import { describeConfigs } from "../../../src/core/protocol/messages/describe-configs.js"
@@ -81,6 +82,10 @@ export class ClusterEnding {
 
   async converges(): Promise<void> {
     const client = this.#client()
+    await this.#within(probationMsMax + convergesWithinMs, "LIV4: every probation ends", async () => {
+      const conditions = this.members.flatMap(({ broker }) => broker?.conditions() ?? [])
+      return conditions.find(({ kind }) => kind === "slow-broker")?.text
+    })
     await this.#within(convergesWithinMs, "LIV4: all replicas are in sync", () => this.#whyOutOfSync(client))
     await this.#within(convergesWithinMs, "LIV4: all replicas have the same bytes", async () => this.whyNotConverged())
     client.close()
