@@ -125,7 +125,7 @@ const logAndBrokerMutants: readonly Mutant[] = [
   one(
     "accepts a torn tail",
     "broker/storage/segment/batch-scan.js",
-    'if (crc !== batchChecksum(header)) return stop("checksum does not match");',
+    "if (crc !== batchChecksum(header)) return stop(checksumProblem);",
     "",
   ),
   {

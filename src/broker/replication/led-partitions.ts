@@ -12,7 +12,7 @@ import type { Partition } from "./partition.js"
 export const lagChecksPerLagTime = 4
 
 export class LedPartitions {
-  /** Monotonic time at which this broker last became the leader of such a partition. */
+  /** Monotonic time at which this broker last became the leader of such a partition with records. */
   gainedMs = Number.NEGATIVE_INFINITY
   readonly #replicated = new Set<Partition>()
   /** Those with at least one replica that is not in sync. */
@@ -31,7 +31,8 @@ export class LedPartitions {
   /** The role or the in-sync set of the partition may have changed. */
   look(partition: Partition): void {
     const isReplicated = partition.isLeader && partition.state.replicas.length > 1
-    if (isReplicated && !this.#replicated.has(partition)) this.gainedMs = this.env.clock.monotonicMs()
+    const isGained = isReplicated && !this.#replicated.has(partition)
+    if (isGained && partition.log.logEndOffset > 0) this.gainedMs = this.env.clock.monotonicMs()
     if (isReplicated) this.#replicated.add(partition)
     else this.#replicated.delete(partition)
     if (isReplicated && partition.isUnderReplicated) this.#underReplicated.add(partition)

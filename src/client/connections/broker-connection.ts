@@ -75,18 +75,22 @@ export class BrokerConnection extends PeerConnection {
     const shape = versionConversionOf(api) as VersionConversion<A> | undefined
     const { watch, heard } = this.keeper
     const entry = this.#asked.add({ api, options })
+    const ended = (): void => {
+      this.#asked.remove(entry)
+      watch.answered()
+      // An idle client has no timer, which would keep its process alive or wait for the clock of a test.
+      this.rest()
+    }
     watch.asked()
     const asked =
       shape === undefined ? super.request(api, request, options) : this.#shaped(shape, api, request, options)
     asked.then(
       () => {
-        this.#asked.remove(entry)
-        watch.answered()
+        ended()
         heard()
       },
       (error: unknown) => {
-        this.#asked.remove(entry)
-        watch.answered()
+        ended()
         if (!(error instanceof PeerError)) return
         if (error.code !== "unsupported") this.keeper.failed(error)
         if (error.code === "timed out" && !error.isUnsent && isTransfer(api)) this.keeper.timedOut(error)

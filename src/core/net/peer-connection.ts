@@ -207,6 +207,11 @@ export class PeerConnection implements Peer {
       this.#beginOpening(replacementMsMax).catch(() => {})
   }
 
+  /** Ends the timer of the watch if no request waits. Without this call, it ends by itself a moment later. */
+  protected rest(): void {
+    if (this.overdueSinceMs === undefined) this.#watch.stop()
+  }
+
   /** False: a request in flight would do harm if its caller repeated it, so it keeps its whole time limit. */
   protected mayReplace(_symptom: Symptom): boolean {
     return true

@@ -41,6 +41,8 @@ export interface BrokerFaultsOptions {
   readonly logs: LogManager
   /** This node has the committed metadata below it. It may not have applied all of it yet. */
   readonly metadataEnd: () => Offset
+  /** How long the settings of followers can delay a commit on purpose. */
+  readonly fetchDelayMs: number
   readonly replicas: Pick<ReplicaManager, "commitWaits" | "leadershipGainedMs" | "slowBrokers" | "workBytes">
   /** The lengths of the delays of the event loop within this time. */
   readonly stallsMs: (withinMs: number) => readonly number[]
@@ -107,7 +109,7 @@ export class BrokerFaults {
       exhaustedLogDirs,
       unreachableBrokers: [...this.unreachable],
       commitWaits: replicas.commitWaits.report(),
-      graceMs: this.grace.measure(replicas.leadershipGainedMs),
+      graceMs: this.grace.measure(replicas.leadershipGainedMs) + this.options.fetchDelayMs,
       slowBrokers: [...replicas.slowBrokers],
     }
   }

@@ -181,6 +181,8 @@ export class BrokerRole {
       clock: env.clock,
       logs,
       metadataEnd: () => options.metadataLog.highWatermark,
+      // A follower that waits for more bytes may do so again before it reports the records.
+      fetchDelayMs: config.int("replica.fetch.min.bytes") > 1 ? 2 * config.int("replica.fetch.wait.max.ms") : 0,
       replicas: this.replicas,
       stallsMs,
     })

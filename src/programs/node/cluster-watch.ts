@@ -53,9 +53,13 @@ export function differentClocks(clocks: readonly { brokerId: BrokerId; aheadMs: 
   ]
 }
 
-export function collectSlowBrokers(samples: Samples, slow: ReadonlyMap<BrokerId, Probation>): void {
-  for (const [id, { evidence }] of slow)
-    if (evidence !== undefined) samples.add("ottla_slow_broker_wait_seconds", evidence.waitMs / 1000, { id })
+export function collectSlowBrokers(
+  samples: Samples,
+  image: MetadataImage,
+  slow: ReadonlyMap<BrokerId, Probation>,
+): void {
+  for (const id of image.brokers.keys())
+    samples.add("ottla_slow_broker_wait_seconds", (slow.get(id)?.evidence?.waitMs ?? 0) / 1000, { id })
 }
 
 /** The brokers and voters that `ottla cluster health` reports as fenced or lagging. */

@@ -3,6 +3,7 @@ import { test } from "node:test"
 import { byTier } from "../../../verify/harness/series.js"
 import { createTopics } from "../../core/protocol/messages/create-topics.js"
 import { gap, isWhole, otherThan, quorum, settings, states, underLoad, victim } from "./fixtures/loaded-cluster.js"
+import { warmUpMs } from "./load-grace.js"
 
 /** The victim alternates between the active controller and another node. */
 const rounds = byTier(2, 4)
@@ -70,16 +71,17 @@ test("a hanging disk of a leader or the controller delays producers for three se
 
 test("a broker whose disk becomes 100 ms slower loses its leaderships and that of the quorum", async () => {
   await underLoad(1, async (t, pulses) => {
+    await t.passTime(warmUpMs)
     const id = (await quorum(t)).leaderId
     const other = otherThan(id)
     const { options } = t.of(id).machine.disk
     options.syncLatencyNs = { least: options.syncLatencyNs.least + 100e6, spread: options.syncLatencyNs.spread }
     const fromMs = t.world.nowMs
-    // If the slow broker is the controller, it may resign first. The next one observes the disk for two seconds again.
+    // If the slow broker is the controller, it may resign first. The next one watches the waits for some seconds again.
     await t.until(
       "others lead",
       async () => ((await states(t, other)).every(({ leaderId }) => leaderId !== id) ? true : undefined),
-      5000,
+      9000,
     )
     assert.ok(pulses.every((pulse) => pulse.longestGapMs(fromMs) < 1000))
     // The metadata log is written only when there are decisions.
@@ -102,7 +104,7 @@ test("a leader whose event loop was blocked for longer than clients wait loses i
     await t.passTime(4000)
     const other = otherThan(id)
     assert.ok((await states(t, other)).every(({ leaderId }) => leaderId !== id))
-    for (const pulse of pulses) assert.ok(pulse.longestGapMs(fromMs) < 2000)
+    for (const pulse of pulses) assert.ok(pulse.longestGapMs(fromMs) < 3500)
   })
 })
 

@@ -446,7 +446,7 @@ export class Node {
     collectCleaner(samples, this.logs.cleaner)
     await this.#broker?.collect(samples)
     if (this.#controller?.controller.isActive) {
-      collectSlowBrokers(samples, this.#controller.controller.slowBrokers())
+      collectSlowBrokers(samples, this.#machine.committed, this.#controller.controller.slowBrokers())
       await collectAbsentNodes(samples, this.#machine.committed, this.metadataLog)
     }
     this.#seriesConditions = seriesConditions(samples)

@@ -3,6 +3,7 @@ import { test } from "node:test"
 import { byTier } from "../../../verify/harness/series.js"
 import { probationMs } from "../../broker/controller/rules/slow-brokers.js"
 import { readHealth } from "../../client/admin/placement/read-state.js"
+import { exposition } from "../../core/observe/exposition.js"
 import type { ClusterWorld } from "./fixtures/cluster-world.js"
 import { ids, otherThan } from "./fixtures/loaded-cluster.js"
 import { cut, inWatchedCluster, type WatchedCluster } from "./fixtures/watched-cluster.js"
@@ -114,8 +115,8 @@ test("health and the metrics name the slow node and the evidence", () =>
         `broker ${id} is slow: commits on broker \\d have waited [\\d.]+ s for it, and its syncs took [\\d.]+ m?s`,
       ),
     )
-    const metrics = JSON.stringify(await t.of(cluster.controller).node!.metrics())
-    assert.match(metrics, /ottla_slow_broker_wait_seconds/)
+    const metrics = exposition(await t.of(cluster.controller).node!.metrics()).toString()
+    assert.match(metrics, new RegExp(`^ottla_slow_broker_wait_seconds\\{.*id="${id}"\\} [12]`, "m"))
   }))
 
 const harmless: Record<string, (t: ClusterWorld, id: number) => unknown> = {

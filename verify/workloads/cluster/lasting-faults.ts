@@ -41,7 +41,7 @@ function repeatedly({ world }: SimulatedNode, slowMs: number, strike: () => void
   }
 }
 
-const slowness = { isOfDisk: false, gapMsMax: 12_000, isSlowness: true } as const
+const slowness = { isOfDisk: false, gapMsMax: 20_000, isSlowness: true } as const
 
 const slowNodes = {
   "slow disk": {

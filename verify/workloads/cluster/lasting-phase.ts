@@ -63,7 +63,8 @@ export async function lastingPhase(faults: ClusterFaults, options: LastingOption
         model.violated(`LIV6: the cluster is "healthy" with ${name}: ${before.text}`)
     }
   }
-  const watching = watchHealth()
+  // If most nodes are slow, no write fails, and `health` only warns.
+  const watching = fault.isSlowness && options.on === "most" ? undefined : watchHealth()
   if (options.on === "most") await world.sleep(options.steadyMs)
   else await untilSteady(faults, writers, `LIV5: with ${name}`, options.steadyMs, fault.gapMsMax)
   if (fault.isSlowness && options.on !== "most" && slowMs >= 10 * healthyMs) {

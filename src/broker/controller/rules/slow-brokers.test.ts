@@ -55,7 +55,7 @@ test("a wait that distance can explain counts only if the broker's disk is that 
 test("short waits count only if they go on", () =>
   inThree(async (t) => {
     assert.deepEqual(await reportFor(t, persistentMs - 1000, 400), [])
-    await report(t, 1, 0)
+    await reportFor(t, persistentMs, 0)
     assert.deepEqual(await reportFor(t, persistentMs - 1000, 400), [])
     assert.deepEqual(await reportFor(t, 1100, 400), [2])
   }))

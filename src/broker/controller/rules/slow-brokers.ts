@@ -11,7 +11,7 @@ import type { MetadataImage } from "../../metadata/image.js"
 import type { BrokerSessions } from "./broker-sessions.js"
 import type { Link } from "./handicaps.js"
 
-/** Shorter waits count only if the broker's disk explains them. A replica at 60 ms needs up to two round trips. */
+/** Shorter waits count only if the cause is in the broker. A replica at 60 ms needs up to two round trips. */
 export const distanceMs = 180
 /** A wait of this length counts at once. Shorter ones must be reported for `persistentMs`, longer than one burst is. */
 export const urgentMs = 600
@@ -46,8 +46,10 @@ export interface Probation {
 export class SlowBrokers {
   /** Only the leaders that report a wait. */
   readonly #reports = new Map<BrokerId, readonly Report[]>()
-  /** Since when each broker has been reported without a break. */
-  #sinceMs = new Map<BrokerId, number>()
+  /** For how long each broker has been reported, less the time in which it has not. */
+  readonly #reportedMs = new Map<BrokerId, number>()
+  #reportedLast: ReadonlySet<BrokerId> = new Set()
+  #lookedMs = 0
   readonly #evidence = new Map<BrokerId, Evidence>()
   /** Also those that have ended within `relapseWithinMs`. */
   readonly #probations = new Map<BrokerId, Probation>()
@@ -58,7 +60,8 @@ export class SlowBrokers {
   }
 
   /**
-   * Returns a link for each report that counts. Both its ends are the slow broker if its disk explains the wait.
+   * Returns a link for each report that counts. Both its ends are the slow broker if it reports itself, or if its
+   * disk explains the wait.
    * `patienceMs`: the least wait that counts for a broker, because the controller is late itself.
    */
   links(
@@ -68,7 +71,8 @@ export class SlowBrokers {
     patienceMs: (brokerId: BrokerId) => number,
   ): Link[] {
     const links: Link[] = []
-    const sinceMs = new Map<BrokerId, number>()
+    const reported = new Set<BrokerId>()
+    this.#passTime(nowMs)
     this.#evidence.clear()
     for (const [leaderId, reports] of this.#reports) {
       if (brokers.get(leaderId)?.fenced !== false || sessions.isQuiet(leaderId, nowMs)) {
@@ -78,21 +82,31 @@ export class SlowBrokers {
       for (const { brokerId, brokerEpoch, waitMs } of reports) {
         if (brokers.get(brokerId)?.brokerEpoch !== brokerEpoch) continue
         const { syncMs, graceMs } = sessions.paceOf(brokerId)
-        const isDisk = syncMs >= Math.max(slowWaitMsMin, waitMs / 4)
-        if (waitMs < Math.max((isDisk ? slowWaitMsMin : distanceMs) + graceMs, patienceMs(brokerId))) continue
+        const isLocal = brokerId === leaderId || syncMs >= Math.max(slowWaitMsMin, waitMs / 4)
+        if (waitMs < Math.max((isLocal ? slowWaitMsMin : distanceMs) + graceMs, patienceMs(brokerId))) continue
         if (!sessions.areOthersFaster(brokerId, waitMs, nowMs, "most")) continue
-        sinceMs.set(brokerId, this.#sinceMs.get(brokerId) ?? nowMs)
+        reported.add(brokerId)
         const isOut = (this.#probations.get(brokerId)?.untilMs ?? 0) > nowMs
-        if (waitMs < urgentMs && !isOut && nowMs - sinceMs.get(brokerId)! < persistentMs) continue
-        const link: Link = [brokerId, isDisk ? brokerId : leaderId]
+        if (waitMs < urgentMs && !isOut && (this.#reportedMs.get(brokerId) ?? 0) < persistentMs) continue
+        const link: Link = [brokerId, isLocal ? brokerId : leaderId]
         links.push(link)
         for (const end of link)
           if (waitMs > (this.#evidence.get(end)?.waitMs ?? 0))
             this.#evidence.set(end, { leaderId, waitMs, syncMs: sessions.paceOf(end).syncMs })
       }
     }
-    this.#sinceMs = sinceMs
+    this.#reportedLast = reported
     return links
+  }
+
+  #passTime(nowMs: number): void {
+    const passedMs = nowMs - this.#lookedMs
+    this.#lookedMs = nowMs
+    for (const brokerId of new Set([...this.#reportedMs.keys(), ...this.#reportedLast])) {
+      const ms = (this.#reportedMs.get(brokerId) ?? 0) + (this.#reportedLast.has(brokerId) ? passedMs : -passedMs)
+      if (ms > 0) this.#reportedMs.set(brokerId, Math.min(ms, persistentMs))
+      else this.#reportedMs.delete(brokerId)
+    }
   }
 
   /** Begins or prolongs the probation of the brokers that are at fault now. Returns those whose probation begins. */

@@ -67,7 +67,11 @@ export function repairsPart(context: PartContext): BrokerPart<"dataCheck"> {
         const file = log.damage.pathOf(located.segment)
         if (files.has(file) || files.size === placesNamedMax) continue
         files.add(file)
-        const labels = { topic: log.topic, partition: String(log.partition), file }
+        const labels = {
+          topic: log.topic,
+          partition: String(log.partition),
+          file: file.slice(file.lastIndexOf("/") + 1),
+        }
         samples.add("ottla_log_damaged_offset", located.damage.offset, labels)
       }
       if (files.size === 0) samples.add("ottla_log_damaged_offset", -1, { topic: "", partition: "", file: "" })

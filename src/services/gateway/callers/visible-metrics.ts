@@ -16,7 +16,7 @@ import type { Lookup } from "../../../client/cluster/lookup.js"
 /** Labels without names. */
 const openLabels = new Set([
   ..."node api partition route status quantile metric reason result listener quota limit older_than_seconds".split(" "),
-  ..."kind error budget type state role id".split(" "),
+  ..."kind error budget type state role id file".split(" "),
 ])
 
 const hidden = (error: unknown): undefined => {
@@ -36,7 +36,9 @@ export async function visibleSeries(all: readonly Series[], lookup: Lookup): Pro
   lookup.cluster.learn(metadata?.brokers ?? [])
   const may = (operation: OperationName) =>
     ((cluster?.clusterAuthorizedOperations ?? 0) & (1 << Operation[operation])) !== 0
-  const names = { topic: new Set(metadata?.topics.map(({ name }) => name)), group: await visibleGroups(all, lookup) }
+  // A sample with an empty topic is about no topic.
+  const topics = metadata?.topics.map(({ name }) => name) ?? []
+  const names = { topic: new Set(["", ...topics]), group: await visibleGroups(all, lookup) }
   const visible: Series[] = []
   for (const series of all) {
     const labels = metrics[series.name].labels.filter((label) => !openLabels.has(label))
