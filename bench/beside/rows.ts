@@ -76,7 +76,9 @@ async function replay(site: Site, beside: Beside): Promise<void> {
 
 const checkRate = "ottla.log.check.bytes.per.second"
 
-/** The check runs at 20 times its default rate. */
+const defaultCheckRate = 5e6
+const checkedRecords = (site: Site): number => scaled(site.suite, Math.round(60e6 / recordBytes))
+
 async function backgroundCheck(site: Site, beside: Beside): Promise<void> {
   await using ottla = new Client({ bootstrap: `${host}:${site.server.port}` })
   const setRate = async (value: number) =>
@@ -89,14 +91,15 @@ async function backgroundCheck(site: Site, beside: Beside): Promise<void> {
     const text = await (await fetch(`${(site.server as OttlaServer).url}/metrics`)).text()
     return Number(/^ottla_log_checked_bytes_total\S* (\S+)$/m.exec(text)![1])
   }
-  const count = await fill(site)
+  await fill(site)
   await uncache(site)
+  const count = checkedRecords(site)
   const before = await checkedBytes()
   let last = before
   const isChecked = async (): Promise<boolean> => {
     const bytes = await checkedBytes()
     // A very high rate ends the pause between two checks.
-    if (bytes === last) for (const rate of [1e12, 100e6]) await setRate(rate)
+    if (bytes === last) for (const rate of [1e12, defaultCheckRate]) await setRate(rate)
     last = bytes
     return bytes - before >= count * recordBytes
   }
@@ -221,7 +224,7 @@ export const rows: Readonly<Record<string, Row>> = {
     run: compaction,
   },
   check: {
-    text: "800 MB are checked for damage in the background, at 100 MB/s",
+    text: "60 MB are checked for damage in the background, at the default rate",
     unit: "MB/s",
     isOttlaOnly: true,
     ...setting(`${checkRate}=0`),

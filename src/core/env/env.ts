@@ -208,9 +208,10 @@ export interface Disk {
   /**
    * Reads up to `length` bytes at `position` from the disk instead of the page cache, and fewer at the end of the file.
    * Written data must be synced. Both numbers are multiples of `mediumBlockBytes`, and `length` is at most
-   * `mediumReadBytesMax`. Undefined if the platform or the file system does not support this.
+   * `mediumReadBytesMax`. Undefined if the platform or the file system does not support this. The result may be a view
+   * of `spare`, which has at least `length` bytes.
    */
-  readMedium(path: string, position: number, length: number): Promise<Buffer | undefined>
+  readMedium(path: string, position: number, length: number, spare?: Buffer): Promise<Buffer | undefined>
   /**
    * Takes the exclusive lock of a directory for this process. Fails with EWOULDBLOCK, which names the holder if it is
    * known.

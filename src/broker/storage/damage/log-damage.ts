@@ -252,7 +252,7 @@ export class LogDamage {
   }
 
   #onMedium(view: CheckedSegment, segment: Segment, file: File): CheckedSegment {
-    return { ...view, file: mediumFile(this.common.home.env.disk, this.pathOf(segment), file) }
+    return { ...view, file: mediumFile(this.common.home.env, this.pathOf(segment), file) }
   }
 
   #endOffsetOf(segment: Segment): number {

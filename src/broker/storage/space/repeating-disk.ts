@@ -21,7 +21,7 @@ export const repeatingDisk = (disk: Disk, withRoom: WithRoom): Disk => ({
   stat: (path) => disk.stat(path),
   syncDirectory: (path) => disk.syncDirectory(path),
   openFileSystem: (path) => disk.openFileSystem(path),
-  readMedium: (path, position, length) => disk.readMedium(path, position, length),
+  readMedium: (path, position, length, spare) => disk.readMedium(path, position, length, spare),
   lock: (path) => disk.lock(path),
   freeBytes: (path) => disk.freeBytes(path),
   ...(disk.openToShrink && { openToShrink: (path: string) => disk.openToShrink!(path) }),

@@ -176,7 +176,7 @@ export class NodeDisk implements Disk {
     return call<number>("open", path, (done) => fs.open(path, flags, done))
   }
 
-  async readMedium(path: string, position: number, length: number): Promise<Buffer | undefined> {
+  async readMedium(path: string, position: number, length: number, spare?: Buffer): Promise<Buffer | undefined> {
     const { O_DIRECT, O_RDONLY } = fs.constants
     if (O_DIRECT === undefined || length === 0) return undefined
     const { type } = await call<fs.StatsFs>("stat", path, (done) => fs.statfs(path, done))
@@ -204,7 +204,8 @@ export class NodeDisk implements Disk {
           }),
         )
         if (count === undefined) continue
-        const bytes = Buffer.from(memory.subarray(offset, offset + count))
+        const bytes = spare?.subarray(0, count) ?? Buffer.allocUnsafe(count)
+        memory.copy(bytes, 0, offset, offset + count)
         this.#directTargets.push(target)
         return bytes
       }

@@ -36,7 +36,7 @@ export function windowsDisk(parts: Parts): Disk {
     makeDirectory: (path) => disk.makeDirectory(path),
     syncDirectory: (path) => disk.syncDirectory(path),
     openFileSystem: (path) => disk.openFileSystem(path),
-    readMedium: (path, position, length) => disk.readMedium(path, position, length),
+    readMedium: (path, position, length, spare) => disk.readMedium(path, position, length, spare),
     lock: (path) => disk.lock(path),
     freeBytes: (path) => disk.freeBytes(path),
     ...(disk.allocate && { allocate: (path, bytes) => opening(() => disk.allocate!(path, bytes)) }),
