@@ -16,7 +16,7 @@ export const distanceMs = 180
 /** A wait of this length counts at once. Shorter ones must be reported for `persistentMs`, longer than one burst is. */
 export const urgentMs = 600
 export const persistentMs = 4000
-/** A broker returns when nobody has reported it for this time. It doubles with each relapse. */
+/** A broker returns when no leader has reported it for this time. The time doubles with each relapse. */
 export const probationMs = 10_000
 export const probationMsMax = 320_000
 /** After this time without a relapse, the next probation is a first one. */

@@ -83,7 +83,7 @@ export class LogDamage {
     await this.findInQueue(segment, from, index.batchStartAfter(from), "records")
   }
 
-  /** The file of the segment could be opened, so somebody has put it back if it was missing. */
+  /** Removes the damage "the file is missing", because the file of the segment has been opened. */
   fileIsPresent({ checks }: Segment): void {
     if (checks.damages[0]?.problem === missingFile) checks.remove(checks.damages[0])
   }
