@@ -129,7 +129,8 @@ test("no move starts during an operator's reassignment, and its replication fact
     await site.admin.alterPartitionReassignments(wanted)
     await site.start(5)
     await t.passTime(2 * delayMs)
-    assert.match(await site.health(), /3 being reassigned.*the balancer waits for the reassignments in progress/s)
+    // The three moves share one rate, and not evenly, so one of them can be complete.
+    assert.match(await site.health(), /[23] being reassigned.*the balancer waits for the reassignments in progress/s)
     assert.ok(!t.hasLogged(/the balancer moves/))
     await site.says(/the balancer has nothing to move/)
     assert.deepEqual(await site.counts(), [3, 3, 3, 3])
