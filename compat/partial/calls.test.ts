@@ -47,3 +47,14 @@ test("a call that has not ended waits until now", () => {
 test("the median is that of the slowest lane", () => {
   assert.equal(callsAt(9_000, [[0, 10]], [[0, 10]], [[0, 700]]).medianMs("jobs", 0, 100), 700)
 })
+
+test("a standstill lasts while any call waits, and ends with the end of any call", () => {
+  const calls = callsAt(9_000, [
+    [0, 3_000],
+    [100, 700],
+    [1_900, 2_000],
+    [8_000, 8_020],
+  ])
+  assert.equal(calls.longestStandstillMs("jobs", 0), 1_300)
+  assert.equal(calls.longestStandstillMs("jobs", 1_500), 1_000)
+})

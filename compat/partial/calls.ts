@@ -49,6 +49,21 @@ export class Calls {
     return longestMs
   }
 
+  /** The longest time after `fromMs` in which calls of a lane waited and none ended. For calls without an order. */
+  longestStandstillMs(kind: CallKind, fromMs: number): number {
+    let longestMs = 0
+    for (const lane of this.#of(kind)) {
+      const calls = lane.map(({ beganMs, endedMs = this.nowMs() }) => ({ beganMs, endedMs }))
+      calls.sort((a, b) => b.endedMs - a.endedMs)
+      let waitingSinceMs = Number.POSITIVE_INFINITY
+      for (const [index, { beganMs, endedMs }] of calls.entries()) {
+        waitingSinceMs = Math.min(waitingSinceMs, beganMs)
+        longestMs = Math.max(longestMs, endedMs - Math.max(fromMs, waitingSinceMs, calls[index + 1]?.endedMs ?? fromMs))
+      }
+    }
+    return longestMs
+  }
+
   /** The median time of the calls that began in the period, in the slowest lane. Two good lanes hide no bad one. */
   medianMs(kind: CallKind, fromMs: number, untilMs: number): number {
     const medians = this.#of(kind).map((lane) => {

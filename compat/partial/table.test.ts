@@ -5,7 +5,7 @@ import { judge, type Measured } from "./table.js"
 const run = (gapMs: number, changes: Partial<Measured> = {}): Measured => ({
   gapsMs: { writers: 0, readers: gapMs, jobs: 0, transactions: 9_000, commits: 9_000, http: 9_000 },
   ...{ healthyWriteMs: 10, lateWriteMs: 20, inSyncMs: 30_000, health: "no", readiness: "200 200 200" },
-  ...{ removed: [], acknowledged: 1, notes: [], violations: [] },
+  ...{ oneJobMs: 5_000, removed: [], acknowledged: 1, notes: [], violations: [] },
   ...changes,
 })
 
@@ -14,6 +14,10 @@ test("the median gap must meet the target of its row", () => {
   assert.deepEqual(judge("vanish", [run(3_000)], 1).misses, ["readers wait 3.0 s"])
   assert.deepEqual(judge("vanish@c", [run(3_000)], 1).misses, [])
   assert.deepEqual(judge("no-clients", [run(9_000)], 1).misses, [])
+})
+
+test("a single job may wait for the gap and for its lock, and no longer", () => {
+  assert.deepEqual(judge("vanish", [run(0, { oneJobMs: 5_100 })], 1).misses, ["one job waits 5.1 s"])
 })
 
 test("slow writes and a late return miss their targets", () => {

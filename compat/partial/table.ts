@@ -1,10 +1,13 @@
 /** Compares the results of the trials with the targets, and formats the table. Numbers are medians of the runs. */
+import { keepLocksMsDefault } from "../../src/client/queue/share-member.js"
 import { median } from "../../verify/harness/statistics.js"
 import { type CallKind, callKinds } from "./calls.js"
 import { isAtController, rows } from "./rows.js"
 
 export interface Measured {
   readonly gapsMs: Readonly<Record<CallKind, number>>
+  /** The longest time for which one job was the oldest that waited. A job in a lost response waits for its lock. */
+  readonly oneJobMs: number
   readonly healthyWriteMs: number
   readonly lateWriteMs: number
   /** From the end of the fault until all replicas are in sync, or until the trial gives up. */
@@ -32,8 +35,9 @@ const targets = { gapMs: 2_000, controllerGapMs: 4_000, writeRatio: 2, inSyncMs:
 const kindsWithTarget: readonly CallKind[] = ["writers", "readers", "jobs"]
 const printedViolationsMax = 4
 
-const header = ["row", ...callKinds, "write ms", "ratio", "in sync", "health", "/readyz", "removed", "notes"]
+const header = ["row", ...callKinds, "one job", "write ms", "ratio", "in sync", "health", "/readyz", "removed", "notes"]
 const legend = `writers to http: longest gap in s. write ms: median of the slowest partition, healthy > late in the fault.
+one job: longest wait in s of a job that later ones may pass.
 in sync: s after the fault. health: it names the faulty node. /readyz: faulty node first. *: misses its target.`
 
 const seconds = (ms: number): string => (ms / 1000).toFixed(1)
@@ -52,18 +56,21 @@ export function judge(name: string, outcomes: readonly Outcome[], slack: number)
     if (!isMet) misses.push(miss)
     return isMet ? text : `${text}*`
   }
-  const gapMsMax = slack * (isAtController(name) ? targets.controllerGapMs : targets.gapMs)
+  const targetMs = isAtController(name) ? targets.controllerGapMs : targets.gapMs
+  const gapMsMax = isControl || hasNoGapTarget ? Number.POSITIVE_INFINITY : slack * targetMs
   const gaps = callKinds.map((kind) => {
     const ms = middle(({ gapsMs }) => gapsMs[kind])
-    const isMet = isControl || hasNoGapTarget || !kindsWithTarget.includes(kind) || ms <= gapMsMax
+    const isMet = !kindsWithTarget.includes(kind) || ms <= gapMsMax
     return cell(seconds(ms), isMet, `${kind} wait ${seconds(ms)} s`)
   })
+  const oneJobMs = middle((run) => run.oneJobMs)
   const ratio = middle(({ lateWriteMs, healthyWriteMs }) => lateWriteMs / healthyWriteMs)
   const inSyncMs = middle((run) => run.inSyncMs)
   const alarms = runs.filter(({ removed }) => removed.length > 0).length
   const cells = [
     name,
     ...gaps,
+    cell(seconds(oneJobMs), oneJobMs <= gapMsMax + keepLocksMsDefault, `one job waits ${seconds(oneJobMs)} s`),
     `${middle((run) => run.healthyWriteMs).toFixed(0)} > ${middle((run) => run.lateWriteMs).toFixed(0)}`,
     cell(
       ratio.toFixed(1),

@@ -157,7 +157,8 @@ async function measure(stage: Stage): Promise<Measured> {
   const gapsMs = Object.fromEntries(callKinds.map((kind) => [kind, load.calls.longestGapMs(kind, fromMs)]))
   const audit = await load.audit()
   return {
-    gapsMs: gapsMs as Measured["gapsMs"],
+    gapsMs: { ...(gapsMs as Measured["gapsMs"]), jobs: load.calls.longestStandstillMs("jobs", fromMs) },
+    oneJobMs: gapsMs.jobs!,
     healthyWriteMs: load.calls.medianMs("writers", fromMs - healthyMs, fromMs),
     lateWriteMs: load.calls.medianMs("writers", lateMs, endMs),
     inSyncMs,

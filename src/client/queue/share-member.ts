@@ -53,7 +53,7 @@ export interface Taker {
 
 /** Kafka's default, until a broker reports the duration. */
 const lockMsDefault = 30_000
-const keepLocksMsDefault = 3_000
+export const keepLocksMsDefault = 3_000
 /** How long records stay with a member that has no takers. With Apache Kafka, a release costs an attempt. */
 const unclaimedMsMax = 5_000
 
