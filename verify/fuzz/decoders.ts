@@ -427,7 +427,7 @@ const indexes: readonly FuzzTarget[] = [
     run(nextInt) {
       const bytes = damaged(offsetIndexBytes(nextInt), nextInt)
       for (const index of [OffsetIndex.parse(0, bytes, logBytes), OffsetIndex.parsePrefix(0, bytes, logBytes)]) {
-        promise(index === undefined || index.bytes <= bytes.length, "the parsed index is larger than its file")
+        promise(index === undefined || index.entries.bytes <= bytes.length, "the parsed index is larger than its file")
       }
     },
   },
@@ -442,7 +442,7 @@ const indexes: readonly FuzzTarget[] = [
       }
       const given = damaged(bytes, nextInt)
       for (const index of [TimeIndex.parse(0, given, logEndOffset), TimeIndex.parsePrefix(0, given, logEndOffset)]) {
-        promise(index === undefined || index.bytes <= given.length, "the parsed index is larger than its file")
+        promise(index === undefined || index.entries.bytes <= given.length, "the parsed index is larger than its file")
         const last = index?.last
         promise(
           last === undefined || last.offset < logEndOffset,

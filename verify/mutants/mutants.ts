@@ -131,9 +131,13 @@ const logAndBrokerMutants: readonly Mutant[] = [
   {
     name: "trusts an index above the recovery point",
     edits: [
-      { file: "broker/storage/recovery/open-log.js", find: "offsetIndex.truncateTo(recoveryPoint);", replace: "" },
       {
         file: "broker/storage/recovery/open-log.js",
+        find: "timeIndex }, recoveryPoint);",
+        replace: "timeIndex }, Infinity);",
+      },
+      {
+        file: "broker/storage/segment/index-resume.js",
         find: "if (batchLastOffset(header) !== offsetIndex.lastOffset || batchBaseOffset(header) < segment.baseOffset) return start;",
         replace: "",
       },

@@ -20,7 +20,7 @@ import { checkDeletion, type Reason, reasons } from "./deletion/deletion-reasons
 import { clusterOfDirectories, copiedDirectory } from "./directory/directory-identity.js"
 import { FilePool } from "./files/file-pool.js"
 import { HotCache } from "./log/hot-cache.js"
-import { IndexCache } from "./segment/index-cache.js"
+import { IndexCache, indexPageEntries } from "./segment/index-cache.js"
 import { replayFolder } from "./journal/replay.js"
 import { folderOf } from "./log/log-common.js"
 import { LogHolds } from "./log/log-holds.js"
@@ -165,7 +165,10 @@ export class LogManager {
       files: options.files ?? new FilePool(options.openFilesMax),
       backlogBytes: options.backlogBytes,
       hotCache: new HotCache(options.hotCacheBytes, env.buffers),
-      indexCache: new IndexCache(options.indexCacheBytes),
+      indexCache: new IndexCache(
+        options.indexCacheBytes,
+        env.buggify?.("tiny index pages", 0.7) ? 2 : indexPageEntries,
+      ),
       holds: new LogHolds(options.queuesOf),
     }
     const { nodeId, newClusterId, metadataDirectory: home = options.directories[0]! } = options

@@ -2,7 +2,7 @@
  * Gives a healthy cluster a fault that does not heal, and checks three rules while it lasts.
  *
  * LIV5: with a good majority, writes continue. LIV6: if writes fail for long, `cluster health` does not say "healthy".
- * LIV7: a healthy majority commits about as fast as before, however slow the remaining node is.
+ * LIV8: a healthy majority commits about as fast as before, however slow the remaining node is.
  * The fault is repaired only after these checks, so that the usual checks of the end can follow.
  */
 import { readHealth } from "../../../src/client/admin/placement/read-state.js"
@@ -19,7 +19,7 @@ const steadyWithinMs = 120_000
 /** LIV6 applies to a write that has waited for this time. */
 const longWaitMs = 9000
 const stepMs = 250
-/** LIV7 applies from this time after the start of the fault, which includes the warm-up of a broker. */
+/** LIV8 applies from this time after the start of the fault, which includes the warm-up of a broker. */
 const fastFromMs = 15_000
 const measuredMs = 6000
 /** Writes that have another leader or fewer replicas than before differ by this much. */
@@ -72,7 +72,7 @@ export async function lastingPhase(faults: ClusterFaults, options: LastingOption
     const medianMs = writers.medianMs(beganMs + fastFromMs)
     if (medianMs > 2 * healthyMs + noiseMs)
       model.violated(
-        `LIV7: with ${name}, writes take ${Math.round(medianMs)} ms, and before ${Math.round(healthyMs)} ms`,
+        `LIV8: with ${name}, writes take ${Math.round(medianMs)} ms, and before ${Math.round(healthyMs)} ms`,
       )
   }
   isLasting = false

@@ -15,6 +15,7 @@ import { UnreadableBatch } from "./batch-reader.js"
 import type { CleaningPlan } from "./cleanable.js"
 import type { CleaningResult, CleaningSettings } from "./log-compaction.js"
 import { CleaningStopped } from "./segment-replacement.js"
+import { rollIfOutgrown } from "./state-logs.js"
 
 /** A log that could not be compacted is tried again after this time. */
 export const uncleanableRetryMs = 3_600_000
@@ -128,7 +129,10 @@ export class LogCleaner {
     const failed = this.#uncleanable.get(log)
     const isAsBefore = failed?.repairs === log.damage.repairs
     if (isAsBefore && this.env.clock.monotonicMs() - failed.atMs < uncleanableRetryMs) return undefined
-    return this.#guard(log, () => log.compaction.plan(this.env.clock.wallMs()))
+    return this.#guard(log, async () => {
+      await rollIfOutgrown(log, this.env.clock)
+      return log.compaction.plan(this.env.clock.wallMs())
+    })
   }
 
   #finished(log: Log, plan: CleaningPlan, result: CleaningResult): void {

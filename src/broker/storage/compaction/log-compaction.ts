@@ -134,8 +134,7 @@ export class LogCompaction {
     const { common, indexes } = this.parts
     const { minCompactionLagMs, maxCompactionLagMs } = common.config
     if (segment.size === 0) return
-    if (minCompactionLagMs > 0 && !segment.timestampKnown)
-      await common.withFile(segment, (file) => indexes.load(segment, file))
+    if (minCompactionLagMs > 0) await indexes.loadTimestamp(segment)
     if (maxCompactionLagMs < Number.MAX_SAFE_INTEGER && segment.rollTimestamp < 0)
       await common.withFile(segment, (file) => indexes.readRollTimestamp(segment, file))
   }
@@ -327,6 +326,7 @@ class CleaningRun {
             throw new CleaningStopped("a replica may need a removed tombstone or marker")
           await replaceSegments(this.parts, group, cleaned)
           isReplaced = true
+          this.parts.indexes.release(cleaned.segment)
         })
       } finally {
         if (!isReplaced && common.offlineReason === undefined) await cleaned.discard()
@@ -355,7 +355,7 @@ class CleaningRun {
     const joins = (moreBytes: number): boolean => {
       if (next === undefined) return false
       const following = common.segments[common.segments.indexOf(next) + 1]
-      const indexBytes = Math.max(segment.offsetIndex!.bytes, segment.timeIndex!.bytes)
+      const indexBytes = Math.max(segment.offsetIndex!.entries.bytes, segment.timeIndex!.entries.bytes)
       return fitsBehind(
         { baseOffset: segment.baseOffset, size: segment.size + moreBytes, indexBytes },
         { size: next.size, endOffset: following?.baseOffset ?? common.logEndOffset },

@@ -173,7 +173,7 @@ const isGapAt = ({ end, endOffset }: Damage, position: number, nextOffset: numbe
 export async function locateDamage(segment: CheckedSegment, from: number, until: number): Promise<Damage | undefined> {
   // Only an intact batch before the damage shows its first offset.
   for (let back = 1; ; back = 2 * back + headerChunkBytes) {
-    const start = segment.index.batchStartAtMost(from - back)
+    const start = await segment.index.batchStartAtMost(from - back)
     const checked = await checkBatches(segment, start, until)
     const { position, nextOffset: offset, problem, isMisplaced = false } = checked
     if (problem === undefined) return undefined
@@ -197,7 +197,7 @@ async function nextBatch(segment: CheckedSegment, damaged: Checked): Promise<Bou
     batchLastOffset(header) < last.nextOffset
   const { following = -1 } = damaged
   if (await isBatchAt(following)) return { position: following, nextOffset: batchBaseOffset(header) }
-  for (let at = index.batchStartAfter(damaged.position); at < last.position; at = index.batchStartAfter(at))
+  for (let at = await index.batchStartAfter(damaged.position); at < last.position; at = await index.batchStartAfter(at))
     if (await isBatchAt(at)) return { position: at, nextOffset: batchBaseOffset(header) }
   return last
 }

@@ -45,11 +45,15 @@ export class CheckAhead {
     if (from >= Math.min(this.#target, segment.writtenBytes) || closing || running >= checksAheadMax) return
     const pooled = home.files.acquireOpen(segment)
     if (pooled === undefined) return
-    const stepEnd = index.batchStartAtMost(from + checkStepBytes - 1024)
-    const until = Math.min(segment.writtenBytes, stepEnd > from ? stepEnd : index.batchStartAfter(from))
+    const { rewinds } = segment
+    let until = Number.POSITIVE_INFINITY
+    const check = async (): Promise<void> => {
+      const stepEnd = await index.batchStartAtMost(from + checkStepBytes - 1024)
+      until = Math.min(stepEnd > from ? stepEnd : await index.batchStartAfter(from), segment.writtenBytes)
+      if (segment.rewinds === rewinds) await this.damage.check(segment, pooled.file, from, until)
+    }
     runningIn.set(home, running + 1)
-    const done = this.damage
-      .check(segment, pooled.file, from, until)
+    const done = check()
       .catch((error: unknown) => {
         // The reader gets the error of the disk from its own check.
         if (!(error instanceof DiskError)) home.fail(error)

@@ -75,14 +75,6 @@ export class LogDamage {
       segment.checks.trust(from, position > until ? previous : position, this.common.home.env.clock.monotonicMs())
   }
 
-  /** Finds the damage that would mislead a truncation at `offset`. To be called in the log's queue. */
-  async findBefore(segment: Segment, offset: number): Promise<void> {
-    const index = await this.common.withFile(segment, (file) => this.indexes.offsetIndex(segment, file))
-    const from = index.positionFor(offset - 1)
-    await this.findInQueue(segment, 0, from, "headers")
-    await this.findInQueue(segment, from, index.batchStartAfter(from), "records")
-  }
-
   /** Removes the damage "the file is missing", because the file of the segment has been opened. */
   fileIsPresent({ checks }: Segment): void {
     if (checks.damages[0]?.problem === missingFile) checks.remove(checks.damages[0])
@@ -134,9 +126,10 @@ export class LogDamage {
     const check = async (file: File): Promise<{ bytes: number; next?: CheckCursor }> => {
       const view = await this.#view(segment, file)
       const isSame = cursor.segment === segment && cursor.generation === generation && cursor.offset === offset
-      const from = isSame ? cursor.position! : view.index.positionFor(offset - 1)
+      const from = isSame ? cursor.position! : await view.index.positionFor(offset - 1)
       const until = Math.min(view.end, from + pieceBytes)
-      const isSynced = view.endOffset <= common.syncedOffset || until < view.index.positionFor(common.syncedOffset - 1)
+      const isSynced =
+        view.endOffset <= common.syncedOffset || until < (await view.index.positionFor(common.syncedOffset - 1))
       const usesMedium = fromMedium && isSynced
       const checked: Checked = await checkBatches(usesMedium ? this.#onMedium(view, segment, file) : view, from, until)
       const bytes = checked.position - from

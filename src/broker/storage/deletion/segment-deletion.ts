@@ -158,7 +158,7 @@ export class SegmentDeletion {
       const next = segments[plan.count]
       if (next !== undefined && deleteByPolicy && retentionMs >= 0) {
         if (!next.timestampKnown) {
-          await this.#common.withFile(next, (file) => this.#indexes.load(next, file))
+          await this.#indexes.loadTimestamp(next)
           continue
         }
         // Compaction by Apache Kafka can leave empty segments.

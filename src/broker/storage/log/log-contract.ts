@@ -162,6 +162,8 @@ export interface LogState {
   readonly remoteBelow?: number
   readonly epochs: LeaderEpochCache
   readonly producers: ProducerState
+  /** The offsets of the producer snapshots in the folder. */
+  readonly snapshots?: readonly number[]
 }
 
 export interface UnsyncedSegment {

@@ -96,7 +96,7 @@ export class LogReader {
         let scan: ScanResult | undefined
         let isMisled = false
         if (run === undefined) {
-          const from = Math.max(index.positionFor(wanted), endOfDamageBefore(damages, wanted))
+          const from = Math.max(await index.positionFor(wanted), endOfDamageBefore(damages, wanted))
           const search = await findBatch(pooled.file, { from, end, fromOffset: segment.baseOffset }, wanted)
           const { first } = search
           scan = search.scan
@@ -104,7 +104,7 @@ export class LogReader {
           isMisled =
             from > 0 && (scan.problem !== undefined || (position === from && (first?.baseOffset ?? -1) > wanted))
           // A batch with a wrong header may have hidden the offset from the search.
-          checkedFrom = index.positionFor(wanted - 1)
+          checkedFrom = await index.positionFor(wanted - 1)
           if (first !== undefined)
             run = await endOfRunAfter(pooled.file, index, position, first.size, first.nextOffset, limits)
         }

@@ -8,6 +8,7 @@
 import type { File } from "../../../core/env/env.js"
 import { batchLastOffset } from "../../../core/protocol/batch-header.js"
 import type { LogDamage } from "../damage/log-damage.js"
+import type { Damage } from "../damage/segment-checks.js"
 import { checkDeletion, type Reason } from "../deletion/deletion-reasons.js"
 import type { LogCommon } from "./log-common.js"
 import type { LogMemory } from "./log-memory.js"
@@ -17,6 +18,9 @@ import type { ReadPositions } from "./read-positions.js"
 import { floorSegment, Segment } from "../segment/segment.js"
 import type { SegmentDeletion } from "../deletion/segment-deletion.js"
 import { writeSnapshot } from "../segment/segment-files.js"
+import type { Boundary } from "../segment/batch-run.js"
+import { resumeFromIndexes } from "../segment/index-resume.js"
+import type { SegmentIndexes } from "../segment/segment-indexes.js"
 import type { SegmentSeals } from "../segment/segment-seals.js"
 import { localStartFile, keepFirstSnapshot, type LocalStartState, writeLocalStart } from "../tiered/local-start.js"
 
@@ -28,6 +32,7 @@ export class LogTruncation {
   readonly #deletion: SegmentDeletion
   readonly #positions: ReadPositions
   readonly #damage: LogDamage
+  readonly #indexes: SegmentIndexes
 
   constructor(
     common: LogCommon,
@@ -37,6 +42,7 @@ export class LogTruncation {
     deletion: SegmentDeletion,
     positions: ReadPositions,
     damage: LogDamage,
+    indexes: SegmentIndexes,
   ) {
     this.#common = common
     this.#memory = memory
@@ -45,6 +51,7 @@ export class LogTruncation {
     this.#deletion = deletion
     this.#positions = positions
     this.#damage = damage
+    this.#indexes = indexes
   }
 
   /**
@@ -61,46 +68,33 @@ export class LogTruncation {
       // The state at an offset in the object store is unknown here, so the log is fetched again from its start.
       // Starting at `offset` would give up all remote records when this replica leads.
       if (offset < Math.max(segments[0]!.baseOffset, remoteBelow)) return this.#empty(Math.min(offset, logStartOffset))
-      // The scan below would take a damaged header for the end, and remove the intact records behind it.
-      await this.#common.untilDone(() => this.#damage.findBefore(segments[floorSegment(segments, offset)]!, offset))
+      const slot = floorSegment(segments, offset)
+      const segment = segments[slot]!
+      const { kept, end } = await this.#common.untilDone(() =>
+        this.#common.withFile(segment, (file) => this.#partBelow(segment, file, offset)),
+      )
       this.#common.distrustFrom(offset)
       this.#common.lowerHighWatermark(offset)
       // The recovery point is lowered first: when other records are written above it, index entries of the old ones
       // must not be used.
       await this.#common.untilDone(() => this.#common.home.checkpoint())
-      const slot = floorSegment(this.#common.segments, offset)
-      const segment = this.#common.segments[slot]!
       await this.#deletion.removeSegments(this.#common.segments.slice(slot + 1).reverse(), "in order")
       const cut = async (file: File): Promise<number> => {
-        const kept = new Segment(segment.baseOffset, segment.createdMs, segment.jitterMs).startEmpty()
-        if (segment.size < 0) segment.size = segment.writtenBytes = await file.size()
-        const end = segment.checks.damages.find(({ endOffset }) => endOffset > offset)?.position ?? segment.writtenBytes
-        const scan = await segment.checks.scanAround(
-          file,
-          { from: 0, end, fromOffset: segment.baseOffset },
-          (bytes, at, position, size) => {
-            if (batchLastOffset(bytes, at) >= offset) return false
-            kept.size = position
-            kept.appendBatch(bytes, at, size, this.#common.config.indexIntervalBytes)
-            return true
-          },
-        )
-        kept.size = scan.position
-        await file.truncate(scan.position)
+        await file.truncate(end.position)
         await file.sync()
         segment.offsetIndex = kept.offsetIndex
         segment.timeIndex = kept.timeIndex
-        segment.persistedOffsetEntries = 0
-        segment.persistedTimeEntries = 0
+        segment.persistedOffsetEntries = kept.persistedOffsetEntries
+        segment.persistedTimeEntries = kept.persistedTimeEntries
         // `loadProducers` truncates the index of aborted transactions.
         segment.rewind({ ...kept.mark(), abortedEntries: Number.POSITIVE_INFINITY })
-        segment.writtenBytes = scan.position
-        segment.checks.truncatedTo(scan.position)
+        segment.writtenBytes = end.position
+        segment.checks.truncatedTo(end.position)
         this.#positions.clear()
         segment.timestampKnown = true
         segment.indexesDurable = false
         this.#common.home.indexCache.forget(segment)
-        return scan.position === 0 ? segment.baseOffset : scan.nextOffset
+        return end.position === 0 ? segment.baseOffset : end.nextOffset
       }
       const endOffset = await this.#common.untilDone(() => this.#common.withFile(segment, cut))
       this.#common.truncatedTo(endOffset)
@@ -112,6 +106,33 @@ export class LogTruncation {
       if (endOffset < logStartOffset) await this.#common.untilDone(() => this.#common.home.checkpoint())
     })
     this.#common.advanced()
+  }
+
+  /** What the segment is without the batches that reach `offset`. It reads from the last index entry before them. */
+  async #partBelow(segment: Segment, file: File, offset: number): Promise<{ kept: Segment; end: Boundary }> {
+    const indexes = await this.#indexes.load(segment, file)
+    const { persistedOffsetEntries, persistedTimeEntries } = segment
+    // The scan would take a damaged header for the end, and remove the intact records behind it.
+    const near = await indexes.offsetIndex.positionFor(offset - 1)
+    await this.#damage.findInQueue(segment, near, await indexes.offsetIndex.batchStartAfter(near), "records")
+    const cutDamage = (): Damage | undefined => segment.checks.damages.find(({ endOffset }) => endOffset > offset)
+    const kept = new Segment(segment.baseOffset, segment.createdMs, segment.jitterMs).startEmpty()
+    const start = await resumeFromIndexes(kept, file, indexes, Math.min(offset, cutDamage()?.offset ?? offset))
+    if (start.position < near) await this.#damage.findInQueue(segment, start.position, near, "headers")
+    kept.persistedOffsetEntries = Math.min(kept.persistedOffsetEntries, persistedOffsetEntries)
+    kept.persistedTimeEntries = Math.min(kept.persistedTimeEntries, persistedTimeEntries)
+    const end = await segment.checks.scanAround(
+      file,
+      { from: start.position, end: cutDamage()?.position ?? segment.writtenBytes, fromOffset: start.nextOffset },
+      (bytes, at, position, size) => {
+        if (batchLastOffset(bytes, at) >= offset) return false
+        kept.size = position
+        kept.appendBatch(bytes, at, size, this.#common.config.indexIntervalBytes)
+        return true
+      },
+    )
+    kept.size = end.position
+    return { kept, end }
   }
 
   /** Removes all records and continues at `offset`, because the leader no longer has the records before it. */
@@ -194,6 +215,7 @@ export class LogTruncation {
         this.#common.logEndOffset,
         this.#common.segments,
         (segment, use) => this.#common.withFile(segment, use),
+        (segment, from) => this.#damage.findInQueue(segment, from, Number.POSITIVE_INFINITY, "headers"),
       ),
     )
     this.#common.producers.replaceWith(loaded)

@@ -91,7 +91,8 @@ export class Log {
     this.#indexes = indexes
     const damage = (this.damage = new LogDamage(common, indexes, positions))
     this.#memory = new LogMemory(home.hotCache)
-    this.#seals = new SegmentSeals(common, state.recoveryPoint)
+    this.#seals = new SegmentSeals(common, indexes, state)
+    for (const segment of common.segments) indexes.release(segment)
     this.#writer = new LogWriter(common, this.#memory, this.#seals, state.unsynced)
     this.#reader = new LogReader(common, indexes, positions, damage)
     this.#timestamps = new TimestampLookup(common, indexes, this.#writer, damage)
@@ -105,6 +106,7 @@ export class Log {
       this.#deletion,
       positions,
       damage,
+      indexes,
     )
     const [memory, deletion] = [this.#memory, this.#deletion]
     this.compaction = new LogCompaction({

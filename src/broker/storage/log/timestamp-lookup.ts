@@ -66,7 +66,7 @@ export class TimestampLookup {
   /** Only readable records count, not those below the log start offset in the same segment. */
   async #largestTimestamp(segment: Segment, readsBatches: boolean): Promise<number> {
     const { logStartOffset } = this.#common
-    if (!segment.timestampKnown) await this.#common.withFile(segment, (file) => this.#indexes.load(segment, file))
+    await this.#indexes.loadTimestamp(segment)
     if ((!readsBatches && segment.baseOffset >= logStartOffset) || segment.size === 0) return segment.maxTimestamp
     return this.#common.withFile(segment, (file) =>
       largestTimestamp(file, segment.writtenBytes, segment.baseOffset, logStartOffset, this.#common.home.env.timers),
@@ -74,12 +74,11 @@ export class TimestampLookup {
   }
 
   async #findInSegment(segment: Segment, timestamp: number): Promise<TimestampedOffset | undefined> {
-    if (segment.timestampKnown && segment.maxTimestamp < timestamp) return undefined
+    await this.#indexes.loadTimestamp(segment)
+    if (segment.maxTimestamp < timestamp) return undefined
     return this.#common.withFile(segment, async (file) => {
-      await this.#indexes.load(segment, file)
-      if (segment.maxTimestamp < timestamp) return undefined
-      const index = segment.offsetIndex!
-      const from = index.positionFor(segment.timeIndex!.offsetBefore(timestamp))
+      const { offsetIndex: index, timeIndex } = await this.#indexes.load(segment, file)
+      const from = await index.positionFor(await timeIndex.offsetBefore(timestamp))
       const found = await findTimestamp(
         file,
         from,
@@ -94,7 +93,7 @@ export class TimestampLookup {
         if (!this.#damage.awaitsRepair(segment.baseOffset, Number.POSITIVE_INFINITY)) throw error
         return undefined
       })
-      const last = found && index.batchStartAfter(Math.max(from, index.positionFor(found.offset)))
+      const last = found && (await index.batchStartAfter(Math.max(from, await index.positionFor(found.offset))))
       await this.#damage.findInQueue(segment, from, (last ?? segment.writtenBytes) + 1, "records")
       return found && { ...found, leaderEpoch: this.#common.epochs.epochAt(found.offset) }
     })

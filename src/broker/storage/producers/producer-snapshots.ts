@@ -51,7 +51,8 @@ export async function removeSnapshotsAbove(
 
 /**
  * Producer state at `endOffset`: the valid snapshot with the largest offset, and the batches after it. Aborted
- * transactions after the snapshot are found again, and added to the indexes of their segments.
+ * transactions after the snapshot are found again, and added to the indexes of their segments. `findDamage` is called
+ * before a segment is read from a position on.
  */
 export async function loadProducers(
   env: Env,
@@ -60,6 +61,7 @@ export async function loadProducers(
   endOffset: number,
   segments: readonly Segment[],
   withFile: <T>(segment: Segment, use: (file: File) => Promise<T>) => Promise<T>,
+  findDamage?: (segment: Segment, position: number) => Promise<void>,
 ): Promise<ProducerState> {
   const nowMs = env.clock.monotonicMs()
   const offsets = snapshots.filter((offset) => offset <= endOffset).sort((a, b) => b - a)
@@ -76,7 +78,12 @@ export async function loadProducers(
       producers = state
       from = offset
       break
-    } else env.log.log("warn", "an index of aborted transactions is damaged and built again", { path, offset })
+    } else {
+      env.log.log("warn", "an index of aborted transactions is damaged and built again", { path, offset })
+      // A crash while the index is written again can leave a valid part of it, on which this snapshot would rely.
+      await env.disk.unlink(file)
+      await env.disk.syncDirectory(path)
+    }
   }
   const found: { readonly segment: Segment; readonly aborted: AbortedTransaction }[] = []
   for (const segment of from < endOffset ? segmentsFrom(segments, from) : []) {
@@ -84,6 +91,7 @@ export async function loadProducers(
     await withFile(segment, async (file) => {
       if (segment.size < 0) segment.size = segment.writtenBytes = await file.size()
       const start = await replayStart(file, segment, from)
+      await findDamage?.(segment, start)
       await segment.checks.scanAround(file, { ...replay(segment), from: start }, (bytes, at) => {
         if (isProducerReset(bytes, at) && batchLastOffset(bytes, at) >= from) producers.reset()
         if (batchLastOffset(bytes, at) < from || batchProducerId(bytes, at) < 0) return true
@@ -161,7 +169,7 @@ async function hasAbortedBelow(
 
 /** A damaged header before `offset` would end the replay. The start of the segment if the index does not help. */
 async function replayStart(file: File, segment: Segment, offset: number): Promise<number> {
-  const from = segment.offsetIndex?.positionFor(offset - 1) ?? 0
+  const from = (await segment.offsetIndex?.positionFor(offset - 1)) ?? 0
   if (from === 0) return 0
   const first = await scanBatches(
     file,

@@ -25,28 +25,33 @@ const indexFileBytesMax = 256 * 1024 * 1024
 export class TransactionIndex {
   #bytes: Buffer
   #entries: number
-  /** Entries that the file has. -1: the file has others, and must be written completely. */
+  /** The first entries, which the file has. They are never written again: a producer snapshot may rely on them. */
   persisted: number
+  /** The file may have other entries after those. */
+  #isFileStale: boolean
+  /** The entries that have stayed since the last `beginWrite`. */
+  #unchanged = 0
 
-  private constructor(bytes: Buffer, persisted: number) {
+  private constructor(bytes: Buffer, isFileStale = false) {
     this.#bytes = bytes
     this.#entries = bytes.length / abortedEntryBytes
-    this.persisted = persisted
+    this.persisted = this.#entries
+    this.#isFileStale = isFileStale
   }
 
   static empty(): TransactionIndex {
-    return new TransactionIndex(Buffer.alloc(0), 0)
+    return new TransactionIndex(Buffer.alloc(0))
   }
 
   /** An index without entries, which replaces the file when it is written. */
   static replacing(): TransactionIndex {
-    return new TransactionIndex(Buffer.alloc(0), -1)
+    return new TransactionIndex(Buffer.alloc(0), true)
   }
 
   /** Reads the content of a file. Undefined: it is invalid. */
   static parse(bytes: Buffer): TransactionIndex | undefined {
     if (bytes.length % abortedEntryBytes !== 0) return undefined
-    const index = new TransactionIndex(bytes, bytes.length / abortedEntryBytes)
+    const index = new TransactionIndex(bytes)
     let before = -1
     for (let slot = 0; slot < index.#entries; slot++) {
       const { firstOffset, lastOffset } = index.#entry(slot)
@@ -62,7 +67,17 @@ export class TransactionIndex {
   }
 
   get isPersisted(): boolean {
-    return this.persisted === this.#entries
+    return this.persisted === this.#entries && !this.#isFileStale
+  }
+
+  /** The present entries are being written. The caller calls the result when the file has exactly these. */
+  beginWrite(): () => void {
+    const entries = (this.#unchanged = this.#entries)
+    this.#isFileStale = true
+    return () => {
+      this.persisted = this.#unchanged
+      this.#isFileStale = this.#unchanged < entries
+    }
   }
 
   get bytes(): number {
@@ -115,7 +130,9 @@ export class TransactionIndex {
 
   truncateToEntries(entries: number): void {
     this.#entries = Math.min(this.#entries, entries)
-    if (this.persisted > this.#entries) this.persisted = -1
+    this.#unchanged = Math.min(this.#unchanged, entries)
+    this.#isFileStale ||= this.persisted > entries
+    this.persisted = Math.min(this.persisted, entries)
   }
 
   /** The entries from this one on, as in the file. */

@@ -10,13 +10,7 @@ import { isMissing } from "../log/log-common.js"
 import type { Uuid } from "../../../core/base/ids.js"
 import type { LogConfig } from "../../../core/config/log-config.js"
 import type { File } from "../../../core/env/env.js"
-import {
-  batchBaseOffset,
-  batchHeaderBytes,
-  batchLastOffset,
-  batchLeaderEpoch,
-  batchMaxTimestamp,
-} from "../../../core/protocol/batch-header.js"
+import { batchBaseOffset, batchLastOffset, batchLeaderEpoch } from "../../../core/protocol/batch-header.js"
 import { type ScanResult, scanBatches } from "../segment/batch-scan.js"
 import {
   decodeLeaderEpochs,
@@ -39,6 +33,8 @@ import {
   storedLocalStart,
   withFirstSnapshot,
 } from "./missing-files.js"
+import type { Boundary } from "../segment/batch-run.js"
+import { resumeFromIndexes } from "../segment/index-resume.js"
 import { OffsetIndex } from "../segment/offset-index.js"
 import { loadProducers, removeSnapshotsAbove, snapshotOffsets } from "../producers/producer-snapshots.js"
 import { type RepairableBelow, scanPastRepairable } from "./repairable-batches.js"
@@ -225,6 +221,7 @@ class LogOpening {
       unsynced: this.#tail,
       epochs: this.#epochs,
       producers,
+      snapshots,
     })
     log.isIncomplete = isIncomplete
     return log
@@ -427,7 +424,7 @@ class LogOpening {
       segment.size = 0
       segment.sealed = false
       segment.indexesDurable = false
-      let from = { position: 0, offset: segment.baseOffset }
+      let from = { position: 0, nextOffset: segment.baseOffset }
       if (epochsKnown && recoveryPoint > segment.baseOffset) from = await this.#resumeFromIndex(segment, file, bytes)
       // The file has the epochs below the recovery point. Another one there is damage, which no checksum shows.
       const hasEarlierEpochs = epochsKnown && this.#epochs.latestEpoch >= 0
@@ -438,7 +435,7 @@ class LogOpening {
         {
           from: from.position,
           end: bytes,
-          fromOffset: from.offset,
+          fromOffset: from.nextOffset,
           gapless: this.#isGapless,
           checkCrc: true,
         },
@@ -514,32 +511,15 @@ class LogOpening {
   }
 
   /** Uses the index file below the recovery point, where it was synced. Returns where the scan may begin. */
-  async #resumeFromIndex(segment: Segment, file: File, bytes: number): Promise<{ position: number; offset: number }> {
-    const start = { position: 0, offset: segment.baseOffset }
+  async #resumeFromIndex(segment: Segment, file: File, bytes: number): Promise<Boundary> {
     const { disk } = this.home.env
     const { path, recoveryPoint } = this.options
     const offsets = await readSmallFile(disk, `${path}/${segment.fileName(segmentSuffixes.offsetIndex)}`)
     const times = await readSmallFile(disk, `${path}/${segment.fileName(segmentSuffixes.timeIndex)}`)
-    if (offsets === undefined || times === undefined) return start
+    if (offsets === undefined || times === undefined) return { position: 0, nextOffset: segment.baseOffset }
     const offsetIndex = OffsetIndex.parsePrefix(segment.baseOffset, offsets, bytes)
-    offsetIndex.truncateTo(recoveryPoint)
-    const timeIndex = TimeIndex.parsePrefix(segment.baseOffset, times, offsetIndex.lastOffset + 1)
-    if (offsetIndex.entries === 0) return start
-    const at = offsetIndex.lastPosition
-    const header = Buffer.alloc(batchHeaderBytes)
-    if ((await file.read(header, 0, batchHeaderBytes, at)) < batchHeaderBytes) return start
-    if (batchLastOffset(header) !== offsetIndex.lastOffset || batchBaseOffset(header) < segment.baseOffset) return start
-    const offset = batchBaseOffset(header)
-    await file.read(header, 0, batchHeaderBytes, 0)
-    segment.rollTimestamp = batchMaxTimestamp(header)
-    segment.offsetIndex = offsetIndex
-    segment.timeIndex = timeIndex
-    segment.persistedOffsetEntries = offsetIndex.entries
-    segment.persistedTimeEntries = timeIndex.entries
-    segment.maxTimestamp = timeIndex.last?.timestamp ?? -1
-    segment.maxTimestampOffset = timeIndex.last?.offset ?? -1
-    segment.size = at
-    return { position: at, offset }
+    const timeIndex = TimeIndex.parsePrefix(segment.baseOffset, times, Number.POSITIVE_INFINITY)
+    return resumeFromIndexes(segment, file, { offsetIndex, timeIndex }, recoveryPoint)
   }
 
   #takeInEpoch(header: Buffer, at: number): void {

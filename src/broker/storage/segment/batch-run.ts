@@ -51,7 +51,7 @@ export async function endOfRunAt(
   const { end, maxBytes } = limits
   if (position + batchHeaderBytes > end) return undefined
   const positionMax = Math.min(end, position + maxBytes)
-  const candidate = lastCandidate(index, positionMax, limits)
+  const candidate = await lastCandidate(index, positionMax, limits)
   const near = candidate <= position || positionMax - position <= readScanBytes
   const tail = unusedTail ?? Buffer.allocUnsafe(readScanBytes)
   unusedTail = undefined
@@ -92,7 +92,7 @@ export async function endOfRunAfter(
   const first = { position: position + size, nextOffset }
   const positionMax = Math.min(limits.end, position + limits.maxBytes)
   if (first.position + batchHeaderBytes > positionMax) return first
-  const from = Math.max(first.position, lastCandidate(index, positionMax, limits))
+  const from = Math.max(first.position, await lastCandidate(index, positionMax, limits))
   const tail = Buffer.allocUnsafe(tailBytes(from, positionMax, limits.end))
   const count = await file.read(tail, 0, tail.length, from)
   return wholeBatches(tail, count, from, nextOffset, positionMax, limits) ?? first
@@ -103,9 +103,9 @@ function allowed(size: number, nextOffset: number, { maxOffset, maxBytes, minOne
 }
 
 /** The last batch start within the limits that the index knows. No read before this position is needed. */
-function lastCandidate(index: OffsetIndex, positionMax: number, { end, maxOffset }: RunLimits): number {
+function lastCandidate(index: OffsetIndex, positionMax: number, { end, maxOffset }: RunLimits): Promise<number> {
   // The index of an active segment may be ahead of the file: a batch that starts at `end` is not written yet.
-  return Math.min(index.batchStartAtMost(Math.min(positionMax, end - 1)), index.positionFor(maxOffset - 1))
+  return index.batchStartAtMost(Math.min(positionMax, end - 1), maxOffset - 1)
 }
 
 /**

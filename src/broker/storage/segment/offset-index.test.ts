@@ -9,17 +9,17 @@ function indexOf(entries: readonly (readonly [offset: number, position: number])
   return index
 }
 
-test("a lookup returns the greatest entry at or below the offset, else the start", () => {
+test("a lookup returns the greatest entry at or below the offset, else the start", async () => {
   const index = indexOf([
     [110, 500],
     [120, 900],
   ])
   assert.deepEqual(
-    [100, 109, 110, 119, 120, 500].map((offset) => index.positionFor(offset)),
+    await Promise.all([100, 109, 110, 119, 120, 500].map((offset) => index.positionFor(offset))),
     [0, 0, 500, 500, 900, 900],
   )
   assert.deepEqual(
-    [0, 499, 500, 899, 900, 5000].map((position) => index.batchStartAtMost(position)),
+    await Promise.all([0, 499, 500, 899, 900, 5000].map((position) => index.batchStartAtMost(position))),
     [0, 0, 500, 500, 900, 900],
   )
 })
@@ -27,27 +27,27 @@ test("a lookup returns the greatest entry at or below the offset, else the start
 test("the entries have Kafka's format: four bytes of relative offset, four of position", () => {
   assert.equal(
     indexOf([[110, 500]])
-      .encoded()
+      .entries.encoded()
       .toString("hex"),
     "0000000a000001f4",
   )
 })
 
-test("an encoded index can be parsed, and zero padding behind it is no entry", () => {
-  fc.assert(
-    fc.property(
+test("an encoded index can be parsed, and zero padding behind it is no entry", async () => {
+  await fc.assert(
+    fc.asyncProperty(
       fc.uniqueArray(fc.tuple(fc.integer({ min: 1, max: 1e6 }), fc.integer({ min: 1, max: 1e6 })), { maxLength: 50 }),
-      (pairs) => {
+      async (pairs) => {
         const offsets = [...new Set(pairs.map(([offset]) => 100 + offset))].sort((a, b) => a - b)
         const positions = [...new Set(pairs.map(([, position]) => position))].sort((a, b) => a - b)
         const entries = offsets.slice(0, positions.length).map((offset, slot) => [offset, positions[slot]!] as const)
         const index = indexOf(entries)
-        const padded = Buffer.concat([index.encoded(), Buffer.alloc(16)])
-        for (const bytes of [index.encoded(), padded]) {
+        const padded = Buffer.concat([index.entries.encoded(), Buffer.alloc(16)])
+        for (const bytes of [index.entries.encoded(), padded]) {
           const parsed = OffsetIndex.parse(100, Buffer.from(bytes), 2e6)
-          assert.deepEqual(parsed?.encoded(), index.encoded())
+          assert.deepEqual(parsed?.entries.encoded(), index.entries.encoded())
         }
-        for (const [offset, position] of entries) assert.equal(index.positionFor(offset), position)
+        for (const [offset, position] of entries) assert.equal(await index.positionFor(offset), position)
       },
     ),
   )
@@ -59,7 +59,7 @@ test("an invalid index is rejected", () => {
       [110, 500],
       [120, 900],
       [130, 1200],
-    ]).encoded(),
+    ]).entries.encoded(),
   )
   assert.ok(OffsetIndex.parse(100, good, 1300))
   assert.equal(OffsetIndex.parse(100, good.subarray(0, 20), 1300), undefined)
@@ -69,19 +69,18 @@ test("an invalid index is rejected", () => {
   const holed = Buffer.from(good)
   holed.fill(0, 8, 16)
   assert.equal(OffsetIndex.parse(100, holed, 1300), undefined)
-  assert.equal(OffsetIndex.parsePrefix(100, holed, 1300).entries, 1)
+  assert.equal(OffsetIndex.parsePrefix(100, holed, 1300).entries.count, 1)
 })
 
-test("truncation removes entries with this or a larger offset", () => {
+test("truncation removes entries with this or a larger offset", async () => {
   const index = indexOf([
     [110, 500],
     [120, 900],
     [130, 1200],
   ])
-  index.truncateTo(120)
-  assert.equal(index.lastOffset, 110)
-  index.append(115, 700)
-  assert.equal(index.positionFor(118), 700)
-  index.truncateTo(0)
-  assert.equal(index.entries, 0)
+  const kept = (await index.below(120))!
+  assert.equal(kept.lastOffset, 110)
+  kept.append(115, 700)
+  assert.equal(await kept.positionFor(118), 700)
+  assert.equal((await index.below(0))!.entries.count, 0)
 })

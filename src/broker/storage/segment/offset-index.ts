@@ -1,26 +1,21 @@
 /**
  * The sparse offset index of one segment: positions of some of its batches.
  *
- * The entries are kept in memory in the format of Kafka's `.index` file. Offsets and positions strictly increase. Each
- * entry has the last offset of the batch that starts at its position.
+ * The entries have the format of Kafka's `.index` file. Offsets and positions strictly increase. Each entry has the
+ * last offset of the batch that starts at its position.
  */
 import { setInt32 } from "../../../core/protocol/batch-header.js"
+import { type EntryTest, IndexEntries, type IndexFile } from "./index-entries.js"
 
 export const offsetIndexEntryBytes = 8
 
 const int32 = (b: Uint8Array, at: number) => (b[at]! << 24) | (b[at + 1]! << 16) | (b[at + 2]! << 8) | b[at + 3]!
 
 export class OffsetIndex {
-  #bytes: Buffer
-  #entries = 0
-
   constructor(
     readonly baseOffset: number,
-    bytes: Buffer = Buffer.alloc(0),
-  ) {
-    this.#bytes = bytes
-    this.#entries = Math.floor(bytes.length / offsetIndexEntryBytes)
-  }
+    readonly entries = new IndexEntries(offsetIndexEntryBytes),
+  ) {}
 
   /**
    * Reads the content of an index file. Undefined: it is invalid, because it has incomplete entries, entries that do
@@ -30,7 +25,7 @@ export class OffsetIndex {
   static parse(baseOffset: number, bytes: Buffer, logBytes: number): OffsetIndex | undefined {
     const index = OffsetIndex.parsePrefix(baseOffset, bytes, logBytes)
     if (bytes.length % offsetIndexEntryBytes !== 0) return undefined
-    for (let at = index.bytes; at < bytes.length; at++) if (bytes[at] !== 0) return undefined
+    for (let at = index.entries.bytes; at < bytes.length; at++) if (bytes[at] !== 0) return undefined
     return index
   }
 
@@ -48,86 +43,64 @@ export class OffsetIndex {
       lastPosition = position
       entries++
     }
-    return new OffsetIndex(baseOffset, bytes.subarray(0, entries * offsetIndexEntryBytes))
-  }
-
-  get entries(): number {
-    return this.#entries
-  }
-
-  /** Size of the entries and of the index file in bytes. */
-  get bytes(): number {
-    return this.#entries * offsetIndexEntryBytes
+    return new OffsetIndex(
+      baseOffset,
+      new IndexEntries(offsetIndexEntryBytes, bytes.subarray(0, entries * offsetIndexEntryBytes)),
+    )
   }
 
   get lastOffset(): number {
-    return this.#entries === 0 ? this.baseOffset : this.baseOffset + int32(this.#bytes, this.bytes - 8)
+    const { count, lastIn, lastAt } = this.entries
+    return this.baseOffset + (count === 0 ? 0 : int32(lastIn, lastAt))
   }
 
   get lastPosition(): number {
-    return this.#entries === 0 ? 0 : int32(this.#bytes, this.bytes - 4)
+    const { count, lastIn, lastAt } = this.entries
+    return count === 0 ? 0 : int32(lastIn, lastAt + 4)
   }
 
   isFull(maxBytes: number): boolean {
-    return this.#entries >= Math.floor(maxBytes / offsetIndexEntryBytes)
+    return this.entries.count >= Math.floor(maxBytes / offsetIndexEntryBytes)
   }
 
   /** `offset` is the last offset of the batch that starts at `position`. */
   append(offset: number, position: number): void {
-    const at = this.bytes
-    if (at + offsetIndexEntryBytes > this.#bytes.length) {
-      const grown = Buffer.allocUnsafe(Math.max(64, this.#bytes.length * 2))
-      this.#bytes.copy(grown, 0, 0, at)
-      this.#bytes = grown
-    }
-    setInt32(this.#bytes, at, offset - this.baseOffset)
-    setInt32(this.#bytes, at + 4, position)
-    this.#entries++
+    this.entries.add()
+    const { lastIn, lastAt } = this.entries
+    setInt32(lastIn, lastAt, offset - this.baseOffset)
+    setInt32(lastIn, lastAt + 4, position)
   }
 
   /** Position of the greatest entry whose offset is at most `offset`. 0, the start of the segment: there is none. */
-  positionFor(offset: number): number {
-    const relative = offset - this.baseOffset
-    const slot = this.#count((at) => int32(this.#bytes, at) <= relative)
-    return slot === 0 ? 0 : int32(this.#bytes, slot * offsetIndexEntryBytes - 4)
+  positionFor(offset: number): Promise<number> {
+    return this.batchStartAtMost(Number.POSITIVE_INFINITY, offset)
   }
 
-  /** The last batch start in this index that is at most `position`. 0: there is none. */
-  batchStartAtMost(position: number): number {
-    const slot = this.#count((at) => int32(this.#bytes, at + 4) <= position)
-    return slot === 0 ? 0 : int32(this.#bytes, slot * offsetIndexEntryBytes - 4)
+  /** The last batch start in this index that is at most `position`, with an offset up to `offset`. 0: there is none. */
+  async batchStartAtMost(position: number, offset = Number.POSITIVE_INFINITY): Promise<number> {
+    const relative = offset - this.baseOffset
+    const [before] = await this.entries.around((b, at) => int32(b, at + 4) <= position && int32(b, at) <= relative)
+    return before === undefined ? 0 : int32(before, 4)
   }
 
   /** The first batch start in this index that is above `position`. Infinite: there is none. */
-  batchStartAfter(position: number): number {
-    const slot = this.#count((at) => int32(this.#bytes, at + 4) <= position)
-    return slot === this.#entries ? Number.POSITIVE_INFINITY : int32(this.#bytes, slot * offsetIndexEntryBytes + 4)
+  async batchStartAfter(position: number): Promise<number> {
+    const [, after] = await this.entries.around((bytes, at) => int32(bytes, at + 4) <= position)
+    return after === undefined ? Number.POSITIVE_INFINITY : int32(after, 4)
   }
 
-  /** Removes entries with `offset` or a larger one. */
-  truncateTo(offset: number): void {
-    const relative = offset - this.baseOffset
-    this.#entries = this.#count((at) => int32(this.#bytes, at) < relative)
+  /** A copy with the entries below `offset`. Undefined: the file cannot be read. */
+  async below(offset: number): Promise<OffsetIndex | undefined> {
+    const entries = await this.entries.prefix(this.#isBelow(offset))
+    return entries && new OffsetIndex(this.baseOffset, entries)
   }
 
-  truncateToEntries(entries: number): void {
-    this.#entries = Math.min(this.#entries, entries)
+  /** See `IndexEntries.release`. The records below `finalOffset` cannot be undone. */
+  release(file: IndexFile, storedCount: number, finalOffset: number): void {
+    this.entries.release(file, storedCount, this.#isBelow(finalOffset))
   }
 
-  /** The bytes of the file from an entry on. This is a view: it must be written or copied before the index grows. */
-  encoded(fromEntry = 0): Buffer {
-    return this.#bytes.subarray(fromEntry * offsetIndexEntryBytes, this.bytes)
-  }
-
-  /** Number of leading entries that satisfy a condition, which must hold for a beginning of the list only. */
-  #count(holds: (at: number) => boolean): number {
-    let low = 0
-    let high = this.#entries
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (holds(middle * offsetIndexEntryBytes)) low = middle + 1
-      else high = middle
-    }
-    return low
+  #isBelow(offset: number): EntryTest {
+    return (bytes, at) => this.baseOffset + int32(bytes, at) < offset
   }
 }

@@ -9,23 +9,25 @@ import { type Segment, segmentName, segmentSuffixes } from "./segment.js"
 import type { TransactionIndex } from "../producers/transaction-index.js"
 
 /**
- * The index files have exactly the entries in memory. The file of aborted transactions exists only if there are any.
+ * Brings the index files up to date. The file of aborted transactions exists only if there are any.
  */
 export async function persistIndexes(disk: Disk, path: string, segment: Segment): Promise<void> {
   const { offsetIndex, timeIndex } = segment
   if (offsetIndex === undefined || timeIndex === undefined) return
   // Entries are copied and counted first, because the active segment grows during the write.
-  const offsetEntries = offsetIndex.entries
-  const offsetTail = Buffer.from(offsetIndex.encoded(segment.persistedOffsetEntries))
-  const timeEntries = timeIndex.entries
-  const timeTail = Buffer.from(timeIndex.encoded(segment.persistedTimeEntries))
-  const offsetBytes = offsetIndex.bytes
-  const timeBytes = timeIndex.bytes
+  const { count: offsetEntries, bytes: offsetBytes } = offsetIndex.entries
+  const offsetTail = Buffer.from(offsetIndex.entries.encoded(segment.persistedOffsetEntries))
+  const { count: timeEntries, bytes: timeBytes } = timeIndex.entries
+  const timeTail = Buffer.from(timeIndex.entries.encoded(segment.persistedTimeEntries))
+  const { rewinds } = segment
   await writeTail(disk, `${path}/${segment.fileName(segmentSuffixes.offsetIndex)}`, offsetTail, offsetBytes)
   await writeTail(disk, `${path}/${segment.fileName(segmentSuffixes.timeIndex)}`, timeTail, timeBytes)
-  // Entries that were removed meanwhile, because a full disk undid appends, must be written again.
-  segment.persistedOffsetEntries = Math.min(offsetEntries, segment.offsetIndex?.entries ?? offsetEntries)
-  segment.persistedTimeEntries = Math.min(timeEntries, segment.timeIndex?.entries ?? timeEntries)
+  // Entries that were undone or rebuilt meanwhile must be written again.
+  if (segment.rewinds === rewinds && segment.offsetIndex === offsetIndex) {
+    segment.persistedOffsetEntries = offsetEntries
+    segment.persistedTimeEntries = timeEntries
+    segment.persistedRewinds = rewinds
+  }
   if (typeof segment.aborted === "object") await persistAborted(disk, path, segment, segment.aborted)
 }
 
@@ -40,7 +42,8 @@ export async function persistAborted(
   index: TransactionIndex,
 ): Promise<void> {
   const { entries, bytes, persisted } = index
-  if (entries === persisted) return
+  if (index.isPersisted) return
+  const written = index.beginWrite()
   const mark = `${path}/${segment.fileName(segmentSuffixes.transactionMark)}`
   if (entries === 0) {
     if ((await disk.stat(mark)) !== undefined) await disk.unlink(mark)
@@ -49,16 +52,16 @@ export async function persistAborted(
       await disk.unlink(file)
       await disk.syncDirectory(path)
     }
-    index.persisted = index.entries === 0 ? 0 : -1
+    written()
     return
   }
-  const tail = Buffer.from(index.encoded(Math.max(0, persisted)))
+  const tail = Buffer.from(index.encoded(persisted))
   await writeTail(disk, `${path}/${segment.fileName(segmentSuffixes.transactionIndex)}`, tail, bytes)
-  if (persisted <= 0) {
+  if (persisted === 0) {
     await createEmpty(disk, mark)
     await disk.syncDirectory(path)
   }
-  index.persisted = entries <= index.entries ? entries : -1
+  written()
 }
 
 /** An existing file keeps its content. */

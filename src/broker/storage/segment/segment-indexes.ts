@@ -1,5 +1,5 @@
 /**
- * Loads the indexes of a log's segments when they are needed, and rebuilds invalid ones from the log.
+ * Loads the indexes of a log's segments when they are needed, frees their memory, and rebuilds invalid ones.
  *
  * An index from a file is valid only if its positions are within the segment's file and its offsets are below the end
  * offset of the segment.
@@ -7,10 +7,11 @@
 import { DiskError, type File } from "../../../core/env/env.js"
 import { batchHeaderBytes, batchMaxTimestamp } from "../../../core/protocol/batch-header.js"
 import type { LogCommon } from "../log/log-common.js"
+import type { IndexFile } from "./index-entries.js"
 import { OffsetIndex } from "./offset-index.js"
-import { Segment, segmentSuffixes } from "./segment.js"
+import { type Indexes, Segment, segmentSuffixes } from "./segment.js"
 import { persistIndexes } from "./segment-files.js"
-import { TimeIndex } from "./time-index.js"
+import { TimeIndex, timeIndexEntryBytes } from "./time-index.js"
 
 /** Largest index file that is read. `segment.index.bytes` is an int in Kafka, with a default of 10 MiB. */
 const indexFileBytesMax = 256 * 1024 * 1024
@@ -31,20 +32,77 @@ export class SegmentIndexes {
 
   /** The offset index of a segment: from memory, else from its file if this is valid, else rebuilt from the log. */
   async offsetIndex(segment: Segment, file: File): Promise<OffsetIndex> {
-    await this.load(segment, file)
-    this.#common.home.indexCache.touch(segment)
-    return segment.offsetIndex!
+    return (await this.load(segment, file)).offsetIndex
   }
 
-  /** Resolves when both indexes of the segment are in memory and its largest timestamp is known. */
-  async load(segment: Segment, file: File): Promise<void> {
-    if (segment.offsetIndex !== undefined && segment.timeIndex !== undefined) return
+  /** Both indexes of the segment. Afterwards its size and its largest timestamp are known. */
+  async load(segment: Segment, file: File): Promise<Indexes> {
+    while (this.inMemory(segment) === undefined) await this.#read(segment, file)
+    return { offsetIndex: segment.offsetIndex!, timeIndex: segment.timeIndex! }
+  }
+
+  /** Finds the size and the largest timestamp of a segment, usually in the last entry of its time index. */
+  async loadTimestamp(segment: Segment): Promise<void> {
+    if (segment.timestampKnown) return
+    const { disk } = this.#common.home.env
+    const { log, timeIndex } = segmentSuffixes
+    const [records, times] = await Promise.all([log, timeIndex].map((each) => disk.stat(this.#pathOf(segment, each))))
+    // The entry before it shows whether damage has made it too old.
+    const length = Math.min(times?.size ?? 0, 2 * timeIndexEntryBytes)
+    const isWhole = length > 0 && times!.size % timeIndexEntryBytes === 0
+    const bytes = isWhole ? await this.#fileOf(segment, timeIndex).read(times!.size - length, length) : undefined
+    const end = bytes && TimeIndex.parse(segment.baseOffset, bytes, this.#endOffsetOf(segment))
+    if (records === undefined || records.size === 0 || end?.entries.bytes !== length)
+      await this.#common.withFile(segment, (file) => this.load(segment, file))
+    else {
+      if (segment.size < 0) segment.size = segment.writtenBytes = records.size
+      takeTimestamp(segment, end)
+    }
+  }
+
+  /** Frees the memory of the entries that are in their files, and counts the rest in the budget. */
+  release(segment: Segment): void {
+    this.#releasePages(segment)
+    if (segment.offsetIndex !== undefined) this.#common.home.indexCache.touch(segment)
+  }
+
+  #releasePages(segment: Segment): void {
+    const { writtenOffset } = this.#common
+    const { offsetIndex, timeIndex } = segmentSuffixes
+    segment.offsetIndex?.release(this.#fileOf(segment, offsetIndex), segment.persistedOffsetEntries, writtenOffset)
+    segment.timeIndex?.release(this.#fileOf(segment, timeIndex), segment.persistedTimeEntries, writtenOffset)
+  }
+
+  #fileOf(segment: Segment, suffix: string): IndexFile {
+    const { env, indexCache } = this.#common.home
+    const read = async (position: number, length: number): Promise<Buffer | undefined> => {
+      try {
+        const file = await env.disk.open(this.#pathOf(segment, suffix))
+        const bytes = Buffer.allocUnsafeSlow(length)
+        return bytes.subarray(0, await file.read(bytes, 0, length, position).finally(() => file.close()))
+      } catch (error) {
+        if (error instanceof DiskError) return undefined
+        throw error
+      }
+    }
+    return { cache: indexCache, read }
+  }
+
+  #pathOf(segment: Segment, suffix: string): string {
+    return `${this.#common.path}/${segment.fileName(suffix)}`
+  }
+
+  #endOffsetOf(segment: Segment): number {
+    const { segments, writtenOffset } = this.#common
+    return segments[segments.indexOf(segment) + 1]?.baseOffset ?? writtenOffset
+  }
+
+  async #read(segment: Segment, file: File): Promise<void> {
     if (segment.size < 0) {
       segment.size = await file.size()
       segment.writtenBytes = segment.size
     }
-    const next = this.#common.segments[this.#common.segments.indexOf(segment) + 1]
-    const endOffset = next?.baseOffset ?? this.#common.writtenOffset
+    const endOffset = this.#endOffsetOf(segment)
     const [offsets, times] = await Promise.all([
       this.#readFile(segment, segmentSuffixes.offsetIndex),
       this.#readFile(segment, segmentSuffixes.timeIndex),
@@ -66,19 +124,15 @@ export class SegmentIndexes {
     }
     segment.offsetIndex = offsetIndex
     segment.timeIndex = timeIndex
-    if (!segment.timestampKnown) {
-      segment.maxTimestamp = timeIndex.last?.timestamp ?? -1
-      segment.maxTimestampOffset = timeIndex.last?.offset ?? -1
-      segment.timestampKnown = true
-    }
+    segment.persistedOffsetEntries = offsetIndex.entries.count
+    segment.persistedTimeEntries = timeIndex.entries.count
+    takeTimestamp(segment, timeIndex)
+    this.#releasePages(segment)
   }
 
   async #readFile(segment: Segment, suffix: string): Promise<Buffer | undefined> {
     try {
-      return await this.#common.home.env.disk.readFile(
-        `${this.#common.path}/${segment.fileName(suffix)}`,
-        indexFileBytesMax,
-      )
+      return await this.#common.home.env.disk.readFile(this.#pathOf(segment, suffix), indexFileBytesMax)
     } catch (error) {
       if (error instanceof DiskError && (error.code === "ENOENT" || error.code === "EFBIG")) return undefined
       throw error
@@ -121,5 +175,13 @@ export class SegmentIndexes {
           error: String(error),
         }),
       )
+    this.#releasePages(segment)
   }
+}
+
+function takeTimestamp(segment: Segment, { last }: TimeIndex): void {
+  if (segment.timestampKnown) return
+  segment.maxTimestamp = last?.timestamp ?? -1
+  segment.maxTimestampOffset = last?.offset ?? -1
+  segment.timestampKnown = true
 }

@@ -8,6 +8,9 @@
 import { encodeLeaderEpochs, leaderEpochFile, replaceFile } from "../files/checkpoint-files.js"
 import type { LogCommon } from "../log/log-common.js"
 import { isShortage } from "../files/resource-errors.js"
+import type { LogState } from "../log/log-contract.js"
+import { InnerSnapshots } from "../producers/inner-snapshots.js"
+import type { SegmentIndexes } from "./segment-indexes.js"
 import { type Segment, segmentSuffixes } from "./segment.js"
 import { createEmpty, persistIndexes, writeSnapshot } from "./segment-files.js"
 
@@ -19,12 +22,16 @@ interface PendingSeal {
 
 export class SegmentSeals {
   readonly #common: LogCommon
+  readonly #indexes: SegmentIndexes
+  readonly #snapshots: InnerSnapshots
   #preparedRecoveryPoint: number
   /** Oldest first. */
   #seals: PendingSeal[] = []
 
-  constructor(common: LogCommon, recoveryPoint: number) {
+  constructor(common: LogCommon, indexes: SegmentIndexes, { recoveryPoint, snapshots = [] }: LogState) {
     this.#common = common
+    this.#indexes = indexes
+    this.#snapshots = new InnerSnapshots(common, snapshots)
     this.#preparedRecoveryPoint = recoveryPoint
   }
 
@@ -66,6 +73,7 @@ export class SegmentSeals {
   /** Undone appends may have made a rolled segment active again: removes its seal. */
   dropReopened(): void {
     this.#seals = this.#seals.filter((seal) => seal.segment.sealed)
+    this.#snapshots.undone()
   }
 
   forget(segments: readonly Segment[]): void {
@@ -88,14 +96,15 @@ export class SegmentSeals {
       if (this.#seals[0] !== seal) continue
       this.#seals.shift()
       segment.indexesDurable = true
-      this.#common.home.indexCache.touch(segment)
+      this.#indexes.release(segment)
       if (this.#common.config.flushPolicy === "replicated" || segment.lastRound >= 0) this.#common.wantsSync()
+      await this.#snapshots.removeBelow(seal.nextOffset)
     }
   }
 
   /**
    * Writes everything that a higher recovery point needs, and increases `checkpointRecoveryPoint`: leader epochs of all
-   * records below it, indexes of sealed segments, and most of the active index.
+   * records below it, indexes of sealed segments, and most of the active index. Also stores the producers' state.
    */
   prepareCheckpoint(): Promise<void> {
     return this.#common.serially(async () => {
@@ -105,11 +114,18 @@ export class SegmentSeals {
         const recoveryPoint = this.#common.recoveryPoint
         await this.persistEpochs()
         const active = this.#common.active
-        if (active.offsetIndex!.entries > active.persistedOffsetEntries && active.nameDurable) {
+        const hasSnapshot = active.nameDurable && !this.isWaiting && !this.#common.closing && this.#snapshots.take()
+        const isBehind =
+          active.offsetIndex!.entries.count > active.persistedOffsetEntries ||
+          active.rewinds > active.persistedRewinds ||
+          (hasSnapshot && typeof active.aborted === "object" && !active.aborted.isPersisted)
+        if (isBehind && active.nameDurable) {
           await persistIndexes(this.#common.home.env.disk, this.#common.path, active)
           await this.#common.home.env.disk.syncDirectory(this.#common.path)
+          this.#indexes.release(active)
         }
         this.#preparedRecoveryPoint = recoveryPoint
+        if (hasSnapshot) await this.#snapshots.store()
       } catch (error) {
         this.#common.workFailed(error)
       }
@@ -153,6 +169,7 @@ export class SegmentSeals {
     if (active.nameDurable) await persistIndexes(home.env.disk, path, active)
     await writeSnapshot(home.env.disk, path, logEndOffset, producers.encodeSnapshot())
     await home.env.disk.syncDirectory(path)
+    this.#snapshots.synced(logEndOffset)
   }
 
   /**

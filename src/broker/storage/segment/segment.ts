@@ -42,6 +42,11 @@ export interface SegmentMark {
   readonly abortedEntries: number
 }
 
+export interface Indexes {
+  readonly offsetIndex: OffsetIndex
+  readonly timeIndex: TimeIndex
+}
+
 export class Segment {
   /** Appended bytes. -1: the file of a sealed segment has not been read yet. */
   size = 0
@@ -58,6 +63,9 @@ export class Segment {
   /** Entries of the offset and time index that are in their files. */
   persistedOffsetEntries = 0
   persistedTimeEntries = 0
+  /** Calls of `rewind`. After those that are not persisted, the files may have entries of removed records. */
+  rewinds = 0
+  persistedRewinds = 0
   offsetIndex: OffsetIndex | undefined
   timeIndex: TimeIndex | undefined
   /** Aborted transactions that ended in this segment. Undefined: there are none. "in file": they are not in memory. */
@@ -163,8 +171,8 @@ export class Segment {
   mark(): SegmentMark {
     return {
       size: this.size,
-      offsetIndexEntries: this.offsetIndex!.entries,
-      timeIndexEntries: this.timeIndex!.entries,
+      offsetIndexEntries: this.offsetIndex!.entries.count,
+      timeIndexEntries: this.timeIndex!.entries.count,
       bytesSinceIndexEntry: this.bytesSinceIndexEntry,
       maxTimestamp: this.maxTimestamp,
       maxTimestampOffset: this.maxTimestampOffset,
@@ -177,8 +185,9 @@ export class Segment {
   rewind(mark: SegmentMark): void {
     this.size = mark.size
     this.sealed = false
-    this.offsetIndex!.truncateToEntries(mark.offsetIndexEntries)
-    this.timeIndex!.truncateToEntries(mark.timeIndexEntries)
+    this.rewinds++
+    this.offsetIndex!.entries.truncateTo(mark.offsetIndexEntries)
+    this.timeIndex!.entries.truncateTo(mark.timeIndexEntries)
     this.persistedOffsetEntries = Math.min(this.persistedOffsetEntries, mark.offsetIndexEntries)
     this.persistedTimeEntries = Math.min(this.persistedTimeEntries, mark.timeIndexEntries)
     this.bytesSinceIndexEntry = mark.bytesSinceIndexEntry

@@ -1,10 +1,11 @@
 /**
  * The sparse time index of one segment: the largest timestamp up to some of its offsets.
  *
- * The entries are kept in memory in the format of Kafka's `.timeindex` file. Timestamps strictly increase, and offsets
- * never decrease. An entry (t, o) says that no record up to offset o has a timestamp above t.
+ * The entries have the format of Kafka's `.timeindex` file. Timestamps strictly increase, and offsets never decrease.
+ * An entry (t, o) says that no record up to offset o has a timestamp above t.
  */
 import { setInt32, setInt64 } from "../../../core/protocol/batch-header.js"
+import { type EntryTest, IndexEntries, type IndexFile } from "./index-entries.js"
 
 export const timeIndexEntryBytes = 12
 
@@ -18,22 +19,16 @@ export interface TimestampOffset {
 }
 
 export class TimeIndex {
-  #bytes: Buffer
-  #entries = 0
-
   constructor(
     readonly baseOffset: number,
-    bytes: Buffer = Buffer.alloc(0),
-  ) {
-    this.#bytes = bytes
-    this.#entries = Math.floor(bytes.length / timeIndexEntryBytes)
-  }
+    readonly entries = new IndexEntries(timeIndexEntryBytes),
+  ) {}
 
   /** Reads the content of a time index file. Undefined: it is invalid. `endOffset` is exclusive. */
   static parse(baseOffset: number, bytes: Buffer, endOffset: number): TimeIndex | undefined {
     if (bytes.length % timeIndexEntryBytes !== 0) return undefined
     const index = TimeIndex.parsePrefix(baseOffset, bytes, endOffset)
-    for (let at = index.bytes; at < bytes.length; at++) if (bytes[at] !== 0) return undefined
+    for (let at = index.entries.bytes; at < bytes.length; at++) if (bytes[at] !== 0) return undefined
     return index
   }
 
@@ -51,24 +46,20 @@ export class TimeIndex {
       lastOffset = offset
       entries++
     }
-    return new TimeIndex(baseOffset, bytes.subarray(0, entries * timeIndexEntryBytes))
-  }
-
-  get entries(): number {
-    return this.#entries
-  }
-
-  get bytes(): number {
-    return this.#entries * timeIndexEntryBytes
+    return new TimeIndex(
+      baseOffset,
+      new IndexEntries(timeIndexEntryBytes, bytes.subarray(0, entries * timeIndexEntryBytes)),
+    )
   }
 
   get last(): TimestampOffset | undefined {
-    return this.#entries === 0 ? undefined : this.#entry(this.#entries - 1)
+    const { count, lastIn, lastAt } = this.entries
+    return count === 0 ? undefined : { timestamp: int64(lastIn, lastAt), offset: this.#offsetAt(lastIn, lastAt) }
   }
 
   /** One entry is reserved for the one that is always written when the segment is rolled. */
   isFull(maxBytes: number): boolean {
-    return this.#entries >= Math.floor(maxBytes / timeIndexEntryBytes) - 1
+    return this.entries.count >= Math.floor(maxBytes / timeIndexEntryBytes) - 1
   }
 
   /**
@@ -78,46 +69,36 @@ export class TimeIndex {
   maybeAppend(timestamp: number, offset: number): void {
     const last = this.last
     if (timestamp <= (last?.timestamp ?? 0) || offset < (last?.offset ?? this.baseOffset)) return
-    const at = this.bytes
-    if (at + timeIndexEntryBytes > this.#bytes.length) {
-      const grown = Buffer.allocUnsafe(Math.max(96, this.#bytes.length * 2))
-      this.#bytes.copy(grown, 0, 0, at)
-      this.#bytes = grown
-    }
-    setInt64(this.#bytes, at, timestamp)
-    setInt32(this.#bytes, at + 8, offset - this.baseOffset)
-    this.#entries++
+    this.entries.add()
+    const { lastIn, lastAt } = this.entries
+    setInt64(lastIn, lastAt, timestamp)
+    setInt32(lastIn, lastAt + 8, offset - this.baseOffset)
   }
 
   /**
    * Where a search for the first record of at least `timestamp` may begin: all earlier records have smaller timestamps.
    */
-  offsetBefore(timestamp: number): number {
-    let low = 0
-    let high = this.#entries
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (this.#entry(middle).timestamp < timestamp) low = middle + 1
-      else high = middle
-    }
-    return low === 0 ? this.baseOffset : this.#entry(low - 1).offset
+  async offsetBefore(timestamp: number): Promise<number> {
+    const [before] = await this.entries.around((bytes, at) => int64(bytes, at) < timestamp)
+    return before === undefined ? this.baseOffset : this.#offsetAt(before, 0)
   }
 
-  /** Removes entries with `offset` or a larger one. */
-  truncateTo(offset: number): void {
-    while (this.#entries > 0 && this.#entry(this.#entries - 1).offset >= offset) this.#entries--
+  /** As in `OffsetIndex`. */
+  async below(offset: number): Promise<TimeIndex | undefined> {
+    const entries = await this.entries.prefix(this.#isBelow(offset))
+    return entries && new TimeIndex(this.baseOffset, entries)
   }
 
-  truncateToEntries(entries: number): void {
-    this.#entries = Math.min(this.#entries, entries)
+  /** As in `OffsetIndex`. A later batch may have added an entry, but not a later one than the next entry names. */
+  release(file: IndexFile, storedCount: number, finalOffset: number): void {
+    this.entries.release(file, storedCount, this.#isBelow(finalOffset))
   }
 
-  encoded(fromEntry = 0): Buffer {
-    return this.#bytes.subarray(fromEntry * timeIndexEntryBytes, this.bytes)
+  #isBelow(offset: number): EntryTest {
+    return (bytes, at) => this.#offsetAt(bytes, at) < offset
   }
 
-  #entry(slot: number): TimestampOffset {
-    const at = slot * timeIndexEntryBytes
-    return { timestamp: int64(this.#bytes, at), offset: this.baseOffset + int32(this.#bytes, at + 8) }
+  #offsetAt(bytes: Buffer, at: number): number {
+    return this.baseOffset + int32(bytes, at + 8)
   }
 }

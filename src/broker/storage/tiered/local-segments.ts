@@ -215,8 +215,8 @@ export class LocalSegments {
   /** Also loads the size and the largest timestamp of the segment. */
   #positionOf(segment: Segment, offset: Offset): Promise<number> {
     return this.#common.withFile(segment, async (file) => {
-      await this.parts.indexes.load(segment, file)
-      const from = segment.offsetIndex!.positionFor(offset)
+      const { offsetIndex } = await this.parts.indexes.load(segment, file)
+      const from = await offsetIndex.positionFor(offset)
       const range = { from, end: segment.writtenBytes, fromOffset: segment.baseOffset }
       return (await scanBatches(file, range, (bytes, at) => batchLastOffset(bytes, at) < offset)).position
     })

@@ -1,0 +1,23 @@
+/**
+ * Ends the active segment of a state log early, so that the log is compacted at a few times its live size.
+ *
+ * A coordinator or a stream task reads its whole log before it works, and the active segment is never compacted.
+ */
+import type { Clock } from "../../../core/env/env.js"
+import type { Log } from "../log/log.js"
+import { rankOfTopic, ranks } from "../space/rules.js"
+
+/** A smaller segment is read in a few milliseconds. */
+export const outgrownBytesMin = 1024 * 1024
+/** The active segment must be this many times as large as all others. So a run rewrites less than has been appended. */
+const outgrownFactor = 2
+
+const isStateTopic = (topic: string): boolean =>
+  rankOfTopic(topic) === ranks.coordinator || topic.endsWith("-changelog")
+
+/** For the log of a compacted topic. Rejects with DiskError. */
+export async function rollIfOutgrown(log: Log, clock: Clock): Promise<void> {
+  if (log.activeBytes < outgrownBytesMin || !isStateTopic(log.topic)) return
+  const closedBytes = (await log.sizeBytes()) - log.activeBytes
+  if (log.takesAppends && log.activeBytes >= outgrownFactor * closedBytes) log.roll(clock.wallMs())
+}

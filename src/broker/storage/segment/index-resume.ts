@@ -1,0 +1,42 @@
+/** Restores the state that a segment had at an entry of its index, so that a scan can begin there. */
+import type { File } from "../../../core/env/env.js"
+import {
+  batchBaseOffset,
+  batchHeaderBytes,
+  batchLastOffset,
+  batchMaxTimestamp,
+} from "../../../core/protocol/batch-header.js"
+import type { Boundary } from "./batch-run.js"
+import type { Indexes, Segment } from "./segment.js"
+
+/**
+ * Gives the empty `segment` the entries below `offset`, and returns where the batch of the last one begins. If the
+ * indexes do not fit the file, the segment stays empty, and the result is its start.
+ */
+export async function resumeFromIndexes(
+  segment: Segment,
+  file: File,
+  indexes: Indexes,
+  offset: number,
+): Promise<Boundary> {
+  const start = { position: 0, nextOffset: segment.baseOffset }
+  const offsetIndex = await indexes.offsetIndex.below(offset)
+  if (offsetIndex === undefined || offsetIndex.entries.count === 0) return start
+  const timeIndex = await indexes.timeIndex.below(offsetIndex.lastOffset + 1)
+  if (timeIndex === undefined) return start
+  const position = offsetIndex.lastPosition
+  const header = Buffer.alloc(batchHeaderBytes)
+  if ((await file.read(header, 0, batchHeaderBytes, position)) < batchHeaderBytes) return start
+  if (batchLastOffset(header) !== offsetIndex.lastOffset || batchBaseOffset(header) < segment.baseOffset) return start
+  const nextOffset = batchBaseOffset(header)
+  await file.read(header, 0, batchHeaderBytes, 0)
+  segment.rollTimestamp = batchMaxTimestamp(header)
+  segment.offsetIndex = offsetIndex
+  segment.timeIndex = timeIndex
+  segment.persistedOffsetEntries = offsetIndex.entries.count
+  segment.persistedTimeEntries = timeIndex.entries.count
+  segment.maxTimestamp = timeIndex.last?.timestamp ?? -1
+  segment.maxTimestampOffset = timeIndex.last?.offset ?? -1
+  segment.size = position
+  return { position, nextOffset }
+}
