@@ -12,6 +12,7 @@ import { reassignAll } from "../../../client/admin/placement/reassign.js"
 import { expectBroker, expectNode } from "./members.js"
 import { carryOut, type MoveFlags } from "./moves.js"
 import { afterDrain, readMembers } from "./next-steps.js"
+import { nonLeaders } from "./non-leaders.js"
 import { cordon } from "../../../client/admin/placement/cordon.js"
 import { freeShares, keepsFree, target } from "../../../client/admin/placement/layout.js"
 import { type Goal, type Move, planMoves } from "../../../client/admin/placement/plan.js"
@@ -26,7 +27,8 @@ export async function balance(
   const state = await readState(session.admin)
   const moves = flags.leadersOnly ? [] : await movesFor(session, state, { kind: "balance" })
   if (flags.dryRun) {
-    const misled = state.partitions.filter((each) => each.leader !== target(each)[0])
+    const excluded = await nonLeaders(session.admin)
+    const misled = state.partitions.filter((each) => each.leader !== target(each)[0] && !excluded.has(target(each)[0]!))
     const text = [
       ...planText(moves),
       `${some(misled.length, "partition")} would return to the preferred leader${misled.length > 0 && misled.length <= 10 ? `: ${misled.map(nameOf).join(", ")}` : ""}`,

@@ -3,8 +3,9 @@ import { test } from "node:test"
 import type { Admin } from "../../../client/admin/admin.js"
 import { inThreeNodes } from "../../../client/admin/fixtures/admin-world.js"
 import type { ClusterWorld } from "../../node/fixtures/cluster-world.js"
+import { balance } from "./change.js"
 import { demoteNode } from "./demote.js"
-import { health } from "./queries.js"
+import { brokers, health } from "./queries.js"
 
 const sessionOf = (t: ClusterWorld, admin: Admin) => ({ admin, env: t.clients.env, say: () => {} })
 const demote = async (t: ClusterWorld, admin: Admin, id: number, flags = {}) =>
@@ -53,6 +54,15 @@ test("a demotion outlasts elections of preferred leaders and restarts, is a warn
     await t.passTime(1000)
     assert.deepEqual(roles(t), ["3 of 1,2,3"])
     assert.doesNotMatch((await health(sessionOf(t, admin))).text.join("\n"), /demoted/)
+  }))
+
+test("the list of brokers shows a demotion, and a balance promises the node no leaderships", () =>
+  inThreeNodes(async (t, admin) => {
+    await createTopics(admin)
+    await demote(t, admin, 3)
+    assert.match((await brokers(sessionOf(t, admin))).text.at(-1)!, /^3 .* serving, demoted /)
+    const flags = { dryRun: true, leadersOnly: true, concurrency: 1, timeout: 10 }
+    assert.match((await balance(sessionOf(t, admin), flags)).text.at(-1)!, /^0 partitions would return/)
   }))
 
 test("an id that is no broker is refused", () =>

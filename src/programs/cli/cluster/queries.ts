@@ -7,6 +7,7 @@ import { dataCheckText } from "../../../client/admin/diagnosis/cluster-health.js
 import { isUnderReplicated, some } from "../../../client/admin/diagnosis/health.js"
 import { CommandError } from "../../command/errors.js"
 import type { Session, CommandResult } from "./session.js"
+import { nonLeaders } from "./non-leaders.js"
 import { stalledTranslatedMirrors, warningsOf } from "./warnings.js"
 
 /** Partitions or nodes that are listed for each problem. */
@@ -53,7 +54,7 @@ export async function brokers({ admin }: Session): Promise<CommandResult> {
   const state = await readState(admin)
   const replicas = new Map<number, number>()
   for (const id of state.partitions.flatMap((each) => each.replicas)) replicas.set(id, (replicas.get(id) ?? 0) + 1)
-  const rows = await Promise.all(
+  const reading = Promise.all(
     state.brokers.map(async ({ id, host, port, rack, machine, fenced }) => {
       const dirs = fenced ? undefined : await directoriesOf(admin, id)
       return {
@@ -71,6 +72,7 @@ export async function brokers({ admin }: Session): Promise<CommandResult> {
       }
     }),
   )
+  const [rows, reasons] = await Promise.all([reading, nonLeaders(admin)])
   const text = table(
     ["ID", "ADDRESS", "RACK", "MACHINE", "STATE", "LEADS", "REPLICAS", "OUT OF SYNC", "SIZE"],
     rows.map((row) => [
@@ -78,7 +80,13 @@ export async function brokers({ admin }: Session): Promise<CommandResult> {
       `${row.host}:${row.port}`,
       row.rack ?? "-",
       row.machine,
-      row.failedDirectories.length > 0 ? `${row.state}, ${row.failedDirectories.length} failed disks` : row.state,
+      [
+        row.state,
+        reasons.get(row.id),
+        row.failedDirectories.length > 0 && `${row.failedDirectories.length} failed disks`,
+      ]
+        .filter(Boolean)
+        .join(", "),
       String(row.leaders),
       String(row.replicas),
       String(row.outOfSync),
