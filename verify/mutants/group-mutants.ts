@@ -142,7 +142,7 @@ export const groupMutants: readonly Mutant[] = [
   one(
     "keeps its state when records were lost",
     "shard.js",
-    'if (error !== void 0) return this.unload("records were lost before they were on the disk");',
+    'if (error !== void 0) return this.unload("its last writes were not confirmed");',
     "if (error !== void 0) return;",
   ),
   one(

@@ -70,7 +70,7 @@ export const replicationMutants: readonly Mutant[] = [
   one(
     "replication: a follower goes on without cutting where its log diverges",
     "broker/replication/fetch-answers.js",
-    "this.#truncate(state, async () => (own) => own.truncateTo(offset, reasons.diverged(state.partition, epochEnd)));",
+    "this.#truncate(state, () => truncationOf(log, offset, reasons.diverged(state.partition, epochEnd)));",
     "state.forgetReports();\n    this.fetcher.ready(state, true);",
   ),
   one(

@@ -538,7 +538,7 @@ export class Shard<S extends ShardState<R>, R extends ShardRecord> implements Sh
     const settled = (error?: ErrorCode) => {
       this.#batchesInFlight--
       if (this.#status === "unloaded") return
-      if (error !== undefined) return this.unload("records were lost before they were on the disk")
+      if (error !== undefined) return this.unload("its last writes were not confirmed")
       if (this.#held === undefined) this.#machine.committedTo(endOffset)
       else this.#held.committedTo = endOffset
       if (this.#batchesInFlight === 0) this.#flush()

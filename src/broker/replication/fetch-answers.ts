@@ -11,7 +11,8 @@ import type { ResponseOf } from "../../core/protocol/message.js"
 import type { fetch } from "../../core/protocol/messages/fetch.js"
 import { listOffsets } from "../../core/protocol/messages/list-offsets.js"
 import { readLocalStart } from "../../core/protocol/messages/read-local-start.js"
-import { reasons } from "../storage/deletion/deletion-reasons.js"
+import { type Reason, reasons } from "../storage/deletion/deletion-reasons.js"
+import type { Log } from "../storage/log/log.js"
 import { checkFetchedRecords } from "./fetched-records.js"
 import { type Fetcher, type FollowerState, truncationOffset } from "./follower-state.js"
 import type { Partition } from "./partition.js"
@@ -219,7 +220,7 @@ export class FetchAnswers {
       logEndOffset: log.logEndOffset,
       highWatermark: log.highWatermark,
     })
-    this.#truncate(state, async () => (own) => own.truncateTo(offset, reasons.diverged(state.partition, epochEnd)))
+    this.#truncate(state, () => truncationOf(log, offset, reasons.diverged(state.partition, epochEnd)))
   }
 
   /**
@@ -268,7 +269,7 @@ export class FetchAnswers {
       // A mirror has created the topic again with the same id, and this is the log of the deleted one.
       if (state.log.latestEpoch > state.leaderEpoch && this.options.isCreatedByMirror?.(state.partition) === true)
         return (log) => log.truncateFullyAndStartAt(start, diverged)
-      if (end < logEndOffset) return (log) => log.truncateTo(end, diverged)
+      if (end < logEndOffset) return truncationOf(state.log, end, diverged)
       if (start > logEndOffset)
         return (log) => log.truncateFullyAndStartAt(start, reasons.leaderStart(state.partition, start))
       return undefined
@@ -355,6 +356,15 @@ export class FetchAnswers {
     answer?.release()
     return found === undefined || found.errorCode !== Errors.NONE || found.offset < 0 ? undefined : found.offset
   }
+}
+
+/** Undefined: the log must be repaired first. */
+async function truncationOf(
+  log: Log,
+  offset: Offset,
+  reason: Reason,
+): Promise<((own: Log) => Promise<void>) | undefined> {
+  return (await log.truncationAwaitsRepair(offset)) ? undefined : (own) => own.truncateTo(offset, reason)
 }
 
 /** Releases the memory of a response when all users of its parts have released it. */

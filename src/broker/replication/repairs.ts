@@ -15,7 +15,7 @@ import { PeerError } from "../../core/net/peer.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
 import { readIntactBatches } from "../../core/protocol/messages/read-intact-batches.js"
-import type { CheckCursor, LocatedDamage } from "../storage/damage/log-damage.js"
+import type { LocatedDamage } from "../storage/damage/log-damage.js"
 import type { Damage } from "../storage/damage/segment-checks.js"
 import type { Log } from "../storage/log/log.js"
 import { checkFetchedRecords } from "./fetched-records.js"
@@ -82,11 +82,7 @@ export class Repairs {
     const { log } = partition
     const endOffset = log.baseOffsets.find((base) => offset !== undefined && base > offset) ?? log.segmentOffset
     if (log.damage.list().some(({ damage }) => damage.offset < endOffset && damage.endOffset > (offset ?? 0))) return
-    this.#once(partition, async () => {
-      let cursor: CheckCursor | undefined = { offset: offset ?? 0 }
-      while (cursor !== undefined && cursor.offset < endOffset && !this.#isStopped)
-        cursor = (await log.damage.checkFrom(cursor, false)).next
-    })
+    this.#once(partition, () => log.damage.checkRange(offset ?? 0, endOffset))
   }
 
   /** The leader has sent invalid batches from `offset` on. It checks them now, although it has trusted them. */

@@ -153,6 +153,7 @@ export class ReplicaHosting {
     hosted[index] = partition
     this.parts.replicaLogs.follow(log, current)
     this.parts.followRole(partition)
+    if (log.damage.passedOffset !== undefined) home.repairs?.search(partition, log.damage.passedOffset)
     return true
   }
 

@@ -30,6 +30,11 @@ async function beginIn(directory: LogDirectory, logs: LogManager, incarnationId:
   const damaged = [...directory.logs].filter(
     (log) => log.offlineReason !== undefined || log.isIncomplete || log.isDoubted,
   )
+  // An operator may have restored the folder, or moved it to another directory.
+  const missing = lost.filter(({ topic, partition }) => logs.get(topic, partition) === undefined)
+  // No crash cuts committed records of a synced topic. As a leader, this log would remove them from the other replicas.
+  const wasSynced = (topicId: Uuid): boolean => synced?.isSynced === !synced?.otherTopicIds.includes(topicId)
+  const cut = damaged.filter((log) => log.isCutBelowCommit && wasSynced(log.topicId))
   return {
     directoryId: directory.directoryId,
     isRecorded: isWritten && incarnationIds?.includes(incarnationId) === true,
@@ -37,8 +42,7 @@ async function beginIn(directory: LogDirectory, logs: LogManager, incarnationId:
     brokerEpoch,
     isSynced: synced === undefined ? -1 : synced.isSynced ? 1 : 0,
     otherTopicIds: synced?.otherTopicIds ?? [],
-    // An operator may have restored the folder, or moved it to another directory.
-    lost: topicsOf(lost.filter(({ topic, partition }) => logs.get(topic, partition) === undefined)),
+    lost: topicsOf([...missing, ...cut]),
     lostMore,
     damaged: topicsOf(damaged),
   }

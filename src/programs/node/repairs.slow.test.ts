@@ -1,74 +1,9 @@
 import assert from "node:assert/strict"
-import { test } from "node:test"
 import { trustedMs } from "../../broker/storage/damage/segment-checks.js"
 import { readHealth } from "../../client/admin/placement/read-state.js"
-import { ClientCore } from "../../client/core.js"
 import { exposition } from "../../core/observe/exposition.js"
-import { type ClusterWorld, clientPort, inClusterWorld } from "./fixtures/cluster-world.js"
-import { ids, isWhole, settings, states } from "./fixtures/loaded-cluster.js"
-
-const count = 30
-const values = Array.from({ length: count }, (_, index) => `order ${index} pays 100`)
-const file = `/data/t-0/${"0".repeat(20)}.log`
-const checksOften = { "ottla.log.check.bytes.per.second": "6000000000" }
-
-/** The topic "t" has one partition, which node 1 leads, and a batch for each value. */
-class Site {
-  readonly client: ClientCore
-  written!: Buffer
-
-  constructor(
-    readonly t: ClusterWorld,
-    readonly settings: Record<string, string>,
-  ) {
-    this.client = new ClientCore(t.clients.env, { bootstrap: `${t.addressOf(1)}:${clientPort}` })
-  }
-
-  stored(id: number): Buffer {
-    return Buffer.from(this.t.of(id).machine.disk.peek(file) ?? [])
-  }
-
-  damage(id: number, index: number): void {
-    this.t.of(id).machine.disk.flipBit(file, this.written.indexOf(values[index]!) + 13, 3)
-  }
-
-  async read(): Promise<string[]> {
-    const read: string[] = []
-    for await (const { value } of this.client.consumer({ topics: ["t"], until: "latest" })) read.push(String(value))
-    return read
-  }
-
-  async repaired(): Promise<void> {
-    await this.t.until("all are intact", () => ids.every((id) => this.stored(id).equals(this.written)) || undefined)
-    await this.t.until("all are in sync", isWhole(this.t, 1))
-  }
-
-  async problems(): Promise<string> {
-    return (await readHealth(this.client.admin())).problems.map(({ text }) => text).join("\n")
-  }
-}
-
-function story(
-  name: string,
-  { more = {}, configs = {} }: { more?: Record<string, string>; configs?: Record<string, string> },
-  run: (site: Site, t: ClusterWorld) => Promise<void>,
-): void {
-  test(name, () =>
-    inClusterWorld(ids, async (t) => {
-      const site = new Site(t, { ...settings(t), "ottla.hot.cache.bytes": "0", ...more })
-      await t.startAll(site.settings)
-      const topic = { name: "t", assignments: [ids], configs: { "index.interval.bytes": "200", ...configs } }
-      await site.client.admin().createTopics([topic])
-      const producer = site.client.producer()
-      for (const value of values) await producer.send({ topic: "t", key: value, value })
-      await t.passTime(trustedMs + 10_000)
-      site.written = site.stored(1)
-      await run(site, t)
-      await site.client.close()
-      for (const id of ids) assert.deepEqual(t.of(id).fatal, [])
-    }),
-  )
-}
+import { checksOften, count, file, story, values } from "./fixtures/damaged-site.js"
+import { ids, isWhole, states } from "./fixtures/loaded-cluster.js"
 
 story("a damaged leader is repaired for its reader, keeps leading, and is named by health", {}, async (site, t) => {
   const before = await states(t, 1)

@@ -95,7 +95,7 @@ export class ReturningReplicas {
           ]
     return [
       ...warn(this.#returned, "a log directory has returned to an earlier state (a restored copy?)"),
-      ...warn(this.#gone, "the journal or folders of partitions are missing in a log directory"),
+      ...warn(this.#gone, "the journal, folders of partitions or committed records are missing in a log directory"),
     ]
   }
 }

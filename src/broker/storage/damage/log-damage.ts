@@ -5,6 +5,7 @@
  * second check in the log's queue of background work has confirmed it. All methods reject with DiskError.
  */
 import type { File } from "../../../core/env/env.js"
+import { batchLastOffset, batchMaxTimestamp } from "../../../core/protocol/batch-header.js"
 import { isMissing, type LogCommon } from "../log/log-common.js"
 import type { ReadPositions } from "../log/read-positions.js"
 import { floorSegment, type Segment, segmentSuffixes } from "../segment/segment.js"
@@ -37,6 +38,8 @@ export interface CheckCursor {
 export class LogDamage {
   /** Increases with each write of `restore`. */
   repairs = 0
+  /** The first batch that the start has passed in spite of its checksum. Its segment lacks its timestamp. */
+  passedOffset: number | undefined
   readonly #damaged = new Set<Segment>()
 
   constructor(
@@ -59,6 +62,11 @@ export class LogDamage {
   /** Whether a repair may still change records in `[from, to)`. */
   awaitsRepair(from: number, to: number): boolean {
     return this.list().some(({ damage }) => !damage.isLost && damage.offset < to && damage.endOffset > from)
+  }
+
+  /** Whether a repair may still show that a segment has later records than it seems to have. */
+  get hidesTimestamp(): boolean {
+    return this.passedOffset !== undefined && this.awaitsRepair(this.passedOffset, Number.POSITIVE_INFINITY)
   }
 
   describe({ segment, damage }: LocatedDamage): string {
@@ -105,6 +113,12 @@ export class LogDamage {
   /** A reader has not found the file of the segment. */
   async checkPresence(segment: Segment): Promise<void> {
     await this.common.serially(() => this.#confirm(segment, 0, 0, false))
+  }
+
+  /** Finds all damage in the records `[from, to)`. It ends early if the log is closed. */
+  async checkRange(from: number, to: number): Promise<void> {
+    for (let cursor: CheckCursor | undefined = { offset: from }; cursor !== undefined && cursor.offset < to; )
+      cursor = (await this.checkFrom(cursor, false)).next
   }
 
   /**
@@ -177,6 +191,7 @@ export class LogDamage {
           common.workFailed(error)
           throw error
         }
+        for (const batch of originals) segment.noteTimestamp(batchMaxTimestamp(batch), batchLastOffset(batch))
         return true
       })
       if (!isWritten) return false

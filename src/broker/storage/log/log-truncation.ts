@@ -13,7 +13,7 @@ import { checkDeletion, type Reason } from "../deletion/deletion-reasons.js"
 import type { LogCommon } from "./log-common.js"
 import type { LogMemory } from "./log-memory.js"
 import type { LogWriter } from "./log-writer.js"
-import { loadProducers, removeSnapshotsAbove } from "../producers/producer-snapshots.js"
+import { loadProducers, removeSnapshotsAbove, snapshotOffsets } from "../producers/producer-snapshots.js"
 import type { ReadPositions } from "./read-positions.js"
 import { floorSegment, Segment } from "../segment/segment.js"
 import type { SegmentDeletion } from "../deletion/segment-deletion.js"
@@ -106,6 +106,18 @@ export class LogTruncation {
       if (endOffset < logStartOffset) await this.#common.untilDone(() => this.#common.home.checkpoint())
     })
     this.#common.advanced()
+  }
+
+  /**
+   * Checks the batches from which a truncation at `offset` builds the producers' state. True: one waits for its repair,
+   * which would not correct that state later. Rejects with DiskError.
+   */
+  async awaitsRepair(offset: number): Promise<boolean> {
+    const { home, path } = this.#common
+    const snapshot = snapshotOffsets(await home.env.disk.list(path)).findLast((each) => each <= offset) ?? 0
+    const from = Math.min(snapshot, offset - 1)
+    if (!this.#damage.awaitsRepair(from, offset)) await this.#damage.checkRange(from, offset)
+    return this.#damage.awaitsRepair(from, offset)
   }
 
   /** What the segment is without the batches that reach `offset`. It reads from the last index entry before them. */

@@ -82,6 +82,8 @@ export class Log {
   isIncomplete = false
   /** The start has found signs that the replica lacks committed records. */
   isDoubted = false
+  /** The start has removed invalid batches below the stored high watermark, and other replicas may have them. */
+  isCutBelowCommit = false
 
   constructor(home: LogHome, state: LogState) {
     const common = new LogCommon(home, state)
@@ -586,7 +588,8 @@ export class Log {
    * gone.
    */
   deleteOldSegments(nowMs: number, trustedMs = nowMs): Promise<number> {
-    return this.isCleanupPaused ? Promise.resolve(0) : this.#deletion.deleteOldSegments(nowMs, trustedMs)
+    const waits = this.isCleanupPaused || this.damage.hidesTimestamp
+    return waits ? Promise.resolve(0) : this.#deletion.deleteOldSegments(nowMs, trustedMs)
   }
 
   /** Bytes of all segments. */
@@ -600,6 +603,11 @@ export class Log {
    */
   truncateTo(offset: number, reason: Reason): Promise<void> {
     return this.#truncation.truncateTo(offset, reason)
+  }
+
+  /** See `LogTruncation.awaitsRepair`. */
+  truncationAwaitsRepair(offset: number): Promise<boolean> {
+    return this.#truncation.awaitsRepair(offset)
   }
 
   /** Removes all records and continues at `offset`, because the leader no longer has the records before it. */

@@ -25,6 +25,8 @@ export class InnerSnapshots {
   #inherited: readonly number[]
   /** Oldest first. */
   #own: readonly number[] = []
+  /** At the last checkpoint. */
+  #lastEndOffset = -1
   #stored: Place | undefined
   #taken: (Place & { readonly offset: number; readonly bytes: Buffer }) | undefined
 
@@ -44,12 +46,15 @@ export class InnerSnapshots {
     this.#inherited = [...this.#inherited, offset]
   }
 
-  /** Copies the state if enough has been appended. True: a copy waits for `store`. */
+  /** Copies the state if enough has been appended, or the appends have ended. True: a copy waits for `store`. */
   take(): boolean {
     if (this.#isValid(this.#taken)) return true
     const { active, producers, logEndOffset: offset, home } = this.common
     const newBytes = active.size - (this.#isValid(this.#stored) ? this.#stored!.size : 0)
+    const hasBecomeIdle = newBytes > 0 && offset === this.#lastEndOffset && producers.size > 0
+    this.#lastEndOffset = offset
     const isDue =
+      (hasBecomeIdle && producers.size * bytesPerProducer <= snapshotEveryBytes) ||
       newBytes >= Math.max(snapshotEveryBytes, producers.size * bytesPerProducer) ||
       (newBytes > 0 && home.env.buggify?.("early producer snapshot", 0.5) === true)
     const isNew = isDue && !this.#inherited.includes(offset)

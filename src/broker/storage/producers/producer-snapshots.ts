@@ -52,7 +52,7 @@ export async function removeSnapshotsAbove(
 /**
  * Producer state at `endOffset`: the valid snapshot with the largest offset, and the batches after it. Aborted
  * transactions after the snapshot are found again, and added to the indexes of their segments. `findDamage` is called
- * before a segment is read from a position on.
+ * before a segment is read from a position on, for the batches from an offset on.
  */
 export async function loadProducers(
   env: Env,
@@ -61,7 +61,7 @@ export async function loadProducers(
   endOffset: number,
   segments: readonly Segment[],
   withFile: <T>(segment: Segment, use: (file: File) => Promise<T>) => Promise<T>,
-  findDamage?: (segment: Segment, position: number) => Promise<void>,
+  findDamage?: (segment: Segment, position: number, offset: number) => Promise<void>,
 ): Promise<ProducerState> {
   const nowMs = env.clock.monotonicMs()
   const offsets = snapshots.filter((offset) => offset <= endOffset).sort((a, b) => b - a)
@@ -91,7 +91,7 @@ export async function loadProducers(
     await withFile(segment, async (file) => {
       if (segment.size < 0) segment.size = segment.writtenBytes = await file.size()
       const start = await replayStart(file, segment, from)
-      await findDamage?.(segment, start)
+      await findDamage?.(segment, start, from)
       await segment.checks.scanAround(file, { ...replay(segment), from: start }, (bytes, at) => {
         if (isProducerReset(bytes, at) && batchLastOffset(bytes, at) >= from) producers.reset()
         if (batchLastOffset(bytes, at) < from || batchProducerId(bytes, at) < 0) return true

@@ -257,6 +257,7 @@ export class LogLoading {
       firstDirtyOffset: isFuture ? 0 : (directory.firstDirtyOffsets.get(key)?.offset ?? -1),
       names,
       isOnMedium,
+      wasClosed: directory.cleanShutdownEpoch !== undefined,
       progress,
     })
     log.neverInSync = names.includes(neverInSyncFile)

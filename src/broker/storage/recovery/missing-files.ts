@@ -20,8 +20,8 @@ import {
 } from "../tiered/local-start.js"
 
 /**
- * Marks a log that can be served but has lost files at its start. It is replaced if another replica is in sync, because
- * as a leader it would make the others delete what it lacks.
+ * Marks a log that can be served, but has lost files at its start or may have a wrong state of its producers. It is
+ * replaced if another replica is in sync: as a leader it could make others delete what it lacks, or mislead readers.
  */
 export const incompleteFile = "incomplete"
 
@@ -95,15 +95,18 @@ export async function settleStart(
 ): Promise<{ localStart: LocalStart; isIncomplete: boolean }> {
   const { path, logStartOffset } = facts
   const problem = await startProblem(env, facts, names, stored)
-  if (problem !== undefined) {
-    const message = "a log has lost files: it is fetched again if another replica is in sync, and served otherwise"
-    env.log.log("error", message, { path, problem })
-    await replaceFile(env.disk, path, incompleteFile, Buffer.alloc(0))
-  }
+  if (problem !== undefined) await markIncomplete(env, path, "lost files", problem)
   return {
     localStart: stored ?? (await repairLocalStart(env.disk, path, segmentBases(names)[0] ?? logStartOffset)),
     isIncomplete: problem !== undefined || names.includes(incompleteFile),
   }
+}
+
+/** Creates `incompleteFile`, and logs what the log has. Rejects with DiskError. */
+export async function markIncomplete(env: Env, path: string, what: string, problem: string): Promise<void> {
+  const message = `a log has ${what}: it is fetched again if another replica is in sync, and served otherwise`
+  env.log.log("error", message, { path, problem })
+  await replaceFile(env.disk, path, incompleteFile, Buffer.alloc(0))
 }
 
 async function startProblem(

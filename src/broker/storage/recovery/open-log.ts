@@ -27,6 +27,7 @@ import { Log, type LogHome, type UnsyncedSegment } from "../log/log.js"
 import {
   addTransactionMarks,
   type FolderFacts,
+  markIncomplete,
   missingSegment,
   segmentBases,
   settleStart,
@@ -75,6 +76,8 @@ export interface OpenLogOptions extends FolderFacts {
    * disk did not refuse. Default: this is unknown.
    */
   readonly isOnMedium?: boolean
+  /** The log was closed by a clean stop, so it ends at its recovery point. */
+  readonly wasClosed?: boolean
   readonly progress?: { checkedBytes: number }
 }
 
@@ -137,6 +140,9 @@ class LogOpening {
   #tail: UnsyncedSegment[] = []
   #tailOffset = Number.POSITIVE_INFINITY
   #repairable: RepairableBelow = { offset: 0, producersOffset: 0 }
+  #passedOffset: number | undefined
+  #hasDamagedProducers = false
+  #isCutBelowCommit = false
 
   constructor(
     readonly home: LogHome,
@@ -202,6 +208,7 @@ class LogOpening {
       this.#logEndOffset,
       this.#segments,
       (segment, use) => this.#withFile(segment, use),
+      (segment, position, offset) => this.#checkReplayed(segment, position, offset),
     )
     for (const segment of this.#segments.slice(0, -1)) await this.#persistAborted(segment)
     const epochBefore = this.#epochs.latestEpoch
@@ -223,8 +230,24 @@ class LogOpening {
       producers,
       snapshots,
     })
-    log.isIncomplete = isIncomplete
+    log.isIncomplete = isIncomplete || this.#hasDamagedProducers
+    log.isCutBelowCommit = this.#isCutBelowCommit
+    log.damage.passedOffset = this.#passedOffset
     return log
+  }
+
+  /** Checks the batches that the producers' state is built from. A repair of their bytes would not correct it. */
+  async #checkReplayed(segment: Segment, from: number, producersOffset: number): Promise<void> {
+    const { path, recoveryPoint, hasOtherReplicas } = this.options
+    if (hasOtherReplicas !== true || producersOffset >= recoveryPoint || this.#hasDamagedProducers) return
+    const range = { from, end: segment.writtenBytes, fromOffset: segment.baseOffset, checkCrc: true }
+    const isUnchecked = (header: Buffer, at: number): boolean => batchLastOffset(header, at) < recoveryPoint
+    const { problem, nextOffset } = await this.#withFile(segment, (file) =>
+      scanPastRepairable(file, range, { offset: recoveryPoint, producersOffset }, isUnchecked),
+    )
+    if (problem === undefined) return
+    this.#hasDamagedProducers = true
+    await markIncomplete(this.home.env, path, "a damaged batch of a producer", `offset ${nextOffset}: ${problem}`)
   }
 
   /** A crash has interrupted the removal of segments that are in the object store. */
@@ -413,6 +436,7 @@ class LogOpening {
     const { path, recoveryPoint } = this.options
     if (offset < recoveryPoint)
       throw new Unrecoverable(`damaged at offset ${offset}, below the recovery point ${recoveryPoint}: ${problem}`)
+    this.#isCutBelowCommit ||= this.options.hasOtherReplicas === true && offset < this.options.highWatermark
     this.home.env.log.log("warn", "removing an incomplete batch at the end of a log", { path, offset, problem })
   }
 
@@ -429,6 +453,7 @@ class LogOpening {
       // The file has the epochs below the recovery point. Another one there is damage, which no checksum shows.
       const hasEarlierEpochs = epochsKnown && this.#epochs.latestEpoch >= 0
       let tail: TailStart | undefined
+      let { nextOffset } = from
       const reads = new ComparedReads(this.home.env, file, () => tail !== undefined)
       const scan = await scanPastRepairable(
         reads,
@@ -441,6 +466,8 @@ class LogOpening {
         },
         this.#repairable,
         (header, at, position, size) => {
+          if (this.options.wasClosed === true && position + size === bytes) this.#checkLastBatch(header, at, nextOffset)
+          nextOffset = batchLastOffset(header, at) + 1
           if (tail === undefined && batchLastOffset(header, at) >= recoveryPoint)
             tail = { position, offset: batchBaseOffset(header, at) }
           if (tail !== undefined || !hasEarlierEpochs) this.#takeInEpoch(header, at)
@@ -448,6 +475,7 @@ class LogOpening {
           if (progress !== undefined) progress.checkedBytes += size
           return true
         },
+        (offset) => (this.#passedOffset ??= offset),
       )
       segment.writtenBytes = scan.position
       if (scan.problem !== undefined) {
@@ -457,6 +485,13 @@ class LogOpening {
       await this.#settle(segment, reads, tail, scan)
       return { nextOffset: scan.nextOffset, isTruncated: scan.problem !== undefined }
     })
+  }
+
+  /** No checksum covers a base offset, and in a compacted log a larger one looks like a gap. */
+  #checkLastBatch(header: Buffer, at: number, expected: number): void {
+    const shift = batchBaseOffset(header, at) - expected
+    if (shift > 0 && batchLastOffset(header, at) + 1 - shift === this.options.recoveryPoint)
+      this.#mayCutAt(expected, `base offset ${expected + shift} where ${expected} was expected`)
   }
 
   /**

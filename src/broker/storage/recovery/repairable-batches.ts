@@ -5,8 +5,16 @@
  * of such a batch: it must fit between its neighbours, and a producer snapshot must include it if it has a producer.
  */
 import type { File } from "../../../core/env/env.js"
-import { batchLastOffset, batchProducerId } from "../../../core/protocol/batch-header.js"
+import {
+  batchBaseOffset,
+  batchLastOffset,
+  batchProducerId,
+  isOldFormat,
+  setInt64,
+} from "../../../core/protocol/batch-header.js"
 import { checksumProblem, type ScanOptions, type ScanResult, scanBatches } from "../segment/batch-scan.js"
+
+const maxTimestampAt = 35
 
 export interface RepairableBelow {
   /** Batches that end below this offset may be passed. 0: none. */
@@ -15,12 +23,13 @@ export interface RepairableBelow {
   readonly producersOffset: number
 }
 
-/** As `scanBatches`. */
+/** As `scanBatches`. A passed batch is given to `onPassed` by its base offset, and to `visit` without a timestamp. */
 export async function scanPastRepairable(
   file: Pick<File, "read">,
   options: ScanOptions,
   below: RepairableBelow,
   visit: (bytes: Buffer, at: number, position: number, size: number) => boolean,
+  onPassed?: (offset: number) => void,
 ): Promise<ScanResult> {
   const after = ({ position, nextOffset }: ScanResult): ScanOptions => ({
     ...options,
@@ -32,7 +41,10 @@ export async function scanPastRepairable(
     const { position: start } = scan
     const passed = await scanBatches(file, { ...after(scan), checkCrc: false }, (bytes, at, position, size) => {
       const endOffset = batchProducerId(bytes, at) === -1 ? below.offset : below.producersOffset
-      return position === start && batchLastOffset(bytes, at) < endOffset && visit(bytes, at, position, size)
+      if (position !== start || batchLastOffset(bytes, at) >= endOffset) return false
+      onPassed?.(batchBaseOffset(bytes, at))
+      if (!isOldFormat(bytes, at)) setInt64(bytes, at + maxTimestampAt, -1)
+      return visit(bytes, at, position, size)
     })
     // Without a valid header behind it, its length may be wrong.
     if (passed.position === start || passed.problem !== undefined) return scan

@@ -141,10 +141,7 @@ export class Segment {
     invariant(offsetIndex && timeIndex, "an active segment must have its indexes in memory")
     const lastOffset = batchLastOffset(bytes, at)
     const timestamp = batchMaxTimestamp(bytes, at)
-    if (timestamp > this.maxTimestamp) {
-      this.maxTimestamp = timestamp
-      this.maxTimestampOffset = lastOffset
-    }
+    this.noteTimestamp(timestamp, lastOffset)
     if (this.rollTimestamp < 0) this.rollTimestamp = timestamp
     if (this.bytesSinceIndexEntry > indexIntervalBytes) {
       offsetIndex.append(lastOffset, this.size)
@@ -153,6 +150,13 @@ export class Segment {
     }
     this.size += size
     this.bytesSinceIndexEntry += size
+  }
+
+  /** The segment has a batch with this largest timestamp. */
+  noteTimestamp(timestamp: number, lastOffset: number): void {
+    if (timestamp <= this.maxTimestamp) return
+    this.maxTimestamp = timestamp
+    this.maxTimestampOffset = lastOffset
   }
 
   /** The transaction was aborted by a marker in this segment. */
