@@ -141,6 +141,13 @@ export class ChangelogBounds {
   }
 }
 
+/** Moves a checkpoint over the marker of its last commit, if the topic has lost all records up to that marker. */
+export function pastDeletedMarker(checkpoint: Checkpoint, { partitions }: Bounds): Checkpoint {
+  const { partition, start, end } = partitions[0]!
+  const lacksOnlyMarker = start === end && checkpoint.offsets[partition] === end - 1
+  return lacksOnlyMarker ? { ...checkpoint, offsets: { [partition]: end }, epochs: {} } : checkpoint
+}
+
 /** Why the changelog does not continue the checkpoint. Undefined: it does. */
 export function mismatchOf({ topicId, offsets }: Checkpoint, bounds: Bounds): string | undefined {
   if (topicId !== bounds.topicId) return "the topic was deleted and created again"

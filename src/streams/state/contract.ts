@@ -62,6 +62,10 @@ export interface TaskState {
    */
   restore(): Promise<void>
   readonly progress: RestoreProgress
+  /** After `restore`: the offset in its changelog that the committed entries of a store have reached. */
+  positionOf(store: string): number
+  /** After `restore`: the brokers had deleted all records of the store's changelog, and it had no local copy. */
+  wasEmptied(store: string): boolean
   /** Sums over the changelogs, for the assignment of tasks. Undefined: not known yet. */
   readonly offsets: { readonly position: number; readonly end: number } | undefined
   /**

@@ -11,7 +11,7 @@ import type { Env } from "../../core/env/env.js"
 import { recordText, StreamsError } from "../errors.js"
 import type { StorePlan } from "../plan/plan.js"
 import type { ByteStore } from "./byte-store.js"
-import { type Bounds, type ChangelogBounds, mismatchOf, unreadable } from "./changelog-bounds.js"
+import { type Bounds, type ChangelogBounds, mismatchOf, pastDeletedMarker, unreadable } from "./changelog-bounds.js"
 import type { ChangelogReader, Reading } from "./changelog-reader.js"
 import type { Checkpoint, KeptStore } from "./kept-store.js"
 
@@ -51,6 +51,8 @@ interface Run {
 }
 
 export class StoreCopy implements Reading {
+  /** See `TaskState.wasEmptied`. */
+  wasEmptied = false
   #checkpoint: Checkpoint | undefined
   /** The checkpoint comes from a file, and was not compared with the topic yet. */
   #isFromFile = false
@@ -92,6 +94,7 @@ export class StoreCopy implements Reading {
   committed(changelogEnds: ReadonlyMap<string, bigint | number>): void {
     if (!this.store.writes.remembers) return
     this.store.writes.commit()
+    this.wasEmptied = false
     const checkpoint = this.#checkpoint!
     const { env, bounds } = this.context
     const [topic, partition] = [this.source.topic ?? "", this.source.partition!]
@@ -236,9 +239,11 @@ export class StoreCopy implements Reading {
     if (topic === undefined) return { topicId: "", askedAtMs: env.clock.wallMs(), partitions: [] }
     const bounds = await brokers.of(topic, partition, this.#checkpoint, () => this.#run === run)
     if (bounds === undefined || this.#checkpoint === undefined) return bounds
-    let loss = mismatchOf(this.#checkpoint, bounds)
+    if (this.#run !== run) return undefined
     // The marker of the last commit follows the checkpoint of a task.
     const markers = isTransactional && partition !== undefined ? 1 : 0
+    if (markers > 0) this.#checkpoint = pastDeletedMarker(this.#checkpoint, bounds)
+    let loss = mismatchOf(this.#checkpoint, bounds)
     if (!loss && this.#isFromFile && (await brokers.mayLackTombstones(topic, this.#checkpoint, bounds, markers)))
       loss = "the store is older than delete.retention.ms of the topic, so it may have missed deletions"
     if (this.#run !== run) return undefined
@@ -264,6 +269,7 @@ export class StoreCopy implements Reading {
     const { env, reader } = this.context
     const offsets: Record<number, number> = {}
     for (const { partition, start } of partitions) offsets[partition] = this.#checkpoint?.offsets[partition] ?? start
+    if (this.#checkpoint === undefined) this.wasEmptied = partitions.some(({ start, end }) => start === end && end > 0)
     this.#isFromFile = false
     const epochs = this.#checkpoint?.epochs
     this.#reach({ topicId, offsets, epochs, completeAtMs: this.#checkpoint?.completeAtMs ?? askedAtMs })

@@ -66,6 +66,14 @@ export class TaskStores implements TaskState {
     return isKnown ? { position, end: position + lag } : undefined
   }
 
+  positionOf(store: string): number {
+    return this.copies.get(store)?.counts?.position ?? 0
+  }
+
+  wasEmptied(store: string): boolean {
+    return this.copies.get(store)?.wasEmptied ?? false
+  }
+
   committed(changelogEnds: ReadonlyMap<string, bigint | number>): void {
     if (this.#closing !== undefined) return
     for (const copy of this.copies.values()) copy.committed(changelogEnds)
