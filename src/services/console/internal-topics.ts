@@ -4,7 +4,7 @@ import { internalSuffix } from "../../streams/inspect/applications.js"
 
 /** `APPLICATION-NAME-changelog`, and so on. A user's `orders-changelog` lacks one of these parts. */
 export const isOfStreamApplication = (name: string): boolean =>
-  internalSuffix.test(name.slice(name.indexOf("-") + 1)) || name.endsWith("-ottla-codecs")
+  internalSuffix.test(name.slice(name.indexOf("-") + 1)) || /-ottla-(?:codecs|offsets)$/.test(name)
 
 const isOfQueue = (name: string): boolean => name.includes(retryInfix) || name.endsWith(".redrive-progress")
 

@@ -2,6 +2,7 @@
  * Encodes the metadata of a committed offset as Kafka Streams does: the time of the partition, and named times of
  * operators.
  */
+import { murmur2 } from "../../core/base/murmur2.js"
 import { BinaryReader, binaryOf, bytesOf, int32, int64, sized, textOf } from "../binary.js"
 
 export interface CommitMetadata {
@@ -52,6 +53,32 @@ export function withFirstPartitions(metadata: string, count: number): string {
   const { partitionTime, times } = decodeCommitMetadata(metadata)
   return encodeCommitMetadata({ partitionTime, times: new Map(times).set(firstPartitionsName, count) })
 }
+
+/** No store can have a name that begins like this. The digit is the version. */
+const writtenPrefix = "@1log"
+const writtenName = (changelog: string): string => writtenPrefix + (murmur2(Buffer.from(changelog)) >>> 0).toString(36)
+
+/** Notes that the task's partitions of these changelogs have records. */
+export function withWritten(metadata: string, changelogs: readonly string[]): string {
+  if (changelogs.length === 0) return metadata
+  const { partitionTime, times } = decodeCommitMetadata(metadata)
+  const noted = new Map(times)
+  for (const changelog of changelogs) noted.set(writtenName(changelog), 1)
+  return encodeCommitMetadata({ partitionTime, times: noted })
+}
+
+export function withoutWritten(metadata: string, changelogs: readonly string[]): string {
+  const { partitionTime, times } = decodeCommitMetadata(metadata)
+  const noted = new Map(times)
+  for (const changelog of changelogs) noted.delete(writtenName(changelog))
+  return noted.size === times.size ? metadata : encodeCommitMetadata({ partitionTime, times: noted })
+}
+
+export const hasWritten = (metadata: string, changelog: string): boolean =>
+  decodeCommitMetadata(metadata).times.has(writtenName(changelog))
+
+export const hasAnyWritten = (metadata: string): boolean =>
+  [...decodeCommitMetadata(metadata).times.keys()].some((name) => name.startsWith(writtenPrefix))
 
 /** How far a task is in one partition. The tasks behind its repartition topics close their windows by it. */
 export interface Progress {

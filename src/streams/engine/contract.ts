@@ -119,6 +119,8 @@ export interface RunningTask {
    * offset of the consumer, which is committed if nothing is buffered, so that transaction markers do not count as lag.
    */
   offsets(position: (topic: string) => bigint | undefined): TaskOffset[]
+  /** Call it after a commit. The timestamp from which the store needs its changelog. Undefined: it needs all of it. */
+  changesNeededFrom(store: string): number | undefined
   /** Undefined: no window behind a repartition topic depends on this task. */
   readonly progress: TaskProgress | undefined
   /** -1 before the first record. */

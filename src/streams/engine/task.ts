@@ -7,6 +7,7 @@
 import { type GraphNode, internalName } from "../plan/graph.js"
 import type { Plan, Subtopology } from "../plan/plan.js"
 import type { TimeFlow } from "../plan/time-flow.js"
+import { TimeStore } from "../stores/time-store.js"
 import { CacheLimit } from "./cache-limit.js"
 import { decodeCommitMetadata, decodeProgress, encodeCommitMetadata, progressTimes } from "./commit-metadata.js"
 import type { RunningTask, TaskHost, TaskOffset, TaskOptions } from "./contract.js"
@@ -304,6 +305,12 @@ export class Task implements RunningTask {
       const times = progress === undefined ? savedTimes : new Map([...progressTimes(progress), ...savedTimes])
       return [{ topic, offset, metadata: encodeCommitMetadata({ partitionTime: time, times }) }]
     })
+  }
+
+  changesNeededFrom(name: string): number | undefined {
+    for (const [spec, store] of this.#context.stores)
+      if (spec.name === name && store instanceof TimeStore) return store.changesNeededFrom()
+    return undefined
   }
 
   close(): void {

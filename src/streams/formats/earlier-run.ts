@@ -18,9 +18,17 @@ export interface Content {
   readonly samples: readonly ConsumerRecord[]
 }
 
+export interface EarlierOffset {
+  readonly topic: string
+  readonly partition: number
+  readonly offset: bigint
+  readonly metadata: string
+}
+
 export class EarlierRun {
   readonly #contents = new Map<string, Promise<Content>>()
-  #offsets: ReturnType<Admin["listGroupOffsets"]> | undefined
+  #offsets: Promise<readonly EarlierOffset[]> | undefined
+  #copies: readonly EarlierOffset[] = []
 
   constructor(
     readonly client: ClientCore,
@@ -30,9 +38,25 @@ export class EarlierRun {
     readonly topics: ReadonlyMap<string, number>,
   ) {}
 
-  async #offsetsOf(topic: string): ReturnType<Admin["listGroupOffsets"]> {
+  async offsets(): Promise<EarlierOffset[]> {
     this.#offsets ??= this.admin.listGroupOffsets(this.settings.applicationId)
-    return (await this.#offsets).filter((each) => each.topic === topic)
+    return [...(await this.#offsets), ...this.#copies]
+  }
+
+  /** These copies replace offsets that have expired. */
+  addOffsets(copies: readonly EarlierOffset[]): void {
+    this.#copies = copies
+  }
+
+  /** Returns a view with the same copies that asks the brokers again. */
+  again(): EarlierRun {
+    const run = new EarlierRun(this.client, this.admin, this.settings, this.topics)
+    run.addOffsets(this.#copies)
+    return run
+  }
+
+  async #offsetsOf(topic: string): Promise<EarlierOffset[]> {
+    return (await this.offsets()).filter((each) => each.topic === topic)
   }
 
   /** The offsets of a reset have no time. */
@@ -49,12 +73,38 @@ export class EarlierRun {
 
   /** Reads up to the present end. Errors: StreamsError; those of a consumer. */
   async read(topic: string, partition: number, from?: bigint): Promise<ConsumerRecord[]> {
-    const { taskTimeoutMs } = this.settings
-    await using consumer = this.client.consumer({ partitions: [{ topic, partition }], until: "latest", maxWaitMs: 10 })
-    if (from !== undefined) consumer.seek(topic, partition, from)
     const records: ConsumerRecord[] = []
+    await this.visit(topic, partition, from, (record) => records.push(record))
+    return records
+  }
+
+  /** Records of aborted transactions do not count. Errors: as `read`. */
+  async hasRecords(topic: string, partition: number): Promise<boolean> {
+    let isFound = false
+    await this.visit(topic, partition, undefined, () => {
+      isFound = true
+      return "stop"
+    })
+    return isFound
+  }
+
+  /** Like `read`, but it keeps no records. It ends early if `take` returns "stop". */
+  async visit(
+    topic: string,
+    partition: number,
+    from: bigint | undefined,
+    take: (record: ConsumerRecord) => unknown,
+  ): Promise<void> {
+    const { taskTimeoutMs } = this.settings
+    await using consumer = this.client.consumer({
+      partitions: [{ topic, partition }],
+      until: "latest",
+      maxWaitMs: 10,
+      isolationLevel: "read_committed",
+    })
+    if (from !== undefined) consumer.seek(topic, partition, from)
     const readAll = async (): Promise<void> => {
-      for await (const record of consumer) records.push(record)
+      for await (const record of consumer) if (take(record) === "stop") return
     }
     const reading = readAll()
     let hasEnded = false
@@ -66,7 +116,6 @@ export class EarlierRun {
     if (!hasEnded)
       throw new StreamsError("TIMED_OUT", `${topic}-${partition} was not read within taskTimeout = ${taskTimeoutMs} ms`)
     await reading
-    return records
   }
 
   contentOf(topic: string): Promise<Content> {

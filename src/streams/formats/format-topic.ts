@@ -1,10 +1,7 @@
-/**
- * Keeps the formats of an application's stores and repartition topics in a compacted topic.
- *
- * Its name does not end like that of a changelog, so versions that do not know it ignore it.
- */
+/** Keeps the formats of an application's stores and repartition topics in a compacted topic. */
 import { BrokerError } from "../../client/errors.js"
 import { StreamsError } from "../errors.js"
+import { formatsTopic } from "../plan/own-topics.js"
 import type { EarlierRun } from "./earlier-run.js"
 import { isJsonText } from "./samples.js"
 import type { Format } from "./stored-codec.js"
@@ -19,7 +16,7 @@ export class FormatTopic {
   refusal: Error | undefined
 
   constructor(private readonly run: EarlierRun) {
-    this.name = `${run.settings.applicationId}-ottla-codecs`
+    this.name = formatsTopic(run.settings.applicationId)
   }
 
   /** Reads the topic, or creates it. Errors: StreamsError; those of the client. */

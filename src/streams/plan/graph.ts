@@ -33,6 +33,8 @@ export interface StoreSpec<Store = unknown> extends StoreSettings {
   readonly shape?: string
   /** Its entries are removed as the stream time advances. */
   readonly expires?: boolean
+  /** @internal The application deletes the old records of its changelog, in place of `retention.ms`. */
+  readonly isTrimmed?: boolean
   open(access: StoreAccess): Store
   restorer(bytes: ByteStore): (record: ConsumerRecord) => void
 }

@@ -63,9 +63,10 @@ test("a missing right to delete processed records causes one warning", () =>
 test("an application restarts without the rights for settings, and warns if it cannot raise one", () =>
   inAppWorld(story, async (t) => {
     await (await t.start("a", windowedCount("1h"))).app.close()
+    await t.broker.alterTopic("app-totals-changelog", { "retention.ms": "90000000" })
     await deny(t, "alterConfigs", "app-")
     const { app, warnings } = await t.start("a", windowedCount("30d"))
-    assert.match(warnings.join(), /retention.ms of the topic app-totals-changelog is 90000000.*Set it to 2678400000/)
+    assert.match(warnings.join(), /retention.ms of the topic app-totals-changelog is 90000000.*Set it to -1/)
     await app.close()
     await deny(t, "describeConfigs", "app-")
     assert.deepEqual((await t.start("a", windowedCount("30d"))).warnings, [])
@@ -81,3 +82,21 @@ test("an application whose topics exist runs without the right to create the rec
     await t.counted()
     assert.match(warnings.join(), /cannot be recorded.*Create the topic app-ottla-codecs/)
   }))
+
+test("a new changelog of windows needs no right for settings to outlast the wall clock", () =>
+  inAppWorld(story, async (t) => {
+    await deny(t, "alterConfigs", "app-")
+    await (await t.start("a", windowedCount("1h"))).app.close()
+    assert.deepEqual((await t.start("a", windowedCount("1h"))).warnings, [])
+  }))
+
+for (const operation of ["create", "write", "all"] as const)
+  test(`an application runs with one warning if it may not copy its offsets: ${operation}`, () =>
+    inAppWorld(story, async (t) => {
+      await deny(t, operation, "app-ottla-offsets")
+      const { warnings } = await t.start("a", wordCount())
+      await t.sendLines(5)
+      await t.counted()
+      assert.equal(warnings.length, 1)
+      assert.match(warnings[0]!, /cannot be copied.*Create the topic app-ottla-offsets/)
+    }))

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { topology } from "../dsl/topology.js"
+import { tumbling } from "../dsl/windows.js"
 import { type AppWorld, inAppWorld } from "./fixtures/app-world.js"
 import { texts, windowedCount } from "./fixtures/topologies.js"
 
@@ -14,13 +15,25 @@ async function settingAfter(t: AppWorld, built: ReturnType<typeof topology>, key
   return result!.error === undefined ? Number(result!.configs[0]!.value) : assert.fail(result!.error)
 }
 
-test("the retention of a changelog is raised for longer windows, and never lowered", () =>
+test("the changelog of windows has no retention by the wall clock, also if it had one", () =>
   inAppWorld(story, async (t) => {
-    assert.equal(await settingAfter(t, windowedCount("1d"), "retention.ms"), 2 * dayMs)
-    assert.equal(await settingAfter(t, windowedCount("30d"), "retention.ms"), 31 * dayMs)
-    assert.equal(await settingAfter(t, windowedCount("1d"), "retention.ms"), 31 * dayMs)
-    await t.broker.alterTopic(name, { "retention.ms": "-1", "cleanup.policy": "delete,compact" })
-    assert.equal(await settingAfter(t, windowedCount("30d"), "retention.ms"), -1)
+    assert.equal(await settingAfter(t, windowedCount("1d"), "retention.ms"), -1)
+    await t.broker.alterTopic(name, { "retention.ms": String(2 * dayMs), "cleanup.policy": "delete,compact" })
+    assert.equal(await settingAfter(t, windowedCount("1d"), "retention.ms"), -1)
+  }))
+
+test("a retention in topicConfigs is raised, and never lowered", () =>
+  inAppWorld(story, async (t) => {
+    for (const [days, expected] of [
+      [2, 2],
+      [31, 31],
+      [2, 31],
+    ] as const) {
+      const built = topology()
+      const topicConfigs = { "retention.ms": String(days * dayMs) }
+      built.stream(texts("lines")).groupByKey().windowedBy(tumbling("1d")).count({ store: "totals", topicConfigs })
+      assert.equal(await settingAfter(t, built, "retention.ms"), expected * dayMs)
+    }
   }))
 
 test("compaction is delayed for a longer history", () =>

@@ -1,24 +1,19 @@
 /** Refuses a topology that lacks a store or a repartition topic with which the application has run before. */
-import type { Admin } from "../../client/admin/admin.js"
 import { StreamsError } from "../errors.js"
-import type { Settings } from "./options.js"
+import type { EarlierRun } from "../formats/earlier-run.js"
 
 const internalName = /^(.+)-(?:changelog|repartition|subscription-(?:registration|response)-topic)$/
 
 /** `used`: all topics of the topology. Errors: StreamsError; those of the admin client. */
-export async function refuseOrphans(
-  admin: Admin,
-  { applicationId, removedStores }: Settings,
-  existing: readonly string[],
-  used: ReadonlySet<string>,
-): Promise<void> {
+export async function refuseOrphans(run: EarlierRun, used: ReadonlySet<string>): Promise<void> {
+  const { applicationId, removedStores } = run.settings
   const prefix = `${applicationId}-`
-  const unused = existing.flatMap((topic) => {
+  const unused = [...run.topics.keys()].flatMap((topic) => {
     const name = topic.startsWith(prefix) ? internalName.exec(topic.slice(prefix.length))?.[1] : undefined
     return name === undefined || used.has(topic) || removedStores.includes(name) ? [] : [{ topic, name }]
   })
   if (unused.length === 0) return
-  const [offsets, groups] = await Promise.all([admin.listGroupOffsets(applicationId), admin.listGroups()])
+  const [offsets, groups] = await Promise.all([run.offsets(), run.admin.listGroups()])
   // Without offsets, all records are processed again, so no result depends on the old state.
   if (offsets.length === 0) return
   const longerIds = groups.map(({ groupId }) => groupId).filter((groupId) => groupId.startsWith(prefix))

@@ -20,6 +20,7 @@ import { DeferredChanges } from "./deferred-changes.js"
 import { fittedLetter } from "./fitted-letter.js"
 import type { Group } from "./group.js"
 import { KeptRecord } from "./kept-record.js"
+import type { OffsetCopies } from "./offset-copies.js"
 import type { Settings } from "./options.js"
 import type { TopicLimits } from "./topic-limits.js"
 import type { Topics } from "./topics.js"
@@ -136,6 +137,7 @@ export class Output {
     private readonly env: Env,
     private readonly client: ClientCore,
     private readonly topics: Topics,
+    private readonly copies: OffsetCopies,
     readonly limits: TopicLimits,
     private readonly settings: Settings,
     /** Undefined: at least once. */
@@ -170,6 +172,7 @@ export class Output {
     this.#session = session
     this.#routes.clear()
     for (const topic of topics.all) this.#routes.set(topic, topics.changelogs.has(topic) ? [] : null)
+    this.#routes.set(this.copies.topic, [])
     await this.#begin(session)
   }
 
@@ -307,9 +310,12 @@ export class Output {
         for (const record of records) this.#send(record)
         await this.#flush(session)
       }
-      return group.commit(offsets)
+      await group.commit(offsets)
+      for (const copy of this.copies.recordsOf(offsets)) this.#send(copy)
+      return this.#flush(session)
     }
     if (session.problem !== undefined) throw session.problem
+    for (const copy of this.copies.recordsOf(offsets)) this.#send(copy)
     await Promise.all([transaction.sendOffsets(group.forTransaction(offsets)), this.#flush(session)])
     await transaction.commit()
     await this.#begin(session)

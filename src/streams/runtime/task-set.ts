@@ -109,6 +109,10 @@ export class TaskSet {
     return [...this.#slots.values()].flatMap((slot) => slot.processed)
   }
 
+  get expired(): TaskSlot["expired"] {
+    return [...this.#slots.values()].flatMap((slot) => slot.expired)
+  }
+
   keepHouse(): void {
     const nowMs = this.parts.env.clock.monotonicMs()
     for (const slot of this.#slots.values()) {

@@ -4,12 +4,12 @@
  * Invariant: the operators run only on stores that are the result of exactly the records before their offsets.
  */
 import type { Fetcher } from "../../client/consumer/fetcher.js"
-import type { OffsetToCommit } from "../../client/consumer/group/offsets.js"
+import type { CommittedOffset, OffsetToCommit } from "../../client/consumer/group/offsets.js"
 import type { Position } from "../../client/consumer/position.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { UnreadableError, withoutAdvice } from "../../client/errors.js"
 import type { Env } from "../../core/env/env.js"
-import { firstPartitionsIn, withFirstPartitions } from "../engine/commit-metadata.js"
+import { firstPartitionsIn, hasWritten, withFirstPartitions, withWritten } from "../engine/commit-metadata.js"
 import type { RunningTask, TaskHost, TaskOffset, TaskOptions } from "../engine/contract.js"
 import { Task } from "../engine/task.js"
 import type { TaskProgress } from "../engine/task-progress.js"
@@ -19,9 +19,12 @@ import type { Plan, Subtopology } from "../plan/plan.js"
 import type { LocalState, TaskState } from "../state/contract.js"
 import type { Group } from "./group.js"
 import { taskName } from "./group-protocol.js"
+import type { OffsetCopies } from "./offset-copies.js"
 import type { Settings } from "./options.js"
 import type { Output } from "./output.js"
+import { offsetsWithoutState } from "./remains.js"
 import type { Topics } from "./topics.js"
+import type { ExpiredChanges } from "./trimming.js"
 import type { UpstreamWatch } from "./upstream-watch.js"
 
 /** A task of this process, for metrics and queries. */
@@ -49,6 +52,7 @@ export interface SlotParts {
   readonly fetcher: Fetcher
   readonly group: Group
   readonly output: Output
+  readonly copies: OffsetCopies
   readonly upstream: UpstreamWatch
   readonly local: LocalState
   readonly host: Omit<TaskHost, "send" | "bytes">
@@ -86,8 +90,15 @@ export class TaskSlot implements LocalTask {
   readonly #inputs = new Map<string, Input>()
   /** With `from: "latest"`, a second attempt must start where the first one did. */
   readonly #starts = new Map<string, number>()
+  /** The topics beside sinks that have records of this task. */
+  readonly #written = new Set<string>()
+  /** By store: the timestamp from which the last commit needs the changelog, and the one at which it was trimmed. */
+  readonly #neededFromMs = new Map<string, number>()
+  readonly #trimmedAtMs = new Map<string, number>()
   #attempt = 0
   #isRestored = false
+  /** The next commit repeats the offsets, because either they or their copies may be missing. */
+  #renewsOffsets = false
 
   constructor(
     private readonly parts: SlotParts,
@@ -133,7 +144,8 @@ export class TaskSlot implements LocalTask {
       await topics.known(subtopology, partition)
       const inputs = topics.inputsOf(subtopology, partition).map((topic) => ({ topic, partition }))
       // The offsets come first. When they are stable, no former owner can commit, and so the changelogs are complete.
-      const [offsets] = await Promise.all([group.committed(inputs, isCurrent), output.limits.load()])
+      const [ofGroup] = await Promise.all([group.committed(inputs, isCurrent), output.limits.load()])
+      const offsets = await this.#orCopies(ofGroup)
       const skipping = offsets.filter(({ topic }) => this.#startOf(topic) === "latest")
       if (skipping.length > 0) await group.learnAdded(skipping, isCurrent)
       if (!isCurrent()) return
@@ -144,10 +156,37 @@ export class TaskSlot implements LocalTask {
         this.#inputs.set(topic, { position, committed, idleSinceMs: undefined })
       }
       await this.state.restore()
+      if (isCurrent()) this.#checkState(offsets)
       this.#isRestored = isCurrent()
     } catch (error) {
       // A member that the group has removed is about to lose this task.
       if (isCurrent() && group.isMember) throw error
+    }
+  }
+
+  async #orCopies(offsets: readonly CommittedOffset[]): Promise<CommittedOffset[]> {
+    const copies = await this.parts.copies.forMissing(offsets)
+    // A partition may have been added since the offsets have expired.
+    for (const { topic, metadata } of copies) this.parts.group.added.seen(topic, firstPartitionsIn(metadata) ?? 0)
+    return offsets.map(
+      (own) => copies.find(({ topic, partition }) => topic === own.topic && partition === own.partition) ?? own,
+    )
+  }
+
+  /** Errors: StreamsError if the offsets were committed with a changelog that is gone. */
+  #checkState(offsets: readonly CommittedOffset[]): void {
+    const { env, plan } = this.parts
+    for (const { name, changelog } of this.subtopology.stores) {
+      if (changelog === undefined) continue
+      if (this.state.positionOf(name) > 0) this.#written.add(changelog)
+      else if (offsets.some(({ metadata }) => hasWritten(metadata, changelog)))
+        throw offsetsWithoutState(plan.applicationId, changelog)
+      if (this.state.wasEmptied(name))
+        env.log.log(
+          "warn",
+          `the brokers have deleted all records of ${changelog}-${this.partition}, so its store begins empty. Check ` +
+            `retention.ms of the topic. To process all records again, run: ottla streams reset ${plan.applicationId}`,
+        )
     }
   }
 
@@ -160,6 +199,7 @@ export class TaskSlot implements LocalTask {
     const { plan, host, output, local, taskOptions } = this.parts
     for (const [topic, input] of this.#inputs) {
       this.needsCommit ||= this.#startOf(topic) === "latest" && !firstPartitionsIn(input.committed?.metadata ?? "")
+      this.#renewsOffsets ||= input.committed !== undefined || this.#written.size > 0
       input.committed ??= { topic, offset: BigInt(input.position.offset), metadata: "" }
       this.#starts.set(topic, input.position.offset)
     }
@@ -170,6 +210,7 @@ export class TaskSlot implements LocalTask {
       bytes: (store) => local.globalBytes(store) ?? this.state.bytes(store),
       send: (record, origin) => {
         this.hasSent = true
+        if (origin === undefined) this.#written.add(record.topic)
         output.send(record, origin)
       },
     }
@@ -237,11 +278,15 @@ export class TaskSlot implements LocalTask {
       const offset = this.#inputs.get(topic)?.position.offset ?? -1
       return offset < 0 ? undefined : BigInt(offset)
     })
-    let isChanged = this.hasSent || this.needsCommit
+    let isChanged = this.hasSent || this.needsCommit || this.#renewsOffsets
+    const written = this.subtopology.changelogTopics.flatMap(({ name }) => (this.#written.has(name) ? name : []))
     const offsets = [...this.#inputs].map(([topic, { committed }]) => {
       const { offset, metadata: times } = own.find((each) => each.topic === topic) ?? committed!
       const firstPartitions = this.parts.group.added.firstCountOf(topic)
-      const metadata = firstPartitions === undefined ? times : withFirstPartitions(times, firstPartitions)
+      const metadata = withWritten(
+        firstPartitions === undefined ? times : withFirstPartitions(times, firstPartitions),
+        written,
+      )
       isChanged ||= offset !== committed!.offset || (task.progress !== undefined && metadata !== committed!.metadata)
       return { topic, partition: this.partition, offset: Number(offset), leaderEpoch: -1, metadata }
     })
@@ -255,7 +300,10 @@ export class TaskSlot implements LocalTask {
       if (end !== undefined) ends.set(name, end)
     }
     this.state.committed(ends)
-    this.hasSent = this.needsCommit = false
+    for (const { name, spec, changelog } of this.subtopology.stores)
+      if (spec.isTrimmed && changelog !== undefined)
+        this.#neededFromMs.set(name, this.task?.changesNeededFrom(name) ?? 0)
+    this.hasSent = this.needsCommit = this.#renewsOffsets = false
     for (const { topic, offset, metadata } of offsets)
       this.#inputs.get(topic)!.committed = { topic, offset: BigInt(offset), metadata }
   }
@@ -269,14 +317,26 @@ export class TaskSlot implements LocalTask {
     })
   }
 
+  /** The changelogs in which more records may have expired. */
+  get expired(): ExpiredChanges[] {
+    return this.subtopology.stores.flatMap(({ name, changelog: topic }) => {
+      const neededFromMs = this.#neededFromMs.get(name) ?? 0
+      if (topic === undefined || neededFromMs <= (this.#trimmedAtMs.get(name) ?? 0)) return []
+      const trimmed = () => void this.#trimmedAtMs.set(name, neededFromMs)
+      return { topic, partition: this.partition, before: BigInt(this.state.positionOf(name)), neededFromMs, trimmed }
+    })
+  }
+
   /** Ends reading and processing, and drops everything since the last commit. */
   stop(): void {
     this.#attempt++
     for (const topic of this.#inputs.keys()) this.parts.fetcher.remove(topic, this.partition)
     this.#inputs.clear()
+    this.#written.clear()
+    this.#neededFromMs.clear()
     const { task } = this
     this.task = undefined
-    this.#isRestored = this.hasSent = this.needsCommit = this.isWaiting = false
+    this.#isRestored = this.hasSent = this.needsCommit = this.#renewsOffsets = this.isWaiting = false
     if (task === undefined) return
     task.close()
     this.state.rollBack()

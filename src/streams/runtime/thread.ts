@@ -23,16 +23,20 @@ import type { LocalState } from "../state/contract.js"
 import { openLocalState } from "../state/local-state.js"
 import { chooseFeatures, type Features } from "./features.js"
 import { Group } from "./group.js"
+import { OffsetCopies } from "./offset-copies.js"
 import type { RestoreEvent, Settings, StreamsState } from "./options.js"
+import { refuseOrphans } from "./orphans.js"
 import { Output } from "./output.js"
 import { type ProcessId, processIdIn } from "./process-id.js"
 import { handleRefusal } from "./refused-records.js"
+import { Remains } from "./remains.js"
 import { Retries } from "./retries.js"
 import { TaskLoop } from "./task-loop.js"
 import { TaskSet } from "./task-set.js"
 import type { SlotParts } from "./task-slot.js"
 import { TopicLimits } from "./topic-limits.js"
 import { Topics } from "./topics.js"
+import { Trimming } from "./trimming.js"
 import { UpstreamWatch } from "./upstream-watch.js"
 
 export interface ThreadOptions {
@@ -63,10 +67,12 @@ const partitionBytesMin = 16 << 10
 const partitionBytesMax = 1 << 20
 /** A task learns that a topic is empty only when a fetch ends. */
 const fetchWaitMs = 250
-/** How often records of repartition topics are deleted, and new partitions are looked for. */
+/** How often old records of internal topics are deleted, and new partitions are looked for. */
 const housekeepingMs = 30_000
 /** How long closing waits for tasks that are about to start at the end of a topic. */
 const startsMs = 2_000
+/** How long closing waits for the trimming of changelogs. A short run has no other occasion for it. */
+const lastTrimMs = 1_000
 
 export class StreamThread {
   readonly counts = new Map<string, OperatorCounts>()
@@ -86,7 +92,7 @@ export class StreamThread {
   #starting: Promise<unknown> | undefined
   #housekeeping: Timer | undefined
   #unreachableSinceMs: number | undefined
-  #hasWarnedOfGrowth = false
+  readonly #trimming: Trimming
   readonly #globalRetries: Retries
   readonly #startRetries: Retries
   #hasFailed = false
@@ -111,6 +117,7 @@ export class StreamThread {
     this.#admin = this.#client.admin({ timeoutMs: Math.min(settings.taskTimeoutMs, 60_000) })
     this.#globalRetries = new Retries(this.env, settings.taskTimeoutMs, "a global table could not be updated")
     this.#startRetries = new Retries(this.env, settings.taskTimeoutMs, "the application could not start")
+    this.#trimming = new Trimming(this.env.log, this.#admin, settings.applicationId)
     this.handlers = new Handlers(this.env, { group: settings.applicationId })
     this.stuck = new StuckRecords(this.env, settings.applicationId, () =>
       (this.tasks?.all ?? []).flatMap(({ task }) => task?.inWork ?? []),
@@ -154,8 +161,13 @@ export class StreamThread {
     const { cluster } = this.#client
     const existing = await this.topics.check(options.index === 0)
     const features = await chooseFeatures(cluster, settings)
-    const settle = () => settleFormats(new EarlierRun(this.#client, this.#admin, settings, existing), plan, this)
+    const run = new EarlierRun(this.#client, this.#admin, settings, existing)
+    const copies = new OffsetCopies(run)
+    await new Remains(run, plan, copies, features.isTransactional).settle()
+    await refuseOrphans(run, new Set(this.topics.all))
+    const settle = () => settleFormats(run.again(), plan, this)
     await settle().catch((error: unknown) => this.#startRetries.untilRegistryAnswers(error, settle))
+    if (features.protocol === "streams") await this.topics.createTrimmed(existing)
     if (this.#isClosed) return
     this.features = features
     const local = await openLocalState(env, cluster, plan, {
@@ -167,7 +179,7 @@ export class StreamThread {
     const process = options.process ?? (await processIdIn(env, settings.state.directory, settings.applicationId))
     if (this.#isClosed) return
     this.events.identified?.(process)
-    const { loop, tasks, parts } = this.#assemble(features, local, process)
+    const { loop, tasks, parts } = this.#assemble(features, local, process, copies)
     loop.begin()
     local.loadGlobalTables().then(() => tasks.globalTablesLoaded(), this.#fail)
     this.#housekeeping = env.timers.after(housekeepingMs, () => this.#keepHouse(parts, tasks))
@@ -175,7 +187,7 @@ export class StreamThread {
     else parts.group.join(features.protocol).catch(this.#fail)
   }
 
-  #assemble({ isTransactional }: Features, local: LocalState, process: ProcessId) {
+  #assemble({ isTransactional }: Features, local: LocalState, process: ProcessId, copies: OffsetCopies) {
     const { env, plan, settings, topics, events } = this
     const { cluster } = this.#client
     const { index } = this.options
@@ -192,16 +204,26 @@ export class StreamThread {
     const sinks = plan.subtopologies.flatMap((each) => [...each.sinkTopics, ...each.repartitionSinkTopics])
     const written = new Set(sinks.concat(...topics.changelogs, plan.deadLetterTopics, settings.deadLetterTopic ?? []))
     const limits = new TopicLimits(env.clock, this.#admin, written, settings.producer)
-    const output: Output = new Output(env, this.#client, topics, limits, settings, transactionalId, commitIntervalMs, {
-      broken: (error) => loop.broken(error),
-      refused: (refusal) => {
-        try {
-          handleRefusal(refusal, settings, output, this.#countsOf, env.clock.wallMs())
-        } catch (stop) {
-          this.#fail(stop)
-        }
+    const output: Output = new Output(
+      env,
+      this.#client,
+      topics,
+      copies,
+      limits,
+      settings,
+      transactionalId,
+      commitIntervalMs,
+      {
+        broken: (error) => loop.broken(error),
+        refused: (refusal) => {
+          try {
+            handleRefusal(refusal, settings, output, this.#countsOf, env.clock.wallMs())
+          } catch (stop) {
+            this.#fail(stop)
+          }
+        },
       },
-    })
+    )
     const group = new Group(env, cluster, this.#admin, topics, settings, process, index, {
       assign: (assigned) => tasks.assign(assigned),
       revoke: (revoked, isLost) => tasks.revoke(revoked, isLost),
@@ -222,7 +244,7 @@ export class StreamThread {
     const { onError, deadLetterTopic, functionTimeoutMs, idleTimeoutMs, futureMsMax } = settings
     const cacheBytes = () => Math.ceil(settings.cacheBytes / Math.max(1, loop.size))
     const parts: SlotParts = {
-      ...{ env, plan, settings, topics, fetcher, group, output, local },
+      ...{ env, plan, settings, topics, fetcher, group, output, local, copies },
       upstream,
       taskOptions: { cacheBytes, onError, deadLetterTopic, functionTimeoutMs, idleTimeoutMs, futureMsMax },
       host: {
@@ -255,7 +277,7 @@ export class StreamThread {
     const { env } = this
     const { cluster } = this.#client
     this.#housekeeping = env.timers.after(housekeepingMs, () => this.#keepHouse(parts, tasks))
-    this.#deleteProcessed(tasks.processed)
+    void this.#trimming.trim(tasks.processed, tasks.expired)
     parts.output.limits.refresh().catch(this.#fail)
     cluster.onRefreshed(() => {
       if (this.#isClosed) return
@@ -265,23 +287,6 @@ export class StreamThread {
       tasks.keepHouse()
     })
     cluster.refresh()
-  }
-
-  #deleteProcessed(processed: TaskSet["processed"]): void {
-    if (processed.length === 0) return
-    const { log } = this.env
-    this.#admin.deleteRecords(processed).then(
-      (results) => {
-        const refused = results.find(({ error }) => error?.retriable === false)
-        if (refused === undefined || this.#hasWarnedOfGrowth || this.#isClosed) return
-        this.#hasWarnedOfGrowth = true
-        const problem = `processed records of ${refused.topic} cannot be deleted, so it grows without limit`
-        const advice = `Check that an ACL allows Delete on ${this.settings.applicationId}-*`
-        log.log("warn", `${problem}. ${advice}`, { error: thrownText(refused.error) })
-      },
-      (error: unknown) =>
-        log.log("debug", "processed records of repartition topics are not deleted yet", { error: thrownText(error) }),
-    )
   }
 
   #watchBrokers(failure: unknown): void {
@@ -320,8 +325,11 @@ export class StreamThread {
         env.log.log("warn", "the last commit has failed, so the next start repeats some records", {
           error: thrownText(problem),
         })
+      const expired = problem === undefined ? (this.tasks?.expired ?? []) : []
+      if (expired.length > 0) await within(env.timers, lastTrimMs, this.#trimming.trim([], expired))
     }
     this.#isClosed = true
+    this.#trimming.close()
     this.#housekeeping?.cancel()
     this.stuck.end()
     this.#loop?.end()

@@ -20,7 +20,6 @@ import { StreamsError } from "../errors.js"
 import type { Plan } from "../plan/plan.js"
 import { checkChangelogs } from "./changelog-settings.js"
 import type { Settings } from "./options.js"
-import { refuseOrphans } from "./orphans.js"
 
 /** How long a broker may need to create a topic automatically. */
 const creationMs = 3_000
@@ -54,6 +53,8 @@ export class Topics {
   readonly subtopologies: readonly SubtopologyTopics[]
   readonly sources: readonly string[]
   readonly changelogs: ReadonlySet<string>
+  /** The changelogs whose old records the application deletes. */
+  readonly #trimmed: ReadonlySet<string>
   readonly #sinks: readonly string[]
   readonly #internal: readonly string[]
   /** All topics of the plan, and the dead-letter topic. */
@@ -81,6 +82,8 @@ export class Topics {
     const { subtopologies, globalTables } = plan
     this.sources = unique(subtopologies.flatMap(({ sourceTopics }) => sourceTopics))
     this.changelogs = new Set(subtopologies.flatMap(({ changelogTopics }) => changelogTopics.map(({ name }) => name)))
+    const stores = subtopologies.flatMap((each) => each.stores)
+    this.#trimmed = new Set(unique(stores.map(({ spec, changelog }) => (spec.isTrimmed ? changelog : undefined))))
     this.#sinks = unique([...subtopologies.flatMap(({ sinkTopics }) => sinkTopics), settings.deadLetterTopic])
     this.#internal = [
       ...subtopologies.flatMap(({ repartitionSinkTopics }) => repartitionSinkTopics),
@@ -106,10 +109,10 @@ export class Topics {
     const global = this.plan.globalTables.map(({ topic }) => topic).filter((topic) => !existing.has(topic))
     if (global.length > 0) throw missingSources(`Source topics ${global.join(", ")} are missing.`)
     this.#configure(existing)
-    await refuseOrphans(this.admin, this.settings, [...existing.keys()], new Set(this.all))
     const changelogs = this.subtopologies
       .flatMap((each) => each.changelogTopics)
       .filter(({ name }) => existing.has(name))
+      .map((topic) => this.#withRetention(topic))
     if (isFirstThread) await checkChangelogs(this.env, this.admin, this.settings.applicationId, changelogs)
     const absent = this.#sinks.filter((topic) => !existing.has(topic))
     const [missing] = absent.length === 0 ? [] : await this.missingOf(absent)
@@ -148,11 +151,31 @@ export class Topics {
     throw (configured.status === "missingSourceTopics" ? missingSources : wrongPartitions)(configured.detail)
   }
 
+  /**
+   * The topology of a streams group keeps the retention of Kafka Streams. With another one, the group would refuse this
+   * member while those of an earlier version run.
+   */
+  #withRetention(topic: InternalTopic): InternalTopic {
+    return this.#trimmed.has(topic.name) ? { ...topic, configs: { ...topic.configs, "retention.ms": "-1" } } : topic
+  }
+
+  #toCreate(topic: InternalTopic) {
+    return { ...this.#withRetention(topic), replicationFactor: topic.replicationFactor || undefined }
+  }
+
+  /** Creates the trimmed changelogs before a streams group does, which reports refusals. Errors: as `check`. */
+  async createTrimmed(existing: ReadonlyMap<string, number>): Promise<void> {
+    const missing = this.#configure(existing).missing.filter(({ name }) => this.#trimmed.has(name))
+    if (missing.length === 0) return
+    for (const { error } of await this.admin.createTopics(missing.map((topic) => this.#toCreate(topic))))
+      if (error?.retriable) throw error
+  }
+
   /** Creates the missing internal topics. Returns the number of tasks by sub-topology. Errors: as `check`. */
   async create(withinMs: number): Promise<ReadonlyMap<string, number>> {
     const limit = { timeoutMs: Math.ceil(withinMs / 2) }
     const { missing, taskCounts } = this.#configure(await this.#list(limit))
-    const wanted = missing.map((topic) => ({ ...topic, replicationFactor: topic.replicationFactor || undefined }))
+    const wanted = missing.map((topic) => this.#toCreate(topic))
     for (const { name, error } of wanted.length === 0 ? [] : await this.admin.createTopics(wanted, limit)) {
       if (error === undefined || error.code === "TOPIC_ALREADY_EXISTS") continue
       if (error.retriable) throw error

@@ -165,5 +165,7 @@ export function restorerOf(store: LoggedStore): (record: ConsumerRecord) => void
 }
 
 /** Java keeps the changelog of a store with a retention one day longer than the store. */
+export const changelogSlackMs = 86_400_000
+
 export const changelogRetention = (retentionMs: number): string =>
-  retentionMs >= 2 ** 62 ? "9223372036854775807" : String(retentionMs + 86_400_000)
+  retentionMs >= 2 ** 62 ? "9223372036854775807" : String(retentionMs + changelogSlackMs)

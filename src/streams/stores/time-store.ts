@@ -9,7 +9,7 @@ import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { Header } from "../../client/producer/producer-batch.js"
 import { type Binary, binaryOfBytes, bytesOf, int64, int64At, sized } from "../binary.js"
 import type { BinaryCodec } from "../codecs.js"
-import { LoggedStore, noHeaders, type StoreAccess, type Written } from "./logged-store.js"
+import { changelogSlackMs, LoggedStore, noHeaders, rowTime, type StoreAccess, type Written } from "./logged-store.js"
 
 export interface TimeLayout {
   readonly suffixBytes: 4 | 8
@@ -27,6 +27,8 @@ export interface TimeEntry {
 /** The last header of a change that is ahead of the slowest upstream task: that task's time. 1 is the version. */
 const limitHeader = "ottla.time1"
 const writesPerExpiry = 512
+/** Restored entries whose lead is measured at one commit. */
+const measuredEntriesMax = 8192
 const timeMax = Number.MAX_SAFE_INTEGER - 1
 
 /**
@@ -42,6 +44,10 @@ export abstract class TimeStore extends LoggedStore {
   #newest = -1
   #keptAtFlush: number
   #writes = 0
+  /** How far the time of an entry can be after the timestamp of its record. A processor can write future windows. */
+  #leadMsMax = 0
+  /** The lead of the entries before this id is not known yet. Undefined: there are none. */
+  #unmeasuredBefore: Binary | undefined = "E"
   /** Of the record that is being restored. */
   #restoredLimit = Number.POSITIVE_INFINITY
 
@@ -70,6 +76,20 @@ export abstract class TimeStore extends LoggedStore {
   /** Entries before this time may be removed. A cached update of another table may still be joined with later ones. */
   get expiredBefore(): number {
     return this.cached === undefined ? this.keptFrom : this.#keptAtFlush
+  }
+
+  /** The changelog records with an earlier timestamp belong to expired entries. Undefined: not known yet. */
+  changesNeededFrom(): number | undefined {
+    if (this.#unmeasuredBefore !== undefined) {
+      let left = measuredEntriesMax
+      for (const [id, row] of this.access.bytes.range("D", this.#unmeasuredBefore, true)) {
+        this.#leadMsMax = Math.max(this.#leadMsMax, int64At(id, 1) - rowTime(row))
+        this.#unmeasuredBefore = id
+        if (--left === 0) return undefined
+      }
+      this.#unmeasuredBefore = undefined
+    }
+    return this.expiredBefore - this.#leadMsMax - changelogSlackMs
   }
 
   override flushed(): void {
@@ -112,7 +132,9 @@ export abstract class TimeStore extends LoggedStore {
 
   override log(id: Binary, value: Binary | null, timestamp: number, headers: readonly Header[] = noHeaders): void {
     const limit = Math.max(0, this.access.timeLimit?.() ?? Number.POSITIVE_INFINITY)
-    const isAhead = int64At(id, 1) > limit
+    const time = int64At(id, 1)
+    if (time - timestamp > this.#leadMsMax) this.#leadMsMax = time - timestamp
+    const isAhead = time > limit
     super.log(
       id,
       value,

@@ -184,6 +184,9 @@ function timeSpec<Store extends TimeStore>(
     ...settings,
     kind,
     expires: true,
+    isTrimmed:
+      settings.topicConfigs?.["retention.ms"] === undefined &&
+      settings.topicConfigs?.["cleanup.policy"]?.includes("delete") !== false,
     codecs: kind === "internal" ? undefined : { key, value },
     parts: keyAndValue(key, value, 8 + layout.suffixBytes),
     topicConfigs: {

@@ -1,6 +1,7 @@
 /** `ottla streams reset`: sets the offsets of an application's source topics, and deletes its internal topics. */
 import { locate } from "../../../client/admin/positions.js"
-import { encodeCommitMetadata } from "../../../streams/engine/commit-metadata.js"
+import { encodeCommitMetadata, withoutWritten } from "../../../streams/engine/commit-metadata.js"
+import { offsetCopiesTopic } from "../../../streams/plan/own-topics.js"
 import { confirm } from "../confirm.js"
 import { CommandError, UsageError } from "../../command/errors.js"
 import type { Io } from "../../command/io.js"
@@ -34,7 +35,9 @@ export const reset = (io: Io, flags: ResetFlags, applicationId: string): Promise
     const position = parsePosition(io, flags.to, env.clock.wallMs())
     const [group] = await describeGroups(admin, [applicationId])
     const topics = await topicsOf(admin, applicationId, group)
-    const isKnown = group?.isApplication === true || topics.internal.length > 0
+    const copies = offsetCopiesTopic(applicationId)
+    const hasCopies = (await admin.listTopics()).some(({ name }) => name === copies)
+    const isKnown = group?.isApplication === true || topics.internal.length > 0 || hasCopies
     if (!isKnown && further.length === 0) throw noApplication(applicationId)
     if (group !== undefined && group.members.length > 0) throw isRunning(applicationId)
     const internal = topics.internal.map(({ name }) => name)
@@ -63,10 +66,13 @@ export const reset = (io: Io, flags: ResetFlags, applicationId: string): Promise
       const kept = committed.filter(({ topic }) => keep.includes(topic) && !sources.includes(topic))
       const offsets = [
         ...located.map(({ topic, partition, offset }) => ({ topic, partition, offset, metadata })),
-        ...kept,
+        ...kept.map((each) => ({ ...each, metadata: withoutWritten(each.metadata, deleted) })),
       ]
       const moved = dryRun || offsets.length === 0 ? [] : await admin.alterGroupOffsets(applicationId, offsets)
       const deletions = dryRun || deleted.length === 0 ? [] : await admin.deleteTopics(deleted)
+      const [dropped] = dryRun || !hasCopies ? [] : await admin.deleteTopics([copies])
+      if (dropped?.error !== undefined)
+        say(`the topic ${copies} still has copies of the former offsets. Delete it: ${dropped.error.message}`)
       isComplete = [...moved, ...deletions].every(({ error }) => error === undefined)
       const before = new Map(committed.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]))
       const changes: Change[] = [

@@ -30,7 +30,7 @@ const json = async (...args: string[]) => {
 const topicsWith = async (prefix: string) =>
   (await client.admin().listTopics())
     .map(({ name }) => name)
-    .filter((name) => name.startsWith(prefix) && !name.endsWith("-ottla-codecs"))
+    .filter((name) => name.startsWith(prefix) && !/-ottla-(codecs|offsets)$/.test(name))
 
 async function counted(applicationId: string, store: string, groupProtocol: "streams" | "classic"): Promise<Streams> {
   const streams = new Streams(wordCount(store), {
@@ -86,6 +86,7 @@ for (const protocol of ["streams", "classic"] as const)
     assert.match(done.err, new RegExp(`${id}-eu-totals-changelog is kept`))
     await until("the topics are gone", async () => (await topicsWith(id)).length === 2)
     assert.deepEqual(await topicsWith(id), [`${id}-eu-totals-changelog`, `${id}-eu-totals-repartition`])
+    assert.ok(!(await client.admin().listTopics()).some(({ name }) => name === `${id}-ottla-offsets`))
     // One run has the snapshots of the first start, and the other one has a changed topology.
     const store = protocol === "classic" ? "totals" : "sums"
     await using second = await counted(id, store, protocol)
