@@ -74,7 +74,7 @@ export class EarlierRun {
   /** Reads up to the present end. Errors: StreamsError; those of a consumer. */
   async read(topic: string, partition: number, from?: bigint): Promise<ConsumerRecord[]> {
     const records: ConsumerRecord[] = []
-    await this.visit(topic, partition, from, (record) => records.push(record))
+    await this.visit(topic, partition, from, (record) => records.push(record), "read_uncommitted")
     return records
   }
 
@@ -94,13 +94,14 @@ export class EarlierRun {
     partition: number,
     from: bigint | undefined,
     take: (record: ConsumerRecord) => unknown,
+    isolationLevel: "read_committed" | "read_uncommitted" = "read_committed",
   ): Promise<void> {
     const { taskTimeoutMs } = this.settings
     await using consumer = this.client.consumer({
       partitions: [{ topic, partition }],
       until: "latest",
       maxWaitMs: 10,
-      isolationLevel: "read_committed",
+      isolationLevel,
     })
     if (from !== undefined) consumer.seek(topic, partition, from)
     const readAll = async (): Promise<void> => {

@@ -1,4 +1,5 @@
 /** Gives one caller the queries and tables of the service, within the rights of that caller. */
+import { offsetCopiesTopic } from "../../../streams/plan/own-topics.js"
 import type { Cluster } from "../../../client/cluster/cluster.js"
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import { ClientError } from "../../../client/errors.js"
@@ -87,8 +88,8 @@ export class CallerQueries implements RunningQueries {
       .filter((each) => each.id === id || each.applicationId === applicationId)
     const needs = earlier.flatMap(needsOf)
     if (earlier.some((each) => each.applicationId === applicationId)) return needs
-    const topics = (await this.service.own.admin.listTopics()).filter(({ name }) =>
-      name.startsWith(`${applicationId}-`),
+    const topics = (await this.service.own.admin.listTopics()).filter(
+      ({ name }) => name.startsWith(`${applicationId}-`) && name !== offsetCopiesTopic(applicationId),
     )
     return [...needs, ...topics.map(({ name }): Need => ["read", name])]
   }
