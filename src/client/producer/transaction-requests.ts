@@ -13,6 +13,7 @@ import type { Api, RequestInputOf, ResponseOf } from "../../core/protocol/messag
 import { addOffsetsToTxn } from "../../core/protocol/messages/add-offsets-to-txn.js"
 import { addPartitionsToTxn } from "../../core/protocol/messages/add-partitions-to-txn.js"
 import { apiVersions } from "../../core/protocol/messages/api-versions.js"
+import { describeTransactions } from "../../core/protocol/messages/describe-transactions.js"
 import { endTxn } from "../../core/protocol/messages/end-txn.js"
 import { initProducerId } from "../../core/protocol/messages/init-producer-id.js"
 import { produce } from "../../core/protocol/messages/produce.js"
@@ -33,6 +34,8 @@ export interface TransactionRequestOptions {
   readonly retryBackoffMs: number
   readonly retryBackoffMaxMs: number
 }
+
+type DescribedId = ResponseOf<typeof describeTransactions>["transactionStates"][number]
 
 const limited = <A extends Api>(api: A, maxVersion: number): A => ({ ...api, maxVersion })
 /** The versions for a cluster without transaction version 2. */
@@ -120,6 +123,8 @@ export function transactionErrorOf(errorCode: number, what: string): Transaction
 export class TransactionRequests {
   /** Attempts without a response. The coordinator can still receive them later. */
   unanswered = 0
+  /** Monotonic time at which the id was last initialized or has ended a transaction. Its expiry counts from then. */
+  usedMs = Number.NEGATIVE_INFINITY
   readonly #coordinator: Coordinator
   /** The coordinator of the group whose offsets were sent last. */
   #group: { readonly id: string; readonly coordinator: Coordinator } | undefined
@@ -164,6 +169,18 @@ export class TransactionRequests {
         return errorCode
       },
     )
+    this.usedMs = this.env.clock.monotonicMs()
+    return answer!
+  }
+
+  /** Who has the id now. An expired id is an error. The permission Write includes this request. */
+  async describe(): Promise<DescribedId> {
+    const request = { transactionalIds: [this.options.transactionalId] }
+    let answer: DescribedId | undefined
+    await this.#ask(`${this.#name} cannot be described`, describeTransactions, request, ({ transactionStates }) => {
+      answer = transactionStates[0]
+      return answer?.errorCode ?? Errors.TRANSACTIONAL_ID_NOT_FOUND
+    })
     return answer!
   }
 
@@ -208,6 +225,7 @@ export class TransactionRequests {
       if (isFencedCommit && (await this.#wasTooSlow(producer))) throw transactionErrorOf(Errors.INVALID_TXN_STATE, what)
       throw error
     }
+    this.usedMs = this.env.clock.monotonicMs()
     return next
   }
 

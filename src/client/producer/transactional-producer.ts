@@ -12,6 +12,7 @@ import type { Cluster } from "../cluster/cluster.js"
 import type { GroupConsumer } from "../consumer/group/group-consumer.js"
 import { ClosedError, TransactionError } from "../errors.js"
 import { type ProcessOptions, processInTransactions, type RecordsHandler } from "./exactly-once.js"
+import { IdRenewal } from "./id-renewal.js"
 import type { ProducerIdentity } from "./partition-queue.js"
 import { Producer, type ProducerOptions } from "./producer.js"
 import type { ProducerControl } from "./sender-transactions.js"
@@ -35,6 +36,7 @@ export class TransactionalProducer implements AsyncDisposable {
   readonly #producer: Producer
   #control!: ProducerControl
   readonly #requests: TransactionRequests
+  readonly #renewal: IdRenewal
   #identity: ProducerIdentity | undefined
   #initializing: Promise<ProducerIdentity> | undefined
   #isVersion2 = false
@@ -69,6 +71,10 @@ export class TransactionalProducer implements AsyncDisposable {
       },
       mayContain: (topic, partition) => current()?.mayContain(topic, partition) ?? false,
       failed: (error, wasNumbered) => current()?.batchFailed(error, wasNumbered),
+    })
+    this.#renewal = new IdRenewal(env, requests, {
+      idleIdentity: () => (this.#ruin === undefined && this.#current?.isOpen !== true ? this.#identity : undefined),
+      renewed: (next) => (this.#identity = next),
     })
     // The transaction of a former process with this id is aborted at once. Consumers may be waiting for its offsets.
     const initialized = this.#initialize().catch((error: unknown) => {
@@ -159,6 +165,7 @@ export class TransactionalProducer implements AsyncDisposable {
       if (this.#current?.isOpen === true) await this.#current.abort()
       this.#identity ??= await this.#initialize()
       await this.#learnVersion()
+      await this.#renewal.renewIfDue()
       this.#check()
       this.#control.abandon(undefined)
       this.#current = new OpenTransaction({
@@ -247,6 +254,7 @@ export class TransactionalProducer implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
+    this.#renewal.close()
     if (this.#current?.isOpen === true && this.#ruin === undefined)
       await within(this.env.timers, lastAbortMs, this.#abort(this.#current))
     await this.#producer.close({ timeoutMs: 0 })

@@ -105,9 +105,9 @@ export interface Timer {
 export interface Timers {
   /**
    * Calls `run` once after at least `delayMs` of monotonic time. The environment decides whether the timer keeps the
-   * process alive.
+   * process alive, unless `options` forbid it.
    */
-  after(delayMs: number, run: () => void): Timer
+  after(delayMs: number, run: () => void, options?: { readonly keepsAlive: false }): Timer
   /**
    * Calls `run` once after all available input has been handled (one turn of the event loop). This is cheap and needs
    * no timer.

@@ -117,11 +117,17 @@ export class LiveTime {
 
   #timersOf(owner: Owner): Timers {
     let soon: (() => void)[] = []
+    // It ends with the owner, but `keepAliveFor` does not count its timers.
+    const background: Owner = Object.create(owner)
     return {
-      after: (delayMs, run) => {
+      after: (delayMs, run, options) => {
         this.#touch()
         const delayNs = Math.max(timerNsMin, Math.ceil(delayMs * 1e6))
-        const timer = this.timers.add(this.scheduler.nowNs + delayNs, owner, run)
+        const timer = this.timers.add(
+          this.scheduler.nowNs + delayNs,
+          options?.keepsAlive === false ? background : owner,
+          run,
+        )
         this.#wake()
         return timer
       },

@@ -65,7 +65,8 @@ export class ShortPauses {
       clock: { wallMs: () => clock.wallMs(), monotonicMs },
       timers: {
         ...timers,
-        after: (delayMs, run) => (delayMs <= msMax ? pause(delayMs, run) : timers.after(delayMs, run)),
+        after: (delayMs, run, options) =>
+          delayMs <= msMax ? pause(delayMs, run) : timers.after(delayMs, run, options),
       },
     }
   }

@@ -9,6 +9,7 @@
 import type { Admin } from "../../client/admin/admin.js"
 import { BrokerError, ClientError } from "../../client/errors.js"
 import type { Lookup } from "../../client/cluster/lookup.js"
+import { idRenewalMs } from "../../client/producer/id-renewal.js"
 import { isFenced, TransactionRequests } from "../../client/producer/transaction-requests.js"
 import type { Env } from "../../core/env/env.js"
 import { Errors } from "../../core/protocol/errors.js"
@@ -37,6 +38,8 @@ interface Role {
   readonly producerId: number
   readonly producerEpoch: number
   readonly topicId: string
+  /** Monotonic time. Appends do not keep the transactional id, and after its expiry nobody could fence this role. */
+  readonly untilMs: number
   sequence: number
   /** The offset after the last own record. */
   endOffset: number
@@ -67,9 +70,10 @@ export class RegistryWriter {
     })
   }
 
-  /** Whether this node has written the record before `offset`, as the writer. */
+  /** Whether this node has written the record before `offset`, and may continue as the writer. */
   endsAt(topicId: string | undefined, offset: number): boolean {
-    return this.#role !== undefined && this.#role.topicId === topicId && this.#role.endOffset === offset
+    if (this.#role === undefined || this.env.clock.monotonicMs() >= this.#role.untilMs) return false
+    return this.#role.topicId === topicId && this.#role.endOffset === offset
   }
 
   /** Returns the offset after the empty record. Errors: FencedError, RegistryError, ClientError. */
@@ -81,8 +85,9 @@ export class RegistryWriter {
     }
     const { topicId } = await this.lookup.find(this.topic)
     for (;;) {
+      const untilMs = this.env.clock.monotonicMs() + idRenewalMs
       const { producerId, producerEpoch } = await this.#coordinator.initialize(undefined)
-      const role = { producerId, producerEpoch, topicId, sequence: 0, endOffset: -1 }
+      const role = { producerId, producerEpoch, topicId, untilMs, sequence: 0, endOffset: -1 }
       await this.#send(role, [records.nothing()])
       if (producerEpoch > epochMax) continue
       this.#role = role

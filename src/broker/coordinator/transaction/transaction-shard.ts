@@ -364,15 +364,18 @@ export class TransactionShard implements ShardState<TransactionRecord> {
     })
   }
 
+  /** The time by which a check is late does not count: while this process stood still, nobody could renew an id. */
   #scheduleExpiry(): void {
-    this.context.timers.schedule(expiryKey, this.context.settings.expiryCheckIntervalMs, () =>
-      this.#expireSome(this.#transactions.keys()),
+    const { env, timers, settings } = this.context
+    const dueMs = env.clock.monotonicMs() + settings.expiryCheckIntervalMs
+    timers.schedule(expiryKey, settings.expiryCheckIntervalMs, () =>
+      this.#expireSome(this.#transactions.keys(), Math.max(0, env.clock.monotonicMs() - dueMs)),
     )
   }
 
-  #expireSome(ids: Iterator<string>): TransactionOutcome {
+  #expireSome(ids: Iterator<string>, lateMs: number): TransactionOutcome {
     const records: TransactionRecord[] = []
-    const wallMs = this.context.trustedWallMs()
+    const wallMs = this.context.trustedWallMs() - lateMs
     do {
       const { value: transactionalId, done } = ids.next()
       if (done === true) {
@@ -382,7 +385,7 @@ export class TransactionShard implements ShardState<TransactionRecord> {
       if (this.#hasExpired(this.#transactions.get(transactionalId), wallMs))
         records.push({ transactionalId, value: null })
     } while (!this.context.timers.mustPause())
-    this.context.timers.continueLater(() => this.#expireSome(ids))
+    this.context.timers.continueLater(() => this.#expireSome(ids, lateMs))
     return { records, mayBeSplit: true }
   }
 

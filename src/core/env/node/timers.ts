@@ -71,10 +71,10 @@ export class NodeTimers implements Timers {
     private readonly armAfterMs = 500,
   ) {}
 
-  after(delayMs: number, run: () => void): Timer {
+  after(delayMs: number, run: () => void, options?: { readonly keepsAlive: false }): Timer {
     const { armAfterMs } = this
     if (this.keepAlive || !(delayMs >= longFactorMin * armAfterMs))
-      return new NodeTimer(Math.max(0, delayMs), run, this.keepAlive)
+      return new NodeTimer(Math.max(0, delayMs), run, options?.keepsAlive ?? this.keepAlive)
     const nowMs = performance.now()
     if (nowMs >= this.#armingAtMs) {
       this.#armingAtMs = nowMs + armAfterMs
