@@ -100,6 +100,19 @@ export class DeadLetters {
     return found
   }
 
+  /**
+   * The offset of the first open letter of a partition, or `below` if none is before that.
+   * @internal
+   */
+  async firstOpen(partition: number, below: number): Promise<number> {
+    const topic = await this.#describe()
+    const { closed } = await Progress.load(topic)
+    const ends = topic.ends.map((end, at) => (at === partition ? Math.min(end, below) : 0))
+    for await (const { letters } of openLetters({ ...topic, ends }, closed, selectionOf({ max: 1 })))
+      if (letters[0] !== undefined) return Number(letters[0].record.offset)
+    return ends[partition] ?? 0
+  }
+
   /** Returns the number of open letters, which it reads. It is 0 if the topic does not exist. Errors: as `peek`. */
   async count(options: RedriveOptions = {}): Promise<number> {
     return [...(await this.countByTopic(options)).values()].reduce((sum, count) => sum + count, 0)

@@ -10,7 +10,7 @@ export interface TopicDurability {
 const letterExtraBytes = 64 << 10
 const sizeSetting = "max.message.bytes"
 /** Somebody must find the letters, also if jobs are kept only for minutes. */
-const retentionMsMin = 7 * 86_400_000
+export const letterRetentionMsMin = 7 * 86_400_000
 
 const limit = (value: string): number => (Number(value) < 0 ? Number.POSITIVE_INFINITY : Number(value))
 
@@ -55,7 +55,8 @@ export function letterTopicFor(sources: readonly TopicDurability[]): TopicDurabi
   const { replicas, settings: found } = strongest(sources)
   // The letters of many partitions come together in few, so a limit of bytes would delete them early.
   const settings: Record<string, string> = { ...found, "cleanup.policy": "delete", "retention.bytes": "-1" }
-  if (limit(found["retention.ms"] ?? "-1") < retentionMsMin) settings["retention.ms"] = String(retentionMsMin)
+  if (limit(found["retention.ms"] ?? "-1") < letterRetentionMsMin)
+    settings["retention.ms"] = String(letterRetentionMsMin)
   if (sizeSetting in found)
     settings[sizeSetting] = String(Math.min(Number(found[sizeSetting]) + letterExtraBytes, 2 ** 31 - 1))
   return { replicas, settings }

@@ -262,7 +262,7 @@ export class BrokerRole {
     const groups = groupsPart(context, options.isForDevelopment)
     const transactions = transactionsPart(context)
     const shares = sharesPart(context)
-    const queues = queuesPart(context)
+    const queues = queuesPart(context, options.brokerSecurity)
     const tieredStorage = tieredPart(context, tiered)
     const backups = backupPart(context, tieredStorage.services.tiered?.tiering)
     const balancer = balancerPart(context, options.brokerSecurity)

@@ -16,6 +16,7 @@ import type { ServerConfig } from "../../core/config/server-config.js"
 import { DiskError, type Env, type Timer } from "../../core/env/env.js"
 import { resultWithin } from "../../core/env/waiting.js"
 import { emptyImage, type Endpoint, type MetadataImage, topicById } from "../../broker/metadata/image.js"
+import { letterOwners } from "../../broker/queues/letter-owners.js"
 import { keepingQueues } from "../../broker/metadata/copied-queues.js"
 import { decodeRecord, encodeRecord, type MetadataRecord } from "../../broker/metadata/records.js"
 import { replayBatch } from "../../broker/metadata/replay.js"
@@ -319,7 +320,8 @@ export class Node {
         ...(newClusterId !== undefined && { newClusterId }),
         configOf: (topic) => node!.#configs.logConfig(topic),
         cordoned: () => node!.#configs.cordonedDirectories(config.logDirs),
-        queuesOf: (topic) => keepingQueues(node!.#machine.head).get(topic),
+        queuesOf: (topic) =>
+          keepingQueues(node!.#machine.head).get(topic) ?? letterOwners(node!.#machine.head).get(topic),
         topicNameOf: (topicId) => topicById(node!.#machine.head, topicId)?.name,
         topicOf: (name) => knownTopic(node!.#machine.head, name),
         cleanerSettings: () => cleanerSettingsOf(config, node!.#configs, sizes.cleanerBytes),

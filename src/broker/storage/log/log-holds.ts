@@ -1,5 +1,5 @@
 /**
- * Tells retention and compaction which records of a log queues still need.
+ * Tells retention and compaction which records of a log queues still need, as jobs or as dead letters.
  *
  * A log of a topic with queues keeps all records until it is told how far these queues are. So nothing has to be stored
  * for a restart, and a follower that is never told deletes only what its leader has deleted.

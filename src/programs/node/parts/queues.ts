@@ -1,26 +1,40 @@
 /** Creates what a broker has for queues: their definitions, the writer of their letters, and their retention. */
+import { type FindOpenLetter, LetterRetention } from "../../../broker/queues/letter-retention.js"
 import { RoutingLetterWriter } from "../../../broker/queues/letter-writer.js"
 import { QueueDefinitions } from "../../../broker/queues/queue-definitions.js"
 import { QueueRetention } from "../../../broker/queues/queue-retention.js"
 import { BrokerPeers } from "../../../core/net/broker-peers.js"
 import { RecurringWork } from "../../../broker/storage/recurring-work.js"
+import type { ConnectionSecurity } from "../../../core/security/connection-security.js"
 import type { BrokerPart, PartContext } from "./part.js"
 
 const checkPauseMsMin = 1000
 
-export function queuesPart(context: PartContext): BrokerPart<"queues" | "letters"> {
+/** `security`: of connections to the brokers of this cluster. */
+export function queuesPart(
+  context: PartContext,
+  security: ConnectionSecurity | undefined,
+): BrokerPart<"queues" | "letters"> {
   const { config, node, logs, metadata, services, onBroken } = context
   const peers = new BrokerPeers(context)
   const retention = new QueueRetention(services, logs, onBroken)
+  const stopped = new AbortController()
+  const findOpen: FindOpenLetter = async (search) => {
+    // Most brokers never need the client's code.
+    const { findOpenLetter } = await import("../open-letters.js")
+    const address = context.endpointOf(context.nodeId)
+    if (address === undefined || stopped.signal.aborted) return new Error("this broker does not serve")
+    return findOpenLetter({ env: node.env, address, security, stopped: stopped.signal }, search)
+  }
+  const letterRetention = new LetterRetention(services, logs, findOpen, onBroken)
   let work: RecurringWork | undefined
-  let isStopped = false
   return {
     services: {
       queues: new QueueDefinitions(node.env.clock, metadata, () => services().channel),
       letters: new RoutingLetterWriter(services, peers),
     },
     onServing() {
-      if (work !== undefined || isStopped) return
+      if (work !== undefined || stopped.signal.aborted) return
       const retentionMs = config.long("log.retention.check.interval.ms")
       const cleanerMs = (): number => Math.max(checkPauseMsMin, node.configs.brokerNumber("log.cleaner.backoff.ms"))
       let limitedMs = Number.NEGATIVE_INFINITY
@@ -32,13 +46,15 @@ export function queuesPart(context: PartContext): BrokerPart<"queues" | "letters
           const appliesLimits = nowMs + cleanerMs() > limitedMs + retentionMs
           if (appliesLimits) limitedMs = nowMs
           retention.check(appliesLimits)
+          letterRetention.check(appliesLimits)
         },
       )
     },
-    conditions: () => retention.conditions(),
+    conditions: () => [...retention.conditions(), ...letterRetention.conditions()],
     collect() {},
     stop() {
-      isStopped = true
+      stopped.abort()
+      letterRetention.stop()
       retention.stop()
       peers.close()
       void work?.close()
