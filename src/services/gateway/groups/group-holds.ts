@@ -152,7 +152,7 @@ export class Holds {
 
   /** `lost` aborts if the response does not reach the worker. */
   #giveBackAt(lost: AbortSignal, lease: Lease): void {
-    lost.addEventListener("abort", () => this.#giveBack(lease))
+    this.session.lostResponses.on(lost, () => this.#giveBack(lease))
   }
 
   async #takeInTurn(lease: Lease, { max, timeoutMs, signal }: PlainPollOptions<unknown>): Promise<ConsumerRecord[]> {

@@ -130,7 +130,7 @@ function noteDelivered(
     session.sought.delete(name)
     if (end > (session.readUpTo.get(name) ?? 0n)) session.readUpTo.set(name, end)
   }
-  signal.addEventListener("abort", () => {
+  session.lostResponses.on(signal, () => {
     // The records have become holds, which end with their lease.
     if (session.polled !== polled) return
     // A poll in progress may have taken later records.

@@ -6,6 +6,7 @@ import type { Env } from "../../../core/env/env.js"
 import type { ConsumerOptions } from "./consumer-ids.js"
 import { Holds } from "./group-holds.js"
 import { nameOf } from "./group-polls.js"
+import { LostResponses } from "./lost-responses.js"
 import type { GroupUser } from "./group-user.js"
 import { markText, type Use } from "../../../core/protocol/member-mark.js"
 import { parseNote } from "./offset-notes.js"
@@ -120,6 +121,7 @@ export class GroupSession implements Sharing {
   readonly writer: string
   readonly consumer: GroupConsumer
   readonly holds: Holds
+  readonly lostResponses = new LostResponses()
   /** By id: the member's own subscription, and those of further workers with plain requests. */
   readonly subscriptions = new Map<string, Subscription>()
   hasUnknownSubscriptions: boolean

@@ -276,6 +276,7 @@ export class GroupSessions {
     entry.timer?.cancel()
     entry.release()
     session.holds.close()
+    session.lostResponses.close()
     this.#entries.delete(session.subscription.consumerId)
     return true
   }
