@@ -73,6 +73,8 @@ export interface ConnectionOptions {
   readonly watcher?: RequestWatcher | undefined
   /** Absent: internal errors are logged, but not counted. */
   readonly internalErrors?: InternalErrors
+  /** Default: 0. A test begins near the limit. */
+  readonly firstCorrelationId?: number
 }
 
 type Versions = ReadonlyMap<number, { readonly min: number; readonly max: number }>
@@ -121,7 +123,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
   #posting = 0
   #postsEnded: (() => void) | undefined
   #end: PeerError | undefined
-  #nextCorrelationId = 0
+  #nextCorrelationId: number
   #versions: Versions = new Map([[apiVersions.key, { min: versionsVersion, max: versionsVersion }]])
 
   /** Opens a connection. `negotiate` must succeed before the first request. Rejects with PeerError. */
@@ -145,6 +147,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
   ) {
     this.#socket = connection
     this.progress = new LinkProgress(options.env, () => this.#undeliveredBytes())
+    this.#nextCorrelationId = options.firstCorrelationId ?? 0
     this.#reader = new FrameReader(options.shared, options.pool, answerBytesMax, this)
     this.#reader.frameBytesMin = answerBytesMin
     if (options.security?.encrypt === undefined) connection.receive(this)
