@@ -1,0 +1,58 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { type Broker, createBroker } from "./index.js"
+
+const kept = { partitions: 1, configs: { "retention.ms": "-1" } }
+const topics = { orders: kept, paid: kept, jobs: 1 }
+const patient = { timeout: "60s" } as const
+
+/** Starts a producer, a consumer, `process` and a worker, which note what they get. */
+function start(broker: Broker, seen: { consumer: string[]; worker: string[] }) {
+  const client = broker.client({ logger: {} })
+  const orders = { topics: ["orders"], from: "earliest" as const }
+  void client.consumer({ group: "consumer", ...orders }).run(({ value }) => void seen.consumer.push(String(value)))
+  void client
+    .queue({ group: "worker", topics: ["jobs"], from: "earliest" })
+    .run(({ value }) => void seen.worker.push(String(value)))
+  void client
+    .producer({ transactionalId: "id" })
+    .process(client.consumer({ group: "process", ...orders, autoCommit: false }), (records, open) =>
+      open.sendAll(records.map(({ value }) => ({ topic: "paid", value }))),
+    )
+  const producer = client.producer()
+  const send = async (value: string): Promise<void> => {
+    await producer.sendAll(["orders", "jobs"].map((topic) => ({ topic, value })))
+    for (const group of ["consumer", "process", "worker"]) await broker.until.groupLag(group, 0, patient)
+  }
+  return { client, send }
+}
+
+const valuesOf = async (broker: Broker, topic: string): Promise<string[]> =>
+  (await broker.records(topic, { isolationLevel: "read_committed" })).map(({ value }) => String(value))
+
+for (const days of [2, 8, 40]) {
+  test(`after ${days} idle days, producers, consumers, process and workers continue`, async () => {
+    await using broker = await createBroker({ topics })
+    const seen = { consumer: [], worker: [] }
+    const { send } = start(broker, seen)
+    await send("a")
+    await broker.clock.advance(`${days} days`)
+    await send("b")
+    for (const values of [seen.consumer, seen.worker, await valuesOf(broker, "paid")])
+      assert.equal(values.join(), "a,b")
+  })
+
+  test(`after a stop of ${days} days, offsets have lasted one week, a job two, and the state of a queue stays`, async () => {
+    await using broker = await createBroker({ topics })
+    const seen = { consumer: [], worker: [] }
+    const first = start(broker, seen)
+    await first.send("a")
+    await first.client.close()
+    await broker.produce("jobs", "waiting")
+    await broker.clock.advance(`${days} days`)
+    await start(broker, seen).send("b")
+    for (const values of [seen.consumer, await valuesOf(broker, "paid")])
+      assert.equal(values.join(), days < 7 ? "a,b" : "a,a,b")
+    assert.equal(seen.worker.join(), days < 14 ? "a,waiting,b" : "a,b")
+  })
+}
