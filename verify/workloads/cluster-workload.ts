@@ -266,7 +266,7 @@ function configOf(options: ClusterOptionsDrawn, spec: NodeSpec, addressOf: (spec
       "ottla.hot.cache.bytes": String(options.hotCacheBytes),
       // A broken link must be found before an unreachable leader has removed all its followers.
       "replica.lag.time.max.ms": String(
-        /direction|descriptors/.test(options.lasting?.fault ?? "") ? 30_000 : options.lagTimeMaxMs,
+        /direction|descriptors|slow links/.test(options.lasting?.fault ?? "") ? 30_000 : options.lagTimeMaxMs,
       ),
       "log.flush.offset.checkpoint.interval.ms": String(options.checkpointMs),
       "replica.high.watermark.checkpoint.interval.ms": String(options.checkpointMs),

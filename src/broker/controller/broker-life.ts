@@ -365,7 +365,9 @@ export class BrokerLife {
     this.#handicaps.reported(image, brokerId, handicap, slowLinks, this.slow)
     for (const id of this.#handicaps.isolated) sessions.demote(id, nowMs)
     const isNew = nowMs - this.#activeSinceMs < this.options.timing.sessionTimeoutMs
-    const inherited = isNew && !isOutdated ? request.slowBrokers.filter((id) => isAlive(image, id)) : []
+    // Each counts once. Brokers that name different ones would otherwise cause a relapse with each heartbeat.
+    const isNews = (id: BrokerId): boolean => isAlive(image, id) && !this.#slow.knows(id)
+    const inherited = isNew && !isOutdated ? request.slowBrokers.filter(isNews) : []
     return this.#slow.judged(image, new Set([...this.#handicaps.isolated, ...inherited]), nowMs)
   }
 

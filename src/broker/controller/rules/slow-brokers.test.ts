@@ -104,3 +104,14 @@ test("the probation doubles with each relapse, and is a first one again after a 
     await t.passTime(relapseWithinMs + 1000)
     assert.equal(await seconds(), first)
   }))
+
+test("brokers that tell a new controller of different slow brokers cause no relapses", () =>
+  inThree(async (t) => {
+    for (let round = 0; round < 3; round++) {
+      await t.heartbeat(1, { slowBrokers: [2] })
+      await t.heartbeat(2, { slowBrokers: [3] })
+    }
+    assert.equal(t.controller.slowBrokers().size, 1)
+    await t.passTime(probationMs + 100)
+    assert.equal(t.controller.slowBrokers().size, 0)
+  }))

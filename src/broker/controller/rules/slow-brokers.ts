@@ -132,6 +132,11 @@ export class SlowBrokers {
     return begun
   }
 
+  /** Whether the broker is on probation, or has recently been. */
+  knows(brokerId: BrokerId): boolean {
+    return this.#probations.has(brokerId)
+  }
+
   onProbation(nowMs: number): Map<BrokerId, Probation> {
     const running = new Map<BrokerId, Probation>()
     if (this.#probations.size === 0) return running

@@ -9,7 +9,7 @@
  * Versions: v0 lists only replicas on running brokers, v4+ allowAutoTopicCreation, v10+ topic ids in the response, v12+
  *           topic ids in the request, v13+ an error at the top (never set here).
  */
-import { isValidTopicName, type Uuid, zeroUuid } from "../../../core/base/ids.js"
+import { type BrokerId, isValidTopicName, type Uuid, zeroUuid } from "../../../core/base/ids.js"
 import { isAlive, type MetadataImage, type TopicImage, topicById } from "../../metadata/image.js"
 import { Errors, type ErrorCode } from "../../../core/protocol/errors.js"
 import type { ResponseInputOf } from "../../../core/protocol/message.js"
@@ -84,7 +84,7 @@ export const metadataHandler = handler(metadata, (services, request, context) =>
             : [{ nodeId: broker.brokerId, host: endpoint.host, port: endpoint.port, rack: broker.rack }]
         }),
       clusterId: services.clusterId,
-      controllerId: services.nodeId,
+      controllerId: forwarderOf(services, image, listenerName),
       topics,
       ...(request.includeClusterAuthorizedOperations && {
         clusterAuthorizedOperations: access.clusterAuthorizedOperations(),
@@ -189,4 +189,11 @@ function describe(
       }
     }),
   }
+}
+
+/** This broker, unless it is slow: it responds to an admin request only when it has stored the result. */
+function forwarderOf({ nodeId, replicas: { slowBrokers } }: Services, image: MetadataImage, listenerName: string): BrokerId {
+  if (!slowBrokers.has(nodeId)) return nodeId
+  const serves = (id: BrokerId): boolean => isAlive(image, id) && endpointFor(image, id, listenerName) !== undefined
+  return [...image.brokers.keys()].find((id) => !slowBrokers.has(id) && serves(id)) ?? nodeId
 }
