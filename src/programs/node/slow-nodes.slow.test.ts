@@ -144,6 +144,9 @@ test("a client that asks a slow broker first creates its topic through another o
     await cluster.until(() => cluster.isOut(id), 5000)
     await t.passTime(8000)
     const beganMs = t.world.nowMs
-    await cluster.newClient([id]).admin().createTopics([{ name: "u", replicationFactor: 3 }])
+    await cluster
+      .newClient([id])
+      .admin()
+      .createTopics([{ name: "u", replicationFactor: 3 }])
     assert.ok(t.world.nowMs - beganMs < 1000)
   }))

@@ -192,7 +192,11 @@ function describe(
 }
 
 /** This broker, unless it is slow: it responds to an admin request only when it has stored the result. */
-function forwarderOf({ nodeId, replicas: { slowBrokers } }: Services, image: MetadataImage, listenerName: string): BrokerId {
+function forwarderOf(
+  { nodeId, replicas: { slowBrokers } }: Services,
+  image: MetadataImage,
+  listenerName: string,
+): BrokerId {
   if (!slowBrokers.has(nodeId)) return nodeId
   const serves = (id: BrokerId): boolean => isAlive(image, id) && endpointFor(image, id, listenerName) !== undefined
   return [...image.brokers.keys()].find((id) => !slowBrokers.has(id) && serves(id)) ?? nodeId

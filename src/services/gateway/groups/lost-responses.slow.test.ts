@@ -19,7 +19,8 @@ for (const workers of [1, 2])
     await withBalancedNodes(async (nodes) => {
       await nodes.store(4)
       const ids: string[] = []
-      while (ids.length < workers) ids.push((await nodes.call("/consumers/g/subscribe", { topics: ["t"] })).consumer_id)
+      while (ids.length < workers)
+        ids.push(String((await nodes.call("/consumers/g/subscribe", { topics: ["t"] })).consumer_id))
       for (const _ of nodes.running) await nodes.call("/consumers/g/poll?max_records=1")
       for (const id of ids) await nodes.ask("DELETE", `/consumers/g/${id}`)
       await nodes.t.passTime(3000)
