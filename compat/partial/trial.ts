@@ -4,6 +4,7 @@
  */
 import { buffer } from "node:stream/consumers"
 import { setTimeout as sleep } from "node:timers/promises"
+import { warmUpMs } from "../../src/programs/node/load-grace.js"
 import { until } from "../../verify/harness/until.js"
 import { ClusterView } from "../cluster/view.js"
 import { expect } from "../work.js"
@@ -97,6 +98,7 @@ async function askHealth({ stage, faulty, second }: Cast): Promise<Measured["hea
 
 async function measure(stage: Stage): Promise<Measured> {
   await stage.cluster.start()
+  const warmMs = now() + warmUpMs
   const cast = await chooseCast(stage)
   const { faulty, second, third } = cast
   const fault = await row.prepare(cast)
@@ -104,6 +106,7 @@ async function measure(stage: Stage): Promise<Measured> {
   await load.start(faulty)
   process.stdout.write("started\n")
   await settle(cast, load)
+  await sleepUntil(warmMs - healthyMs)
   process.stdout.write("settled\n")
   await buffer(process.stdin)
   const view = new ClusterView([second, third].map((id) => stage.cluster.node(id).process.bootstrap).join(","))

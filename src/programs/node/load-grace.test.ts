@@ -12,7 +12,8 @@ test("a broker has a grace while it warms up, takes over or is busy, and none wh
   }
   assert.equal(after(2 * warmUpMs, 0), warmUpGraceMs)
   grace.onServing()
-  assert.deepEqual([after(warmUpMs - 1, 0), after(1, 0)], [warmUpGraceMs, 0])
+  const quarters = [1, 2, 3, 4].map(() => after(warmUpMs / 4, 0) / warmUpGraceMs)
+  assert.deepEqual(quarters, [1, 1, 0.5, 0])
   assert.deepEqual([after(500, 10), after(500, 500)], [160, graceMsMax])
   assert.ok(after(1000, 0) > graceMsMax / 2)
   assert.equal(after(30_000, 0), 0)

@@ -5,8 +5,11 @@
 import type { Clock } from "../../core/env/env.js"
 
 export const graceMsMax = 800
-/** Code is not compiled and caches are empty during this time after the start. */
-export const warmUpMs = 10_000
+/**
+ * Code is not compiled and caches are empty during this time after the start. The grace falls in its second half: a
+ * report has the waits of the last seconds, which a sudden end would count without their grace.
+ */
+export const warmUpMs = 20_000
 export const warmUpGraceMs = 1200
 /** A new leader loads groups, transactions and queues. */
 export const takeOverMs = 5000
@@ -40,8 +43,8 @@ export class LoadGrace {
     this.#bytesPerSecond = Math.max(newBytesPerSecond, this.#bytesPerSecond * Math.exp(-passedMs / memoryMs))
     this.#bytes = bytes
     this.#measuredMs = nowMs
-    if (nowMs - this.#servingSinceMs < warmUpMs) return warmUpGraceMs
-    if (nowMs - gainedMs < takeOverMs) return graceMsMax
-    return Math.min(graceMsMax, Math.round((this.#bytesPerSecond / 1e6) * graceMsPerMegabytePerSecond))
+    const coldMs = warmUpGraceMs * Math.min(1, 2 * (1 - (nowMs - this.#servingSinceMs) / warmUpMs))
+    const busyMs = Math.min(graceMsMax, (this.#bytesPerSecond / 1e6) * graceMsPerMegabytePerSecond)
+    return Math.round(Math.max(coldMs, nowMs - gainedMs < takeOverMs ? graceMsMax : busyMs))
   }
 }
