@@ -11,6 +11,7 @@ function namedBrokers(fencedIds: readonly number[]): number[] {
   const brokers = new Map([1, 2].map((id) => [id, { brokerId: id, fenced: fencedIds.includes(id), endPoints }]))
   const services = {
     nodeId: 1,
+    replicas: { slowBrokers: new Set() },
     authorizer: { isUnrestricted: () => true },
     image: () => ({ brokers, topics: new Map() }),
     outdatedMetadata: { isOutdated: false },
