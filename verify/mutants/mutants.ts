@@ -237,8 +237,8 @@ const logAndBrokerMutants: readonly Mutant[] = [
   one(
     "looks for a time one index entry too late",
     "broker/storage/segment/time-index.js",
-    "return low === 0 ? this.baseOffset : this.#entry(low - 1).offset;",
-    "return this.#entries === 0 ? this.baseOffset : this.#entry(Math.min(low, this.#entries - 1)).offset;",
+    "const [before] = await this.entries.around(",
+    "const [, before] = await this.entries.around(",
   ),
   one(
     "answers a time with the first record of its batch",

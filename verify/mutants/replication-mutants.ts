@@ -188,8 +188,8 @@ export const replicationMutants: readonly Mutant[] = [
   one(
     "replication: a cut is not on the medium before what follows",
     "broker/storage/log/log-truncation.js",
-    "await file.truncate(scan.position);\n        await file.sync();",
-    "await file.truncate(scan.position);",
+    "await file.truncate(end.position);\n        await file.sync();",
+    "await file.truncate(end.position);",
   ),
   one(
     "replication: records of an epoch that the leader does not know stay (KIP-279)",
