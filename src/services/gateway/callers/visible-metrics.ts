@@ -36,9 +36,9 @@ export async function visibleSeries(all: readonly Series[], lookup: Lookup): Pro
   lookup.cluster.learn(metadata?.brokers ?? [])
   const may = (operation: OperationName) =>
     ((cluster?.clusterAuthorizedOperations ?? 0) & (1 << Operation[operation])) !== 0
-  // A sample with an empty topic is about no topic.
-  const topics = metadata?.topics.map(({ name }) => name) ?? []
-  const names = { topic: new Set(["", ...topics]), group: await visibleGroups(all, lookup) }
+  const names = { topic: new Set(metadata?.topics.map(({ name }) => name)), group: await visibleGroups(all, lookup) }
+  // A sample with an empty topic is about the whole node.
+  if (may("describe")) names.topic.add("")
   const visible: Series[] = []
   for (const series of all) {
     const labels = metrics[series.name].labels.filter((label) => !openLabels.has(label))
