@@ -93,7 +93,7 @@ groups:
           remedy: "Follow the remedy that `ottla cluster health` prints."
 
       - alert: OttlaDamagedRecords
-        expr: ottla_log_damaged_offset >= 0
+        expr: ottla_topic_damaged_offset >= 0
         for: 1m
         labels: { severity: critical }
         annotations:

@@ -167,7 +167,7 @@ export const metrics = {
   ottla_log_directory_size_bytes: metric("gauge", ["node", "directory"], "Size of the disk."),
   ottla_log_directory_reserve_bytes: metric("gauge", ["node", "directory"], "Space that the reserve holds now."),
   ottla_log_directory_full: metric("gauge", ["node", "directory"], "1 while records of users are refused."),
-  ottla_log_damaged_offset: metric(
+  ottla_topic_damaged_offset: metric(
     "gauge",
     ["node", "topic", "partition", "file"],
     "First damaged offset in a file, until it is repaired or deleted. For at most ten files. Without damage it is -1.",

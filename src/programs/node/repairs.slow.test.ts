@@ -65,7 +65,7 @@ story("a batch that is damaged on all replicas is reported as lost, and can be s
   for (const id of ids) site.damage(id, 5)
   await assert.rejects(site.read(), { name: "UnreadableError", offset: 5n })
   assert.match(await site.problems(), /node 1: t-0 is damaged at offset 5 .* no replica has an intact copy.* offset 6/)
-  assert.match(exposition(await t.of(1).node!.metrics()).toString(), /^ottla_log_damaged_offset\{.*0\.log.*\} 5$/m)
+  assert.match(exposition(await t.of(1).node!.metrics()).toString(), /^ottla_topic_damaged_offset\{.*0\.log.*\} 5$/m)
   assert.equal(await isWhole(t, 1)(), true)
 })
 

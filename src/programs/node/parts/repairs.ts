@@ -72,9 +72,9 @@ export function repairsPart(context: PartContext): BrokerPart<"dataCheck"> {
           partition: String(log.partition),
           file: file.slice(file.lastIndexOf("/") + 1),
         }
-        samples.add("ottla_log_damaged_offset", located.damage.offset, labels)
+        samples.add("ottla_topic_damaged_offset", located.damage.offset, labels)
       }
-      if (files.size === 0) samples.add("ottla_log_damaged_offset", -1, { topic: "", partition: "", file: "" })
+      if (files.size === 0) samples.add("ottla_topic_damaged_offset", -1, { topic: "", partition: "", file: "" })
       const checkedBytes = checks.reduce((sum, check) => sum + check.checkedBytes, 0)
       samples.add("ottla_log_repairs_total", repaired.count)
       samples.add("ottla_log_checked_bytes_total", checkedBytes)
