@@ -57,7 +57,7 @@ const ofFull = {
   "cluster-tools": [built("compat", "cluster-tools")],
   "all-operations": [built("compat", "--tier", "operations")],
   "network-faults": loop("cluster-kill-loop", "--rounds", "8", "--faults", "silent,planned,isolated,deaf"),
-  "partial-faults": [built("compat", "partial", "--runs", "3", "--jobs", "3")],
+  "partial-faults": [built("compat", "partial", "--runs", "3", "--jobs", "2")],
   "bank-kills": loop("cluster-kill-loop", "--rounds", "8", "--clients", "bank"),
   "disk-faults": loop("cluster-power-cut", "--cuts", "4", "--faults", "dead-disk,full-disk"),
 }

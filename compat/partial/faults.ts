@@ -1,5 +1,6 @@
 /** Lists the partial faults. A name with `@c` makes the faulty node the active controller. */
 import { setTimeout as sleep } from "node:timers/promises"
+import { until } from "../../verify/harness/until.js"
 import { clients } from "../cluster/network.js"
 import { Damage, damagedTopic, damagedTopicConfigs } from "../production/damage.js"
 import { stalledMs } from "../production/slow-disk.js"
@@ -13,6 +14,7 @@ const stutter = { stalledMs: 1_200, wellMs: 1_800 }
 const slowProcessor = { stoppedMs: 270, runningMs: 30 }
 const crashLoop = { downMs: 2_000, upMs: [500, 1_500, 2_500] }
 const nat = { idleSeconds: 8, pauseAfterMs: 1_000, pauseMs: 10_000 }
+const lateReadMs = 20_000
 const slowLookUpMs = 3_000
 /** The time that the operator needs to react. */
 const demoteAfterMs = 3_000
@@ -139,12 +141,16 @@ async function damage({ stage, faulty }: Cast): Promise<Fault> {
     if (damaged.isRepaired) note("repaired before the first read")
     // Each record ends the wait for it, and begins the wait for the next. So the start of a reader is no gap.
     const waits = new Map<string, () => void>()
+    let finished = 0
     const reading = new AbortController()
     const read = damaged.read(reading.signal, (kind, isLast) => {
       waits.get(kind)?.()
-      if (!isLast) waits.set(kind, load.calls.begin(kind, damagedTopic))
+      if (isLast) finished++
+      else waits.set(kind, load.calls.begin(kind, damagedTopic))
     })
     await over
+    // A worker may start late. A record that never comes is reported below, and so is the wait for it.
+    await until("all damaged records are read", () => finished === 2, { withinMs: lateReadMs }).catch(() => {})
     reading.abort()
     for (const end of waits.values()) end()
     await read
