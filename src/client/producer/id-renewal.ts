@@ -1,7 +1,7 @@
 /**
  * Keeps the transactional id of an idle producer from expiring, by asking for its next epoch.
  *
- * An id that has expired is never taken again, because nobody knows any more who had it last. The producer first checks
+ * An id that has expired is never taken again, because its last owner is not known any more. The producer first checks
  * that it still has the id: InitProducerId would take an expired one, and abort the transaction of a successor.
  */
 import type { Env, Timer } from "../../core/env/env.js"

@@ -38,7 +38,7 @@ interface Role {
   readonly producerId: number
   readonly producerEpoch: number
   readonly topicId: string
-  /** Monotonic time. Appends do not keep the transactional id, and after its expiry nobody could fence this role. */
+  /** Monotonic time. Appends do not keep the transactional id, and after its expiry no node could fence this role. */
   readonly untilMs: number
   sequence: number
   /** The offset after the last own record. */

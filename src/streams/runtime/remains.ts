@@ -37,7 +37,7 @@ export class Remains {
     const current = await this.#ofPresentTopics(lone)
     const hasOffsets = (await run.offsets()).length > 0
     const sources = this.plan.subtopologies.flatMap(({ sourceTopics }) => sourceTopics)
-    // If somebody has set the offsets of the sources, the repartition topics still continue where they were.
+    // If a user has set the offsets of the sources, the repartition topics still continue where they were.
     const doubtful = current.filter(({ topic }) => !hasOffsets || sources.includes(topic))
     const outdated = doubtful.length > 0 && (await this.#wereGivenUp(doubtful, lone)) ? doubtful : []
     if (!hasOffsets) await this.#refuseLoneState(outdated.length > 0 ? [] : lone, outdated)
@@ -93,7 +93,7 @@ export class Remains {
     return copies.filter(({ topicId }) => ids.includes(topicId))
   }
 
-  /** Somebody has deleted all state, or the offsets of `copies` while they were too young to expire. */
+  /** A user has deleted all state, or the offsets of `copies` while they were too young to expire. */
   async #wereGivenUp(copies: readonly OffsetCopy[], all: readonly OffsetCopy[]): Promise<boolean> {
     // Another process has decided this, and the offsets of its commit can appear later than their copies.
     if (await this.run.hasMembers()) return false

@@ -364,7 +364,7 @@ export class TransactionShard implements ShardState<TransactionRecord> {
     })
   }
 
-  /** The time by which a check is late does not count: while this process stood still, nobody could renew an id. */
+  /** The time by which a check is late does not count: while this process stood still, no id could be renewed. */
   #scheduleExpiry(): void {
     const { env, timers, settings } = this.context
     const dueMs = env.clock.monotonicMs() + settings.expiryCheckIntervalMs
