@@ -67,6 +67,9 @@ export class BrokerLifecycle {
   #unreachableTimeoutMs = 0
   /** The metadata up to this offset shows whether the broker was fenced during its last silence. */
   #afterSilenceOffset = -1
+  /** When the last answer has arrived, and the offset in the first answer after an absence. */
+  #answeredMs = Number.NEGATIVE_INFINITY
+  #afterAbsenceOffset = -1
   /** The cordoned directories in the last heartbeat. */
   #reportedCordons = ""
   #onBeat: ((heartbeat: Heartbeat) => void)[] = []
@@ -92,9 +95,26 @@ export class BrokerLifecycle {
     return this.#isSilent || this.options.metadataOffset() < this.#afterSilenceOffset
   }
 
-  /** No heartbeat was answered for so long that the controller may have fenced this broker. */
+  /**
+   * Like `mayBeFenced`, but not while answers arrive regularly and late. The controller's own link may be the slow one,
+   * and only the reports of the other brokers show that.
+   */
+  get wasAway(): boolean {
+    return this.#isAway || this.options.metadataOffset() < this.#afterAbsenceOffset
+  }
+
   get #isSilent(): boolean {
-    return this.isCutOff || (this.#unreachableTimeoutMs > 0 && this.#unconfirmedMs > this.#unreachableTimeoutMs)
+    return this.#isTooLongAgo(this.#standingSinceMs)
+  }
+
+  get #isAway(): boolean {
+    return this.#isTooLongAgo(this.#answeredMs)
+  }
+
+  /** Whether the controller may fence a broker whose last heartbeat was at this time. */
+  #isTooLongAgo(atMs: number): boolean {
+    const passedMs = this.options.env.clock.monotonicMs() - atMs
+    return this.isCutOff || (this.#unreachableTimeoutMs > 0 && passedMs > this.#unreachableTimeoutMs)
   }
 
   /** Time since the last answered heartbeat was sent. */
@@ -231,7 +251,9 @@ export class BrokerLifecycle {
     if (heartbeat !== undefined && heartbeat.errorCode === Errors.NONE) {
       this.#isFenced = heartbeat.isFenced
       if (this.#isSilent) this.#afterSilenceOffset = heartbeat.metadataOffset
+      if (this.#isAway) this.#afterAbsenceOffset = heartbeat.metadataOffset
       this.#standingSinceMs = sentMs
+      this.#answeredMs = env.clock.monotonicMs()
       this.#unreachableTimeoutMs = heartbeat.unreachableTimeoutMs
       this.#silenceThenMs = this.options.majoritySilenceMs()
       this.options.faults.onCommitted(heartbeat.metadataOffset)
@@ -256,8 +278,8 @@ export class BrokerLifecycle {
     const { metadataOffset, offlineDirectories, faults } = this.options
     const report = faults.report()
     // What a broker without a controller has seen of others may be its own fault.
-    const aboutItself = report.commitWaits.filter(({ brokerId }) => brokerId === this.#brokerId)
-    const outdated = this.mayBeFenced ? { unreachableBrokers: [], commitWaits: aboutItself } : {}
+    const commitWaits = report.commitWaits.filter(({ brokerId }) => brokerId === this.#brokerId || !this.wasAway)
+    const unreachableBrokers = this.mayBeFenced ? [] : report.unreachableBrokers
     const cordoned = this.options.cordonedDirectories()
     this.#reportedCordons = cordoned?.join() ?? ""
     return {
@@ -269,7 +291,8 @@ export class BrokerLifecycle {
       offlineLogDirs: [...offlineDirectories()],
       cordonedLogDirs: cordoned && [...cordoned],
       ...report,
-      ...outdated,
+      commitWaits,
+      unreachableBrokers,
       wallMs: this.options.env.clock.wallMs(),
     }
   }

@@ -80,6 +80,22 @@ for (const name of some(["a tenth of its processor", "syncs of 100 ms", "no link
       { assignments: [[1, 2, 3]] },
     ))
 
+for (const roundTripMs of some([480, 700, 1400]))
+  test(`the active controller leaves the in-sync sets although heartbeats take ${roundTripMs} ms to it and back`, () =>
+    inWatchedCluster(
+      async (cluster, t) => {
+        assert.equal(cluster.controller, 1)
+        slowLinks(t, 1, roundTripMs)
+        await cluster.until(() => cluster.isOut(1), 10_000)
+      },
+      {
+        assignments: [
+          [2, 3, 1],
+          [3, 2, 1],
+        ],
+      },
+    ))
+
 test("the probation doubles with a relapse", () =>
   inWatchedCluster(async (cluster, t) => {
     const id = victimOf(cluster, false)

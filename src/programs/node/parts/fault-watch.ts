@@ -1,5 +1,6 @@
 /** Creates the part of a broker that notices when other brokers must take over its work. */
 import { OutdatedMetadata } from "../../../broker/requests/outdated-metadata.js"
+import { successorFencesAfterMs } from "../../../core/config/timing-checks.js"
 import type { Timer } from "../../../core/env/env.js"
 import { BrokerPeers } from "../../../core/net/broker-peers.js"
 import type { Condition } from "../../../core/observe/conditions.js"
@@ -59,6 +60,7 @@ export function faultWatchPart(
     onBroken,
   })
   replicas.commitWaits.onNews = () => lifecycle.beatNow()
+  const fencedAfterMs = successorFencesAfterMs(context.config)
   let timer: Timer | undefined
   let isStopped = false
   let fullBefore = 0
@@ -67,10 +69,8 @@ export function faultWatchPart(
   const check = (): void => {
     timer = env.timers.after(checkMs, check)
     // What a broker without a controller sees of others may be its own fault.
-    if (isCutOff()) {
-      links.forget()
-      replicas.commitWaits.forget()
-    }
+    if (isCutOff()) links.forget()
+    if (lifecycle.wasAway || lifecycle.withoutMajorityMs > fencedAfterMs) replicas.commitWaits.forget()
     links.check()
     // A slow broker may have lost its leaderships before a fetch from it was overdue.
     for (const id of replicas.slowBrokers) if (id !== nodeId && !slowBefore.has(id)) links.suspect(id)
