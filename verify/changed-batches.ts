@@ -22,3 +22,9 @@ export function asWritten(file: Inode, from: number, to: number): Buffer {
   const batch = byFile.get(file)?.find((each) => each.from === from && isStillChanged(each))
   return batch?.written.subarray(0, to - from) ?? file.view(from, to)
 }
+
+/** The batch was synced before its change, and its repair is written but not synced yet. */
+export const isBeingRepaired = (file: Inode, from: number, to: number): boolean =>
+  (byFile.get(file) ?? []).some(
+    (each) => each.from === from && file.hasOnDisk(each.changed, from) && file.view(from, to).equals(each.written),
+  )

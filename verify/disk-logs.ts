@@ -25,7 +25,7 @@ import type { SimulatedDisk } from "../src/core/sim/disk.js"
 import { Inode } from "../src/core/sim/inode.js"
 import { Folder } from "../src/core/sim/names.js"
 import type { JournalEntry } from "../src/broker/storage/journal/format.js"
-import { asWritten } from "./changed-batches.js"
+import { asWritten, isBeingRepaired } from "./changed-batches.js"
 import { journalOf, placeOf } from "./disk-journal.js"
 
 export interface StoredBatch {
@@ -162,8 +162,8 @@ function topicIdIn(file: Inode): string | undefined {
   return known.topicId
 }
 
-export const isDurable = (batch: StoredBatch): boolean =>
-  batch.file.isDurable(batch.from, batch.to) || (batch.inSegment !== undefined && isDurable(batch.inSegment))
+export const isDurable = ({ file, from, to, inSegment }: StoredBatch): boolean =>
+  file.isDurable(from, to) || isBeingRepaired(file, from, to) || (inSegment !== undefined && isDurable(inSegment))
 
 export class DiskLogs {
   readonly #folders = new Map<string, string>()

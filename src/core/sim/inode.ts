@@ -98,6 +98,12 @@ export class Inode {
     return to <= this.#durableSize && this.#cached.compare(this.#durable, from, to, from, to) === 0
   }
 
+  /** Returns whether the disk has these bytes at the position. */
+  hasOnDisk(bytes: Buffer, position: number): boolean {
+    const end = position + bytes.length
+    return end <= this.#durableSize && bytes.compare(this.#durable, position, end) === 0
+  }
+
   write(bytes: Uint8Array, position: number): void {
     if (bytes.length === 0) return
     const end = position + bytes.length

@@ -5,8 +5,10 @@
  * LIV8: a healthy majority commits about as fast as before, however slow the remaining node is.
  * The fault is repaired only after these checks, so that the usual checks of the end can follow.
  */
+import { persistentMs } from "../../../src/broker/controller/rules/slow-brokers.js"
 import { readHealth } from "../../../src/client/admin/placement/read-state.js"
 import { ClientError } from "../../../src/client/errors.js"
+import { warmUpMs } from "../../../src/programs/node/load-grace.js"
 import { ViolationError } from "../../history.js"
 import type { ClusterMember } from "./cluster-member.js"
 import type { ClusterFaults } from "./faults.js"
@@ -19,8 +21,8 @@ const steadyWithinMs = 120_000
 /** LIV6 applies to a write that has waited for this time. */
 const longWaitMs = 9000
 const stepMs = 250
-/** LIV8 applies from this time after the start of the fault, which includes the warm-up of a broker. */
-const fastFromMs = 15_000
+/** LIV8 applies from this time after the start of the fault, but not before the brokers are warm. */
+const fastAfterMs = 10_000
 const measuredMs = 6000
 /** Writes that have another leader or fewer replicas than before differ by this much. */
 const noiseMs = 20
@@ -30,6 +32,7 @@ export async function lastingPhase(faults: ClusterFaults, options: LastingOption
   const random = world.random.fork("lasting fault")
   const writers = new SteadyWriters(model, faults.clients[0]!.env, options.minInsyncReplicas)
   await writers.start()
+  const warmMs = world.nowMs + warmUpMs
   const fault = lastingFaults[options.fault]
   const calmMs = fault.isSlowness ? measuredMs : random.between(1500, 3500)
   await untilSteady(faults, writers, "before the fault", calmMs, steadyWithinMs)
@@ -68,8 +71,9 @@ export async function lastingPhase(faults: ClusterFaults, options: LastingOption
   if (options.on === "most") await world.sleep(options.steadyMs)
   else await untilSteady(faults, writers, `LIV5: with ${name}`, options.steadyMs, fault.gapMsMax)
   if (fault.isSlowness && options.on !== "most" && slowMs >= 10 * healthyMs) {
-    await world.sleep(Math.max(0, beganMs + fastFromMs + measuredMs - world.nowMs))
-    const medianMs = writers.medianMs(beganMs + fastFromMs)
+    const fastFromMs = Math.max(beganMs + fastAfterMs, warmMs + persistentMs)
+    await world.sleep(Math.max(0, fastFromMs + measuredMs - world.nowMs))
+    const medianMs = writers.medianMs(fastFromMs)
     if (medianMs > 2 * healthyMs + noiseMs)
       model.violated(
         `LIV8: with ${name}, writes take ${Math.round(medianMs)} ms, and before ${Math.round(healthyMs)} ms`,
