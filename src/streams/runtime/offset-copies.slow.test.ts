@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { EarlierRun } from "../formats/earlier-run.js"
 import { inAppWorld } from "./fixtures/app-world.js"
 import { changelog, count, expiry, run, story } from "./fixtures/expiry.js"
 import { copy, windowedCount, wordCount } from "./fixtures/topologies.js"
@@ -58,4 +59,18 @@ test("at least once, changes that were stored before the first commit do not sto
     await t.send({ topic: changelog, key: "tea", value: Buffer.alloc(8) })
     await t.admin.deleteGroups(["app"])
     await run(t, windowedCount())
+  }))
+
+test("a process uses no copies that another one has deleted while both were starting", ({ mock }) =>
+  inAppWorld({ ...story, topics: { lines: 1, copies: 1 } }, async (t) => {
+    await t.send({ topic: "lines", value: "a" })
+    await run(t, copy(String))
+    await t.admin.deleteGroups(["app"])
+    const asOtherProcess = async (): Promise<boolean> => {
+      await t.send({ topic: "app-ottla-offsets", key: "lines 0", value: null })
+      return true
+    }
+    mock.method(EarlierRun.prototype, "hasMembers", asOtherProcess, { times: 1 })
+    await run(t, copy(String))
+    assert.deepEqual(await t.values("copies"), ["a", "a"])
   }))

@@ -81,6 +81,11 @@ export class OffsetCopies {
     return this.#last.copies
   }
 
+  /** The next `read` asks the brokers, because another process may have deleted copies. */
+  forget(): void {
+    this.#last = undefined
+  }
+
   async #load(): Promise<Map<string, OffsetCopy>> {
     const copies = new Map<string, OffsetCopy>()
     if (!this.#exists) return copies

@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { inAppWorld } from "./fixtures/app-world.js"
 import { asEarlierVersion, changelog, count, expiry, run, story } from "./fixtures/expiry.js"
-import { wordCount } from "./fixtures/topologies.js"
+import { windowedCount, wordCount } from "./fixtures/topologies.js"
 
 for (const processingGuarantee of ["exactly_once", "at_least_once"] as const) {
   const own = { ...story, options: { processingGuarantee, commitIntervalMs: 100 } }
@@ -44,3 +44,15 @@ for (const isEarlier of [false, true])
         await assert.rejects(run(t), { code: "OFFSETS_WITHOUT_STATE", message: /streams reset app.*removedStores/ })
       await run(t, wordCount("sums"), { removedStores: ["totals"] })
     }))
+
+// Apache Kafka lets each offset of a streams group expire by the time of its own commit.
+test("a partition whose offset is gone without a copy stops the start, although others have theirs", () =>
+  inAppWorld({ ...story, topics: { lines: 2 } }, async (t) => {
+    await t.send(...[0, 1].map((partition) => ({ topic: "lines", partition, key: `${partition}`, value: "" })))
+    await run(t, windowedCount())
+    await asEarlierVersion(t)
+    assert.ifError((await t.admin.deleteGroupOffsets("app", [{ topic: "lines", partition: 1 }]))[0]!.error)
+    await assert.rejects(run(t, windowedCount()), { code: "STATE_WITHOUT_OFFSETS", message: /lines-1/ })
+    await t.admin.alterGroupOffsets("app", [{ topic: "lines", partition: 1, offset: 1n }])
+    await run(t, windowedCount())
+  }))

@@ -1,11 +1,12 @@
 /** Decides at the start whether an application can continue with the offsets and the state that are left of it. */
+import type { TopicPartition } from "../../client/consumer/record-reader.js"
 import { inputTopicsOf } from "../../core/assignment/streams-topology.js"
 import { hasAnyWritten, hasWritten } from "../engine/commit-metadata.js"
 import { StreamsError } from "../errors.js"
 import type { EarlierRun } from "../formats/earlier-run.js"
 import { FormatTopic } from "../formats/format-topic.js"
 import { formatsTopic } from "../plan/own-topics.js"
-import type { Plan } from "../plan/plan.js"
+import type { Plan, Subtopology } from "../plan/plan.js"
 import { copyKey, type OffsetCopies, type OffsetCopy } from "./offset-copies.js"
 
 /** Assumed if the brokers do not tell their setting. No version of Kafka has a shorter default. */
@@ -41,7 +42,10 @@ export class Remains {
     const doubtful = current.filter(({ topic }) => !hasOffsets || sources.includes(topic))
     const outdated = doubtful.length > 0 && (await this.#wereGivenUp(doubtful, lone)) ? doubtful : []
     if (!hasOffsets) await this.#refuseLoneState(outdated.length > 0 ? [] : lone, outdated)
-    else if (await this.#hasProcessed(sources)) await this.#refuseLoneOffsets()
+    else if (await this.#hasProcessed(sources)) {
+      await this.#refuseLoneOffsets()
+      for (const subtopology of this.plan.subtopologies) await this.#refuseLoneTasks(subtopology)
+    }
     await copies.open(outdated)
     if (outdated.length > 0) this.#warn("offsets of the group were deleted, so their partitions start as new ones")
     else if (current.length > 0) {
@@ -61,7 +65,7 @@ export class Remains {
     this.run.client.cluster.env.log.log("warn", message)
   }
 
-  #partitionsOf(topics: readonly string[]): { topic: string; partition: number }[] {
+  #partitionsOf(topics: readonly string[]): TopicPartition[] {
     return topics.flatMap((topic) =>
       Array.from({ length: this.run.topics.get(topic) ?? 0 }, (_, partition) => ({ topic, partition })),
     )
@@ -96,7 +100,10 @@ export class Remains {
   /** A user has deleted all state, or the offsets of `copies` while they were too young to expire. */
   async #wereGivenUp(copies: readonly OffsetCopy[], all: readonly OffsetCopy[]): Promise<boolean> {
     // Another process has decided this, and the offsets of its commit can appear later than their copies.
-    if (await this.run.hasMembers()) return false
+    if (await this.run.hasMembers()) {
+      this.copies.forget()
+      return false
+    }
     const { topics, client } = this.run
     const own = [...topics.keys()].filter((topic) => topic.startsWith(`${this.plan.applicationId}-`))
     const withState = all.filter(({ metadata }) => hasAnyWritten(metadata))
@@ -119,7 +126,7 @@ export class Remains {
   async #refuseLoneState(kept: readonly OffsetCopy[], outdated: readonly OffsetCopy[]): Promise<void> {
     const { run, plan } = this
     const id = plan.applicationId
-    const changelog = await this.#changelogWithout(kept)
+    const changelog = await this.#changelogWithout(kept, this.#changelogsOf(plan.subtopologies))
     if (changelog === undefined) return
     const [group] = await run.admin.describeGroupDetails([id])
     if (group!.error !== undefined && group!.error.code !== "GROUP_ID_NOT_FOUND") throw group!.error
@@ -132,18 +139,51 @@ export class Remains {
       (group!.error === undefined && group!.state !== "Dead") ||
       (!this.isTransactional && (run.topics.has(this.copies.topic) || !run.topics.has(formatsTopic(id))))
     if (mayBeNew && outdated.length === 0) return this.#warn(problem)
-    const topics = plan.subtopologies.flatMap(({ sourceTopics }) => sourceTopics.map((topic) => `--topic ${topic}`))
-    throw new StreamsError(
+    throw this.#stateWithoutOffsets(problem)
+  }
+
+  /** The group has offsets. Apache Kafka lets those of a quiet partition expire before the others. */
+  async #refuseLoneTasks(subtopology: Subtopology): Promise<void> {
+    const { run } = this
+    const id = this.plan.applicationId
+    const inputs = inputTopicsOf(subtopology)
+    const offsets = (await run.offsets()).filter(({ topic }) => inputs.includes(topic))
+    const changelogs = this.#changelogsOf([subtopology])
+    for (const { topic, partition } of this.#partitionsOf(subtopology.sourceTopics)) {
+      if (offsets.some((each) => each.partition === partition)) continue
+      const own = changelogs.filter((each) => each.partition === partition)
+      const changelog = await this.#changelogWithout([...(await this.copies.read()).values()], own)
+      if (changelog === undefined || !(await run.hasRecords(topic, partition))) continue
+      if (await run.hasMembers()) return
+      const problem =
+        `the topic ${changelog} has state, but the group ${id} has no offset for ${topic}-${partition}, ` +
+        "so records may count twice"
+      // A source without any offset may be new. Without transactions, changes are stored before the first commit.
+      if (!this.isTransactional || !offsets.some((each) => each.topic === topic)) this.#warn(problem)
+      else throw this.#stateWithoutOffsets(problem, ` --topic ${topic} --partition ${partition}`)
+    }
+  }
+
+  #stateWithoutOffsets(problem: string, seekFlags = ""): StreamsError {
+    const { applicationId: id, subtopologies } = this.plan
+    const topics = subtopologies.flatMap(({ sourceTopics }) => sourceTopics.map((topic) => `--topic ${topic}`))
+    return new StreamsError(
       "STATE_WITHOUT_OFFSETS",
       `${problem}. To process all records again, run: ottla streams reset ${id} ${topics.join(" ")}. ` +
-        `To keep the state, set the offsets at which it continues with: ottla group seek ${id}`,
+        `To keep the state, set the offsets at which it continues with: ottla group seek ${id}${seekFlags}`,
     )
   }
 
-  /** A changelog with committed records in a partition that none of these copies has written. */
-  async #changelogWithout(copies: readonly OffsetCopy[]): Promise<string | undefined> {
-    const changelogs = this.plan.subtopologies.flatMap((each) => each.changelogTopics.map(({ name }) => name))
-    const open = this.#partitionsOf(changelogs).filter(
+  #changelogsOf(subtopologies: readonly Subtopology[]): TopicPartition[] {
+    return this.#partitionsOf(subtopologies.flatMap((each) => each.changelogTopics.map(({ name }) => name)))
+  }
+
+  /** A changelog with committed records in one of `partitions` that none of these copies has written. */
+  async #changelogWithout(
+    copies: readonly OffsetCopy[],
+    partitions: readonly TopicPartition[],
+  ): Promise<string | undefined> {
+    const open = partitions.filter(
       ({ topic, partition }) =>
         !copies.some((copy) => copy.partition === partition && hasWritten(copy.metadata, topic)),
     )
