@@ -111,6 +111,15 @@ export class TaskLoop {
     })
   }
 
+  /** Repeats the commits of the tasks that have been idle for long. */
+  renewOffsets(): void {
+    for (const slot of this.#slots) {
+      if (!slot.hasOldOffsets) continue
+      slot.needsCommit = this.#isDirty = true
+      this.stir()
+    }
+  }
+
   broken(error: unknown): void {
     this.#problem ??= error
     void this.#alone(async () => {})

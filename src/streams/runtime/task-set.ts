@@ -122,6 +122,7 @@ export class TaskSet {
     }
     const grown = [...this.#slots.values()].filter((slot) => slot.lacksInput)
     if (grown.length > 0) this.loop.restart(grown)
+    this.loop.renewOffsets()
   }
 
   close(): void {

@@ -8,6 +8,7 @@ import type { CommittedOffset, OffsetToCommit } from "../../client/consumer/grou
 import type { Position } from "../../client/consumer/position.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { UnreadableError, withoutAdvice } from "../../client/errors.js"
+import { idRenewalMs } from "../../client/producer/id-renewal.js"
 import type { Env } from "../../core/env/env.js"
 import { firstPartitionsIn, hasWritten, withFirstPartitions, withWritten } from "../engine/commit-metadata.js"
 import type { RunningTask, TaskHost, TaskOffset, TaskOptions } from "../engine/contract.js"
@@ -99,6 +100,8 @@ export class TaskSlot implements LocalTask {
   #isRestored = false
   /** The next commit repeats the offsets, because either they or their copies may be missing. */
   #renewsOffsets = false
+  /** Monotonic time of the last commit that had offsets. */
+  #committedMs = Number.POSITIVE_INFINITY
 
   constructor(
     private readonly parts: SlotParts,
@@ -122,6 +125,14 @@ export class TaskSlot implements LocalTask {
   get lacksInput(): boolean {
     const inputs = this.parts.topics.inputsOf(this.subtopology, this.partition)
     return this.task !== undefined && inputs.length > this.#inputs.size
+  }
+
+  /**
+   * The task is idle, and must repeat its commit. That keeps the transactional id, and keeps the offsets young: Apache
+   * Kafka lets old ones expire right after a stop, and the deletion of old ones looks like an expiry.
+   */
+  get hasOldOffsets(): boolean {
+    return this.task !== undefined && this.parts.env.clock.monotonicMs() - this.#committedMs >= idRenewalMs
   }
 
   get lacksStart(): boolean {
@@ -300,6 +311,7 @@ export class TaskSlot implements LocalTask {
       if (end !== undefined) ends.set(name, end)
     }
     this.state.committed(ends)
+    if (offsets.length > 0) this.#committedMs = this.parts.env.clock.monotonicMs()
     for (const { name, spec, changelog } of this.subtopology.stores)
       if (spec.isTrimmed && changelog !== undefined)
         this.#neededFromMs.set(name, this.task?.changesNeededFrom(name) ?? 0)
