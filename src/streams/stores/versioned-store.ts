@@ -4,6 +4,7 @@
  * The latest values are the rows of a key-value store. "V", key, time holds each version, and "T", time, key orders the
  * versions for their removal. "S" holds the highest time.
  */
+import type { Header } from "../../client/producer/producer-batch.js"
 import { type Binary, int64, int64At, keyAfter, prefixEnd, sized } from "../binary.js"
 import type { BinaryCodec } from "../codecs.js"
 import { keyAndValue, type StoredCodec } from "../formats/stored-codec.js"
@@ -56,6 +57,17 @@ export class VersionedValues extends KeyValues {
     bytes.put(`T${int64(timestamp)}${id}`, "")
     for (const _ of bytes.range(keyAfter(version), prefixEnd(versionsOf(id)))) return "older"
     return super.write(id, value, timestamp)
+  }
+
+  /** Logs the latest version again after an earlier one, because compaction keeps only the last record of a key. */
+  override log(id: Binary, value: Binary | null, timestamp: number, headers?: readonly Header[]): void {
+    super.log(id, value, timestamp, headers)
+    if (timestamp >= this.#time) return
+    const versions = versionsOf(id)
+    const [latest] = this.access.bytes.range(keyAfter(versions + int64(timestamp)), prefixEnd(versions), true)
+    if (latest === undefined) return
+    const [version, stored] = latest
+    super.log(id, stored === deleted ? null : stored.slice(1), int64At(version, versions.length))
   }
 
   override row(key: unknown, asOf?: number): Row | undefined {
