@@ -12,6 +12,7 @@ import { Errors, errorByCode } from "../../core/protocol/errors.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
 import { shareAcknowledge } from "../../core/protocol/messages/share-acknowledge.js"
 import { shareFetch } from "../../core/protocol/messages/share-fetch.js"
+import { nextSessionEpoch } from "../../core/protocol/session-epochs.js"
 import { inBackground } from "../background.js"
 import type { Cluster } from "../cluster/cluster.js"
 import type { BrokerConnection } from "../connections/broker-connection.js"
@@ -51,7 +52,6 @@ type Listed = Map<SharePartition, AcknowledgementBatch[]>
 
 const openingEpoch = 0
 const closingEpoch = -1
-const epochMax = 2 ** 31 - 1
 const recordLimitMode = 1
 /** The first version with a strict limit of records and with renewals. */
 const versionMin = 2
@@ -386,7 +386,7 @@ export class ShareSession {
 
   #nextEpoch(): number {
     const epoch = this.#epoch
-    this.#epoch = epoch === epochMax ? 1 : epoch + 1
+    this.#epoch = nextSessionEpoch(epoch)
     return epoch
   }
 

@@ -4,6 +4,8 @@ import type { TransactionRecord } from "../../broker/coordinator/transaction/tra
 import { TransactionShard } from "../../broker/coordinator/transaction/transaction-shard.js"
 import { FetchSessions } from "../../broker/requests/fetch/sessions.js"
 import { WatchList } from "../../broker/requests/fetch/watch-list.js"
+import type { RequestConnection } from "../../broker/requests/services.js"
+import { ShareSessions } from "../../broker/share/share-sessions.js"
 import { ClientCore } from "../../client/core.js"
 import { PartitionQueue } from "../../client/producer/partition-queue.js"
 import { ProducerBatch } from "../../client/producer/producer-batch.js"
@@ -14,6 +16,7 @@ import { OpenConnection } from "../../core/net/open-connection.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { apiVersions } from "../../core/protocol/messages/api-versions.js"
 import { fetch } from "../../core/protocol/messages/fetch.js"
+import { nextSessionEpoch } from "../../core/protocol/session-epochs.js"
 import { batchOf, brokerPort, inBrokerWorld } from "./fixtures/broker-world.js"
 
 const int32Max = 2 ** 31 - 1
@@ -103,6 +106,18 @@ test("a fetch session continues with epoch 1 after its last epoch", () => {
   assert.ok(typeof session === "object")
   session.epoch = int32Max - 1
   for (const epoch of [int32Max - 1, int32Max, 1, 2]) assert.equal(next(epoch), session)
+})
+
+test("a share session continues with epoch 1 after its last epoch, as the client does", () => {
+  const sessions = new ShareSessions(1, { onChange() {} })
+  const connection: Pick<RequestConnection, "onClosed"> = { onClosed: () => () => {} }
+  const session = sessions.open("g", "m", connection as RequestConnection)
+  assert.ok(typeof session === "object")
+  session.epoch = int32Max - 1
+  for (const epoch of [int32Max - 1, int32Max, 1, 2]) {
+    assert.equal(sessions.continue("g", "m", epoch), session)
+    assert.equal(nextSessionEpoch(epoch), session.epoch)
+  }
 })
 
 test("requests in flight get their responses while the correlation id wraps", () =>
