@@ -6,6 +6,7 @@
 import { ownValue } from "../src/core/base/own-value.js"
 
 const suites: Readonly<Record<string, () => Promise<unknown>>> = {
+  aged: () => import("./aged/main.js"),
   beside: () => import("./beside/main.js"),
   clients: () => import("./clients/main.js"),
   http: () => import("./http/main.js"),

@@ -12,6 +12,9 @@ export const outgrownBytesMin = 1024 * 1024
 /** The active segment must be this many times as large as all others. So a run rewrites less than has been appended. */
 const outgrownFactor = 2
 
+/** The size at which the active segment ends. */
+export const outgrownBytes = (closedBytes: number): number => Math.max(outgrownBytesMin, outgrownFactor * closedBytes)
+
 const isStateTopic = (topic: string): boolean =>
   rankOfTopic(topic) === ranks.coordinator || topic.endsWith("-changelog")
 
@@ -19,5 +22,5 @@ const isStateTopic = (topic: string): boolean =>
 export async function rollIfOutgrown(log: Log, clock: Clock): Promise<void> {
   if (log.activeBytes < outgrownBytesMin || !isStateTopic(log.topic)) return
   const closedBytes = (await log.sizeBytes()) - log.activeBytes
-  if (log.takesAppends && log.activeBytes >= outgrownFactor * closedBytes) log.roll(clock.wallMs())
+  if (log.takesAppends && log.activeBytes >= outgrownBytes(closedBytes)) log.roll(clock.wallMs())
 }
