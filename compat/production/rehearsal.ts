@@ -9,6 +9,7 @@ import { steps } from "./steps.js"
 import type { Work } from "./work.js"
 import { backlog } from "./works/backlog.js"
 import { compaction } from "./works/compaction.js"
+import { history } from "./works/history.js"
 import { httpWorkers } from "./works/http-workers.js"
 import { orders } from "./works/orders.js"
 import { queue } from "./works/queue.js"
@@ -18,6 +19,7 @@ import { transactions } from "./works/transactions.js"
 
 /** They start in this order. `backlog` is last, because it fills the disks. */
 const works: Readonly<Record<string, Work>> = {
+  history,
   retention,
   compaction,
   orders,
