@@ -33,6 +33,7 @@ import { compress } from "../../../core/protocol/compression/compression.js"
 import { buildBatch, controlRecordType, recordsOf, sealBatch } from "../../../core/protocol/record-batch.js"
 import { BufferLease, BufferPool, type BufferSource } from "../../../core/base/buffer-pool.js"
 import { varintBytes, Writer } from "../../../core/base/writer.js"
+import type { CommitSeries } from "./commit-series.js"
 import { type KeyMap, keysAtOnceMax } from "./key-map.js"
 import { withPayload, PayloadRecords } from "./payload-records.js"
 import type { TransactionWalk } from "./transaction-walk.js"
@@ -49,6 +50,8 @@ export interface CleaningRules {
   /** Exclusive. `keys` has all keys from the first dirty offset up to here. Later records stay. */
   readonly mappedEnd: number
   readonly transactions: TransactionWalk
+  /** Only for state logs. */
+  readonly commits?: CommitSeries | undefined
   readonly lastBatches: ReadonlyMap<number, LastBatch>
   /** Wall time. */
   readonly nowMs: number
@@ -78,7 +81,7 @@ export class BatchCleaner {
   readonly #group = new RecordGroup()
   readonly #records = new PayloadRecords()
   keptRecords = 0
-  /** The end of the last batch whose delete horizon was applied. 0: there was none. */
+  /** The end of the last batch whose tombstones or marker were removed. 0: there was none. */
   expiredEnd = 0
   /** A tombstone or a marker waits for a replica. */
   isHeldBack = false
@@ -103,17 +106,26 @@ export class BatchCleaner {
    */
   clean(bytes: Buffer, at: number, end: number, mustStay: boolean): Buffer | undefined {
     if (isOldFormat(bytes, at)) return this.#cleanOldFormat(bytes, at, end, mustStay)
-    const batch = bytes.subarray(at, end)
+    const kept = this.#cleanBatch(bytes.subarray(at, end), mustStay)
+    if (kept !== undefined && !isControlBatch(kept)) this.rules.commits?.keepRecords(batchProducerId(kept))
+    return kept
+  }
+
+  #cleanBatch(batch: Buffer, mustStay: boolean): Buffer | undefined {
     const producerId = batchProducerId(batch)
     const isMarker = isControlBatch(batch)
     // A new replica must also forget the producers before the end of a mirror.
     if (isMarker && producerId < 0) return batch
     const lastOffset = batchLastOffset(batch)
     const horizonMs = deleteHorizonOf(batch)
-    const { transactions } = this.rules
+    const { transactions, commits } = this.rules
     const isUnneeded = isMarker
       ? transactions.passMarker(producerId, markerType(batch), lastOffset)
       : transactions.passRecords(producerId, isTransactionalBatch(batch), lastOffset)
+    if (isMarker && commits?.passMarker(producerId, lastOffset) === true && !mustStay && this.#isReplicated(batch)) {
+      this.expiredEnd = lastOffset + 1
+      return undefined
+    }
     if (isUnneeded && (!isMarker || this.#expires(batch) || batchRecordCount(batch) === 0))
       return this.#withoutRecords(batch, mustStay)
     if (isMarker) {

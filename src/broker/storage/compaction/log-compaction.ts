@@ -24,9 +24,11 @@ import { BatchCleaner, type LastBatch, markerType } from "./batch-cleaner.js"
 import { BatchReader } from "./batch-reader.js"
 import { type CleaningPlan, firstDirtyOffsetOf, fitsBehind, planCleaning } from "./cleanable.js"
 import { ByteThrottle } from "./byte-throttle.js"
+import { CommitSeries } from "./commit-series.js"
 import { KeyMap } from "./key-map.js"
 import { keysOf } from "./keys-of-batch.js"
 import { CleanedSegment, CleaningStopped, removeCleanedFiles, replaceSegments } from "./segment-replacement.js"
+import { isStateTopic } from "./state-logs.js"
 import { TransactionWalk } from "./transaction-walk.js"
 
 /**
@@ -174,6 +176,7 @@ export class LogCompaction {
 class CleaningRun {
   readonly #env: Env
   readonly #throttle: ByteThrottle
+  readonly #commits: CommitSeries | undefined
   #bytesRead = 0
   #isHeldBack = false
 
@@ -186,6 +189,7 @@ class CleaningRun {
   ) {
     this.#env = parts.common.home.env
     this.#throttle = new ByteThrottle(this.#env, () => settings.bytesPerSecond)
+    if (isStateTopic(parts.common.topic) && parts.common.producers.size > 0) this.#commits = new CommitSeries()
   }
 
   async run(): Promise<CleaningResult> {
@@ -223,7 +227,7 @@ class CleaningRun {
     }
   }
 
-  /** Reads the keys of the dirty part. Returns the offset up to which they fit into memory. */
+  /** Reads the keys of the dirty part, and all markers of a state log. Returns the offset up to which the keys fit. */
   async #mapKeys(keys: KeyMap): Promise<number> {
     const { common } = this.parts
     const { firstDirtyOffset, endOffset } = this.plan
@@ -231,12 +235,15 @@ class CleaningRun {
     const { segments } = common
     for (const [index, segment] of segments.entries()) {
       if (segment.baseOffset >= endOffset) break
-      if (segments[index + 1]!.baseOffset <= firstDirtyOffset) continue
+      if (segments[index + 1]!.baseOffset <= firstDirtyOffset && this.#commits === undefined) continue
       let mappedEnd = -1
       await this.#readBatches(segment, (chunk, at, end) => {
         const lastOffset = batchLastOffset(chunk, at)
         if (isControlBatch(chunk, at)) {
-          transactions.passMarker(batchProducerId(chunk, at), markerType(chunk.subarray(at, end)), lastOffset)
+          const marker = chunk.subarray(at, end)
+          const type = markerType(marker)
+          transactions.passMarker(batchProducerId(marker), type, lastOffset)
+          this.#commits?.noteMarker(marker, type)
           return true
         }
         if (transactions.passRecords(batchProducerId(chunk, at), isTransactionalBatch(chunk, at), lastOffset))
@@ -299,6 +306,7 @@ class CleaningRun {
           keys,
           mappedEnd,
           transactions,
+          commits: this.#commits,
           lastBatches: this.#lastBatches(),
           nowMs: this.#env.clock.wallMs(),
           deleteRetentionMs: config.deleteRetentionMs,

@@ -15,7 +15,7 @@ const outgrownFactor = 2
 /** The size at which the active segment ends. */
 export const outgrownBytes = (closedBytes: number): number => Math.max(outgrownBytesMin, outgrownFactor * closedBytes)
 
-const isStateTopic = (topic: string): boolean =>
+export const isStateTopic = (topic: string): boolean =>
   rankOfTopic(topic) === ranks.coordinator || topic.endsWith("-changelog")
 
 /** For the log of a compacted topic. Rejects with DiskError. */
