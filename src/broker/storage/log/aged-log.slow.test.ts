@@ -8,6 +8,8 @@ import { inLogWorld, type LogWorld, records, startMs, topicId } from "../fixture
 const options = { config: { segmentBytes: 1 << 24, indexIntervalBytes: 1 }, manager: { hotCacheBytes: 0 } }
 const batches = 3000
 const roundBytes = batches * records(1).length
+/** Five pages of both indexes. */
+const indexEndBytes = 5 * 512 * (8 + 12)
 const byCoordinator = { origin: "coordinator", leaderEpoch: 0, nowMs: startMs } as const
 
 const send = (t: LogWorld, baseSequence: number) => t.append(1, { producerId: 1, producerEpoch: 0, baseSequence })
@@ -69,10 +71,39 @@ test("a truncation into the pages of the indexes leaves the files that the remai
 test("a start after a kill reads only the end of a long segment, and recognises a repeated batch", () =>
   inLogWorld(async (t) => {
     await age(t, 2)
-    assert.ok((await bytesReadBy(() => t.crash("kill"))) < roundBytes / 10)
+    assert.ok((await bytesReadBy(() => t.crash("kill"))) < roundBytes / 10 + indexEndBytes)
     const repeated = send(t, 2 * batches - 5)
     assert.ok(repeated.ok && repeated.duplicate)
   }, options))
+
+for (const isDamaged of [false, true])
+  test(`a start reads only the end of long indexes, and their ${isDamaged ? "damaged" : "intact"} rest when it is needed`, () =>
+    inLogWorld(async (t) => {
+      await age(t, 2)
+      const files = t.names().flatMap((name) => (/index$/.test(name) ? `${t.path}/${name}` : []))
+      const intact = files.map((path) => Buffer.from(t.disk.peek(path)!))
+      for (const [slot, path] of isDamaged ? files.entries() : []) {
+        const file = await t.node.env.disk.open(path)
+        await file.write([Buffer.alloc(24, 0x7f)], (intact[slot]!.length / 10) >>> 0).finally(() => file.close())
+      }
+      const wholeFiles: string[] = []
+      t.disk.intercept = ({ kind, path }) => void (kind === "readFile" && wholeFiles.push(path))
+      await t.crash("kill")
+      assert.match(wholeFiles.join(), /snapshot/)
+      assert.doesNotMatch(wholeFiles.join(), /index/)
+      const search = async (offset: number) =>
+        assert.equal((await t.log.offsetForTimestamp(startMs + offset))?.offset, offset)
+      for (const offset of [5990, 0, 600, 700, 1030]) await search(offset)
+      assert.ok((await bytesReadBy(() => search(2500))) < roundBytes / 5)
+      await t.crash("kill")
+      await t.log.truncateTo(700, anyReason)
+      await checkpoint(t)
+      const kept = [intact[0]!.subarray(0, 699 * 8), intact[1]!.subarray(0, 699 * 12)]
+      assert.deepEqual(
+        files.map((path) => t.disk.peek(path)),
+        kept,
+      )
+    }, options))
 
 test("the active segment has two snapshots without a sync, until a synced one at its end replaces them", () =>
   inLogWorld(async (t) => {

@@ -35,6 +35,7 @@ import {
   withFirstSnapshot,
 } from "./missing-files.js"
 import type { Boundary } from "../segment/batch-run.js"
+import { mayHaveLongIndex, readIndex, readIndexEnd } from "../segment/index-file.js"
 import { resumeFromIndexes } from "../segment/index-resume.js"
 import { OffsetIndex } from "../segment/offset-index.js"
 import { loadProducers, removeSnapshotsAbove, snapshotOffsets } from "../producers/producer-snapshots.js"
@@ -547,13 +548,17 @@ class LogOpening {
 
   /** Uses the index file below the recovery point, where it was synced. Returns where the scan may begin. */
   async #resumeFromIndex(segment: Segment, file: File, bytes: number): Promise<Boundary> {
-    const { disk } = this.home.env
-    const { path, recoveryPoint } = this.options
-    const offsets = await readSmallFile(disk, `${path}/${segment.fileName(segmentSuffixes.offsetIndex)}`)
-    const times = await readSmallFile(disk, `${path}/${segment.fileName(segmentSuffixes.timeIndex)}`)
-    if (offsets === undefined || times === undefined) return { position: 0, nextOffset: segment.baseOffset }
-    const offsetIndex = OffsetIndex.parsePrefix(segment.baseOffset, offsets, bytes)
-    const timeIndex = TimeIndex.parsePrefix(segment.baseOffset, times, Number.POSITIVE_INFINITY)
+    const { home } = this
+    const { path, recoveryPoint, config } = this.options
+    const { baseOffset } = segment
+    const isLong = segment === this.#segments.at(-1) && mayHaveLongIndex(home, bytes, config.indexIntervalBytes)
+    const read: typeof readIndexEnd = isLong ? readIndexEnd : readIndex
+    const pathOf = (suffix: string): string => `${path}/${segment.fileName(suffix)}`
+    const parseOffsets = (entries: Buffer) => OffsetIndex.parsePrefix(baseOffset, entries, bytes)
+    const parseTimes = (entries: Buffer) => TimeIndex.parsePrefix(baseOffset, entries, Number.POSITIVE_INFINITY)
+    const offsetIndex = await read(home, pathOf(segmentSuffixes.offsetIndex), parseOffsets, recoveryPoint)
+    const timeIndex = await read(home, pathOf(segmentSuffixes.timeIndex), parseTimes, recoveryPoint)
+    if (offsetIndex === undefined || timeIndex === undefined) return { position: 0, nextOffset: baseOffset }
     return resumeFromIndexes(segment, file, { offsetIndex, timeIndex }, recoveryPoint)
   }
 

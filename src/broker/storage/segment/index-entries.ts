@@ -20,6 +20,14 @@ export type EntryTest = (bytes: Buffer, at: number) => boolean
 /** The last entry that passes a test, and the first one that fails it. */
 export type Neighbours = readonly [before: Buffer | undefined, after: Buffer | undefined]
 
+/** The first pages of a file, which a start has not read, or of which some are invalid. */
+interface Head {
+  readonly pages: number
+  /** The entry after them. */
+  readonly next: Buffer
+  readonly isValid: (entries: Buffer) => boolean
+}
+
 const checksumBytes = 4
 const firstEntries = 8
 const none = Buffer.alloc(0)
@@ -32,6 +40,8 @@ export class IndexEntries {
   #pagedCount = 0
   #pages: Map<number, CachedPage> | undefined
   #file: IndexFile | undefined
+  #head: Head | undefined
+  #headRead: Promise<void> | undefined
 
   constructor(
     readonly entryBytes: number,
@@ -68,6 +78,15 @@ export class IndexEntries {
     return this.entryBytes + checksumBytes
   }
 
+  /** The entries, which are all in memory, follow this number of pages in the file. */
+  follow(file: IndexFile, pages: number, isValid: Head["isValid"]): void {
+    this.#file = file
+    this.#head = { pages, isValid, next: ownCopy(this.encoded().subarray(0, this.entryBytes)) }
+    // An entry of zeros means the start of the segment.
+    this.#pageEnds = Buffer.alloc(pages * this.#endBytes)
+    this.#pagedCount = pages * file.cache.pageEntries
+  }
+
   /** Adds a last entry, which the caller must fill. */
   add(): void {
     const at = this.#recentCount++ * this.entryBytes
@@ -95,6 +114,7 @@ export class IndexEntries {
     const recent = this.encoded(this.#pagedCount)
     const free = Math.min(storedCount - this.#pagedCount, passing(recent, entryBytes, isFinal) - 1)
     const pages = Math.floor(free / pageEntries)
+    if (pages > 0 || this.#pagedCount > 0) this.#file = file
     if (pages <= 0) {
       // The entries may be a view of a file that Apache Kafka has preallocated.
       if (recent.buffer.byteLength > Buffer.poolSize + 2 * recent.length) this.#recent = ownCopy(recent)
@@ -107,7 +127,6 @@ export class IndexEntries {
       at += recent.copy(ends, at, end - entryBytes, end)
       at = ends.writeUInt32BE(crc32c(recent, end - pageBytes, end), at)
     }
-    this.#file = file
     this.#pageEnds = ends
     this.#recent = ownCopy(recent.subarray(pages * pageBytes))
     this.#recentCount -= pages * pageEntries
@@ -115,6 +134,7 @@ export class IndexEntries {
   }
 
   async around(test: EntryTest): Promise<Neighbours> {
+    if (this.#endsInHead(test)) await (this.#headRead ??= this.#readHead())
     const { entryBytes } = this
     const ends = this.#pageEnds
     const page = passing(ends, this.#endBytes, test)
@@ -127,6 +147,9 @@ export class IndexEntries {
 
   /** A copy with the entries that pass the test. Undefined: their last page cannot be read. */
   async prefix(test: EntryTest): Promise<IndexEntries | undefined> {
+    if (this.#endsInHead(test)) await (this.#headRead ??= this.#readHead())
+    if (this.#endsInHead(test)) return undefined
+    const head = this.#head
     const { entryBytes } = this
     const page = passing(this.#pageEnds, this.#endBytes, test)
     const ends = this.#pageEnds.subarray(0, page * this.#endBytes)
@@ -134,9 +157,41 @@ export class IndexEntries {
     if (bytes === undefined) return undefined
     const copy = new IndexEntries(entryBytes, ownCopy(bytes.subarray(0, passing(bytes, entryBytes, test) * entryBytes)))
     copy.#file = this.#file
+    copy.#head = head
     copy.#pageEnds = ends
     copy.#pagedCount = page * (this.#file?.cache.pageEntries ?? 0)
     return copy
+  }
+
+  #endsInHead(test: EntryTest): boolean {
+    return this.#head !== undefined && !test(this.#head.next, 0)
+  }
+
+  /** An invalid page gets the last entry of the page before it, so that no search lands in it. */
+  async #readHead(): Promise<void> {
+    const { entryBytes } = this
+    const { pages, next, isValid } = this.#head!
+    const pageBytes = this.#file!.cache.pageEntries * entryBytes
+    const bytes = await this.#file!.read(0, pages * pageBytes)
+    if (bytes?.length !== pages * pageBytes) {
+      this.#headRead = undefined
+      return
+    }
+    const ends = ownCopy(this.#pageEnds)
+    let last: Buffer = none
+    let validPages = 0
+    for (let page = 0; page < pages; page++) {
+      const [from, end] = [page * pageBytes, (page + 1) * pageBytes]
+      // Damage can make a last entry too large, which only the entry after it shows.
+      if (isValid(Buffer.concat([last, bytes.subarray(from, end + entryBytes), next]))) {
+        last = bytes.subarray(end - entryBytes, end)
+        ends.writeUInt32BE(crc32c(bytes, from, end), page * this.#endBytes + entryBytes)
+        validPages++
+      }
+      last.copy(ends, page * this.#endBytes)
+    }
+    this.#pageEnds = ends
+    if (validPages === pages) this.#head = undefined
   }
 
   async #page(number: number): Promise<Buffer | undefined> {

@@ -8,6 +8,7 @@ import { DiskError, type File } from "../../../core/env/env.js"
 import { batchHeaderBytes, batchMaxTimestamp } from "../../../core/protocol/batch-header.js"
 import type { LogCommon } from "../log/log-common.js"
 import type { IndexFile } from "./index-entries.js"
+import { indexFile } from "./index-file.js"
 import { OffsetIndex } from "./offset-index.js"
 import { type Indexes, Segment, segmentSuffixes } from "./segment.js"
 import { persistIndexes } from "./segment-files.js"
@@ -74,18 +75,7 @@ export class SegmentIndexes {
   }
 
   #fileOf(segment: Segment, suffix: string): IndexFile {
-    const { env, indexCache } = this.#common.home
-    const read = async (position: number, length: number): Promise<Buffer | undefined> => {
-      try {
-        const file = await env.disk.open(this.#pathOf(segment, suffix))
-        const bytes = Buffer.allocUnsafeSlow(length)
-        return bytes.subarray(0, await file.read(bytes, 0, length, position).finally(() => file.close()))
-      } catch (error) {
-        if (error instanceof DiskError) return undefined
-        throw error
-      }
-    }
-    return { cache: indexCache, read }
+    return indexFile(this.#common.home, () => this.#pathOf(segment, suffix))
   }
 
   #pathOf(segment: Segment, suffix: string): string {
