@@ -46,6 +46,7 @@ export const unlimitedConnections = 2147483647
 /** Three times an entry with one batch, because followers cannot refuse entries. */
 const heapBytesPerProducerEntry = KiB
 
+export const indexCacheBytesMax = 32 * MiB
 export const httpConnectionsPerListener = 2000
 
 /** The number of brokers for `--brokers auto`. */
@@ -93,7 +94,7 @@ export function budgetSizes(
     requestStartBytes: least(memory / 8),
     hotCacheBytes: givenOrAtMost("ottla.hot.cache.bytes", memory / 8),
     framePoolBytes: givenOrAtMost("ottla.frame.buffer.pool.bytes", memory / 16),
-    indexCacheBytes: least(32 * MiB, memory / 32),
+    indexCacheBytes: least(indexCacheBytesMax, memory / 32),
     backlogBytes: least(32 * MiB, memory / 32),
     cleanerBytes: least(128 * MiB, memory / 8),
     idempotencyKeyBytes: positive("ottla.idempotency.keys.bytes.max") ?? least(1024 * MiB, heapBytes / 4, memory / 8),

@@ -91,7 +91,7 @@ test("partitions are limited in rate and size, and each broker leads the same nu
 
 test("memory has the brokers, their replicas, the page cache and the operating system", () => {
   const { memory, perMachine } = sized({})
-  assert.deepEqual([memory.brokerBytes, memory.replicaBytes], [100e6 + 192 * 2 ** 20, 10_000])
+  assert.deepEqual([memory.brokerBytes, memory.replicaBytes], [100e6 + 224 * 2 ** 20, 10_000])
   // 0.3 GB + 3.5 GB + 1 GB
   assert.equal(perMachine.memoryBytes, 5e9)
 })

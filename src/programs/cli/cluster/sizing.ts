@@ -4,6 +4,7 @@
  * The calculation is pure, and the measured costs are an argument. It assumes that the load is spread evenly.
  * `sizing-text.ts` explains each step to the user and must change with it. A rate is in bytes per second.
  */
+import { indexCacheBytesMax } from "../../../core/config/budget-sizes.js"
 import { configTables } from "../../../core/config/config-tables.js"
 import type { CompressionType } from "../../../core/protocol/batch-header.js"
 import { type DiskOperations, diskOperationsOf, usesJournal } from "./disk-operations.js"
@@ -199,7 +200,10 @@ function partitionNeedsOf({ inRate, retentionSeconds, machine }: Requirements): 
 function memoryOf({ emptyBroker, fullBroker }: Costs, receivedRate: number): Sizing["memory"] {
   const caches = configTables.broker.filter(({ name }) => cacheSettings.includes(name))
   return {
-    brokerBytes: caches.reduce((sum, entry) => sum + Number(entry.default), emptyBroker.value * megabyte),
+    brokerBytes: caches.reduce(
+      (sum, entry) => sum + Number(entry.default),
+      emptyBroker.value * megabyte + indexCacheBytesMax,
+    ),
     replicaBytes: (excess(fullBroker.value, emptyBroker.value) * megabyte) / measuredWith.fullBrokerReplicas,
     pageCacheBytes: receivedRate * rules.pageCacheSeconds,
   }
