@@ -7,8 +7,8 @@ import type { Clock } from "../../../core/env/env.js"
 import type { Log } from "../log/log.js"
 import { rankOfTopic, ranks } from "../space/rules.js"
 
-/** A smaller segment is read in a few milliseconds. */
-export const outgrownBytesMin = 1024 * 1024
+/** A smaller segment adds little to a fail-over, also where the code that replays it is not compiled yet. */
+export const outgrownBytesMin = 256 * 1024
 /** The active segment must be this many times as large as all others. So a run rewrites less than has been appended. */
 const outgrownFactor = 2
 

@@ -158,12 +158,12 @@ for (const [topic, isState] of Object.entries({
     inLogWorld(async (t) => {
       const config = { ...t.config, cleanupPolicy: { compact: true, delete: false } }
       const log = await t.manager.create(topic, 0, { topicId: topicId.replace(/Q$/, "g"), config })
-      for (let batch = 0; batch < 200; batch++) log.append(records(100), byCoordinator)
+      for (let batch = 0; batch < 50; batch++) log.append(records(100), byCoordinator)
       await log.flush()
       log.updateHighWatermark(log.logEndOffset)
       for (let run = 0; run < 2; run++) {
         await t.manager.cleaner.run()
         await log.prepareCheckpoint()
       }
-      assert.equal(await log.sizeBytes(), (isState ? 1 : 200) * records(100).length)
+      assert.equal(await log.sizeBytes(), (isState ? 1 : 50) * records(100).length)
     }, options))
