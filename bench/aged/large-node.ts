@@ -26,6 +26,8 @@ const middle = segmentBatches / 2
 const realBatches = 4
 /** Retention deletes the first. */
 const segmentCount = 17
+/** The last search lands in the active segment. */
+const searchStep = 5 * segmentBatches
 const dayMs = 86_400_000
 const beganMs = Date.now()
 const timeOf = (offset: number): number => beganMs - (offset < segmentBatches ? 8 : 6) * dayMs + 100 * offset
@@ -75,7 +77,7 @@ export async function largeNode(folder: string, age: Age, partitions: number): P
     return found.every(({ offset }) => Number(offset) === (age === "aged" ? agedOffset : 0))
   }
   await until("retention has run", () => finds("earliest", segmentBatches), { everyMs: 500 })
-  for (let offset = segmentBatches + middle; offset < segmentCount * segmentBatches; offset += segmentBatches)
+  for (let offset = segmentBatches + middle; offset < segmentCount * segmentBatches; offset += searchStep)
     if (!(await finds({ timestamp: timeOf(offset) }, offset))) throw new Error(`a search has missed offset ${offset}`)
   const memory = { value: residentBytes(node.pid)! / MiB, ...usageOf([node], start) }
   await node.kill()

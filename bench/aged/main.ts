@@ -27,15 +27,13 @@ const rows: Readonly<Record<string, { readonly title: string; readonly times?: n
   memory: { title: "resident memory after searches, MiB", more: 100 },
 }
 const allParts = ["cluster", "node"]
-/** With the default commit interval of exactly-once streams. */
-const dailyCommits = 864_000
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: { quick: { type: "boolean" }, runs: { type: "string" }, "no-write": { type: "boolean" } },
 })
 const parts = positionals.length === 0 ? allParts : positionals
-const runs = Number(values.runs ?? (values.quick ? 1 : 5))
+const runs = Number(values.runs ?? (values.quick ? 1 : 3))
 if (!Number.isInteger(runs) || runs < 1 || parts.some((part) => !allParts.includes(part))) {
   process.stderr.write("usage: npm run bench -- aged [cluster] [node] [--runs N] [--quick] [--no-write]\n")
   process.exit(2)
@@ -75,7 +73,7 @@ let firstStart = ""
 if (parts.includes("cluster")) {
   const create = (age: Age) => UsedCluster.create(join(directory, age))
   const clusters = { new: await create("new"), aged: await create("aged") }
-  const { value, readMiB, cpuMs } = await clusters.aged.age(scale, dailyCommits)
+  const { value, readMiB, cpuMs } = await clusters.aged.age(scale)
   firstStart = `The first start on such files as a killed Ottla 0.4 leaves, until the state logs are compacted: ${shown(value / 1000)} s, and for each node ${shown(readMiB / 3)} MiB read and ${shown(cpuMs / 3000)} s of CPU.\n`
   await alternate(async (age) => {
     const cluster = clusters[age]
@@ -89,8 +87,8 @@ if (parts.includes("node")) await alternate((age) => largeNode(join(directory, "
 
 const method = `\`npm run bench -- aged\` compares new and aged nodes with the same live state. They run alternately, with their files in the page cache and without the background check. Figures are medians of ${runs} runs.
 
-- **Gaps and restore:** three nodes. The killed one leads the topic and both coordinators, and a follower truncates. The aged topic has an active segment of 1,000 MiB. A stream application has committed ten transactions a second for a day, in the same partitions of the coordinators. The nodes have compacted this history, and each state log is about to be rolled again. Bytes and CPU are those of the two other nodes, or of the application.
-- **Start and memory:** one node with 64 partitions. When aged, they have 1 TiB of sparse segments with the largest possible indexes, and the active ones are nearly full. The start ends when each partition has taken a record. Then retention deletes a segment of each partition, and a search by time lands in every other segment.
+- **Gaps and restore:** three nodes. The killed one leads the topic and both coordinators, and a follower truncates. The aged topic has an active segment of 1,000 MiB. A stream application with ten commits a second shares the partitions of the coordinators. Its three state logs begin with 6 MiB of commits each, and the markers of an hour. The nodes compact them, and they grow again to their size just before the next compaction. Bytes and CPU are those of the two other nodes, or of the application.
+- **Start and memory:** one node with 64 partitions. When aged, they have 1 TiB of sparse segments with the largest possible indexes, and the active ones are nearly full. The start ends when each partition has taken a record. Then retention deletes a segment of each partition, and searches by time land in four of its segments, from the oldest to the active one.
 `
 const figures = `${machineLine(directory)}, ${new Date().toISOString().slice(0, 10)}.
 

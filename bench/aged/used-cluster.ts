@@ -2,15 +2,17 @@
  * Prepares three nodes with a topic, a group, a transactional id and a stream application, and can give them a history.
  *
  * The history is first written as a version without early compaction would leave it. The nodes then compact it, so
- * what stays is the product's decision. At last each state log grows again, almost to the size at which it is rolled.
+ * what stays is the product's decision. At last each state log grows again, to its size just before a compaction.
  */
-import { appendFileSync } from "node:fs"
+import { appendFileSync, readdirSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { succeeded } from "../../compat/upgrade/stage.js"
 import { runOk } from "../../compat/work.js"
+import { defaultCleanerSettings } from "../../src/broker/storage/compaction/log-cleaner.js"
 import { outgrownBytes } from "../../src/broker/storage/compaction/state-logs.js"
 import { cleanerOffsetFile } from "../../src/broker/storage/files/checkpoint-files.js"
+import { snapshotOffsets } from "../../src/broker/storage/producers/producer-snapshots.js"
 import { Client } from "../../src/client/index.js"
 import { isControlBatch, isTransactionalBatch } from "../../src/core/protocol/batch-header.js"
 import { buildBatch } from "../../src/core/protocol/record-batch.js"
@@ -23,10 +25,15 @@ import { type Cost, usageOf } from "./cost.js"
 
 export const events = { topic: "events", partition: 0 } as const
 export const coordinatorTopics = ["__consumer_offsets", "__transaction_state"] as const
-const stateTopics = [...coordinatorTopics, "pages-counts-changelog"]
+const changelog = "pages-counts-changelog"
+const stateTopics = [...coordinatorTopics, changelog]
 const eventBytes = 1000 * MiB
-/** The segments of coordinators end at 100 MiB. */
-const stateBytes = 95 * MiB
+const stateBytes = 6 * MiB
+/** With the default commit interval of exactly-once streams. */
+const commitsPerSecond = 10
+const historyCommits = 3600 * commitsPerSecond
+/** One check of the cleaner rolls a segment, and the next one compacts it. */
+const lateCommits = (2 * defaultCleanerSettings.backoffMs * commitsPerSecond) / 1000
 
 export class UsedCluster extends Cluster {
   static async create(directory: string): Promise<UsedCluster> {
@@ -61,11 +68,8 @@ export class UsedCluster extends Cluster {
     return JSON.parse(await runOk(process.execPath, [program, this.#bootstrap]))
   }
 
-  /**
-   * `scale`: the share of the full sizes. `dailyCommits`: those of the application, whose markers compaction keeps for
-   * a day. Returns what the nodes need from their first start until they have compacted the history.
-   */
-  async age(scale: number, dailyCommits: number): Promise<Cost> {
+  /** `scale`: how full the topic's segment is. Returns the cost of the first start and of compacting the history. */
+  async age(scale: number): Promise<Cost> {
     const log = new AgedLog(this.#foldersOf(events.topic))
     const records = [{ value: Buffer.alloc(4200, 1) }]
     for (let timestamp = Date.now() - 3_600_000; log.activeBytes < scale * eventBytes; timestamp++)
@@ -77,27 +81,21 @@ export class UsedCluster extends Cluster {
       const marker = batches.findLast((batch) => isControlBatch(batch))
       const commit = marker === undefined ? batches : batches.filter((batch) => isTransactionalBatch(batch))
       const state = new AgedLog(folders)
-      if (marker === undefined) state.repeat(commit, scale * stateBytes)
-      else {
-        // Every version has compacted the commits before the last segment down to their markers.
-        const commitBytes = Buffer.concat(commit).length
-        const whole = Math.floor(scale * Math.min(dailyCommits, stateBytes / commitBytes))
-        state.repeat([marker], (scale * dailyCommits - whole) * marker.length)
-        state.repeat(commit, state.activeBytes + whole * commitBytes)
-      }
-      state.close()
+      // Every version has compacted the earlier commits down to their markers.
+      if (marker !== undefined) state.repeat([marker], historyCommits * marker.length)
+      state.repeat(commit, state.activeBytes + stateBytes).close()
       return { folders, commit, endOffset: state.endOffset }
     })
     settleDisk([this.directory])
 
-    this.#set("log.cleaner.enable=true", "log.cleaner.backoff.ms=1000")
+    this.#set("log.cleaner.enable=true", "log.cleaner.backoff.ms=1000", "log.cleaner.min.cleanable.ratio=1")
     const beganMs = performance.now()
     await this.start()
-    const isSettled = (folder: string, endOffset: number): boolean =>
-      checkpointOf(folder, cleanerOffsetFile)! >= endOffset
-    await until("the history is compacted", () =>
-      states.every(({ folders, endOffset }) => folders.every((folder) => isSettled(folder, endOffset))),
-    )
+    const untilAll = (what: string, holds: (folder: string, endOffset: number) => boolean) =>
+      until(what, () => states.every(({ folders, endOffset }) => folders.every((folder) => holds(folder, endOffset))))
+    await untilAll("the state logs are rolled", (folder, end) => snapshotOffsets(readdirSync(folder)).includes(end))
+    await this.#allowCompaction()
+    await untilAll("the history is compacted", (folder, end) => checkpointOf(folder, cleanerOffsetFile)! >= end)
     const cost = { value: performance.now() - beganMs, ...usageOf(this.servers) }
     await this.stop()
 
@@ -106,10 +104,27 @@ export class UsedCluster extends Cluster {
     for (const { folders, commit } of states) {
       const state = new AgedLog(folders)
       const closedBytes = segmentSizes(folders[0]!).reduce((sum, size) => sum + size) - state.activeBytes
-      state.repeat(commit, Math.min(stateBytes, outgrownBytes(closedBytes))).close()
+      state.repeat(commit, outgrownBytes(closedBytes) + lateCommits * Buffer.concat(commit).length).close()
     }
     settleDisk([this.directory])
     return cost
+  }
+
+  /** Markers stay until all replicas have them, and a follower learns of this only with new records. */
+  async #allowCompaction(): Promise<void> {
+    await using client = this.connect()
+    const admin = client.admin()
+    const isInSync = async (): Promise<boolean> =>
+      (await admin.describeTopics(stateTopics)).every(
+        (topic) => topic.error === undefined && topic.partitions[0]!.isr.length === nodeIds.length,
+      )
+    await until("the state logs are in sync", isInSync)
+    for (const key of ["first", "second"]) {
+      await client.producer().send({ topic: changelog, key, value: null })
+      succeeded(await admin.alterGroupOffsets("shop", [{ ...events, offset: 1n }]))
+    }
+    const changes = [{ name: "min.cleanable.dirty.ratio", value: "0.5" }]
+    succeeded(await admin.incrementalAlterConfigs(stateTopics.map((name) => ({ type: "topic", name, changes }))))
   }
 
   #foldersOf(topic: string): string[] {
