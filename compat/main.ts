@@ -17,6 +17,7 @@ import { BrokerProcess } from "../verify/harness/broker-process.js"
 import { Passed } from "../verify/harness/passed.js"
 import { parseAddress } from "../verify/harness/wire-client.js"
 import { startKafka } from "./kafka.js"
+import { churn } from "./churn/command.js"
 import { clusterKillLoop } from "./cluster/kill-loop.js"
 import { clusterPowerCut } from "./cluster/power-cut.js"
 import { clusterTools } from "./cluster/tools.js"
@@ -33,7 +34,7 @@ import { checks } from "./checks.js"
 import { checksOfTier, timedChecks } from "./tiers.js"
 import { copierKillLoop } from "./transactions/copier.js"
 import { javaStreamsKillLoop } from "./transactions/streams.js"
-import { churn } from "./resources/churn.js"
+import { deletions } from "./resources/deletions.js"
 import { smallDisk } from "./power-cut/small-disk.js"
 import { endEverything, freePort, Skip, temporaryDirectory } from "./work.js"
 
@@ -46,6 +47,7 @@ const commands: Readonly<Record<string, (options: Readonly<Record<string, string
   "tiered-kill-loop": tieredKillLoopCommand,
   "power-cut": powerCut,
   "small-disk": smallDisk,
+  deletions,
   churn,
   production,
   partial,
@@ -82,6 +84,7 @@ npm run compat -- cluster-kill-loop [--rounds N] [--seconds S] [--seed N] [--par
 npm run compat -- cluster-power-cut [--cuts N] [--seconds S] [--seed N] [--clients few|bank] [--without librdkafka] [--faults power-one,power-pair,power-all,dead-disk,full-disk] [--journal FILE]
 npm run compat -- production [--seed N] [--steps upgrade,kill,...]
 npm run compat -- partial [--rows disk-100,cut,...|faults|controls] [--runs N] [--jobs N] [--seconds S] [--build DIR] [--slack N] [--logs DIR]
+npm run compat -- deletions [--minutes N]
 npm run compat -- churn [--minutes N]
 npm run compat -- cluster-tools [--only WORDS]
 npm run compat -- kafka-suite [--against kafka] [--groups quick,share | --except quick] [--classes TransactionsTest] [--methods REGEX] [--continue] [--once] [--jobs N] [--list] [--logs DIR]

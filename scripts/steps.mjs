@@ -52,6 +52,7 @@ const ofFull = {
   "long-series": [tests("--long")],
   mutants: [built("verify/simulate", "--mutants")],
   churn: [built("compat", "churn")],
+  deletions: [built("compat", "deletions")],
   "all-clients": [built("compat", "--tier", "clients", "--jobs", "3")],
   "moving-leaders": [built("compat", "--cluster", "kcat", "ottla-client", "kafkajs", "group-java")],
   "cluster-tools": [built("compat", "cluster-tools")],
@@ -70,7 +71,7 @@ export const steps = { ...ofRelease, ...ofFull }
  */
 export const fullParts = {
   1: [["all-kafka-suite"]],
-  2: [["all-librdkafka"], ["long-series"]],
+  2: [["all-librdkafka"], ["long-series"], ["deletions"]],
   3: [["churn"], ["mutants"]],
   4: [["all-clients", "moving-leaders", "cluster-tools"]],
   5: [["all-operations", "network-faults", "bank-kills", "disk-faults"]],

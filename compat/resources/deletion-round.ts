@@ -6,7 +6,7 @@ import { expect } from "../work.js"
 /** It outlives all producers and groups. */
 export const lastingTopic = "lasting"
 
-function expectDone(results: readonly { readonly error?: ClientError | undefined }[]): void {
+export function expectDone(results: readonly { readonly error?: ClientError | undefined }[]): void {
   for (const { error } of results) if (error !== undefined) throw error
 }
 
@@ -17,7 +17,7 @@ async function call(url: string, body?: object): Promise<void> {
   expect(response.ok, `${url}: ${response.status} ${text}`)
 }
 
-async function consume(
+export async function consume(
   client: Client,
   groupId: string,
   groupProtocol: "classic" | "consumer",
@@ -29,7 +29,7 @@ async function consume(
   await consumer.close()
 }
 
-async function work(client: Client, group: string, topics: string[]): Promise<void> {
+export async function work(client: Client, group: string, topics: string[]): Promise<void> {
   const queue = client.queue({ group, topics, from: "earliest" })
   const stop = new AbortController()
   await queue.run(() => stop.abort(), { signal: stop.signal, deadLetterTopic: "dead-letters" })
@@ -37,7 +37,7 @@ async function work(client: Client, group: string, topics: string[]): Promise<vo
 }
 
 /** `url`: of the HTTP API of one node. */
-export async function churnRound(bootstrap: string, url: string, round: number): Promise<void> {
+export async function deletionRound(bootstrap: string, url: string, round: number): Promise<void> {
   const client = new Client({ bootstrap, clientId: `client-${round}`, allowAutoTopicCreation: false, logger: {} })
   try {
     const admin = client.admin()

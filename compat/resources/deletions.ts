@@ -12,7 +12,7 @@ import { Cluster } from "../cluster/cluster.js"
 import { plainNetwork } from "../cluster/open-network.js"
 import { positive } from "../options.js"
 import { expect, temporaryDirectory } from "../work.js"
-import { churnRound, lastingTopic } from "./churn-round.js"
+import { deletionRound, lastingTopic } from "./deletion-round.js"
 
 const roundMs = 3000
 const samplesPerRun = 30
@@ -23,7 +23,8 @@ type Figure = keyof typeof growthMax
 type Sample = Readonly<Record<Figure | "cpuSeconds", number>>
 const figures = Object.keys(growthMax) as Figure[]
 
-const settings = {
+/** With these, the state of producers and old records expire within a minute. */
+export const shortExpiry = {
   "auto.create.topics.enable": "false",
   "group.initial.rebalance.delay.ms": "0",
   "group.share.min.heartbeat.interval.ms": "500",
@@ -80,14 +81,14 @@ function isFlat(samples: readonly Sample[][], figure: Figure): boolean {
   return flat
 }
 
-export async function churn(options: Readonly<Record<string, string>>): Promise<boolean> {
+export async function deletions(options: Readonly<Record<string, string>>): Promise<boolean> {
   const sampleMs = (positive(options, "minutes", 50) * 60_000) / samplesPerRun
   const probes = temporaryDirectory("heaps")
   writeFileSync(join(probes, "probe.cjs"), heapProbe(sampleMs))
   const cluster = new Cluster({
     network: await plainNetwork(),
-    directories: [1, 2, 3].map(() => temporaryDirectory("churn")),
-    settings,
+    directories: [1, 2, 3].map(() => temporaryDirectory("deletions")),
+    settings: shortExpiry,
     // V8 keeps machine code in the heap, and adds about 5 KB per round while rarely used functions become hot.
     nodeOptions: ["--no-opt", "--no-sparkplug", "--expose-gc", "--require", join(probes, "probe.cjs")],
   })
@@ -98,7 +99,7 @@ export async function churn(options: Readonly<Record<string, string>>): Promise<
   const beganMs = performance.now()
   const samples: Sample[][] = []
   for (let round = 1; samples.length < samplesPerRun; round++) {
-    await Promise.all([churnRound(cluster.bootstrap, cluster.nodes[round % 3]!.process.url, round), sleep(roundMs)])
+    await Promise.all([deletionRound(cluster.bootstrap, cluster.nodes[round % 3]!.process.url, round), sleep(roundMs)])
     cluster.expectAlive()
     const elapsedMs = performance.now() - beganMs
     if (elapsedMs < (samples.length + 1) * sampleMs) continue
