@@ -71,17 +71,21 @@ const rowOf = (row: Columns): OutboxRow => ({
   },
 })
 
+/** A poll also runs while the outbox is empty. The clock of a test must not take it for work. */
+type Kind = "work" | "poll"
+
 export class RelayTables {
   constructor(
     private readonly database: Database<unknown>,
     private readonly timers: Timers,
   ) {}
 
-  async #rows<Row>(text: string, ...values: SqlValue[]): Promise<readonly Row[]> {
+  async #rows<Row>(kind: Kind, text: string, ...values: SqlValue[]): Promise<readonly Row[]> {
     const running = rowsOf<Row>(this.database, text, values).catch((error: unknown) => {
       throw new ConnectionError(`the database has failed: ${reasonOf(error)}`, error)
     })
-    this.timers.expectEnd?.(running).catch(() => {})
+    const awaited = kind === "poll" ? this.timers.expectPollEnd?.(running) : this.timers.expectEnd?.(running)
+    awaited?.catch(() => {})
     const rows = await resultWithin(this.timers, statementMsMax, running)
     if (rows === undefined) throw new TimeoutError(`the database has not responded within ${statementMsMax} ms`)
     return rows
@@ -90,13 +94,14 @@ export class RelayTables {
   /** Errors: ConfigError if the tables have another version. */
   async overview(): Promise<Overview> {
     const [row] = await this.#rows<{ version: string; problem: SqlValue; age: SqlValue }>(
+      "poll",
       `SELECT version::text, problem,
         (SELECT extract(epoch FROM clock_timestamp() - created_at) FROM ottla_outbox ORDER BY id LIMIT 1)::text AS age
       FROM ottla_relay`,
     )
     // Tests empty all tables, and a dump of a schema has no rows.
     if (row === undefined)
-      await this.#rows(`INSERT INTO ottla_relay (version) VALUES (${tablesVersion}) ON CONFLICT DO NOTHING`)
+      await this.#rows("work", `INSERT INTO ottla_relay (version) VALUES (${tablesVersion}) ON CONFLICT DO NOTHING`)
     else checkVersion(row.version)
     return { problem: row?.problem ?? null, oldestRowAgeMs: Math.max(0, Math.round(1000 * Number(row?.age ?? 0))) }
   }
@@ -104,6 +109,7 @@ export class RelayTables {
   /** Undefined: another relay has the lease. */
   async acquire(): Promise<Lease | undefined> {
     const [lease] = await this.#rows<Lease>(
+      "poll",
       `UPDATE ottla_relay SET epoch = epoch + 1, leased_until = ${leaseEnd}
       WHERE leased_until < clock_timestamp() AND version = ${tablesVersion} RETURNING name, epoch::text, batch, ${durably}`,
     )
@@ -111,22 +117,23 @@ export class RelayTables {
   }
 
   /** False: another relay has taken over. */
-  async #update({ name, epoch }: Lease, changes: string, ...values: SqlValue[]): Promise<boolean> {
+  async #update(kind: Kind, { name, epoch }: Lease, changes: string, ...values: SqlValue[]): Promise<boolean> {
     const text = `UPDATE ottla_relay SET ${changes} WHERE name = $1::text AND epoch = $2::text::bigint RETURNING ${durably}`
-    return (await this.#rows(text, name, epoch, ...values)).length > 0
+    return (await this.#rows(kind, text, name, epoch, ...values)).length > 0
   }
 
   renew(lease: Lease, problem: SqlValue): Promise<boolean> {
-    return this.#update(lease, `leased_until = ${leaseEnd}, problem = $3::text`, problem)
+    return this.#update("poll", lease, `leased_until = ${leaseEnd}, problem = $3::text`, problem)
   }
 
   release(lease: Lease): Promise<boolean> {
-    return this.#update(lease, "leased_until = 'epoch', epoch = epoch + 1")
+    return this.#update("work", lease, "leased_until = 'epoch', epoch = epoch + 1")
   }
 
   /** Stores which rows are in the batch. The batch before it is deleted, or was certainly not committed. */
   note(lease: Lease, batch: string, rows: readonly OutboxRow[]): Promise<boolean> {
     return this.#update(
+      "work",
       lease,
       "batch = $3::text, batch_ids = $4::text::bigint[]",
       batch,
@@ -137,6 +144,7 @@ export class RelayTables {
   /** Deletes the rows of a committed batch. This is right for any relay, so it needs no lease. */
   async deleteBatch(batch: string): Promise<void> {
     await this.#rows(
+      "work",
       `WITH sent AS (UPDATE ottla_relay SET batch = NULL WHERE batch = $1::text RETURNING batch_ids, ${durably})
       DELETE FROM ottla_outbox WHERE id = ANY (ARRAY(SELECT unnest(batch_ids) FROM sent))`,
       batch,
@@ -144,11 +152,11 @@ export class RelayTables {
   }
 
   async topics(): Promise<string[]> {
-    return (await this.#rows<{ topic: string }>(topicsSql)).map(({ topic }) => topic)
+    return (await this.#rows<{ topic: string }>("poll", topicsSql)).map(({ topic }) => topic)
   }
 
   /** The oldest rows of each topic, in the order of their ids. */
   async oldest(topics: readonly string[], rowsPerTopic: number): Promise<OutboxRow[]> {
-    return (await this.#rows<Columns>(rowsSql, topics.join(), String(rowsPerTopic))).map(rowOf)
+    return (await this.#rows<Columns>("work", rowsSql, topics.join(), String(rowsPerTopic))).map(rowOf)
   }
 }

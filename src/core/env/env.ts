@@ -124,6 +124,8 @@ export interface Timers {
    * `ended`, so that the clock can tell whether the handler is the one that waits.
    */
   expectEnd?(ended: PromiseLike<unknown>, timeoutMs?: number, attempt?: number): Promise<void>
+  /** Like `expectEnd`, for real I/O that recurs without work. The clock may jump as soon as it has ended. */
+  expectPollEnd?(ended: PromiseLike<unknown>): Promise<void>
 }
 
 export interface Random {

@@ -49,7 +49,7 @@ export class LiveTime {
   readonly warnings: StallWarnings
   readonly #longAdvance = new LongAdvance()
   readonly #handlers = new RunningHandlers()
-  /** The time of the world at which the clock has last waited for a handler. */
+  /** The time of the world at which the clock has last waited for a handler. Polls do not count: they never stop. */
   #awaitedNs = Number.NEGATIVE_INFINITY
   /** How often it has waited. */
   #steps = 0
@@ -132,7 +132,8 @@ export class LiveTime {
         return timer
       },
       expectWork: (inMs) => this.#longAdvance.expectWorkAt(this.scheduler.nowNs + inMs * 1e6),
-      expectEnd: (...handler) => this.#handlers.add(owner, ...handler),
+      expectEnd: (...handler) => this.#handlers.add("work", owner, ...handler),
+      expectPollEnd: (ended) => this.#handlers.add("poll", owner, ended),
       soon: (run) => {
         soon.push(run)
         if (soon.length > 1) return
@@ -348,9 +349,9 @@ export class LiveTime {
   }
 
   #waitForHandlers(): Promise<void> {
+    if (this.#handlers.isWorkAwaited) this.#awaitedNs = this.scheduler.nowNs
     this.#handlers.step(this.scheduler.nowNs)
     this.#steps++
-    this.#awaitedNs = this.scheduler.nowNs
     return new Promise((resolve) => this.real.after(handlerStepMs, resolve, true))
   }
 
@@ -360,8 +361,11 @@ export class LiveTime {
     const startNs = scheduler.nowNs
     const startSteps = this.#steps
     while (this.#steps - startSteps < busyStepsMax) {
-      const busyNs = this.#awaitsHandlers ? scheduler.nowNs : Math.max(this.#awaitedNs, this.#handlers.timeoutNs)
-      const untilNs = Math.min(endNs, startNs + exactMsMax * 1e6, busyNs + exactNsAfterStop)
+      if (this.#awaitsHandlers && this.#handlers.isWorkAwaited) this.#awaitedNs = scheduler.nowNs
+      const busyNs = this.#awaitsHandlers
+        ? scheduler.nowNs + handlerStepMs * 1e6
+        : Math.max(this.#awaitedNs, this.#handlers.timeoutNs) + exactNsAfterStop
+      const untilNs = Math.min(endNs, startNs + exactMsMax * 1e6, busyNs)
       if (untilNs <= scheduler.nowNs) return
       await this.#runExactly(untilNs)
     }

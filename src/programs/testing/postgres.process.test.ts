@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { after, test } from "node:test"
+import { setImmediate as nextTurn } from "node:timers/promises"
 import type { Transaction } from "@electric-sql/pglite"
 import { type ConsumerRecord, type GroupConsumer, json, string, topic } from "../../client/index.js"
 import { postgres, tablesSql } from "../../client/postgres/index.js"
@@ -301,4 +302,21 @@ test("a slow handler with the only connection, and a foreign error code, are no 
   void t.client.consumer(reader).run(handler, { ...oneAttempt, timeout: 200 })
   await t.broker.until.groupLag("g").finally(resolve)
   assert.equal(await t.client.deadLetters({ group: "g" }).count(), 2)
+})
+
+test("a long advance waits for the rows that a relay sends, and not for its further looks at an empty outbox", async () => {
+  await using t = await postgresSite(db)
+  const { promise: isEndless, resolve } = deferred()
+  let steps = 0
+  // As with a server, each response needs the event loop.
+  const store = t.disturbed(() => (++steps > 1000 ? resolve() : nextTurn()))
+  const relay = store.relay()
+  void relay.run()
+  await t.broker.until.is("it works", () => relay.status.state === "working")
+  void t.client.queue({ ...reader, topics: ["b"] }).run(({ value }) => t.send("a", `${value}`))
+  await t.client.producer().send({ topic: "b", value: "reminder", delay: "30h" })
+  await Promise.race([t.broker.clock.advance("2 days"), isEndless.then(() => assert.fail("too many statements"))])
+  assert.equal((await t.broker.records("a", committed)).length, 1)
+  // A jump during a statement would be a time-out, after which the relay takes a new lease.
+  assert.deepEqual(await t.column("SELECT epoch::text FROM ottla_relay"), ["1"])
 })

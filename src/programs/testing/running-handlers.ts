@@ -16,7 +16,11 @@ const firstWaitMsMin = 400
 const waitMsMin = 20
 const shrinkFactor = 4
 
+/** A poll only looks for work, again and again. */
+type Kind = "work" | "poll"
+
 interface Handler {
+  readonly kind: Kind
   readonly owner: Owner
   readonly mark: Mark
   readonly timeoutMs: number
@@ -33,13 +37,14 @@ export class RunningHandlers {
 
   /** Returns a promise that settles as `ended` does. */
   add(
+    kind: Kind,
     owner: Owner,
     ended: PromiseLike<unknown>,
     timeoutMs: number = Number.POSITIVE_INFINITY,
     attempt = 1,
   ): Promise<void> {
     const leastMs = attempt === 1 ? firstWaitMsMin : waitMsMin
-    const handler: Handler = { owner, mark: new Mark(), timeoutMs, waitMsMin: leastMs, waitedMs: 0 }
+    const handler: Handler = { kind, owner, mark: new Mark(), timeoutMs, waitMsMin: leastMs, waitedMs: 0 }
     this.#running.add(handler)
     this.#awaited.add(handler)
     return handler.mark.wait(ended, () => {
@@ -63,6 +68,10 @@ export class RunningHandlers {
 
   get areAwaited(): boolean {
     return this.#awaited.size > 0
+  }
+
+  get isWorkAwaited(): boolean {
+    return [...this.#awaited].some(({ kind }) => kind === "work")
   }
 
   /** The clock waits for another step. Gives up the handlers for which it is the last. */
