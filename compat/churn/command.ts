@@ -17,7 +17,7 @@ import { authorizationOf, owner, type Site, settings } from "./site.js"
 
 /** State that expires is level only at a constant pace, so this is above the time that a round needs. */
 const roundMs = 3000
-const roundsPerSample = 5
+const samplesMax = 100
 const samplesMin = 6
 
 /** V8 keeps code in the heap. New machine code would look like a leak, and dropped bytecode would hide one. */
@@ -63,6 +63,7 @@ function judge(name: string, samples: readonly Sample[]): boolean[] {
 
 export async function churn(options: Readonly<Record<string, string>>): Promise<boolean> {
   const minutes = positive(options, "minutes", 30)
+  const roundsPerSample = Math.ceil((minutes * 60_000) / roundMs / samplesMax)
   const directories = [1, 2, 3].map(() => temporaryDirectory("churn"))
   const cluster = new Cluster({ network: await plainNetwork(), directories, settings, nodeOptions })
   await cluster.start()

@@ -14,11 +14,16 @@ export class HttpCaller {
     private readonly login: Login,
   ) {}
 
-  async #open(method: string, path: string, body?: object): Promise<Response> {
+  #open(method: string, path: string, body?: object): Promise<Response> {
     const headers = { authorization: authorizationOf(this.login), "content-type": "application/json" }
-    const response = await fetch(this.url + path, { method, headers, ...(body && { body: JSON.stringify(body) }) })
-    if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${await response.text()}`)
-    return response
+    const init = { method, headers, ...(body && { body: JSON.stringify(body) }) }
+    return until(`${method} ${path} gets another status than 503`, async () => {
+      const response = await fetch(this.url + path, init)
+      if (response.ok) return response
+      const text = await response.text()
+      expect(response.status === 503, `${method} ${path}: ${response.status} ${text}`)
+      return undefined
+    })
   }
 
   async #call(method: string, path: string, body?: object): Promise<Answer> {
@@ -29,11 +34,11 @@ export class HttpCaller {
     await this.#call("POST", `/topics/${topic}/messages`, { valueText: "value" })
   }
 
-  /** Reads and commits. `others`: the other nodes, so at least two of the polls are forwarded. */
-  async consume(group: string, topic: string, others: readonly HttpCaller[], end: "delete" | "abandon"): Promise<void> {
+  /** Reads and commits. It polls each of `nodes`, so all but the coordinator forward a poll. */
+  async consume(group: string, topic: string, nodes: readonly HttpCaller[], end: "delete" | "abandon"): Promise<void> {
     const path = `/consumers/${group}`
     const { consumer_id } = await this.#call("POST", `${path}/subscribe`, { topics: [topic], lease_ms: 40_000 })
-    for (const node of [...others, this])
+    for (const node of nodes)
       await until(
         `${group} gets a record`,
         async () => (await node.#call("GET", `${path}/poll?max_records=1`)).messages[0],

@@ -2,7 +2,7 @@
  * Uses a cluster in rounds, each with new names for a user, a topic, groups and a transactional id.
  *
  * A lasting client does most of the work, because a closed client would take its leaks with it. Guests join and leave
- * its groups. Even rounds delete their groups and HTTP consumers, and odd rounds let them expire.
+ * its groups. Most rounds delete their groups and HTTP consumers, and some let them expire.
  */
 import assert from "node:assert/strict"
 import { Client } from "../../src/client/index.js"
@@ -12,6 +12,8 @@ import { consume, expectDone, lastingTopic, work } from "../resources/deletion-r
 import { HttpCaller } from "./http-caller.js"
 import { type Login, owner, type Site } from "./site.js"
 
+/** The amount of state that waits for its expiry follows the pace of the rounds. More of it would hide a leak. */
+const roundsPerExpiry = 10
 const protocols = ["classic", "consumer"] as const
 const [jobsTopic, httpJobsTopic] = ["jobs", "http-jobs"]
 
@@ -84,7 +86,7 @@ export class Load {
   async round(round: number): Promise<void> {
     const admin = this.#client.admin()
     const name = `round-${round}`
-    const isTidy = round % 2 === 0
+    const isTidy = round % roundsPerExpiry !== 0
     expectDone(await admin.createTopics([{ name, partitions: 1 }]))
     await this.#write(name)
     await Promise.all([this.#read(name, isTidy), this.#visit(name, round), this.#useHttp(name, round, isTidy)])
@@ -117,9 +119,14 @@ export class Load {
       this.#counted("queues", work(client, `${name}-share`, [name])),
     ])
     // Share groups do not expire.
-    expectDone(
-      await client.admin().deleteGroups(["share", ...(isTidy ? protocols : [])].map((each) => `${name}-${each}`)),
-    )
+    // On a busy machine, `close` can give up waiting before its member has left.
+    for (const kind of ["share", ...(isTidy ? protocols : [])])
+      await eventually(`${name}-${kind} is deleted`, () =>
+        client
+          .admin()
+          .deleteGroups([`${name}-${kind}`])
+          .then(expectDone),
+      )
   }
 
   /** A new user joins the lasting groups with its own client, calls the HTTP API, and is deleted. */
@@ -147,9 +154,14 @@ export class Load {
   }
 
   async #useHttp(name: string, round: number, isTidy: boolean): Promise<void> {
-    const others = this.site.urls.map((url) => new HttpCaller(url, owner))
-    const caller = others.splice(round % others.length, 1)[0]!
-    await this.#counted("HTTP consumers", caller.consume(`${name}-http`, name, others, isTidy ? "delete" : "abandon"))
+    const nodes = this.site.urls.map((url) => new HttpCaller(url, owner))
+    const caller = nodes[round % nodes.length]!
+    await Promise.all(
+      nodes.map((node, index) => {
+        const end = isTidy || node !== caller ? "delete" : "abandon"
+        return this.#counted("HTTP consumers", node.consume(`${name}-http-${index}`, name, nodes, end))
+      }),
+    )
     await caller.publish(httpJobsTopic)
     await this.#counted("HTTP jobs", caller.work("http-queue", httpJobsTopic))
     await this.#counted("event streams", caller.follow(name))

@@ -1,8 +1,9 @@
 /**
  * Measures the memory and the timers of a process. Node's option `--import` loads it into each thread.
  *
- * At SIGUSR2 the process prints `probe` and a `Usage` as JSON. Threads have their own heaps and timers, so each one adds
- * the results of the threads that it has started to its own.
+ * At SIGUSR2 the process prints `probe` and a `Usage` as JSON. Threads have their own heaps and timers, so each one
+ * adds the results of the threads that it has started. A thread for large record batches would not respond, because it
+ * never returns to its event loop. So the load has only small records.
  */
 import { setImmediate as nextTurn } from "node:timers/promises"
 import { BroadcastChannel, isMainThread, threadId } from "node:worker_threads"
