@@ -135,7 +135,8 @@ function answerOf(
 
 /**
  * Leaves out what a restore does not use: for buffers the timestamps and the order of different keys, for versioned
- * stores the refused writes, and for the sides of joins the records without a value and the sequence numbers.
+ * stores the refused and the repeated writes, and for the sides of joins the records without a value and the sequence
+ * numbers.
  */
 function storedPart({ settings, records }: InternalTopicContent, isBuffer: boolean): InternalTopicContent {
   if (isBuffer) {
@@ -144,10 +145,15 @@ function storedPart({ settings, records }: InternalTopicContent, isBuffer: boole
   }
   if ("min.compaction.lag.ms" in settings) {
     const historyMs = Number(settings["min.compaction.lag.ms"]) - 86_400_000
+    const changes = records.filter((record, at) => {
+      const earlier = records.slice(0, at).filter(({ key }) => key === record.key)
+      const replaced = earlier.findLast(({ timestamp }) => timestamp === record.timestamp)
+      return replaced?.value !== record.value
+    })
     let time = 0
     return {
       settings,
-      records: records.filter(({ timestamp }) => timestamp! >= (time = Math.max(time, timestamp!)) - historyMs),
+      records: changes.filter(({ timestamp }) => timestamp! >= (time = Math.max(time, timestamp!)) - historyMs),
     }
   }
   if (settings["cleanup.policy"] !== "delete" || settings["retention.ms"] === "-1") return { settings, records }
