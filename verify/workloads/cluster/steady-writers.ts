@@ -73,6 +73,7 @@ export class SteadyWriters {
 
   #repeat(what: string, pauseMs: number, write: (value: string) => Promise<void>): void {
     const { world } = this.model
+    const random = world.random.fork(`pauses of ${what}`)
     const run = async (): Promise<void> => {
       while (!this.#isOver) {
         const waiting = this.#waiting.get(what) ?? { sinceMs: world.nowMs }
@@ -84,7 +85,8 @@ export class SteadyWriters {
           if (!(error instanceof ClientError)) throw error
           waiting.error = error.message
         }
-        await world.sleep(this.#waiting.has(what) ? 400 : pauseMs)
+        // With equal pauses, each write would meet only the last part of a repeated stall.
+        await world.sleep(this.#waiting.has(what) ? 400 : random.between(1, 2 * pauseMs))
       }
     }
     this.#running.push(run())
