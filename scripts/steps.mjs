@@ -52,6 +52,7 @@ const ofFull = {
   "long-series": [tests("--long")],
   mutants: [built("verify/simulate", "--mutants")],
   churn: [built("compat", "churn")],
+  aged: [built("bench", "aged", "--quick")],
   deletions: [built("compat", "deletions")],
   "all-clients": [built("compat", "--tier", "clients", "--jobs", "3")],
   "moving-leaders": [built("compat", "--cluster", "kcat", "ottla-client", "kafkajs", "group-java")],
@@ -73,7 +74,7 @@ export const fullParts = {
   1: [["all-kafka-suite"]],
   2: [["all-librdkafka"], ["long-series"], ["deletions"]],
   3: [["churn"], ["mutants"]],
-  4: [["all-clients", "moving-leaders", "cluster-tools"]],
+  4: [["all-clients", "moving-leaders", "cluster-tools", "aged"]],
   5: [["all-operations", "network-faults", "bank-kills", "disk-faults"]],
   6: [["partial-faults"]],
 }
