@@ -21,6 +21,8 @@ export const isStateTopic = (topic: string): boolean =>
 /** For the log of a compacted topic. Rejects with DiskError. */
 export async function rollIfOutgrown(log: Log, clock: Clock): Promise<void> {
   if (log.activeBytes < outgrownBytesMin || !isStateTopic(log.topic)) return
+  // The changelog of a versioned table has a lag, because its earlier values are state too.
+  if (log.config.minCompactionLagMs > 0) return
   const closedBytes = (await log.sizeBytes()) - log.activeBytes
   if (log.takesAppends && log.activeBytes >= outgrownBytes(closedBytes)) log.roll(clock.wallMs())
 }

@@ -152,11 +152,13 @@ test("a search by time loads only the indexes of the segment that has the answer
 for (const [topic, isState] of Object.entries({
   __consumer_offsets: true,
   "shop-counts-changelog": true,
+  "shop-versioned-changelog": false,
   users: false,
 }))
   test(`the active segment of ${topic} ${isState ? "is compacted when it outgrows the state" : "waits for its limits"}`, () =>
     inLogWorld(async (t) => {
-      const config = { ...t.config, cleanupPolicy: { compact: true, delete: false } }
+      const minCompactionLagMs = topic.includes("versioned") ? 1 : 0
+      const config = { ...t.config, cleanupPolicy: { compact: true, delete: false }, minCompactionLagMs }
       const log = await t.manager.create(topic, 0, { topicId: topicId.replace(/Q$/, "g"), config })
       for (let batch = 0; batch < 50; batch++) log.append(records(100), byCoordinator)
       await log.flush()
@@ -166,4 +168,5 @@ for (const [topic, isState] of Object.entries({
         await log.prepareCheckpoint()
       }
       assert.equal(await log.sizeBytes(), (isState ? 1 : 50) * records(100).length)
+      assert.equal(log.activeBytes === 0, isState)
     }, options))
