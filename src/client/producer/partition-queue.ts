@@ -132,6 +132,10 @@ export class PartitionQueue {
     return true
   }
 
+  hasNumbersOf(identity: ProducerIdentity | undefined): boolean {
+    return this.#identity === identity
+  }
+
   /** A new epoch is needed, but the producer id has no more epochs. */
   hasUsedUp(identity: ProducerIdentity | undefined): boolean {
     return this.#isEpochOver && this.#producerEpoch >= producerEpochMax && this.#identity === identity

@@ -27,12 +27,13 @@ import {
   Settling,
   SettlingDelivery,
 } from "./deliveries.js"
-import { PartitionQueue, type ReportedLog } from "./partition-queue.js"
+import type { PartitionQueue, ReportedLog } from "./partition-queue.js"
 import { type Bytes, type Headers, ProducerBatch } from "./producer-batch.js"
 import { problemOf } from "./record-problems.js"
 import { warnOfUnknownField } from "./unknown-fields.js"
 import { Sender, type SenderEvents, type SenderOptions } from "./sender.js"
 import type { SenderTransactions } from "./sender-transactions.js"
+import { TopicQueues } from "./topic-queues.js"
 import { WaitingRecords } from "./waiting-records.js"
 import { topicRefusal } from "../cluster/topic-refusal.js"
 import type { Tracing } from "../tracing/tracing.js"
@@ -97,14 +98,11 @@ const viewsWithoutPartition = 2
 
 const noArray = (): ClientError => notStored(new ConfigError("records: it is not an array. Use send for one record"))
 
-interface Sticky {
-  partition: number
-  bytes: number
-}
-
 export class Producer implements AsyncDisposable {
-  readonly #queues = new Map<string, (PartitionQueue | undefined)[]>()
-  readonly #sticky = new Map<string, Sticky>()
+  readonly #queues = new TopicQueues({
+    isIdle: (topic) => !this.cluster.interest.has(topic),
+    retire: (queue) => this.#sender.retire(queue),
+  })
   /** They are removed from the metadata requests when all their waiting records have failed. */
   readonly #refusedTopics = new Set<string>()
   readonly #sender: Sender
@@ -377,7 +375,7 @@ export class Producer implements AsyncDisposable {
       )
       return true
     }
-    const queue = this.#queue(record.topic, partition)
+    const queue = this.#queues.getOrAdd(record.topic, partition)
     const timestamp = record.timestamp ?? this.env.clock.wallMs()
     if (queue.open !== undefined) {
       if (queue.open.append(key, value, headers, timestamp, delivery)) {
@@ -423,23 +421,17 @@ export class Producer implements AsyncDisposable {
     if (chosen !== undefined) return chosen
     const { key } = record
     if (key !== null && key !== undefined) return partitionOfKey(key, topic.partitions.length)
-    const known = this.#sticky.get(record.topic)
-    if (known !== undefined && known.partition < topic.partitions.length) return known.partition
+    const known = this.#queues.sticky.get(record.topic)
+    if (known !== undefined && known < topic.partitions.length) return known
     const led = topic.partitions.flatMap(({ leaderId }, index) => (leaderId < 0 ? [] : [index]))
     const partition =
       led.length > 0 ? led[this.env.random.int(led.length)]! : this.env.random.int(topic.partitions.length)
-    this.#sticky.set(record.topic, { partition, bytes: 0 })
+    this.#queues.sticky.set(record.topic, partition)
     return partition
   }
 
   #unstick(topic: string, partition: number): void {
-    if (this.#sticky.get(topic)?.partition === partition) this.#sticky.delete(topic)
-  }
-
-  #queue(topic: string, partition: number): PartitionQueue {
-    let queues = this.#queues.get(topic)
-    if (queues === undefined) this.#queues.set(topic, (queues = []))
-    return (queues[partition] ??= new PartitionQueue(topic, partition))
+    if (this.#queues.sticky.get(topic) === partition) this.#queues.sticky.delete(topic)
   }
 
   #memory(bytes: number): Buffer {
@@ -559,7 +551,7 @@ export class Producer implements AsyncDisposable {
     const error = notStored(new ClosedError("the producer", "the record was not stored"))
     for (const delivery of this.#waiting.takeAll()) delivery.failed(error)
     this.#sender.close()
-    this.cluster.interest.remove(this.#neededTopics, this.#queues.keys())
+    this.cluster.interest.remove(this.#neededTopics, this.#queues.topics)
   }
 
   [Symbol.asyncDispose](): Promise<void> {

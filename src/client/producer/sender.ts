@@ -156,6 +156,16 @@ export class Sender {
     this.#soon()
   }
 
+  /**
+   * Makes sure that no later batch has the producer id and epoch of this empty queue. False: that is not possible,
+   * because transactions still use them.
+   */
+  retire(queue: PartitionQueue): boolean {
+    if (this.transactions !== undefined) return this.#identity !== undefined && !queue.hasNumbersOf(this.#identity)
+    if (queue.hasNumbersOf(this.#identity)) this.#identity = undefined
+    return true
+  }
+
   /** While `flush` waits, batches are sent without `lingerMs`. */
   hurry(isHurried: boolean): void {
     this.#flushing += isHurried ? 1 : -1
@@ -333,8 +343,8 @@ export class Sender {
       if (queue.hasUsedUp(this.#identity)) {
         this.#identity = undefined
         this.#soon()
-        continue
       }
+      if (this.options.isIdempotent && this.#identity === undefined) break
       const batch = queue.take(this.#identity)
       if (batch === undefined) continue
       queue.lane = lane
