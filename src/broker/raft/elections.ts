@@ -21,6 +21,8 @@ import { type ReplicaKey, sameReplica } from "./voter-set.js"
  * disk yet.
  */
 const standAgainMs = 10
+/** After a split vote, the remaining voters have this part of the election timeout to decide it. */
+const splitVotePart = 0.2
 
 export class Elections {
   /** Voters that no longer have the disk that the voter set names. */
@@ -158,6 +160,7 @@ export class Elections {
     if (request.epoch > this.node.epoch) this.node.becomeUnattached(request.epoch, nowMs, 0)
     const granted = this.#grants(request, voterKey)
     if (request.preVote && !granted) this.#hasGivenUpLeader(request.candidate.id)
+    if (!request.preVote) this.#metRival(request, nowMs)
     if (granted && !request.preVote) {
       const { id, directoryId } = request.candidate
       const isNew = this.node.election.votedId === -1
@@ -179,6 +182,16 @@ export class Elections {
     if (role.kind !== "prospective" || role.votes.get(id) !== false) return
     role.votes.delete(id)
     this.node.requests.askAgain(id)
+  }
+
+  /**
+   * Lets one of two candidates stand again early: the voter that could decide is usually the slow or silent former
+   * leader. Further elections take their whole time, because all disks may be slow.
+   */
+  #metRival(rival: VoteRequest, nowMs: number): void {
+    const { role, log, self, timing } = this.node
+    if (role.kind !== "candidate" || role.lost > 0 || (isUpToDate(log, rival) && rival.candidate.id < self.id)) return
+    role.deadlineMs = Math.min(role.deadlineMs, nowMs + splitVotePart * timing.electionTimeoutMs)
   }
 
   #grants(request: VoteRequest, voterKey: ReplicaKey | undefined): boolean {
