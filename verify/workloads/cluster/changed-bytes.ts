@@ -146,6 +146,8 @@ export class ChangedBytes {
     )
     if (copies.length < 2 || isChanged) return
     if (file === batches.at(-1)!.file) {
+      // It could become the only in-sync replica before its start. Its offline log would then wait for an operator.
+      if (topic.options.minInsyncReplicas < 2 && watch.states.isrOf(key).includes(member.spec.id)) return
       if ((this.#changedAtEnd.get(key) ?? member) !== member) return
       this.#changedAtEnd.set(key, member)
     }
