@@ -6,7 +6,7 @@
 import type { Uuid } from "../../core/base/ids.js"
 import type { LogConfig } from "../../core/config/log-config.js"
 import type { Env, Timer } from "../../core/env/env.js"
-import type { PartitionImage, TopicImage } from "../metadata/image.js"
+import { lostDirectory, type PartitionImage, type TopicImage } from "../metadata/image.js"
 import { reasons } from "../storage/deletion/deletion-reasons.js"
 import type { LogManager } from "../storage/log-manager.js"
 import type { AbsentPartitions } from "../storage/producers/refused-batches.js"
@@ -99,6 +99,8 @@ export class ReplicaHosting {
     const isDamaged = this.parts.replicaLogs.isDamaged(log)
     if (this.parts.replicaLogs.isCountedOn(state) || (isDamaged && !this.parts.replicaLogs.isKeptByOthers(state)))
       return []
+    // Until the metadata calls it lost, the leader may be adding it to the in-sync set.
+    if (isDamaged && state.directories[state.replicas.indexOf(this.parts.home.nodeId)] !== lostDirectory) return []
     hosted[partition.partition] = undefined
     this.parts.stopPartition(partition)
     this.parts.replicaLogs.enqueue(async () => {

@@ -58,7 +58,8 @@ test("a replica whose log is lost leads nothing, and no longer counts if others 
   // A replica that is created again is in the reported directory, and joins after it has caught up.
   assert.equal(assign(t, 2, directoryOf(2, 1)), 0)
   assert.deepEqual(t.partition("orders").directories, [directoryOf(1), directoryOf(2, 1)])
-  assert.equal(t.state("orders"), "1@0 isr 1")
+  // In the same epoch, the leader would let it join with the position of the lost log.
+  assert.equal(t.state("orders"), "1@1 isr 1")
 })
 
 test("the last replica in sync remains the one to wait for, even if its log is lost", () => {

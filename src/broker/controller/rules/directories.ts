@@ -76,6 +76,8 @@ function assignment(view: ControllerView, place: Place, brokerId: BrokerId, dire
   // in the ISR, because no other replica has the records.
   if (directoryId === lostDirectory && isr.length > 0) return { directories, isr, uncleanReplica: brokerId }
   if (!hasDirectory(view.image, brokerId, directoryId)) return { directories, isr }
+  // The empty log has the broker epoch of the lost one, and often its directory. It must not inherit its position.
+  if (before === lostDirectory) return { directories, needsNewEpoch: true }
   // A replica can move between existing directories. If it appears in another directory while its own one is missing,
   // it was created again and is empty.
   const isNew = before !== undefined && !isReservedDirectory(before) && !hasDirectory(view.image, brokerId, before)

@@ -54,6 +54,8 @@ export interface PartitionTarget {
   readonly uncleanReplica?: BrokerId
   /** This replica certainly lacks its records, so it cannot even be the last known leader. */
   readonly emptyReplica?: BrokerId
+  /** The leader must forget the positions of its followers, and refuse the fetches that are on their way. */
+  readonly needsNewEpoch?: boolean
   readonly election?: Election
 }
 
@@ -106,6 +108,7 @@ export function changePartition(
   // Replicas that knew a removed one as a follower must stop counting it, so the epoch rises. A smaller ISR needs no
   // new epoch (KAFKA-15021).
   if (leader !== before.leader || shrinks) change.leader = leader
+  if (target.needsNewEpoch === true) change.leader = leader
   if (!same(isr, before.isr)) change.isr = [...isr]
   if (!same(elr, before.elr)) change.eligibleLeaderReplicas = [...elr]
   const lastKnown = lastKnownLeader(before, isr, leader, target, rules)
