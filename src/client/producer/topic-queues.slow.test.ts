@@ -30,7 +30,7 @@ test("when one partition has used up the epochs, the batches of the others wait 
     const seal = mock.method(ProducerBatch.prototype, "seal").mock
     await client.producer().sendAll([0, 1].map((partition) => ({ topic: "t", partition, value: "" })))
     assert.deepEqual(
-      seal.calls.map(({ result }) => batchProducerId(result) >= 0),
+      seal.calls.map(({ result }) => batchProducerId(result!) >= 0),
       [true, true],
     )
     await client.close()
