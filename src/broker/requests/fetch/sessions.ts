@@ -29,7 +29,7 @@ export const noSessionId = 0
 
 /** A session that was idle this long can be replaced by any new one (KIP-227). */
 export const sessionEvictionMs = 120_000
-/** Such a session ends when another one begins, also if there is room. It keeps deleted partitions in memory. */
+/** Such a session ends when another one begins, also if there is room. */
 export const sessionAbandonedMs = 600_000
 /** Sessions of one follower, as many as it may have fetchers for this broker. The oldest is replaced. */
 export const followerSessionsMax = 8

@@ -126,3 +126,13 @@ test("a partition that is added while a request waits is returned by the request
   list.touch(checks[0]!.watched)
   assert.deepEqual(list.concludeChanges(take(list.requests, 5).checks), [])
 })
+
+test("a list that is not used again does not keep a deleted partition", () => {
+  const { list, replicas, take } = reader("consumer")
+  list.replace(requestOf(0).topics)
+  const { watched } = take().checks[0]!
+  replicas[0]!.isStopped = true
+  replicas[0]!.readers.changed()
+  replicas[0]!.isStopped = false
+  assert.deepEqual([watched.partition, watched.idleCheck, watched.isTouched], [undefined, undefined, true])
+})

@@ -121,6 +121,11 @@ export class WatchedPartition implements AdvanceListener {
   }
 
   changed(): void {
+    // An abandoned session would keep the log of a deleted partition in memory.
+    if (this.#partition?.isStopped) {
+      this.watch(undefined)
+      this.idleCheck = undefined
+    }
     this.#tellWaiting(undefined)
   }
 
