@@ -149,10 +149,12 @@ export class Remains {
     const inputs = inputTopicsOf(subtopology)
     const offsets = (await run.offsets()).filter(({ topic }) => inputs.includes(topic))
     const changelogs = this.#changelogsOf([subtopology])
-    for (const { topic, partition } of this.#partitionsOf(subtopology.sourceTopics)) {
-      if (offsets.some((each) => each.partition === partition)) continue
+    const known = new Set(offsets.map(({ partition }) => partition))
+    const lone = this.#partitionsOf(subtopology.sourceTopics).filter(({ partition }) => !known.has(partition))
+    const copies = lone.length === 0 ? [] : [...(await this.copies.read()).values()]
+    for (const { topic, partition } of lone) {
       const own = changelogs.filter((each) => each.partition === partition)
-      const changelog = await this.#changelogWithout([...(await this.copies.read()).values()], own)
+      const changelog = await this.#changelogWithout(copies, own)
       if (changelog === undefined || !(await run.hasRecords(topic, partition))) continue
       if (await run.hasMembers()) return
       const problem =
