@@ -30,8 +30,14 @@ export interface LetterSearch {
   readonly below: Offset
 }
 
-/** Returns the offset of the first open letter, or `below` if there is none. */
-export type FindOpenLetter = (search: LetterSearch) => Promise<Offset | Error>
+export interface OpenLetter {
+  /** Of the first one, or `below` if there is none. */
+  readonly offset: Offset
+  /** A consumer group ends when it has had no member for `offsets.retention.minutes`. */
+  readonly hasGroup: boolean
+}
+
+export type FindOpenLetter = (search: LetterSearch) => Promise<OpenLetter | Error>
 
 interface Hold {
   readonly from: Offset
@@ -59,19 +65,19 @@ export class LetterRetention {
     const image = services.image()
     const before = this.#holds
     this.#holds = new Map()
-    for (const [name, queues] of letterOwners(image)) {
-      const topic = image.topics.get(name)
+    for (const [name, topic] of image.topics) {
+      const groups = letterOwners(image, name)
       // Letters that a queue reads are kept as its jobs.
-      if (topic === undefined || keepingQueues(image).has(name)) continue
-      const waits = !hasUserRetention(services, name, queues) && activeMirrorOf(image, topic.topicId) === undefined
+      if (groups === undefined || keepingQueues(image).has(name)) continue
+      const waits = !hasUserRetention(services, name, groups) && activeMirrorOf(image, topic.topicId) === undefined
       for (const index of topic.partitions.keys()) {
         const partition = services.replicas.partition(name, index)
         if (partition === undefined) continue
         const hold = before.get(partition) ?? { from: 0 }
-        partition.log.local.release(queues, waits ? hold.from : Number.POSITIVE_INFINITY)
+        partition.log.local.release(groups, waits ? hold.from : Number.POSITIVE_INFINITY)
         if (!waits || !partition.servesAsLeader) continue
         this.#holds.set(partition, hold)
-        if (appliesLimits || partition.log.local.needsSpace) this.#begin(partition, queues)
+        if (appliesLimits || partition.log.local.needsSpace) this.#begin(partition, groups)
       }
     }
   }
@@ -84,16 +90,16 @@ export class LetterRetention {
     return [...this.#holds.values()].flatMap(({ condition }) => condition ?? []).slice(0, conditionsMax)
   }
 
-  #begin(partition: Partition, queues: readonly string[]): void {
+  #begin(partition: Partition, groups: readonly string[]): void {
     if (this.#running.has(partition)) return
     this.#running.add(partition)
     this.#slots
-      .run(async () => (this.#isStopped ? undefined : this.#advance(partition, queues)))
+      .run(async () => (this.#isStopped ? undefined : this.#advance(partition, groups)))
       .catch((error: unknown) => error instanceof DiskError || this.onBroken(error))
       .finally(() => this.#running.delete(partition))
   }
 
-  async #advance(partition: Partition, queues: readonly string[]): Promise<void> {
+  async #advance(partition: Partition, groups: readonly string[]): Promise<void> {
     const { env, configs, tiered } = this.services()
     const { log } = partition
     const found = await jobLimits(partition, {
@@ -104,40 +110,46 @@ export class LetterRetention {
       tiering: tiered?.tiering,
     })
     let hold: Hold = { from: found.expiredEnd }
-    for (const groupId of queues)
+    for (const groupId of groups)
       if (hold.from > partition.logStartOffset)
         hold = (await this.#holdOf(partition, groupId, hold.from, found)) ?? hold
     if (this.#isStopped || !this.#holds.has(partition)) return
     this.#holds.set(partition, hold)
-    log.local.release(queues, hold.from)
+    log.local.release(groups, hold.from)
     await log.deleteOldSegments(env.clock.wallMs(), this.logs.trustedClock.wallMs())
   }
 
-  /** Undefined: the queue keeps no record below the offset. */
+  /** Undefined: the group keeps no record below the offset. */
   async #holdOf(partition: Partition, groupId: string, below: Offset, found: JobLimits): Promise<Hold | undefined> {
     const services = this.services()
     const { topic, log } = partition
     const first = await this.findOpen({ groupId, topic, partition: partition.partition, below })
     const own = groupOverrides(services.image(), groupId)
     const sources = queueTopics(own).filter((name) => queueSource(own, name)?.deadLetterTopic === topic)
+    const isQueue = sources.length > 0
     const error = first instanceof Error ? first.message : undefined
     // Otherwise a worker could keep any topic by naming it.
-    if (error !== undefined && sources.every((name) => letterRoute(services, groupId, name) instanceof Error))
+    if (
+      error !== undefined &&
+      isQueue &&
+      sources.every((name) => letterRoute(services, groupId, name) instanceof Error)
+    )
       return undefined
-    const open = first instanceof Error ? partition.logStartOffset : first
-    const usedMs = services.shares.sessions.hasGroup(groupId)
+    const open = first instanceof Error ? partition.logStartOffset : first.offset
+    const isUsed = isQueue ? services.shares.sessions.hasGroup(groupId) : first instanceof Error || first.hasGroup
+    const usedMs = isUsed
       ? Number.POSITIVE_INFINITY
       : Math.max(...sources.map((name) => queueSource(own, name)!.sinceMs))
     const limits = found.limits.filter(({ usedUntilMs }) => usedMs <= usedUntilMs)
     const from = Math.min(below, Math.max(open, ...limits.map((limit) => limit.below)))
     if (from > open) {
-      const reason = log.local.needsSpace ? "the disk is almost full" : "the queue has no worker"
+      const reason = log.local.needsSpace ? "the disk is almost full" : "the group has no member"
       const fields = { groupId, log: log.name, below: from, reason }
       services.env.log.log("warn", "open dead letters are deleted after their retention", fields)
     }
     if (from >= below) return undefined
     const why = error === undefined ? `for its dead letter at offset ${from}` : `because they cannot be read: ${error}`
-    const text = `the queue ${groupId} keeps ${found.expiredEnd - from} records of ${log.name} past their retention, ${why}`
+    const text = `the ${isQueue ? "queue" : "group"} ${groupId} keeps ${found.expiredEnd - from} records of ${log.name} past their retention, ${why}`
     const remedy = `Send the dead letters back or drop them (ottla queue peek ${shellWord(groupId)}), or set another retention.ms for ${topic}`
     return { from, condition: { kind: "queue-retention", level: "near", text, remedy } }
   }

@@ -16,6 +16,7 @@ import {
   resultOf,
   type Selection,
 } from "./redrive/letters.js"
+import { OffsetSet } from "./redrive/offset-set.js"
 import { Progress, redriveGroupOf } from "./redrive/progress.js"
 import { Redrive } from "./redrive/redrive.js"
 
@@ -106,11 +107,16 @@ export class DeadLetters {
    */
   async firstOpen(partition: number, below: number): Promise<number> {
     const topic = await this.#describe()
-    const { closed } = await Progress.load(topic)
     const ends = topic.ends.map((end, at) => (at === partition ? Math.min(end, below) : 0))
-    for await (const { letters } of openLetters({ ...topic, ends }, closed, selectionOf({ max: 1 })))
-      if (letters[0] !== undefined) return Number(letters[0].record.offset)
-    return ends[partition] ?? 0
+    const end = ends[partition] ?? 0
+    const firstOutside = async (closed: readonly OffsetSet[]): Promise<number> => {
+      for await (const { letters } of openLetters({ ...topic, ends }, closed, selectionOf({ max: 1 })))
+        if (letters[0] !== undefined) return Number(letters[0].record.offset)
+      return end
+    }
+    // A group with an unreadable progress must not keep a topic in which it has no letter.
+    if ((await firstOutside(ends.map(() => new OffsetSet()))) === end) return end
+    return firstOutside((await Progress.load(topic)).closed)
   }
 
   /** Returns the number of open letters, which it reads. It is 0 if the topic does not exist. Errors: as `peek`. */

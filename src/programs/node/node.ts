@@ -320,8 +320,7 @@ export class Node {
         ...(newClusterId !== undefined && { newClusterId }),
         configOf: (topic) => node!.#configs.logConfig(topic),
         cordoned: () => node!.#configs.cordonedDirectories(config.logDirs),
-        queuesOf: (topic) =>
-          keepingQueues(node!.#machine.head).get(topic) ?? letterOwners(node!.#machine.head).get(topic),
+        queuesOf: (topic) => keepingQueues(node!.#machine.head).get(topic) ?? letterOwners(node!.#machine.head, topic),
         topicNameOf: (topicId) => topicById(node!.#machine.head, topicId)?.name,
         topicOf: (name) => knownTopic(node!.#machine.head, name),
         cleanerSettings: () => cleanerSettingsOf(config, node!.#configs, sizes.cleanerBytes),

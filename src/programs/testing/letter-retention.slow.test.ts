@@ -68,3 +68,46 @@ test("a retention that the user sets later does not wait", async () => {
   await broker.clock.advance("2 days")
   assert.equal(await stored(broker), 0)
 })
+
+/** A running consumer, and one open letter. */
+async function withConsumerLetter(broker: Broker, deadLetterTopic: string) {
+  const client = broker.client({ logger: {} })
+  await broker.produce("jobs", "invoice")
+  const consumer = client.consumer({ group: "mail", topics: ["jobs"], from: "earliest" })
+  void consumer.run(() => Promise.reject(new Error("no")), { deadLetterTopic })
+  await broker.until.groupLag("mail", 0, { timeout: "60s" })
+  return { consumer, letters: client.deadLetters({ group: "mail", deadLetterTopic }) }
+}
+
+for (const [name, retentionDays] of [
+  [topic, 7],
+  ["failed", 20],
+] as const)
+  test(`the open letter of a running consumer stays in ${name} for 2, 8 and 40 days, until it is dropped`, async () => {
+    const jobs = { partitions: 1, configs: { "retention.ms": String(retentionDays * dayMs) } }
+    await using broker = await createBroker({ topics: { jobs } })
+    const { letters } = await withConsumerLetter(broker, name)
+    for (const days of [2, 6, 32]) {
+      await broker.clock.advance(days * dayMs)
+      assert.equal(await letters.count(), 1)
+    }
+    await letters.drop({ ids: ["0:0"] })
+    await broker.clock.advance("1 h")
+    assert.deepEqual([(await broker.records(name)).length, hasWarned(broker)], [0, false])
+  })
+
+test("the letter of a stopped consumer stays for 2 and 8 days, and goes with a warning before 40", async () => {
+  await using broker = await createBroker({ topics: { jobs: 1 } })
+  await (await withConsumerLetter(broker, topic)).consumer.close()
+  for (const days of [2, 6]) await broker.clock.advance(days * dayMs)
+  assert.deepEqual([await stored(broker), hasWarned(broker)], [1, false])
+  await broker.clock.advance("32 days")
+  assert.deepEqual([await stored(broker), hasWarned(broker)], [0, true])
+})
+
+test("other records in a topic with such a name expire as usual", async () => {
+  await using broker = await createBroker({ topics: { [topic]: 1 } })
+  await broker.produce(topic, "from another program")
+  await broker.clock.advance("8 days")
+  assert.deepEqual([await stored(broker), hasWarned(broker)], [0, false])
+})

@@ -3,7 +3,7 @@
  *
  * A consumer needs only Write on the topic, so both steps may fail. The producer reports whether the topic is usable.
  */
-import { defaultDeadLetterTopic, lettersSetting } from "../../../core/config/letter-topics.js"
+import { defaultDeadLetterTopic, lettersSetting, lettersSuffix } from "../../../core/config/letter-topics.js"
 import { unlessAborted } from "../../abort.js"
 import { Admin } from "../../admin/admin.js"
 import type { Cluster } from "../../cluster/cluster.js"
@@ -54,10 +54,10 @@ export class LetterTopics {
       if (!(error instanceof ClientError)) throw error
       cluster.env.log.log("debug", "the dead-letter topic is not created", { groupId, topic, error: error.message })
     }
-    if (!this.#hasNamed && topic !== defaultDeadLetterTopic(groupId)) await this.#name(admin, topic)
+    if (!this.#hasNamed && topic !== groupId + lettersSuffix) await this.#name(admin, topic)
   }
 
-  /** Stores the name in the settings of the group, where commands, the console and the metrics look for it. */
+  /** Stores the name in the settings of the group, where commands, the console, metrics and retention look for it. */
   async #name(admin: Admin, topic: string): Promise<void> {
     const { cluster, groupId } = this
     const { signal } = this.#closed
@@ -70,7 +70,7 @@ export class LetterTopics {
     } catch (error) {
       if (!(error instanceof ClientError)) throw error
       this.#hasNamed = !error.retriable
-      if (!error.code.endsWith("AUTHORIZATION_FAILED")) return
+      if (!error.code.endsWith("AUTHORIZATION_FAILED") || topic === defaultDeadLetterTopic(groupId)) return
       const remedy = `Name their topic ${defaultDeadLetterTopic(groupId)}, or allow AlterConfigs on the group`
       cluster.env.log.log("warn", `the console and the alerts may miss these dead letters. ${remedy}`, {
         groupId,
