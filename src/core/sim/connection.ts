@@ -30,6 +30,9 @@ const repeatedAfterNs = 400_000_000
 /** The name of the event in which a packet arrives. The program of the machine may read it in this event. */
 export const arrivalLabel = (machine: Machine): string => `packet to ${machine.name}`
 
+/** After 104 days, a number no longer counts single nanoseconds. */
+const justAfter = (ns: number): number => ns + Math.max(1, Math.ceil(ns * Number.EPSILON))
+
 export class SimulatedConnection implements Connection {
   #peer: SimulatedConnection | undefined
   #receiver: Receiver | undefined
@@ -314,7 +317,7 @@ export class SimulatedConnection implements Connection {
     }
     const sendingNs = "bytes" in packet ? this.network.send(this.machine, packet.bytes.length) : 0
     const delayNs = sendingNs + this.network.latencyNs(this.machine, this.peer.machine) + heldUpNs
-    this.#lastArrivalNs = Math.max(this.#lastArrivalNs + 1, scheduler.nowNs + delayNs)
+    this.#lastArrivalNs = Math.max(justAfter(this.#lastArrivalNs), scheduler.nowNs + delayNs)
     if (heldUpNs > 0) this.#heldUpUntilNs = this.#lastArrivalNs
     const payload = "bytes" in packet ? crc32c(packet.bytes) : -1
     const what = "bytes" in packet ? this.peer.#arrivalLabel : `end to ${this.peer.machine.name}`
@@ -465,7 +468,7 @@ export class SimulatedConnection implements Connection {
     }
     const delayNs = Math.max(
       network.latencyNs(this.machine, peer.machine),
-      this.#heldUpUntilNs - network.scheduler.nowNs + 1,
+      justAfter(this.#heldUpUntilNs) - network.scheduler.nowNs,
     )
     network.scheduler.after(delayNs, network.wires, "reset", attempt)
   }

@@ -246,3 +246,14 @@ test("the error of until.records describes the present records", async () => {
     /Group nobody is Dead.*\n {2}no members/,
   )
 })
+
+test("the bytes of a connection keep their order after a year", async () => {
+  await using broker = await createBroker({ topics: { t: 1 } })
+  await broker.clock.advance(365 * dayMs)
+  const sent = Array.from({ length: 6000 }, (_, index) => String(index))
+  await broker
+    .client()
+    .producer()
+    .sendAll(sent.map((value) => ({ topic: "t", value })))
+  for (let reads = 0; reads < 20; reads++) assert.deepEqual(values(await broker.records("t")), sent)
+})
