@@ -47,7 +47,10 @@ export class Remains {
       for (const subtopology of this.plan.subtopologies) await this.#refuseLoneTasks(subtopology)
     }
     await copies.open(outdated)
-    if (outdated.length > 0) this.#warn("offsets of the group were deleted, so their partitions start as new ones")
+    if (outdated.length > 0)
+      this.#warn(
+        "offsets of the group were deleted, or all state after their expiry, so their partitions start as new ones",
+      )
     else if (current.length > 0) {
       run.addOffsets(current.map((copy) => ({ ...copy, offset: BigInt(copy.offset) })))
       this.#warn(
@@ -162,17 +165,18 @@ export class Remains {
         "so records may count twice"
       // A source without any offset may be new. Without transactions, changes are stored before the first commit.
       if (!this.isTransactional || !offsets.some((each) => each.topic === topic)) this.#warn(problem)
-      else throw this.#stateWithoutOffsets(problem, ` --topic ${topic} --partition ${partition}`)
+      else throw this.#stateWithoutOffsets(problem, `--topic ${topic} --partition ${partition}`)
     }
   }
 
-  #stateWithoutOffsets(problem: string, seekFlags = ""): StreamsError {
+  #stateWithoutOffsets(problem: string, seekFlags?: string): StreamsError {
     const { applicationId: id, subtopologies } = this.plan
     const topics = subtopologies.flatMap(({ sourceTopics }) => sourceTopics.map((topic) => `--topic ${topic}`))
+    const seeks = (seekFlags ? [seekFlags] : topics).map((flags) => `ottla group seek ${id} ${flags} --to POSITION`)
     return new StreamsError(
       "STATE_WITHOUT_OFFSETS",
       `${problem}. To process all records again, run: ottla streams reset ${id} ${topics.join(" ")}. ` +
-        `To keep the state, set the offsets at which it continues with: ottla group seek ${id}${seekFlags}`,
+        `To keep the state, set the offsets at which it continues with: ${seeks.join("; ")}`,
     )
   }
 

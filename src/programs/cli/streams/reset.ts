@@ -47,6 +47,11 @@ export const reset = (io: Io, flags: ResetFlags, applicationId: string): Promise
     for (const { name, owner } of topics.foreign) say(`the topic ${name} is kept, because it may belong to ${owner}`)
 
     const sources = [...new Set([...topics.sources, ...further])]
+    if (sources.length === 0) {
+      const unknown = `the group ${applicationId} has no offsets, so its source topics are not known`
+      if (position.kind !== "earliest") throw new UsageError(`--to: ${unknown}. Name each one with --topic`)
+      say(`${unknown}. The application starts at its option from, unless you name them with --topic`)
+    }
     const partitions = (await Promise.all(sources.map((topic) => partitionsOf({ admin }, topic, undefined)))).flat()
     const located = await locate(admin, partitions, position)
     const committed = await admin.listGroupOffsets(applicationId)

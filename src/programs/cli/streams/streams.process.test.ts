@@ -106,3 +106,9 @@ test("a group of consumers is not an application", async () => {
     [3, 3],
   )
 })
+
+test("a reset to a position needs --topic if the group has expired", async () => {
+  await client.admin().createTopics([{ name: "old-ottla-offsets", partitions: 1 }])
+  const { code, err } = await broker.run(["streams", "reset", "old", "--to", "latest", "--yes"])
+  assert.deepEqual([code, /--topic/.test(err)], [2, true])
+})
