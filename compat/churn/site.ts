@@ -22,6 +22,8 @@ export const settings = {
   ...shortExpiry,
   // The lasting producer must keep its id over a slow round.
   "transactional.id.expiration.ms": "120000",
+  // With the default, this light load would fill it for days.
+  "ottla.hot.cache.bytes": String(1 << 20),
   "offsets.retention.minutes": "1",
   "offsets.retention.check.interval.ms": "10000",
   "group.consumer.min.heartbeat.interval.ms": "500",

@@ -32,6 +32,8 @@ const moveWaitMsMax = 20_000
 const responseMsMax = 35_000
 /** Polls whose loss can still be reported, on either side. */
 const rememberedPollsMax = 20_000
+/** Longer than a poll can wait and its response can take. */
+const rememberedPollMs = 300_000
 const passedHeaders = ["accept", "authorization", "content-encoding", "content-type", "host"]
 /** With these errors of a problem, the request was not carried out because the node gives the group up. */
 const leavingErrors = new Set(["NOT_COORDINATOR", "BROKER_NOT_AVAILABLE"])
@@ -46,8 +48,8 @@ const headSchema = v.object({
 export class GroupForwarding {
   /** The polls whose responses did not reach their callers, by id, with their groups. */
   readonly #lost = new Map<string, string>()
-  /** The polls of other nodes, by id. */
-  readonly #polls = new Map<string, AbortController>()
+  /** The polls of other nodes, by id. Oldest first. */
+  readonly #polls = new Map<string, AbortController & { readonly sinceMs: number }>()
   readonly #homeRequests = new WeakSet<Context>()
   /** For each poll that waits at another node, the function that gives it up. */
   readonly #waiting = new Set<() => void>()
@@ -148,7 +150,12 @@ export class GroupForwarding {
   async answer(api: HttpApi, { id, lost, clientAddress, head, body }: ForwardedRequest): Promise<ForwardedResponse> {
     for (const each of lost) this.#polls.get(each)?.abort()
     if (head.length === 0) return unforwarded(Errors.NONE)
-    const connection = new AbortController()
+    const nowMs = this.env.clock.monotonicMs()
+    for (const [each, { sinceMs }] of this.#polls) {
+      if (nowMs - sinceMs < rememberedPollMs) break
+      this.#polls.delete(each)
+    }
+    const connection = Object.assign(new AbortController(), { sinceMs: nowMs })
     const parsed = requestOf(head, body, connection.signal)
     if (parsed === undefined) return unforwarded(Errors.INVALID_REQUEST)
     if (id !== "") remember(this.#polls, id, connection)
