@@ -86,6 +86,7 @@ export class Cluster {
   #isFresh = false
   #refreshedMs = Number.NEGATIVE_INFINITY
   #views = 0
+  #changes = 0
   #ownLanes = 0
   #hasSeveralBrokers = false
   #preferred = { name: "", untilMs: 0 }
@@ -120,14 +121,20 @@ export class Cluster {
     const isNew = this.interest.read(name, nowMs)
     const view = this.#topics.get(name)
     const isMissing = view !== undefined && view.errorCode !== Errors.NONE && !this.#refreshing
-    if (isNew || isMissing || nowMs - this.#refreshedMs > this.options.metadataMaxAgeMs) this.refresh()
+    if (isNew || isMissing) this.refresh()
+    else this.refreshIfOld(nowMs)
     return view
+  }
+
+  refreshIfOld(nowMs: number = this.env.clock.monotonicMs()): void {
+    if (nowMs - this.#refreshedMs > this.options.metadataMaxAgeMs) this.refresh()
   }
 
   /** Removes a topic that is no longer in use from the metadata requests. */
   forget(name: string): void {
     this.interest.forget(name)
     this.#topics.delete(name)
+    this.#changes++
     this.#created.delete(name)
   }
 
@@ -143,6 +150,11 @@ export class Cluster {
   /** Number of metadata responses so far. */
   get views(): number {
     return this.#views
+  }
+
+  /** Increases whenever the known leaders may have changed. */
+  get changes(): number {
+    return this.#changes
   }
 
   /** Error of the last metadata request. Undefined: it succeeded. */
@@ -284,6 +296,7 @@ export class Cluster {
 
   #take({ brokers, topics }: ResponseOf<typeof metadata>, hasReliableEpochs: boolean): void {
     this.#views++
+    this.#changes++
     this.#brokers.clear()
     this.learn(brokers)
     for (const { errorCode, name, topicId, partitions } of topics) {
@@ -313,6 +326,7 @@ export class Cluster {
     if (endpoint !== undefined) this.#brokers.set(leader.leaderId, endpoint)
     if (!this.#brokers.has(leader.leaderId)) return false
     this.#topics.set(name, { ...topic, partitions: topic.partitions.with(partition, leader) })
+    this.#changes++
     return true
   }
 

@@ -23,20 +23,41 @@ export interface Asked {
   readonly forgotten: readonly Terms[]
 }
 
+type TopicPartition = Pick<Terms, "topic" | "partition">
+
 const newSession = 0
 
 export class FetchSession {
   #id = newSession
   #epoch = initialSessionEpoch
   #sent = new Map<string, Terms>()
+  readonly #kept = new Map<string, Terms>()
+  readonly #topicsById = new Map<string, string>()
 
-  /** Returns the contents of a request after which the broker reads exactly the partitions in `wanted`. */
+  /** A partition of the last request stays in all later ones with the same terms, until `release`. */
+  keep(partition: TopicPartition): void {
+    move(keyOf(partition), this.#sent, this.#kept)
+  }
+
+  release(partition: TopicPartition): void {
+    move(keyOf(partition), this.#kept, this.#sent)
+  }
+
+  /** The name of a topic in the last request. */
+  topicOf(topicId: string): string | undefined {
+    return this.#topicsById.get(topicId)
+  }
+
+  /** Returns the contents of a request after which the broker reads exactly `wanted` and the kept partitions. */
   ask(wanted: readonly Terms[]): Asked {
     const before = this.#sent
     this.#sent = new Map(wanted.map((terms) => [keyOf(terms), terms]))
     const sessionId = this.#id
     const sessionEpoch = this.#epoch
-    if (sessionEpoch === initialSessionEpoch) return { sessionId, sessionEpoch, named: wanted, forgotten: [] }
+    if (this.#kept.size === 0) this.#topicsById.clear()
+    for (const { topicId, topic } of wanted) this.#topicsById.set(topicId, topic)
+    if (sessionEpoch === initialSessionEpoch)
+      return { sessionId, sessionEpoch, named: [...this.#kept.values(), ...wanted], forgotten: [] }
     const named = wanted.filter((terms) => !isSame(before.get(keyOf(terms)), terms))
     const forgotten = [...before].flatMap(([key, terms]) => {
       const now = this.#sent.get(key)
@@ -64,7 +85,7 @@ export class FetchSession {
    * The next response must contain this partition. A broker omits what it has already reported in the session, so a
    * session with this partition is replaced.
    */
-  needsReport(partition: Pick<Terms, "topic" | "partition">): void {
+  needsReport(partition: TopicPartition): void {
     if (this.#sent.has(keyOf(partition))) this.#epoch = initialSessionEpoch
   }
 
@@ -76,7 +97,12 @@ export class FetchSession {
   }
 }
 
-const keyOf = ({ topic, partition }: Pick<Terms, "topic" | "partition">): string => `${topic}/${partition}`
+function move(key: string, from: Map<string, Terms>, to: Map<string, Terms>): void {
+  to.set(key, from.get(key)!)
+  from.delete(key)
+}
+
+const keyOf = ({ topic, partition }: TopicPartition): string => `${topic}/${partition}`
 const isSame = (a: Terms | undefined, b: Terms): boolean =>
   a !== undefined &&
   a.topicId === b.topicId &&

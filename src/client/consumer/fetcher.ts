@@ -20,8 +20,9 @@ import { brokerTimeoutMs } from "../connections/broker-timeout.js"
 import { denialOf, denialPauseMs } from "../connections/denial.js"
 import { BrokerError, type ClientError } from "../errors.js"
 import { FetchSession, type Terms } from "./fetch-session.js"
-import { Position, type Reset } from "./position.js"
+import { Position, type ReadingRules, type Reset } from "./position.js"
 import { isParked, ReadAhead } from "./read-ahead.js"
+import { type AskedBroker, RestingPartitions } from "./resting-partitions.js"
 import { PartitionTurns } from "../progress/partition-turns.js"
 import type { Tracing } from "../tracing/tracing.js"
 
@@ -64,8 +65,7 @@ export interface FetcherEvents {
 type FetchAnswer = ResponseOf<typeof fetch>
 type PartitionAnswer = FetchAnswer["responses"][number]["partitions"][number]
 
-interface Broker {
-  readonly session: FetchSession
+interface Broker extends AskedBroker {
   /**
    * Used only for fetch requests. They wait for records at the broker, and other requests on this connection would wait
    * behind them.
@@ -100,11 +100,14 @@ export class Fetcher {
   readonly #positions = new Map<string, Position>()
   readonly #brokers = new Map<number, Broker>()
   #turns = new PartitionTurns()
+  #resting = new RestingPartitions()
+  /** `Cluster.changes` when the partitions were last all awake. */
+  #metadataChanges = -1
   readonly readAhead: ReadAhead
   /** Partitions that were in no request since they were added. */
   readonly #added = new WeakSet<Position>()
   /** Shared by all positions. */
-  readonly #rules: { isReadCommitted: boolean; readonly checkCrcs: boolean }
+  readonly #rules: ReadingRules & { isReadCommitted: boolean }
   #isComing = false
   #timer: Timer | undefined
   #timerDueMs = Number.POSITIVE_INFINITY
@@ -117,7 +120,8 @@ export class Fetcher {
     private readonly options: FetcherOptions,
     private readonly events: FetcherEvents,
   ) {
-    this.#rules = { isReadCommitted: options.isReadCommitted, checkCrcs: options.checkCrcs }
+    const { isReadCommitted, checkCrcs } = options
+    this.#rules = { isReadCommitted, checkCrcs, changed: (position) => this.#resting.wake(position) }
     this.readAhead = new ReadAhead(options)
     cluster.interest.add(this.#neededTopics)
   }
@@ -161,7 +165,7 @@ export class Fetcher {
 
   #newPosition(topic: string, partition: number): Position {
     const position = new Position(topic, partition, this.#rules)
-    this.#turns.add(position)
+    this.#resting.awake.add(position)
     this.events.added?.(position)
     const { until } = this.options
     if (until === undefined) return position
@@ -179,6 +183,8 @@ export class Fetcher {
     if (position === undefined) return
     this.#positions.delete(key)
     this.#turns.remove(position)
+    this.#resting.wake(position)
+    this.#resting.awake.delete(position)
     position.generation++
   }
 
@@ -208,6 +214,7 @@ export class Fetcher {
     this.cluster.interest.remove(this.#neededTopics)
     this.#positions.clear()
     this.#turns = new PartitionTurns()
+    this.#resting = new RestingPartitions()
     for (const { peer } of this.#brokers.values()) peer?.close()
     this.#brokers.clear()
   }
@@ -226,12 +233,18 @@ export class Fetcher {
   #pump(): void {
     if (this.#isClosed) return
     const nowMs = this.env.clock.monotonicMs()
-    this.readAhead.measure(this.#positions, nowMs)
+    const resting = this.#resting
+    this.readAhead.measure(resting.awake, !resting.isEmpty, nowMs)
+    if (!resting.isEmpty) this.cluster.refreshIfOld()
+    if (this.readAhead.isFull || nowMs >= resting.untilMs || this.#metadataChanges !== this.cluster.changes)
+      resting.wakeAll()
+    this.#metadataChanges = this.cluster.changes
     this.#wakeAt(this.readAhead.reserveDueMs)
     const wanted = new Map<number, Position[]>()
     const isPartial = new Set<number>()
     const resets = new Map<number, Position[]>()
-    for (const position of this.#positions.values()) {
+    for (const [nodeId, broker] of this.#brokers) if (broker.resting.size > 0) wanted.set(nodeId, [])
+    for (const position of resting.awake) {
       if (position.isAsked || position.isStuck) continue
       const isKnown = position.unknown === undefined
       // The start of a paused partition is looked up at once. A later end would skip the records of the pause.
@@ -310,10 +323,13 @@ export class Fetcher {
         { timeoutMs: requestTimeoutMs, hasMoved: () => this.cluster.hasOtherLeader(nodeId, positions) },
       )
       const atEnd: Position[] = []
+      const answers = new Map(
+        response.topics.flatMap(({ name, partitions }) =>
+          partitions.map((answer) => [keyOf(name, answer.partitionIndex), answer] as const),
+        ),
+      )
       for (const { position, generation, reset } of asked) {
-        const answer = response.topics
-          .find(({ name }) => name === position.topic)
-          ?.partitions.find(({ partitionIndex }) => partitionIndex === position.partition)
+        const answer = answers.get(keyOf(position.topic, position.partition))
         if (position.generation !== generation) continue
         if (answer?.errorCode === Errors.NONE) position.foundOffset = Math.max(position.foundOffset, answer.offset)
         if (answer === undefined) this.#block(position)
@@ -367,7 +383,7 @@ export class Fetcher {
     if (broker === undefined) {
       broker = {
         ...{ session: new FetchSession(), peer: undefined, isAsked: false, isInterrupted: false },
-        ...{ partialWaitMs: partialWaitMsMin, blockedUntilMs: 0, failures: 0 },
+        ...{ partialWaitMs: partialWaitMsMin, blockedUntilMs: 0, failures: 0, resting: new Map(), asked: new Map() },
       }
       this.#brokers.set(nodeId, broker)
     }
@@ -416,7 +432,6 @@ export class Fetcher {
         lastFetchedEpoch: lastEpoch,
       }
     })
-    const generations = positions.map(({ generation }) => generation)
     const peer = this.#peer(broker, this.cluster.addressOf(nodeId)!)
     for (const position of positions)
       if (this.#added.has(position) && position.highWatermark < 0) broker.session.needsReport(position)
@@ -440,24 +455,26 @@ export class Fetcher {
     }
     broker.isAsked = true
     for (const position of positions) this.#added.delete(position)
-    for (const position of positions) position.isAsked = true
+    for (const position of positions) this.#resting.ask(position, broker, nowMs)
+    const all = (): Position[] => [...broker.resting.keys(), ...broker.asked.keys()]
     const lost = (error: unknown) => {
       if (this.#isClosed) return
+      for (const position of broker.resting.keys()) this.#resting.wake(position)
       broker.session.lost()
       if (broker.isInterrupted) return
       this.#reportIfFinal(error)
       broker.failures++
       const delayMs = backoffMs(broker.failures, this.options.retryBackoffMs, this.cluster.options.retryBackoffMaxMs)
       broker.blockedUntilMs = this.env.clock.monotonicMs() + delayMs
-      for (const position of positions) position.preferredReplica = undefined
+      for (const position of [...positions, ...all()]) position.preferredReplica = undefined
       this.cluster.refresh()
     }
     const fetched = this.cluster.observer.fetching?.(nodeId)
     // A follower that is read instead of the leader keeps its request as long as it runs.
     const hasMoved = () =>
-      positions.some(({ preferredReplica }) => preferredReplica?.nodeId === nodeId)
+      all().some(({ preferredReplica }) => preferredReplica?.nodeId === nodeId)
         ? this.cluster.hasLeft(nodeId)
-        : this.cluster.hasOtherLeader(nodeId, positions)
+        : this.cluster.hasOtherLeader(nodeId, all())
     const over = peer
       .request(fetch, request, { timeoutMs: this.options.requestTimeoutMs + maxWaitMs, hasMoved })
       // The memory of the response is kept, because the records refer to it.
@@ -466,7 +483,7 @@ export class Fetcher {
         fetched?.()
         const hasWaited = this.env.clock.monotonicMs() - nowMs >= maxWaitMs
         if (broker.session.answered(response.errorCode, response.sessionId)) {
-          const hasArrived = this.#answered(nodeId, positions, generations, response)
+          const hasArrived = this.#answered(nodeId, broker, response)
           broker.partialWaitMs =
             !isPartial || (hasArrived && !hasWaited)
               ? partialWaitMsMin
@@ -477,7 +494,8 @@ export class Fetcher {
       .finally(() => {
         broker.isAsked = false
         broker.isInterrupted = false
-        for (const position of positions) position.isAsked = false
+        for (const position of broker.asked.keys()) position.isAsked = false
+        broker.asked.clear()
         this.stir()
       })
     // A response that cannot be processed counts as missing. The request is repeated with growing pauses.
@@ -493,27 +511,19 @@ export class Fetcher {
   }
 
   /** Returns true if there are records or errors for the program. */
-  #answered(
-    nodeId: number,
-    positions: readonly Position[],
-    generations: readonly number[],
-    { responses, nodeEndpoints }: FetchAnswer,
-  ): boolean {
-    const asked = new Map<string, number>()
-    positions.forEach(({ topic, partition }, index) => {
-      asked.set(keyOf(topic, partition), index)
-      asked.set(keyOf(this.cluster.topic(topic)?.topicId ?? "", partition), index)
-    })
+  #answered(nodeId: number, broker: Broker, { responses, nodeEndpoints }: FetchAnswer): boolean {
     let hasArrived = false
     for (const { topic, topicId, partitions } of responses)
       for (const answer of partitions) {
-        const index = asked.get(keyOf(topic, answer.partitionIndex)) ?? asked.get(keyOf(topicId, answer.partitionIndex))
-        if (index === undefined) continue
-        const position = positions[index]!
+        const position = this.position(topic || (broker.session.topicOf(topicId) ?? ""), answer.partitionIndex)
+        if (position === undefined) continue
+        this.#resting.wake(position)
+        const generation = broker.asked.get(position)
+        if (generation === undefined) continue
         const { leaderId = -1, leaderEpoch = -1 } = answer.currentLeader ?? {}
         const endpoint = nodeEndpoints.find((each) => each.nodeId === leaderId)
         this.cluster.leaderMoved(position.topic, position.partition, { leaderId, leaderEpoch }, endpoint)
-        if (position.generation === generations[index]) hasArrived = this.#take(nodeId, position, answer) || hasArrived
+        if (position.generation === generation) hasArrived = this.#take(nodeId, position, answer) || hasArrived
       }
     if (hasArrived) this.events.arrived()
     return hasArrived
@@ -528,6 +538,7 @@ export class Fetcher {
         position.refused("the broker reports that the record batch there is damaged")
         position.preferredReplica = undefined
         this.#block(position, damagedRetryMs)
+        this.#turns.add(position)
         return true
       } else this.#failed(position, errorCode, "its records")
       return false

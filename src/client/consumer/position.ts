@@ -36,6 +36,8 @@ export interface ReadingRules {
   /** Returns only records of committed transactions. The broker returns no records of open transactions then. */
   readonly isReadCommitted: boolean
   readonly checkCrcs: boolean
+  /** Called when the program seeks in a partition, or stops or continues to read it. */
+  readonly changed?: (position: Position) => void
 }
 
 /** Where reading starts if there is no offset yet. */
@@ -72,14 +74,13 @@ export class Position {
   readonly unknownEnds: Reset[] = []
   /** The highest offset that a broker has returned for such a request. */
   foundOffset = -1
-  isPaused = false
+  #isPaused = false
   /**
    * The consumer returns no records of this partition for now: it is being moved to another member, or too many of its
    * records are being processed.
    */
   isHeld = false
-  /** It is held behind a record that fails or hangs. Its memory is better used for other partitions. */
-  isDelayed = false
+  #isDelayed = false
   /** A request for this partition is in flight. */
   isAsked = false
 
@@ -117,6 +118,25 @@ export class Position {
     readonly partition: number,
     private readonly rules: ReadingRules,
   ) {}
+
+  get isPaused(): boolean {
+    return this.#isPaused
+  }
+
+  set isPaused(isPaused: boolean) {
+    this.#isPaused = isPaused
+    this.rules.changed?.(this)
+  }
+
+  /** It is held behind a record that fails or hangs. Its memory is better used for other partitions. */
+  get isDelayed(): boolean {
+    return this.#isDelayed
+  }
+
+  set isDelayed(isDelayed: boolean) {
+    this.#isDelayed = isDelayed
+    this.rules.changed?.(this)
+  }
 
   get bufferedBytes(): number {
     return this.#bytes
@@ -220,6 +240,7 @@ export class Position {
 
   #forget(): void {
     this.generation++
+    this.rules.changed?.(this)
     this.#dropBuffered()
     this.#failure = undefined
     this.#refusal = undefined

@@ -31,13 +31,20 @@ export class ReadAhead {
 
   constructor(private readonly limits: Limits) {}
 
-  /** Call it before each round of `admits`. Drops records of parked partitions if they alone fill the memory. */
-  measure(positions: ReadonlyMap<string, Position>, nowMs: number): void {
+  get isFull(): boolean {
+    return this.#isFull
+  }
+
+  /**
+   * Call it before each round of `admits`. Drops records of parked partitions if they alone fill the memory.
+   * `othersWait`: there are further partitions, which have no records in memory.
+   */
+  measure(positions: ReadonlySet<Position>, othersWait: boolean, nowMs: number): void {
     const bufferBytes = this.limits.bufferBytes + this.extraBytes
     let activeBytes = 0
     let parkedBytes = 0
     let freeReserveBytes = Math.ceil(bufferBytes * reserveShare)
-    let isWanted = false
+    let isWanted = othersWait
     for (const position of positions.values())
       if (isParked(position)) parkedBytes += position.bufferedBytes
       else if (position.hasBuffered) {

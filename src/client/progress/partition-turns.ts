@@ -16,8 +16,8 @@ export const hasNoBacklog = ({ lag = 0 }: Position): boolean => lag < turnRecord
 const isReady = (position: Position): boolean => !position.isPaused && !position.isHeld && position.hasNext
 
 export class PartitionTurns {
-  #all: Position[] = []
-  #nextIndex = 0
+  /** The partitions that may have records, in the order of their regular turns. */
+  readonly #filled = new Set<Position>()
   readonly #arrived = new Set<Position>()
   /** Those that come before the next regular turn, in reverse order. Undefined: a regular turn was the last. */
   #between: Position[] | undefined
@@ -25,12 +25,13 @@ export class PartitionTurns {
   #recordsLeft = 0
   #endMs = 0
 
+  /** The partition has records or an error for the program. */
   add(position: Position): void {
-    this.#all.push(position)
+    this.#filled.add(position)
   }
 
   remove(position: Position): void {
-    this.#all = this.#all.filter((each) => each !== position)
+    this.#filled.delete(position)
     this.#between = this.#between?.filter((each) => each !== position)
     this.#arrived.delete(position)
     if (this.#current === position) this.#current = undefined
@@ -38,6 +39,7 @@ export class PartitionTurns {
 
   /** A fetch has brought records of this partition. */
   arrived(position: Position): void {
+    this.add(position)
     if (hasNoBacklog(position)) this.#arrived.add(position)
   }
 
@@ -68,10 +70,12 @@ export class PartitionTurns {
   }
 
   #nextRegular(): Position | undefined {
-    for (let left = this.#all.length; left > 0; left--) {
-      if (this.#nextIndex >= this.#all.length) this.#nextIndex = 0
-      const next = this.#all[this.#nextIndex++]!
-      if (isReady(next) && !this.#arrived.has(next)) return next
+    for (const next of this.#filled) {
+      if (!next.hasNext) this.#filled.delete(next)
+      if (!isReady(next) || this.#arrived.has(next)) continue
+      this.#filled.delete(next)
+      this.#filled.add(next)
+      return next
     }
     return undefined
   }
