@@ -172,6 +172,7 @@ export class ClientCore implements AsyncDisposable {
       isIdempotent,
       tracing: isUntraced in config ? undefined : this.tracing,
       lingerMs: limitOption("lingerMs", config.lingerMs, 5),
+      lingersOnlyWhileBusy: config.lingerMs === undefined,
       batchBytes,
       followingBatchBytes: config.batchBytes === undefined && isIdempotent ? followingBatchBytes : batchBytes,
       requestBytesMax: limitOption("maxRequestBytes", config.maxRequestBytes, 1 << 20),

@@ -59,7 +59,7 @@ export interface ProducerConfig extends ReleasedProducerOptions {
   readonly acks?: "all" | 1 | 0
   /** Stores each record once and in order. Default: true with acks "all". */
   readonly idempotent?: boolean
-  /** How long a batch waits for more records. Default: "5ms". */
+  /** How long a batch waits for more records. Default: while its broker has a request in progress, up to "5ms". */
   readonly linger?: Duration
   /** Size of a batch. Default: 16 KiB, and for an idempotent producer 256 KiB while full batches wait. */
   readonly batchBytes?: number

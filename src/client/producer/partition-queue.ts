@@ -38,6 +38,9 @@ export interface ReportedLog {
 export class PartitionQueue {
   /** The batch to which records are added. */
   open: ProducerBatch | undefined
+  /** The size up to which it may grow, and the size that the one before it has reached. */
+  openBytesMax = 0
+  lastBytes = 0
   /** Batches that are full or must be sent again, in order. */
   readonly ready: ProducerBatch[] = []
   /** Batches in flight, in order. */
@@ -101,6 +104,13 @@ export class PartitionQueue {
     return this.ready[0] ?? this.open
   }
 
+  /** The open batch gets no more records. */
+  closeOpen(): void {
+    this.lastBytes = this.open!.bytes
+    this.ready.push(this.open!)
+    this.open = undefined
+  }
+
   /**
    * Removes the next batch from the queue. `identity` is undefined if the producer is not idempotent. Returns undefined
    * if the batch must wait until all batches of the previous epoch have a result.
@@ -108,8 +118,8 @@ export class PartitionQueue {
   take(identity: ProducerIdentity | undefined): ProducerBatch | undefined {
     const batch = this.next!
     if (identity !== undefined && batch.baseSequence < 0 && !this.#number(batch, identity)) return undefined
-    if (this.ready.length > 0) this.ready.shift()
-    else this.open = undefined
+    if (this.ready.length === 0) this.closeOpen()
+    this.ready.shift()
     if (batch.attempts++ === 0) batch.place = this.#sent++
     this.inFlight.push(batch)
     return batch

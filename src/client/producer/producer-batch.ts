@@ -148,6 +148,12 @@ export class ProducerBatch {
     return true
   }
 
+  /** Continues in other memory, which has room for the records so far. */
+  moveTo(memory: Buffer): void {
+    this.memory.copy(memory, 0, 0, this.#length)
+    this.memory = memory
+  }
+
   /** Returns a batch without a number that has the records at these indexes. */
   #part(order: number, orderSpan: number, contains: (index: number) => boolean): ProducerBatch {
     // Timestamps are relative to the first record, so they may need more bytes in the part.

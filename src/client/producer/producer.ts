@@ -8,6 +8,7 @@
 import { boundedStop } from "../../core/env/bounded-stops.js"
 import type { Env, Logger, Timer } from "../../core/env/env.js"
 import { resultWithin } from "../../core/env/waiting.js"
+import { batchHeaderBytes } from "../../core/protocol/batch-header.js"
 import { Errors, errorByCode } from "../../core/protocol/errors.js"
 import { type Abortable, unlessAborted } from "../abort.js"
 import type { Cluster, TopicView } from "../cluster/cluster.js"
@@ -16,6 +17,7 @@ import { ClientError, ClosedError, ConfigError, notStored, TimeoutError } from "
 import { senderLog } from "../typed/json-losses.js"
 import { partitionOfKey } from "../../core/base/murmur2.js"
 import { AbortedSends } from "./aborted-sends.js"
+import { BatchMemory } from "./batch-memory.js"
 import { DelayLimits } from "./delay-limits.js"
 import { isDelayed, withNotBefore } from "./delayed-records.js"
 import {
@@ -34,7 +36,7 @@ import { warnOfUnknownField } from "./unknown-fields.js"
 import { Sender, type SenderEvents, type SenderOptions } from "./sender.js"
 import type { SenderTransactions } from "./sender-transactions.js"
 import { TopicQueues } from "./topic-queues.js"
-import { WaitingRecords } from "./waiting-records.js"
+import { tickMs, WaitingRecords } from "./waiting-records.js"
 import { topicRefusal } from "../cluster/topic-refusal.js"
 import type { Tracing } from "../tracing/tracing.js"
 import { TracedDelivery } from "../tracing/traced-delivery.js"
@@ -88,8 +90,6 @@ export interface ProducerOptions extends SenderOptions {
   readonly tracing?: Tracing | undefined
 }
 
-/** Number of unused batch buffers that are kept. */
-const spareBatchesMax = 64
 /**
  * A partition counts as missing after this number of metadata responses. The first response may have been requested
  * before the partition was created, or come from a broker that is behind.
@@ -106,13 +106,12 @@ export class Producer implements AsyncDisposable {
   /** They are removed from the metadata requests when all their waiting records have failed. */
   readonly #refusedTopics = new Set<string>()
   readonly #sender: Sender
-  readonly #spare: Buffer[] = []
+  readonly #memory: BatchMemory
   readonly #waiting: WaitingRecords
   #timer: Timer | undefined
   #isGoingOn = false
   #delayLimits: DelayLimits | undefined
   #awaitsMetadata = false
-  #bufferedBytes = 0
   #batches = 0
   #openBatches = 0
   /** Open batches whose records have already failed. */
@@ -134,6 +133,7 @@ export class Producer implements AsyncDisposable {
   ) {
     const { bufferBytes, maxBlockMs, limitsWaiting, deliveryTimeoutMs } = options
     const totalMsMax = limitsWaiting ? deliveryTimeoutMs : Number.POSITIVE_INFINITY
+    this.#memory = new BatchMemory(options)
     this.#waiting = new WaitingRecords(bufferBytes, maxBlockMs, totalMsMax)
     const events: SenderEvents = {
       done: (batch) => this.#done(batch),
@@ -142,7 +142,7 @@ export class Producer implements AsyncDisposable {
         this.#resolveEmptied()
       },
       replaced: (batch, parts) => {
-        for (const { memory } of parts) this.#bufferedBytes += memory.length
+        for (const { memory } of parts) this.#memory.usedBytes += memory.length
         this.#openBatches += parts.length
         this.#done(batch)
       },
@@ -158,7 +158,7 @@ export class Producer implements AsyncDisposable {
 
   /** Bytes of records that are not stored yet. */
   get bufferedBytes(): number {
-    return this.#bufferedBytes
+    return this.#memory.usedBytes
   }
 
   /**
@@ -377,25 +377,31 @@ export class Producer implements AsyncDisposable {
     }
     const queue = this.#queues.getOrAdd(record.topic, partition)
     const timestamp = record.timestamp ?? this.env.clock.wallMs()
-    if (queue.open !== undefined) {
-      if (queue.open.append(key, value, headers, timestamp, delivery)) {
+    const { open } = queue
+    if (open !== undefined) {
+      if (open.append(key, value, headers, timestamp, delivery)) {
         delivery.queue = queue
         return true
       }
-      queue.ready.push(queue.open)
-      queue.open = undefined
+      const neededBytes = open.bytes + ProducerBatch.bytesFor(key, value, headers) - batchHeaderBytes
+      if (neededBytes > open.memory.length && neededBytes <= queue.openBytesMax) {
+        if (!this.#memory.grow(open, neededBytes, queue.openBytesMax)) return false
+        delivery.queue = queue
+        if (open.append(key, value, headers, timestamp, delivery)) return true
+      }
+      queue.closeOpen()
       this.#unstick(record.topic, partition)
       this.#sender.stirred(queue)
       if (record.partition === undefined && (key === undefined || key === null))
         return this.#put(record, delivery, sinceMs)
     }
     const { requestBytesMax, bufferBytes } = this.options
-    const room = Math.min(this.#batchBytes(queue), requestBytesMax, bufferBytes)
-    const bytes = Math.max(room, ProducerBatch.bytesFor(key, value, headers))
-    if (this.#bufferedBytes > 0 && this.#bufferedBytes + bytes > this.options.bufferBytes) return false
-    queue.open = new ProducerBatch(this.#memory(bytes), this.env.clock.monotonicMs(), this.#batches++)
+    queue.openBytesMax = Math.min(this.#batchBytes(queue), requestBytesMax, bufferBytes)
+    const recordBytes = ProducerBatch.bytesFor(key, value, headers)
+    const memory = this.#memory.forNewBatch(recordBytes, queue.lastBytes, queue.openBytesMax)
+    if (memory === undefined) return false
+    queue.open = new ProducerBatch(memory, this.env.clock.monotonicMs(), this.#batches++)
     if (sinceMs !== undefined && this.options.limitsWaiting) queue.open.sinceMs = sinceMs
-    this.#bufferedBytes += bytes
     this.#openBatches++
     delivery.queue = queue
     queue.open.append(key, value, headers, timestamp, delivery)
@@ -412,8 +418,9 @@ export class Producer implements AsyncDisposable {
   /** If the program is faster than the broker, larger batches delay no record. */
   #batchBytes(queue: PartitionQueue): number {
     const { batchBytes, followingBatchBytes, bufferBytes } = this.options
-    const hasMemory = this.#bufferedBytes + followingBatchBytes <= bufferBytes / 2
-    return queue.ready.length > 0 && hasMemory && !queue.refusesLargeBatches ? followingBatchBytes : batchBytes
+    if (queue.ready.length === 0 || queue.refusesLargeBatches) return batchBytes
+    // One batch must not take all memory, or none could be filled while it is sent.
+    return Math.max(batchBytes, Math.min(followingBatchBytes, Math.floor(bufferBytes / 4)))
   }
 
   #partitionFor(record: PartitionedRecord, topic: TopicView): number {
@@ -434,17 +441,10 @@ export class Producer implements AsyncDisposable {
     if (this.#queues.sticky.get(topic) === partition) this.#queues.sticky.delete(topic)
   }
 
-  #memory(bytes: number): Buffer {
-    if (bytes > this.options.batchBytes) return Buffer.allocUnsafeSlow(bytes)
-    return this.#spare.pop() ?? Buffer.allocUnsafeSlow(bytes)
-  }
-
   #done(batch: ProducerBatch): void {
-    this.#bufferedBytes -= batch.memory.length
+    this.#memory.give(batch.memory)
     this.#openBatches--
     if (batch.isExpired) this.#expiredBatches--
-    if (batch.memory.length === this.options.batchBytes && this.#spare.length < spareBatchesMax)
-      this.#spare.push(batch.memory)
     if (!this.#waiting.isEmpty) this.#goOn()
     this.#resolveEmptied()
   }
@@ -506,8 +506,9 @@ export class Producer implements AsyncDisposable {
     }
     if (this.#timer !== undefined) return
     const leftMs = this.#waiting.nextDeadlineMs! - this.env.clock.monotonicMs()
-    this.#timer = this.env.timers.after(Math.max(1, leftMs), () => {
+    this.#timer = this.env.timers.after(Math.min(tickMs, Math.max(1, leftMs)), () => {
       this.#timer = undefined
+      if (leftMs >= tickMs) this.#waiting.tick()
       this.#goOn()
     })
   }

@@ -1,8 +1,9 @@
 /**
  * Sends batches to the leaders of their partitions and handles the responses.
  *
- * Decides when a batch is sent (it is full, `lingerMs` is over, or the program calls `flush`), how many requests are in
- * flight, and which batches are retried or given up. Invariant: every batch ends once, stored or with an error.
+ * Decides when a batch is sent (it is full, its broker is idle, `lingerMs` is over, or the program calls `flush`), how
+ * many requests are in flight, and which batches are retried or given up. Invariant: every batch ends once, stored or
+ * with an error.
  */
 import type { Env, Timer } from "../../core/env/env.js"
 import { backoffMs } from "../../core/env/waiting.js"
@@ -29,6 +30,8 @@ export interface SenderOptions {
   /** A batch with an invalid record is split until that record is alone. */
   readonly isolatesRecords?: boolean
   readonly lingerMs: number
+  /** A batch lingers only while its broker has a request in progress, and joins any request to that broker. */
+  readonly lingersOnlyWhileBusy?: boolean
   readonly requestBytesMax: number
   readonly inFlightMax: number
   readonly deliveryTimeoutMs: number
@@ -245,6 +248,7 @@ export class Sender {
     if (this.#abandoned !== undefined) this.#dropUnsent(this.#abandoned)
     const nowMs = this.env.clock.monotonicMs()
     const byLeader = new Map<number, PartitionQueue[]>()
+    const dueMsByLeader = new Map<number, number>()
     for (const queue of this.#active) {
       this.#dropWithdrawn(queue)
       const deadlineMs = this.#giveUpLate(queue, nowMs)
@@ -258,7 +262,7 @@ export class Sender {
       if (next === undefined || next.isExpired || next.hasWithdrawn || this.#abandoned !== undefined) continue
       if (queue.span >= this.#inFlightMaxOf(queue, nowMs)) continue
       const lingersUntilMs = queue.ready.length > 0 || this.#flushing > 0 ? 0 : next.createdMs + this.options.lingerMs
-      const dueMs = Math.max(lingersUntilMs, queue.blockedUntilMs)
+      const dueMs = Math.max(this.options.lingersOnlyWhileBusy === true ? 0 : lingersUntilMs, queue.blockedUntilMs)
       if (dueMs > nowMs) {
         this.#wakeAt(dueMs)
         continue
@@ -273,6 +277,12 @@ export class Sender {
       const led = byLeader.get(leaderId)
       if (led === undefined) byLeader.set(leaderId, [queue])
       else led.push(queue)
+      dueMsByLeader.set(leaderId, Math.min(lingersUntilMs, dueMsByLeader.get(leaderId) ?? lingersUntilMs))
+    }
+    for (const [leaderId, dueMs] of dueMsByLeader) {
+      if (dueMs <= nowMs || this.#lanes.get(leaderId)?.some(({ requests }) => requests > 0) !== true) continue
+      byLeader.delete(leaderId)
+      this.#wakeAt(dueMs)
     }
     if (this.#active.size === 0) this.#stopTimer()
     if (byLeader.size === 0) return

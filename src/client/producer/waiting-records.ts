@@ -3,8 +3,8 @@
  * batches.
  *
  * Records of a topic keep their order, and topics do not wait for each other. A record is given up if it waits too long
- * and no other record of its topic gets into a batch. With more than `alwaysAllowed` records, their total size is
- * limited: `isFull` then tells the producer to refuse further calls.
+ * and no other record of its topic gets into a batch. Their total size is limited if they are very many, or if none
+ * advances: `isFull` then tells the producer to refuse further calls.
  */
 import type { QueuedDelivery } from "./deliveries.js"
 import type { ProducerRecord } from "./producer.js"
@@ -28,12 +28,22 @@ const overheadBytes = 100
 const bytesOf = ({ key, value }: ProducerRecord): number => overheadBytes + (key?.length ?? 0) + (value?.length ?? 0)
 /** With more records than this, their total size is limited. */
 const alwaysAllowed = 100_000
+/**
+ * The brokers count as hanging after this many ticks without progress, which is longer than a fail-over. A long turn of
+ * the event loop, as for a large `Promise.all`, is only one tick.
+ */
+const hangingTicks = 5
+export const tickMs = 1000
+/** The limit is then this multiple of `bytesMax`, but no less than a service's awaited calls may need. */
+const hangingFactor = 4
+const hangingBytesMin = 16 << 20
 
 export class WaitingRecords {
   readonly #topics = new Map<string, WaitingTopic>()
   #count = 0
   #bytes = 0
   #givenUpMax = 0
+  #ticksWithoutProgress = 0
 
   constructor(
     /** Limit for the waiting records, in addition to the memory of batches. */
@@ -53,7 +63,13 @@ export class WaitingRecords {
    * anyway.
    */
   get isFull(): boolean {
-    return this.#count >= alwaysAllowed && this.#bytes >= this.bytesMax
+    if (this.#count >= alwaysAllowed) return this.#bytes >= this.bytesMax
+    const isHanging = this.#ticksWithoutProgress >= hangingTicks
+    return isHanging && this.#bytes >= Math.max(hangingFactor * this.bytesMax, hangingBytesMin)
+  }
+
+  tick(): void {
+    this.#ticksWithoutProgress++
   }
 
   get topics(): Iterable<string> {
@@ -68,7 +84,7 @@ export class WaitingRecords {
     let topic = this.#topics.get(record.topic)
     if (topic === undefined) this.#topics.set(record.topic, (topic = { records: [], head: 0, progressMs: nowMs }))
     topic.records.push({ record, delivery, sinceMs: nowMs })
-    this.#count++
+    if (this.#count++ === 0) this.#ticksWithoutProgress = 0
     this.#bytes += bytesOf(record)
   }
 
@@ -95,6 +111,7 @@ export class WaitingRecords {
         this.#bytes -= bytesOf(record)
       }
       if (hasProgress) topic.progressMs = nowMs
+      if (hasProgress) this.#ticksWithoutProgress = 0
       if (hasProgress || topic.head === topic.records.length) this.#topics.delete(name)
       if (topic.head === topic.records.length) continue
       if (hasProgress) this.#topics.set(name, topic)
