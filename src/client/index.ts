@@ -162,7 +162,8 @@ export type { Joined } from "./consumer/group/membership.js"
 export type { RebalanceEvent, RebalanceListener } from "./consumer/group/rebalance-listeners.js"
 export type { RunOptions } from "./consumer/group/run-options.js"
 export type { ConsumerRecord } from "./consumer/record.js"
-export type { PollOptions, TopicPartition } from "./consumer/record-reader.js"
+export type { AcrossPartitions } from "./consumer/batch-wait.js"
+export type { BatchesOptions, PollOptions, TopicPartition } from "./consumer/record-reader.js"
 export {
   AuthenticationError,
   BrokerError,

@@ -20,6 +20,7 @@ import { brokerTimeoutMs } from "../connections/broker-timeout.js"
 import { denialOf, denialPauseMs } from "../connections/denial.js"
 import { BrokerError, type ClientError } from "../errors.js"
 import { FetchSession, type Terms } from "./fetch-session.js"
+import { OpenBatches } from "./open-batches.js"
 import { Position, type ReadingRules, type Reset } from "./position.js"
 import { isParked, ReadAhead } from "./read-ahead.js"
 import { type AskedBroker, RestingPartitions } from "./resting-partitions.js"
@@ -59,6 +60,8 @@ export interface FetcherEvents {
   arrived(): void
   /** Reading starts at the end of these partitions, and their offsets are now known. */
   foundEnds?(positions: readonly Position[]): void
+  /** Records of this partition that are still in use keep a decompressed batch that is no longer counted. */
+  closedBatch?(position: Position): void
   failed(error: ClientError): void
 }
 
@@ -99,7 +102,10 @@ const noTopicId = "AAAAAAAAAAAAAAAAAAAAAA"
 export class Fetcher {
   readonly #positions = new Map<string, Position>()
   readonly #brokers = new Map<number, Broker>()
-  #turns = new PartitionTurns()
+  readonly #openBatches: OpenBatches
+  /** Runs while a partition waits for a place among them. */
+  #turnTimer: Timer | undefined
+  #turns: PartitionTurns
   #resting = new RestingPartitions()
   /** `Cluster.changes` when the partitions were last all awake. */
   #metadataChanges = -1
@@ -121,8 +127,19 @@ export class Fetcher {
     private readonly events: FetcherEvents,
   ) {
     const { isReadCommitted, checkCrcs } = options
-    this.#rules = { isReadCommitted, checkCrcs, changed: (position) => this.#resting.wake(position) }
     this.readAhead = new ReadAhead(options)
+    this.#openBatches = new OpenBatches(this.readAhead, {
+      closed: (position) => events.closedBatch?.(position),
+      waitsUntil: (dueMs) => {
+        this.#turnTimer ??= env.timers.after(Math.max(1, dueMs - env.clock.monotonicMs()), () => {
+          this.#turnTimer = undefined
+          events.arrived()
+        })
+      },
+    })
+    this.#turns = new PartitionTurns(this.#openBatches)
+    const opened = this.#openBatches.changed
+    this.#rules = { isReadCommitted, checkCrcs, opened, changed: (position) => this.#resting.wake(position) }
     cluster.interest.add(this.#neededTopics)
   }
 
@@ -183,6 +200,7 @@ export class Fetcher {
     if (position === undefined) return
     this.#positions.delete(key)
     this.#turns.remove(position)
+    position.closeBatch()
     this.#resting.wake(position)
     this.#resting.awake.delete(position)
     position.generation++
@@ -208,12 +226,31 @@ export class Fetcher {
     this.#turns.took(records)
   }
 
+  /** `ready` returns this partition next. */
+  putFirst(position: Position): void {
+    this.#turns.putFirst(position)
+  }
+
+  /** There are records for the program, but fewer than `wanted`, and further ones can be read ahead. */
+  hasFewerThan(wanted: number): boolean {
+    let offsets = 0
+    for (const { bufferedOffsets, bufferedBytes, isStuck } of this.#turns.ready()) {
+      offsets += bufferedOffsets
+      if (offsets >= wanted || bufferedBytes >= this.options.partitionMaxBytes || isStuck) return false
+    }
+    if (offsets === 0 || this.readAhead.isFull) return false
+    for (const { fetchOffset = -1, endOffset } of this.positions) if (fetchOffset < endOffset) return true
+    return false
+  }
+
   close(): void {
     this.#isClosed = true
     this.#timer?.cancel()
     this.cluster.interest.remove(this.#neededTopics)
+    this.#turnTimer?.cancel()
+    for (const position of this.positions) position.closeBatch()
     this.#positions.clear()
-    this.#turns = new PartitionTurns()
+    this.#turns = new PartitionTurns(this.#openBatches)
     this.#resting = new RestingPartitions()
     for (const { peer } of this.#brokers.values()) peer?.close()
     this.#brokers.clear()
@@ -234,7 +271,9 @@ export class Fetcher {
     if (this.#isClosed) return
     const nowMs = this.env.clock.monotonicMs()
     const resting = this.#resting
+    const wasFull = this.readAhead.isFull
     this.readAhead.measure(resting.awake, !resting.isEmpty, nowMs)
+    if (this.readAhead.isFull && !wasFull) this.events.arrived()
     if (!resting.isEmpty) this.cluster.refreshIfOld()
     if (this.readAhead.isFull || nowMs >= resting.untilMs || this.#metadataChanges !== this.cluster.changes)
       resting.wakeAll()

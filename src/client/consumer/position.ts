@@ -12,6 +12,7 @@ import {
   batchAttributes,
   batchBaseOffset,
   batchBytes,
+  batchCompression,
   batchLastOffset,
   batchLeaderEpoch,
   isControlBatch,
@@ -38,6 +39,8 @@ export interface ReadingRules {
   readonly checkCrcs: boolean
   /** Called when the program seeks in a partition, or stops or continues to read it. */
   readonly changed?: (position: Position) => void
+  /** Called when `openBytes` has changed by this amount. */
+  readonly opened?: (position: Position, addedBytes: number) => void
 }
 
 /** Where reading starts if there is no offset yet. */
@@ -64,6 +67,10 @@ export class Position {
   offset = -1
   /** Offset of the first record that a poll has taken and is still decoding. */
   decodingFrom: number | undefined
+  /** Offset of the first record of the last poll, while the program may still be processing it. */
+  pendingFrom: number | undefined
+  /** A compressed batch may be among those in memory. */
+  isCompressed = false
   /** Set until the offset for this start is known. */
   reset: Reset | undefined
   /** The position before this reset, if the reason is that the partition does not have that offset. */
@@ -105,6 +112,7 @@ export class Position {
   #rangeIndex = 0
   #buffered: Buffered[] = []
   #bytes = 0
+  #openBytes = 0
   #reading: Iterator<ConsumerRecord> | undefined
   /** Start of the current batch in the first element of `#buffered`. */
   #batchAt = 0
@@ -140,6 +148,32 @@ export class Position {
 
   get bufferedBytes(): number {
     return this.#bytes
+  }
+
+  /** The decompressed size of the batch that is being read. 0: there is none, or it is not compressed. */
+  get openBytes(): number {
+    return this.#openBytes
+  }
+
+  get memoryBytes(): number {
+    return this.#bytes + this.#openBytes
+  }
+
+  #setOpen(bytes: number): void {
+    const before = this.#openBytes
+    this.#openBytes = bytes
+    if (before + bytes > 0) this.rules.opened?.(this, bytes - before)
+  }
+
+  /** Frees the decompressed batch. `next` decompresses it again. */
+  closeBatch(): void {
+    this.#reading = undefined
+    this.#setOpen(0)
+  }
+
+  /** The largest number of records that can be in memory. Markers and compacted records have offsets too. */
+  get bufferedOffsets(): number {
+    return this.hasBuffered ? Math.max(0, Math.min(this.fetchOffset!, this.endOffset) - this.offset) : 0
   }
 
   get hasBuffered(): boolean {
@@ -251,7 +285,7 @@ export class Position {
   #dropBuffered(): void {
     this.#buffered = []
     this.#bytes = 0
-    this.#reading = undefined
+    this.closeBatch()
   }
 
   /** Adds the batches of a response and its list of aborted transactions. Returns the number of bytes. */
@@ -261,9 +295,11 @@ export class Position {
     let end = 0
     let nextOffset = this.fetchOffset!
     let next = batchEnd(records, end)
+    this.isCompressed &&= this.hasBuffered
     for (; typeof next === "number"; next = batchEnd(records, end)) {
       nextOffset = batchLastOffset(records, end) + 1
       this.lastEpoch = batchLeaderEpoch(records, end)
+      this.isCompressed ||= batchCompression(records, end) !== 0
       end = next
     }
     // The last batch of a response may be incomplete, the first one is always complete.
@@ -321,7 +357,7 @@ export class Position {
       each.problem = undefined
       break
     }
-    if (kept[0] !== this.#buffered[0]) this.#reading = undefined
+    if (kept[0] !== this.#buffered[0]) this.closeBatch()
     this.#buffered = kept
     this.#bytes = kept.reduce((sum, { records }) => sum + records.length, 0)
     return true
@@ -353,7 +389,7 @@ export class Position {
         this.offset = Number(next.value.offset) + 1
         return next.value
       }
-      this.#reading = undefined
+      this.closeBatch()
       this.#bytes -= this.#buffered.shift()!.records.length
     }
   }
@@ -363,6 +399,7 @@ export class Position {
     const { isReadCommitted, checkCrcs } = this.rules
     const { records: bytes, aborted } = buffered
     const transactions = isReadCommitted ? new AbortedTransactions(aborted) : undefined
+    const decompressed = (size: number): void => this.#setOpen(size)
     for (let at = 0, end: number; at < buffered.end; at = end) {
       if (this.offset >= this.endOffset) return
       this.#batchAt = at
@@ -381,7 +418,7 @@ export class Position {
       if (this.#finished !== undefined && leaderEpoch > this.#finished.leaderEpoch) this.#finished = undefined
       const hasAppendTime = (batchAttributes(bytes, at) & attributeBits.logAppendTime) !== 0
       if (!isAborted && !isControlBatch(bytes, at))
-        for (const { offset, timestamp, key, value, headers } of recordsOf(bytes, at)) {
+        for (const { offset, timestamp, key, value, headers } of recordsOf(bytes, at, undefined, decompressed)) {
           if (offset < this.offset) continue
           if (offset >= this.endOffset) {
             this.offset = Math.max(this.offset, this.endOffset)

@@ -31,6 +31,10 @@ export class ReadAhead {
 
   constructor(private readonly limits: Limits) {}
 
+  get bufferBytes(): number {
+    return this.limits.bufferBytes + this.extraBytes
+  }
+
   get isFull(): boolean {
     return this.#isFull
   }
@@ -40,21 +44,21 @@ export class ReadAhead {
    * `othersWait`: there are further partitions, which have no records in memory.
    */
   measure(positions: ReadonlySet<Position>, othersWait: boolean, nowMs: number): void {
-    const bufferBytes = this.limits.bufferBytes + this.extraBytes
+    const { bufferBytes } = this
     let activeBytes = 0
     let parkedBytes = 0
     let freeReserveBytes = Math.ceil(bufferBytes * reserveShare)
     let isWanted = othersWait
     for (const position of positions.values())
-      if (isParked(position)) parkedBytes += position.bufferedBytes
+      if (isParked(position)) parkedBytes += position.memoryBytes
       else if (position.hasBuffered) {
-        activeBytes += position.bufferedBytes
-        if (this.#inReserve.has(position)) freeReserveBytes -= position.bufferedBytes
+        activeBytes += position.memoryBytes
+        if (this.#inReserve.has(position)) freeReserveBytes -= position.memoryBytes
       } else isWanted = true
     for (const position of positions.values()) {
       if (!isWanted || parkedBytes < bufferBytes) break
       if (!isParked(position) || !position.hasBuffered) continue
-      parkedBytes -= position.bufferedBytes
+      parkedBytes -= position.memoryBytes
       position.rewind(position.offset)
     }
     this.#isFull = activeBytes + parkedBytes >= bufferBytes

@@ -10,13 +10,15 @@ import type { Cluster } from "../cluster/cluster.js"
 import { type ClientError, ClosedError, ConfigError } from "../errors.js"
 import type { BatchEvent, Observed } from "../tracing/observer.js"
 import { LoopTurn } from "../progress/loop-turn.js"
+import { type AcrossPartitions, acrossWaitOf, BatchWait } from "./batch-wait.js"
+import { type DecodedPart, decodeParts } from "./decoded-parts.js"
 import { Fetcher, type FetcherOptions } from "./fetcher.js"
 import type { Position, Reset } from "./position.js"
 import { ProgramPauses } from "./program-pauses.js"
 import type { ConsumerRecord } from "./record.js"
 import type { Duration } from "../options/duration.js"
 import { type ReleasedTimeout, withReleasedNames } from "../options/released-names.js"
-import type { DecodingTopic, ReadTopics } from "../options/read-topics.js"
+import type { ReadTopics } from "../options/read-topics.js"
 import { failed, type Status, stopped } from "../status.js"
 
 export interface TopicPartition {
@@ -27,6 +29,17 @@ export interface TopicPartition {
 export interface PollOptions extends ReleasedTimeout {
   readonly max?: number
   readonly timeout?: Duration
+  readonly signal?: AbortSignal
+  /**
+   * The result has records of any partitions, and they wait this long for further ones.
+   * @internal
+   */
+  readonly acrossWaitMs?: number | undefined
+}
+
+export interface BatchesOptions extends AcrossPartitions {
+  /** Largest number of records in a batch. Default: 500. */
+  readonly max?: number
   readonly signal?: AbortSignal
 }
 
@@ -64,6 +77,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
       added: (position) => this.pauses.added(position),
       arrived: () => this.wakeUp(),
       foundEnds: (positions) => this.startsAtEnd(positions),
+      closedBatch: (position) => this.closedBatch(position),
       failed: (error) => this.fail(error),
     })
     this.pauses = new ProgramPauses(this.fetcher, topics, (position, isPaused) => this.#setPaused(position, isPaused))
@@ -139,8 +153,14 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
 
   protected pauseChanged(_position: Position): void {}
 
-  /** A further limit for the records of this partition that are returned at a time. */
-  protected recordsMax(_position: Position, _nowMs: number): number {
+  /** See `FetcherEvents`. */
+  protected closedBatch(_position: Position): void {}
+
+  /** The program gets this number of records of the partition, or across partitions. */
+  protected batchBegins(_position: Position | undefined, _records: number): void {}
+
+  /** A further limit for a batch of this partition, or across partitions. */
+  protected recordsMax(_position: Position | undefined, _nowMs: number): number {
     return Number.POSITIVE_INFINITY
   }
 
@@ -162,9 +182,9 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
       for (;;) {
         const taken = this.take(given)
         const records = await (tracing?.look() ? tracing.poll(this.groupId, taken, (record) => record) : taken)
-        const typed = records.length === 0 ? undefined : typedTopics.get(records[0]!.topic)
-        const result = typed === undefined ? records : await this.#decoded(typed, records)
-        if (result !== undefined) return result as R[]
+        if (records.length === 0 || !this.#isTypedPoll) return records as R[]
+        const result = this.#handOutDecoded(await decodeParts(typedTopics, records))
+        if (result.length > 0) return result as R[]
       }
     } catch (error) {
       this.failedWith(error)
@@ -175,33 +195,40 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   }
 
   /**
-   * Returns the records before the first one that cannot be decoded. The next poll starts with that one, and fails.
-   * Undefined: meanwhile the partition has moved to another member, or the program has chosen another offset.
+   * Returns the records before the first one of their partition that cannot be decoded. The poll that begins the
+   * partition with that one fails. A part is left out if its partition has moved to another member meanwhile, or the
+   * program has chosen another offset.
    */
-  async #decoded(typed: DecodingTopic, records: readonly ConsumerRecord[]): Promise<readonly unknown[] | undefined> {
-    const { topic, partition, offset } = records[0]!
-    const decoded: unknown[] = []
-    let failure: { readonly error: unknown } | undefined
-    try {
-      for (const record of records) decoded.push(await typed.decode(record))
-    } catch (error) {
-      failure = { error }
-    }
+  #handOutDecoded(parts: readonly DecodedPart[]): unknown[] {
     if (this.#isClosed) throw new ClosedError("the consumer")
-    const position = this.fetcher.position(topic, partition)
-    if (position?.decodingFrom === undefined) return undefined
-    if (failure !== undefined && decoded.length === 0) {
-      this.seek(topic, partition, offset)
-      throw failure.error
+    const valid = parts.filter(
+      ({ records: [first] }) => this.fetcher.position(first!.topic, first!.partition)?.decodingFrom !== undefined,
+    )
+    const failure = valid.find((part) => part.failure !== undefined && part.decoded.length === 0)?.failure
+    const result: unknown[] = []
+    for (const { records, decoded } of valid) {
+      const { topic, partition, offset } = records[0]!
+      if (failure !== undefined || decoded.length === 0) {
+        this.seek(topic, partition, offset)
+        continue
+      }
+      const position = this.positionOf(topic, partition)
+      if (decoded.length < records.length) this.#seek(position, records[decoded.length]!.offset)
+      position.decodingFrom = undefined
+      // A commit during the decoding has ended the time in which the records count as unprocessed.
+      this.handedOut(position, Number(offset), records)
+      for (const each of decoded) result.push(each)
     }
-    if (failure !== undefined) this.#seek(position, records[decoded.length]!.offset)
-    position.decodingFrom = undefined
-    // A commit during the decoding has ended the time in which the records count as unprocessed.
-    this.handedOut(position, Number(offset), records)
-    return decoded
+    if (failure !== undefined) throw failure.error
+    return result
   }
 
-  protected async take({ max = batchRecordsMax, timeoutMs, signal }: PollOptions): Promise<ConsumerRecord[]> {
+  protected async take({
+    max = batchRecordsMax,
+    timeoutMs,
+    signal,
+    acrossWaitMs,
+  }: PollOptions): Promise<ConsumerRecord[]> {
     if (!this.#isClosed) this.#lastError = undefined
     let isOver = signal?.aborted === true
     let timer: Timer | undefined
@@ -211,12 +238,16 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     }
     if (timeoutMs !== undefined) timer = this.env.timers.after(timeoutMs, end)
     signal?.addEventListener("abort", end, { once: true })
+    const wait = acrossWaitMs ? new BatchWait(this.env.timers, acrossWaitMs, () => this.wakeUp()) : undefined
     try {
       for (;;) {
         const nowMs = this.env.clock.monotonicMs()
         const pause = this.turn.pause(nowMs)
         if (pause !== undefined) await pause
-        const records = this.#takeOut(max, nowMs)
+        const isAcross = acrossWaitMs !== undefined
+        const wanted = isAcross ? Math.min(max, this.recordsMax(undefined, nowMs)) : max
+        const waits = wait?.holds(this.#failure === undefined && this.fetcher.hasFewerThan(wanted)) === true
+        const records = waits ? [] : this.#takeOut(wanted, isAcross, nowMs)
         if (records.length > 0) return records
         this.waitsForRecords()
         if (isOver || this.isAtEnd) return records
@@ -227,21 +258,26 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
       }
     } finally {
       timer?.cancel()
+      wait?.cancel()
       signal?.removeEventListener("abort", end)
     }
   }
 
-  #takeOut(wanted: number, nowMs: number): ConsumerRecord[] {
+  #takeOut(wanted: number, isAcross: boolean, nowMs: number): ConsumerRecord[] {
     const records: ConsumerRecord[] = []
     if (this.#isClosed) throw new ClosedError("the consumer")
-    while (records.length === 0) {
+    const { bufferBytes } = this.fetcherOptions
+    let bytes = 0
+    let takesMore = isAcross
+    while (records.length === 0 || (takesMore && records.length < wanted && bytes < bufferBytes)) {
       const position = this.fetcher.ready(nowMs)
       if (position === undefined) break
       const fromOffset = position.offset
-      const max = Math.min(wanted, this.recordsMax(position, nowMs))
+      const before = records.length
+      const max = isAcross ? wanted : Math.min(wanted, this.recordsMax(position, nowMs))
       try {
         // Decompressed records may be much larger than the fetched bytes.
-        for (let bytes = 0; records.length < max && bytes < this.fetcherOptions.bufferBytes; ) {
+        while (records.length < max && bytes < bufferBytes) {
           const record = position.next()
           if (record === undefined) break
           records.push(record)
@@ -250,13 +286,16 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
       } catch (error) {
         // The records before the error are returned first. The next call throws the same error.
         if (records.length === 0) throw error
+        this.fetcher.putFirst(position)
+        takesMore = false
       }
-      if (this.#isTypedPoll && records.length > 0 && this.fetcherOptions.typedTopics.has(position.topic))
-        position.decodingFrom = fromOffset
-      this.fetcher.took(records.length)
+      const part = isAcross ? records.slice(before) : records
+      if (this.#isTypedPoll && part.length > 0) position.decodingFrom = fromOffset
+      this.fetcher.took(part.length)
       this.turn.handOut()
-      this.handedOut(position, fromOffset, records)
-      if (this.#observed.hasSubscribers && records.length > 0) this.#observe(position, records)
+      this.batchBegins(isAcross ? undefined : position, records.length)
+      this.handedOut(position, fromOffset, part)
+      if (this.#observed.hasSubscribers && part.length > 0) this.#observe(position, part)
       if (!position.hasBuffered || position.bufferedBytes < this.fetcherOptions.partitionMaxBytes / 2)
         this.fetcher.stir()
     }
@@ -274,9 +313,10 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     this.#observed.publish({ topic, partition, offset: records[0]!.offset, records: records.length, lag, groupId })
   }
 
-  /** Returns the records in batches of one partition, in order. Ends like `records`. */
-  batches({ max, signal }: { readonly max?: number; readonly signal?: AbortSignal } = {}): AsyncGenerator<R[]> {
-    const options = { ...(max !== undefined && { max }), ...(signal !== undefined && { signal }) }
+  /** Returns the records in batches, by default of one partition. Ends like `records`. Errors: ConfigError. */
+  batches({ max, signal, ...across }: BatchesOptions = {}): AsyncGenerator<R[]> {
+    const acrossWaitMs = acrossWaitOf(across)
+    const options = { ...(max !== undefined && { max }), ...(signal !== undefined && { signal }), acrossWaitMs }
     return this.#iterate(options, (records) => records)
   }
 

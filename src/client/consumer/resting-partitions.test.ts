@@ -7,7 +7,8 @@ test("a fetch looks only at partitions that have changed, and the others still f
   inBrokerWorld(async (t) => {
     const partitions = 60
     await t.createTopic("t", partitions)
-    const [writer, reader] = [1, 2].map(() => new ClientCore(t.clients.env, { bootstrap: `${t.node.address}:9092` }))
+    const connect = () => new ClientCore(t.clients.env, { bootstrap: `${t.node.address}:9092` })
+    const [writer, reader] = [connect(), connect()]
     const producer = writer.producer()
     const consumer = reader.consumer({ topics: ["t"], from: "earliest" })
     const polled = async () => (await consumer.poll({ timeout: 2000 })).map(({ partition }) => partition)

@@ -5,6 +5,7 @@
  * the committed offsets.
  */
 import type { Env } from "../../core/env/env.js"
+import { type AcrossPartitions, acrossWaitOf } from "../consumer/batch-wait.js"
 import type { GroupConsumer } from "../consumer/group/group-consumer.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import { limitOption } from "../options/options.js"
@@ -16,10 +17,10 @@ import type { Transaction } from "./transaction.js"
 import type { Duration } from "../options/duration.js"
 import { type ReleasedProcessOptions, withReleasedNames } from "../options/released-names.js"
 
-/** Receives records of one partition. Their results are sent with the transaction. */
+/** Receives records, by default of one partition. Their results are sent with the transaction. */
 export type RecordsHandler<R = ConsumerRecord> = (records: R[], transaction: Transaction) => unknown
 
-export interface ProcessOptions extends ReleasedProcessOptions {
+export interface ProcessOptions extends ReleasedProcessOptions, AcrossPartitions {
   /**
    * How long a transaction takes more records, if there are any. Longer transactions are more efficient, and their
    * results are visible later. Default: "100ms".
@@ -54,7 +55,8 @@ export async function processInTransactions<R>(
 ): Promise<void> {
   const { commitIntervalMs, max, signal } = withReleasedNames("call of process", options)
   const intervalMs = limitOption("commitIntervalMs", commitIntervalMs, 100)
-  const polling = { ...(max !== undefined && { max }), ...(signal !== undefined && { signal }) }
+  const acrossWaitMs = acrossWaitOf(options)
+  const polling = { acrossWaitMs, ...(max !== undefined && { max }), ...(signal !== undefined && { signal }) }
   if (!("transactional" in consumer)) throw new ConfigError("the consumer has no group, so it cannot commit offsets")
   const { transactional, activity } = consumer
   const handlers = new Handlers(env, { ...consumer.calling, tracing })

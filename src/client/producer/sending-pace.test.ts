@@ -15,7 +15,7 @@ const withProducer = (
   inBrokerWorld(async (t) => {
     await t.createTopic("t", partitions)
     const batches: number[] = []
-    const send = { hasSubscribers: true, publish: ({ records }) => batches.push(records) }
+    const send = { hasSubscribers: true, publish: ({ records }: { records: number }) => batches.push(records) }
     const client = new ClientCore(t.clients.env, { bootstrap: `${t.node.address}:9092` }, { ...unobserved, send })
     const producer = client.producer(options)
     await producer.send(record())

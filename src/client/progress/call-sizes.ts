@@ -35,26 +35,31 @@ const firstSize: Size = { records: 1, slowUntil: 0, fixedMs: Number.POSITIVE_INF
 const isNoFaster = (batch: Batch, larger: Batch | undefined): boolean =>
   larger !== undefined && 2 * batch.records <= larger.records && Math.abs(batch.tookMs / larger.tookMs - 1) < 0.2
 
+type Place = Pick<Position, "topic" | "partition" | "offset">
+
 export class CallSizes {
   /** By topic, and by topic and partition. A partition starts with the last size of its topic. */
   readonly #sizes = new Map<string, Size>()
-  #running: { readonly position: Position; readonly records: number; endOffset: number; sinceMs: number } | undefined
+  #running: { readonly position: Place; readonly records: number; endOffset: number; sinceMs: number } | undefined
+  /** Stands for the partition of batches across partitions. Its offset counts their records. */
+  readonly #across: Place = { topic: "", partition: 0, offset: 0 }
   /** The size of the last batch. */
   lastRecords = 0
 
   constructor(private readonly limitMs: number) {}
 
-  of(position: Position): number {
+  of(position: Place = this.#across): number {
     return this.#sizeOf(position).records
   }
 
-  #sizeOf({ topic, partition }: Position): Size {
+  #sizeOf({ topic, partition }: Place): Size {
     return this.#sizes.get(`${topic}/${partition}`) ?? this.#sizes.get(topic) ?? firstSize
   }
 
-  began(position: Position, records: number, nowMs: number): void {
+  began(position: Place | undefined, records: number, nowMs: number): void {
     if (records === 0) return
-    this.#running = { position, records, endOffset: position.offset, sinceMs: nowMs }
+    const endOffset = position?.offset ?? this.#across.offset + records
+    this.#running = { position: position ?? this.#across, records, endOffset, sinceMs: nowMs }
     this.lastRecords = records
   }
 
@@ -72,6 +77,8 @@ export class CallSizes {
     const largest = endOffset <= before.slowUntil ? before.records : Math.max(before.records, growthMax * records)
     const next = Math.max(1, Math.min(largest, Math.floor((records * aimMs) / tookMs)))
     const slowUntil = tookMs > shareMax * this.limitMs ? endOffset : before.slowUntil
+    // A slow batch is probably read again.
+    if (position === this.#across && slowUntil === before.slowUntil) this.#across.offset = endOffset
     const shrunkFrom = next < records ? (before.shrunkFrom ?? batch) : undefined
     this.#sizes.set(`${position.topic}/${position.partition}`, { records: next, slowUntil, fixedMs, shrunkFrom })
     this.#sizes.set(position.topic, { ...firstSize, records: next, fixedMs })

@@ -4,6 +4,7 @@
  * The partitions take turns. Those without a backlog that have got new records come between two such turns. Otherwise
  * a single record would wait for a turn of each partition with a backlog.
  */
+import type { OpenBatches } from "../consumer/open-batches.js"
 import type { Position } from "../consumer/position.js"
 
 /** A turn ends after this number of records or this time. */
@@ -24,6 +25,19 @@ export class PartitionTurns {
   #current: Position | undefined
   #recordsLeft = 0
   #endMs = 0
+
+  constructor(private readonly open: OpenBatches) {}
+
+  /** The partitions that have records or an error for the program now. */
+  *ready(): Iterable<Position> {
+    for (const position of this.#filled) if (isReady(position)) yield position
+  }
+
+  /** The next turn is that of this partition. */
+  putFirst(position: Position): void {
+    this.#current = undefined
+    this.#between = [...(this.#between ?? []), position]
+  }
 
   /** The partition has records or an error for the program. */
   add(position: Position): void {
@@ -49,7 +63,8 @@ export class PartitionTurns {
     if (current !== undefined && nowMs < this.#endMs && isReady(current)) return current
     this.#recordsLeft = turnRecordsMax
     this.#endMs = nowMs + turnMsMax
-    this.#current = this.#nextWithoutBacklog() ?? this.#nextRegular() ?? this.#nextWithoutBacklog()
+    this.#current = this.#nextWithoutBacklog() ?? this.#nextRegular(nowMs) ?? this.#nextWithoutBacklog()
+    if (this.#current !== undefined) this.open.beginTurn(this.#current)
     return this.#current
   }
 
@@ -69,10 +84,10 @@ export class PartitionTurns {
     return undefined
   }
 
-  #nextRegular(): Position | undefined {
+  #nextRegular(nowMs: number): Position | undefined {
     for (const next of this.#filled) {
       if (!next.hasNext) this.#filled.delete(next)
-      if (!isReady(next) || this.#arrived.has(next)) continue
+      if (!isReady(next) || this.#arrived.has(next) || !this.open.admits(next, nowMs)) continue
       this.#filled.delete(next)
       this.#filled.add(next)
       return next

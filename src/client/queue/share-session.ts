@@ -80,6 +80,8 @@ export class ShareSession {
   readonly #queued = new Set<SharePartition>()
   /** Partitions that may have to be added to the broker's session or removed from it. */
   readonly #changed = new Set<SharePartition>()
+  /** Partitions that may have locks. */
+  readonly #locked = new Set<SharePartition>()
   #epoch = openingEpoch
   #acquiredMs = 0
   #sentMs = 0
@@ -241,8 +243,9 @@ export class ShareSession {
 
   #waitMsMax(nowMs: number): number {
     const { part, leastMs, mostMs } = lockedWait
-    for (const { locks } of this.partitions.values())
-      if (locks.size > 0) return Math.min(mostMs, Math.max(leastMs, Math.ceil((nowMs - this.#acquiredMs) * part)))
+    for (const partition of this.#locked)
+      if (partition.locks.size === 0) this.#locked.delete(partition)
+      else return Math.min(mostMs, Math.max(leastMs, Math.ceil((nowMs - this.#acquiredMs) * part)))
     return Number.POSITIVE_INFINITY
   }
 
@@ -261,6 +264,7 @@ export class ShareSession {
           this.#refused(partition, each, response)
         } else if (each.acquiredRecords.length > 0) {
           for (const { firstOffset, lastOffset } of each.acquiredRecords) count += lastOffset - firstOffset + 1
+          this.#locked.add(partition)
           partition.isQueue = response.isQueue
           this.host.acquired(partition, each.records ?? Buffer.alloc(0), each.acquiredRecords, sentMs)
         }

@@ -250,10 +250,15 @@ export function withRecordsPayload<Result>(
  *
  * Shape: offsets are absolute. The batch must be complete, and the caller verifies its checksum.
  * Units: records of more than `wholeBytesMax` are decompressed in pieces, so they may have any size. One record and a
- * few megabytes are in memory.
+ * few megabytes are in memory. `decompressed` gets the size of compressed records, up to `wholeBytesMax`.
  * Errors: throws `MalformedError` at the first damaged record, or immediately if the records cannot be decompressed.
  */
-export function* recordsOf(bytes: Buffer, at = 0, wholeBytesMax: number = wholePayloadBytesMax): Generator<RecordView> {
+export function* recordsOf(
+  bytes: Buffer,
+  at = 0,
+  wholeBytesMax: number = wholePayloadBytesMax,
+  decompressed?: (bytes: number) => void,
+): Generator<RecordView> {
   const end = batchEnd(bytes, at)
   if (typeof end === "string") throw new MalformedError(`record batch at ${at}: ${end}`)
   if (isOldFormat(bytes, at)) {
@@ -263,9 +268,11 @@ export function* recordsOf(bytes: Buffer, at = 0, wholeBytesMax: number = wholeP
   const payload = recordsPayload(bytes, at, end, wholeBytesMax)
   if (payload instanceof DecompressError) {
     if (payload.kind !== "too-large") throw new MalformedError(payload.message, { cause: payload })
+    decompressed?.(wholeBytesMax)
     yield* withMalformed(largeRecordsOf(bytes, at, end))
     return
   }
+  if (batchCompression(bytes, at) !== 0) decompressed?.(payload.length)
   const reader = new Reader(payload)
   const count = batchRecordCount(bytes, at)
   const shared = new SharedFields(bytes, at)

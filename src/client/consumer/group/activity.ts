@@ -7,7 +7,6 @@ import { BatchLimit } from "../../progress/batch-limit.js"
 import { CallSizes } from "../../progress/call-sizes.js"
 import { placeText, type RecordInWork, StuckRecords } from "../../progress/stuck-records.js"
 import type { Position } from "../position.js"
-import type { ConsumerRecord } from "../record.js"
 import type { Processed } from "./processed.js"
 
 export interface ActivityOptions {
@@ -89,16 +88,17 @@ export class Activity {
     if (this.hasMissed) this.progressed()
   }
 
-  handedOut(position: Position, records: readonly ConsumerRecord[]): void {
+  /** `position` is undefined for a batch across partitions. */
+  handedOut(position: Position | undefined, records: number): void {
     if (this.processed.work === undefined) {
-      this.#batchLimit.handedOut(records.length)
-      this.sizes?.began(position, records.length, this.env.clock.monotonicMs())
+      this.#batchLimit.handedOut(records)
+      this.sizes?.began(position, records, this.env.clock.monotonicMs())
     }
     this.stuck.watch()
   }
 
   /** The largest number of records of this partition that the program gets at a time. */
-  recordsMax(position: Position, nowMs: number): number {
+  recordsMax(position: Position | undefined, nowMs: number): number {
     const { work } = this.processed
     if (work !== undefined) return work.wanted
     return Math.min(this.#batchLimit.recordsMax(nowMs), this.sizes?.of(position) ?? Number.POSITIVE_INFINITY)
@@ -126,8 +126,8 @@ export class Activity {
     if (work !== undefined) return work.inWork
     if (this.batchesInWork !== undefined) return this.batchesInWork()
     if (pending === undefined || this.options.servesCallers) return []
-    const { topic, partition } = pending.position
-    return [{ topic, partition, offset: BigInt(pending.offset), sinceMs: this.#activeMs }]
+    const { topic, partition } = pending
+    return [{ topic, partition, offset: BigInt(pending.pendingFrom!), sinceMs: this.#activeMs }]
   }
 
   #oldestInWork(): RecordInWork | undefined {

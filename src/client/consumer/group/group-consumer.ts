@@ -281,8 +281,15 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     this.activity.asked()
   }
 
-  protected override handedOut(position: Position, fromOffset: number, records: readonly ConsumerRecord[]): void {
+  protected override batchBegins(position: Position | undefined, records: number): void {
     this.activity.handedOut(position, records)
+  }
+
+  protected override closedBatch(position: Position): void {
+    this.#processed.work?.copyWaiting(position)
+  }
+
+  protected override handedOut(position: Position, fromOffset: number, records: readonly ConsumerRecord[]): void {
     this.#processed.handedOut(position, fromOffset, records)
     if (records.length > 0) this.#commits.busy()
     else if (position.offset > fromOffset) this.onSkipped?.(position, BigInt(fromOffset))
@@ -301,7 +308,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     else this.transactional.startsAtEnd(starts)
   }
 
-  protected override recordsMax(position: Position, nowMs: number): number {
+  protected override recordsMax(position: Position | undefined, nowMs: number): number {
     return this.activity.recordsMax(position, nowMs)
   }
 

@@ -37,8 +37,8 @@ export interface Start {
 
 export class Processed {
   readonly #assigned = new Map<string, Assigned>()
-  /** Records of the last poll that the program may still be processing. */
-  #pending: { readonly position: Position; readonly offset: number } | undefined
+  /** The partitions that have a `pendingFrom`. */
+  #pending: Position[] = []
   readonly #waiting = new Set<() => void>()
   /** The handlers of the current `run`. */
   work: RecordWork | undefined
@@ -55,9 +55,9 @@ export class Processed {
     return [...this.#assigned.values()].map(({ topic, partition }) => ({ topic, partition }))
   }
 
-  /** Where the records of the last poll start, unless they are processed. */
-  get pending(): { readonly position: Position; readonly offset: number } | undefined {
-    return this.#pending
+  /** The first partition of the last poll, unless its records are processed. */
+  get pending(): Position | undefined {
+    return this.#pending[0]
   }
 
   get all(): Assigned[] {
@@ -97,7 +97,10 @@ export class Processed {
     const assigned = this.of(position.topic, position.partition)
     if (assigned !== undefined) assigned.uncommittedFrom ??= Math.max(0, fromOffset)
     if (this.work !== undefined) this.work.add(position, records)
-    else this.#pending = { position, offset: Math.max(0, fromOffset) }
+    else {
+      if (position.pendingFrom === undefined) this.#pending.push(position)
+      position.pendingFrom = Math.max(0, fromOffset)
+    }
   }
 
   /** The position has been reset to the end. Undefined: the next member can continue at the committed offset. */
@@ -122,7 +125,7 @@ export class Processed {
 
   /** The program has processed the records of the last poll. */
   processed(): void {
-    this.#pending = undefined
+    while (this.#pending.length > 0) this.#pending.pop()!.pendingFrom = undefined
     if (!this.isTransactional) this.endWaits()
   }
 
@@ -149,7 +152,10 @@ export class Processed {
   /** The records of this partition that were returned no longer matter for commits. */
   forgetRecords(position: Position): void {
     this.work?.forget(position)
-    if (this.#pending?.position === position) this.processed()
+    if (position.pendingFrom === undefined) return
+    position.pendingFrom = undefined
+    this.#pending = this.#pending.filter((each) => each !== position)
+    if (this.#pending.length === 0) this.processed()
   }
 
   /**
@@ -158,7 +164,7 @@ export class Processed {
    */
   whenProcessed(positions: readonly Position[], withinMs: number): Promise<void> {
     const isBusy = (position: Position) =>
-      this.#pending?.position === position ||
+      position.pendingFrom !== undefined ||
       (this.isTransactional && this.of(position.topic, position.partition)?.uncommittedFrom !== undefined)
     if (!positions.some(isBusy)) return Promise.resolve()
     return within(this.env.timers, withinMs, new Promise<void>((resolve) => this.#waiting.add(resolve)))
@@ -201,7 +207,7 @@ export class Processed {
 
   /** Offset of the first unprocessed record. -1: not known yet. */
   processedOffset(position: Position): number {
-    const unprocessed = this.#pending?.position === position ? this.#pending.offset : this.work?.unfinished(position)[0]
+    const unprocessed = position.pendingFrom ?? this.work?.unfinished(position)[0]
     // The position where reading starts is also committed. Otherwise the next member might start later and skip
     // records. The position is lower than the first unprocessed record if the log has lost that record.
     return Math.min(unprocessed ?? position.offset, position.returnedOffset)

@@ -177,6 +177,12 @@ export class RecordWork {
     for (const entry of partition?.entries ?? []) if (entry.offset === offset) this.#stuck(partition!, entry)
   }
 
+  /** Gives the waiting records their own memory, because each keeps its whole batch. */
+  copyWaiting(position: Position): void {
+    for (const { waiting } of this.#partitions.get(position)?.lanes.values() ?? [])
+      for (const each of waiting) each.record = withOwnMemory(each.record)
+  }
+
   /** The program has paused or resumed the partition. */
   pauseChanged(position: Position): void {
     if (position.isPaused) return void this.#notifyRoom()
