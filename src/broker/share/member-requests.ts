@@ -5,7 +5,8 @@ import { Errors } from "../../core/protocol/errors.js"
 import type { Access } from "../requests/access/access.js"
 import { endpointFor, type RequestContext, type Services } from "../requests/services.js"
 import { type AcknowledgedRange, acknowledgeTypes, type Refusal } from "./delivery-window.js"
-import { partitionKey, type ShareSession } from "./share-sessions.js"
+import { partitionKey } from "./session-partitions.js"
+import type { ShareSession } from "./share-sessions.js"
 
 export interface MemberRequest {
   readonly groupId: string | null

@@ -14,7 +14,8 @@ import type { ShareSettings } from "../requests/share-settings.js"
 import { keptChunkBytesMax } from "./chunk-reader.js"
 import type { Refusal } from "./delivery-window.js"
 import type { Delivery, SharePartition, Waiter } from "./share-partition.js"
-import type { SessionPartition, ShareSession } from "./share-sessions.js"
+import type { SessionPartition } from "./session-partitions.js"
+import type { ShareSession } from "./share-sessions.js"
 
 export interface FetchTarget {
   readonly entry: SessionPartition
@@ -30,12 +31,16 @@ const lookAgainMs = 50
 const readsMax = 32
 
 export class ShareFetchRound implements Waiter {
-  readonly #targets: FetchTarget[]
+  readonly #targets: FetchTarget[] = []
+  /** Those with a share partition. */
+  readonly #served: FetchTarget[] = []
   readonly #maxBytes: number
   readonly #minBytes: number
   /** Partitions where a read has found nothing. The fetch does not rely on their records. */
   readonly #unreadable = new Set<FetchTarget>()
   #isInterrupted = false
+  /** It waits for the records of all its partitions. */
+  #isWatching = false
   #wake: (() => void) | undefined
 
   constructor(
@@ -47,16 +52,28 @@ export class ShareFetchRound implements Waiter {
     const { shares } = services
     this.#maxBytes = Math.min(request.maxBytes, services.limits.fetchBytesMax)
     this.#minBytes = Math.min(request.minBytes, this.#maxBytes)
-    const entries = [...session.partitions.values()]
+    const settings = services.shareSettings(session.groupId)
+    const entries = [...session.partitions.awake]
     const turn = session.fetches++
-    this.#targets = entries.map((_, index): FetchTarget => {
+    for (const index of entries.keys()) {
       const entry = entries[(index + turn) % entries.length]!
       const partition = shares.locate(access, entry.topicId, entry.partition)
-      if ("errorCode" in partition) return { entry, shared: undefined, refusal: partition, delivery: undefined }
+      if ("errorCode" in partition) {
+        this.#targets.push({ entry, shared: undefined, refusal: partition, delivery: undefined })
+        continue
+      }
       const shared = shares.load(session.groupId, partition)
       if (entry.mustReport) shared.verify()
-      return { entry, shared, refusal: undefined, delivery: undefined }
-    })
+      if (entry.mustReport || shared.unseen(settings) > 0) this.#serve(entry, shared)
+      else entry.rest(shared)
+    }
+  }
+
+  readonly #serve = (entry: SessionPartition, shared: SharePartition): void => {
+    const target: FetchTarget = { entry, shared, refusal: undefined, delivery: undefined }
+    this.#targets.push(target)
+    this.#served.push(target)
+    if (this.#isWatching) shared.waiters.add(this)
   }
 
   /** Resolves when the acquisitions are stored. */
@@ -67,10 +84,12 @@ export class ShareFetchRound implements Waiter {
       this.wake()
     }
     session.interrupt = interrupt
+    session.partitions.onWoken = this.#serve
     try {
-      if (request.maxRecords > 0 && this.#maxBytes > 0) await this.#acquireOrWait()
+      const hasPartitions = session.partitions.size > this.#targets.length - this.#served.length
+      if (hasPartitions && request.maxRecords > 0 && this.#maxBytes > 0) await this.#acquireOrWait()
     } finally {
-      if (session.interrupt === interrupt) session.interrupt = undefined
+      if (session.interrupt === interrupt) session.interrupt = session.partitions.onWoken = undefined
       this.#offer()
     }
     for (const target of this.#targets) {
@@ -91,13 +110,14 @@ export class ShareFetchRound implements Waiter {
     for (const { shared } of this.#targets) shared?.waiters.delete(this)
     this.#wake()
     this.#wake = undefined
+    this.#isWatching = false
   }
 
   async #acquireOrWait(): Promise<void> {
     const { clock, timers } = this.services.env
     const deadlineMs = clock.monotonicMs() + this.request.maxWaitMs
-    const served = this.#targets.filter(({ shared }) => shared !== undefined)
-    while (served.length > 0) {
+    const served = this.#served
+    for (;;) {
       const settings = this.services.shareSettings(this.session.groupId)
       const reads = this.#prepare(served, settings)
       const readsWork = reads.length === 0 || (await Promise.all(reads)).every(Boolean)
@@ -111,11 +131,11 @@ export class ShareFetchRound implements Waiter {
         hasFailed ||= target.refusal !== undefined
       }
       if (outcome === "acquired" || hasFailed || leftMs <= 0) return
-      if (served.every(({ shared }) => shared!.unseen(settings) === 0)) await this.#wait(leftMs, served)
+      if (served.every(({ shared }) => shared!.unseen(settings) === 0)) await this.#wait(leftMs, true)
       else if (outcome === "skipped" || (readsWork && !mustWait)) await new Promise<void>((go) => timers.soon(go))
       else {
         this.#offer()
-        await this.#wait(Math.min(leftMs, lookAgainMs), [])
+        await this.#wait(Math.min(leftMs, lookAgainMs), false)
       }
       if (this.#isInterrupted) return
     }
@@ -176,12 +196,13 @@ export class ShareFetchRound implements Waiter {
     for (const { shared } of this.#targets) shared?.offer()
   }
 
-  async #wait(ms: number, watched: readonly FetchTarget[]): Promise<void> {
+  async #wait(ms: number, isWatching: boolean): Promise<void> {
     let timer: Timer | undefined
     await new Promise<void>((resolve) => {
       this.#wake = resolve
       timer = this.services.env.timers.after(ms, () => this.wake())
-      for (const { shared } of watched) shared!.waiters.add(this)
+      this.#isWatching = isWatching
+      if (isWatching) for (const { shared } of this.#served) shared!.waiters.add(this)
     })
     timer?.cancel()
   }

@@ -83,6 +83,8 @@ export class SharePartition implements AdvanceListener {
   readonly leaderEpoch: LeaderEpoch
   /** In the order of their arrival. One is woken at a time, and it wakes the next one. */
   readonly waiters = new Set<Waiter>()
+  /** Entries of sessions whose fetches pass this partition over. All are woken together. */
+  readonly resting = new Set<Waiter>()
   /** Calls without a session that use it now. */
   calls = 0
   /** Undefined while the state is loaded. */
@@ -189,6 +191,7 @@ export class SharePartition implements AdvanceListener {
     this.home.chunks.forget(this)
     this.partition.removeAdvanceListener(this.#listening, "read_uncommitted")
     this.onDropped()
+    for (const entry of this.resting) entry.wake()
     for (const waiter of [...this.waiters]) waiter.wake()
   }
 
@@ -236,8 +239,9 @@ export class SharePartition implements AdvanceListener {
 
   /** Wakes the first waiting fetch if there is something for it. */
   offer(): void {
-    if (this.waiters.size === 0 || this.unseen(this.home.settings(this.key.groupId)) === 0) return
-    this.waiters.values().next().value!.wake()
+    if (this.waiters.size + this.resting.size === 0 || this.unseen(this.home.settings(this.key.groupId)) === 0) return
+    for (const entry of this.resting) entry.wake()
+    this.waiters.values().next().value?.wake()
   }
 
   /** The number of offsets from the next one that may be acquired to the end of the log. 0: there is none. */

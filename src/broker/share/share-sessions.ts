@@ -8,6 +8,7 @@ import { type ErrorCode, Errors } from "../../core/protocol/errors.js"
 import type { RequestConnection } from "../requests/services.js"
 import type { Refusal } from "./delivery-window.js"
 import type { SessionChange } from "./lock-ends.js"
+import { SessionPartitions } from "./session-partitions.js"
 
 export const firstEpoch = 0
 export const finalEpoch = -1
@@ -27,15 +28,6 @@ const brokerIsFull: Refusal = {
   errorMessage: `The share sessions of a broker can have ${allSessionPartitionsMax} partitions. Add brokers.`,
 }
 
-export interface SessionPartition {
-  readonly topicId: Uuid
-  readonly partition: number
-  /** The next response names it even if it has no records: it is new, or had an error. */
-  mustReport: boolean
-}
-
-export const partitionKey = (topicId: Uuid, partition: number): string => `${topicId}:${partition}`
-
 export class ShareSession {
   /** Of the next request. */
   epoch = 1
@@ -43,7 +35,7 @@ export class ShareSession {
   fetches = 0
   /** Above 0 for Ottla's workers: how long their locks in a queue stay without a connection. */
   keepLocksMs = 0
-  readonly partitions = new Map<string, SessionPartition>()
+  readonly partitions = new SessionPartitions()
   /** Ends the fetch that waits. */
   interrupt: (() => void) | undefined
   forgetConnection: () => void = () => {}
@@ -115,18 +107,17 @@ export class ShareSessions {
     const known = session.partitions
     for (const { topicId, partitions } of topics) {
       for (const { partitionIndex: partition } of partitions) {
-        const key = partitionKey(topicId, partition)
-        if (known.has(key)) continue
+        if (known.has(topicId, partition)) continue
         if (known.size >= sessionPartitionsMax || this.#partitions >= allSessionPartitionsMax) {
           this.end(session)
           return known.size >= sessionPartitionsMax ? sessionIsFull : brokerIsFull
         }
-        known.set(key, { topicId, partition, mustReport: true })
+        known.add(topicId, partition)
         this.#partitions++
       }
     }
     for (const { topicId, partitions } of forgottenTopicsData)
-      for (const partition of partitions) if (known.delete(partitionKey(topicId, partition))) this.#partitions--
+      for (const partition of partitions) if (known.delete(topicId, partition)) this.#partitions--
     return undefined
   }
 
@@ -146,6 +137,7 @@ export class ShareSessions {
     if (members.size === 0) this.#groups.delete(session.groupId)
     this.#size--
     this.#partitions -= session.partitions.size
+    session.partitions.end()
     session.forgetConnection()
     session.interrupt?.()
   }

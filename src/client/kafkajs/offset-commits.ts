@@ -65,8 +65,9 @@ export class OffsetCommits {
    * Does nothing if `autoCommit` is off. Errors are passed to `onFailed`, not thrown: the next commit includes these
    * offsets.
    */
-  async commit(core: Committer, partitions: readonly Resolved[]): Promise<void> {
+  async commit(core: Committer, all: readonly Resolved[]): Promise<void> {
     if (!this.isAutomatic) return
+    const partitions = all.filter(({ count }) => count > 0)
     const offsets = uncommitted(partitions)
     if (offsets.topics.length === 0) return
     const counts = partitions.map(({ count }) => count)

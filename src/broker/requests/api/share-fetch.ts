@@ -55,6 +55,8 @@ async function respond(services: Services, request: Request, context: RequestCon
   const acknowledging = acknowledges ? acknowledge(services, request, session, access) : []
   if (epoch === finalEpoch) sessions.end(session)
   const fetches = !isRenewAck && sessions.isOpen(session)
+  if (fetches)
+    session.partitions.wakeIfOutdated(services.image().acls, context.identity, services.env.clock.monotonicMs())
   const round = fetches ? new ShareFetchRound(services, request, session, access) : undefined
   const [targets, acknowledged] = await Promise.all([round?.run() ?? [], acknowledging]).finally(() =>
     round?.startLocks(),

@@ -6,6 +6,7 @@
  */
 import { byTopic } from "../../../core/base/group-by.js"
 import { zeroUuid } from "../../../core/base/ids.js"
+import { Slots } from "../../../core/base/slots.js"
 import type { Env } from "../../../core/env/env.js"
 import { Pauses } from "../../../core/env/waiting.js"
 import { Errors, errorByCode } from "../../../core/protocol/errors.js"
@@ -47,7 +48,11 @@ const movedOn: ReadonlySet<number> = new Set([
 /** The commit is too large. The membership is not affected. */
 const aboutSize: ReadonlySet<number> = new Set([Errors.OFFSET_METADATA_TOO_LARGE, Errors.INVALID_COMMIT_OFFSET_SIZE])
 
+/** Each task of a stream application asks for its own offsets, and a connection takes only so many requests. */
+const fetchesAtOnce = 100
+
 export class GroupOffsets {
+  readonly #fetches = new Slots(fetchesAtOnce)
   #last: Promise<unknown> = Promise.resolve()
   readonly #pauses: Pauses
   #isEnded = false
@@ -188,7 +193,7 @@ export class GroupOffsets {
     while (mayGoOn() && !this.#isEnded) {
       const { epoch } = this.membership.identity
       try {
-        const found = await this.#fetch(partitions, requireStable)
+        const found = await this.#fetches.run(() => this.#fetch(partitions, requireStable))
         if (typeof found !== "number") return found
         if (found === Errors.UNKNOWN_MEMBER_ID || found === Errors.STALE_MEMBER_EPOCH) this.refused(found, epoch)
         if (errorByCode(found)?.retriable !== true && found !== Errors.STALE_MEMBER_EPOCH) {
