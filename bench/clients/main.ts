@@ -1,9 +1,8 @@
 /**
- * `npm run bench -- clients`: compares Ottla's client with other TypeScript clients, against Ottla and against Apache
- * Kafka.
+ * `npm run bench -- clients [floods] [awaited] [partitions]`: compares Ottla's client with other TypeScript clients.
  *
- * The libraries run alternately, and the first run of each is a warm-up. Writes a section of bench/RESULTS.md, unless
- * `--no-write` is given. `worker.ts` has the settings of each library.
+ * Floods run against Ottla and Apache Kafka, with the settings of `worker.ts`. The libraries alternate, and the first
+ * run of each is a warm-up. Each part writes a section of bench/RESULTS.md, unless `--no-write` is given.
  */
 import { readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
@@ -15,6 +14,7 @@ import { median } from "../../verify/harness/statistics.js"
 import { host, kafka, ottla, type System } from "../systems.js"
 import { kafkaJars } from "../tools.js"
 import { install, type Library, type Result, runWorker, versions } from "./libraries.js"
+import { awaitedText, partitionsText } from "./plain-programs.js"
 
 const libraries: readonly Library[] = ["ottla", "kafkajs", "@platformatic/kafka", "node-rdkafka"]
 const partitions = 4
@@ -130,11 +130,23 @@ function optionOf(name: string): string | undefined {
 async function main(): Promise<void> {
   const processes = new Processes()
   const modules = join(work, "clients")
-  const jars = await kafkaJars(processes, work, optionOf("--peer"), say)
-  const systems = [ottla(root), ...("path" in jars ? [kafka(jars.path)] : [])]
-  const text = await throughputSection(processes, systems, modules)
-  if (!process.argv.includes("--no-write")) writeSection(root, "Clients", text)
-  process.stdout.write(`\n${text}`)
+  const setup = { processes, directory: join(work, "clients-data", "plain"), runs }
+  const dated = (text: string): string => `${text}\n\n${machineLine(work)}, ${new Date().toISOString().slice(0, 10)}.\n`
+  const floods = async (): Promise<string> => {
+    const jars = await kafkaJars(processes, work, optionOf("--peer"), say)
+    return throughputSection(processes, [ottla(root), ...("path" in jars ? [kafka(jars.path)] : [])], modules)
+  }
+  const parts = [
+    ["floods", "Clients", floods],
+    ["awaited", "Awaited sends", () => awaitedText(setup, install(modules, libraries, say), modules).then(dated)],
+    ["partitions", "A client with many partitions", () => partitionsText(setup).then(dated)],
+  ] as const
+  const named = parts.filter(([name]) => process.argv.includes(name))
+  for (const [, title, measure] of named.length > 0 ? named : parts) {
+    const text = await measure()
+    if (!process.argv.includes("--no-write")) writeSection(root, title, text)
+    process.stdout.write(`\n${text}`)
+  }
 }
 
 await main()

@@ -26,9 +26,9 @@ export interface MissionContext extends Context {
   clusterOn(node: string): ClusterSystem
 }
 
-const runSeconds = { cold: 10, steady: 5, highest: 4 } as const
+const runSeconds = { cold: 10, steady: 5, own: 5, highest: 4 } as const
 /** The page cache that a second of a load can fill. */
-const warmBytesPerSecond = { steady: 15e6, highest: 150e6 } as const
+const warmBytesPerSecond = { steady: 15e6, own: 15e6, highest: 150e6 } as const
 const warmBytesMax = 2e9
 
 interface WarmUpPlan {
@@ -41,19 +41,22 @@ interface WarmUpPlan {
  * When the cores are full, slower code only puts more records into each request, so the CPU per record looks flat too
  * early. A steady step therefore ends with a low rate.
  */
-const warmUpPlans: Readonly<Record<"steady" | "highest", WarmUpPlan>> = {
-  steady: {
-    step: [
-      [1000, 3],
-      [200, 2],
-    ],
-    stepsMax: 13,
-  },
+const steadyPlan: WarmUpPlan = {
+  step: [
+    [1000, 3],
+    [200, 2],
+  ],
+  stepsMax: 13,
+}
+const warmUpPlans: Readonly<Record<"steady" | "own" | "highest", WarmUpPlan>> = {
+  steady: steadyPlan,
+  own: steadyPlan,
   highest: { step: [["highest", 2]], stepsMax: 9 },
 }
 
 type Kind = keyof typeof warmUpPlans
-const kindOf = ({ rate }: Load): Kind => (rate === "highest" ? "highest" : "steady")
+const kindOf = ({ rate, hasOwnClient }: Load): Kind =>
+  rate === "highest" ? "highest" : hasOwnClient ? "own" : "steady"
 
 /** Nodes whose clients are ready. */
 interface Driven extends Nodes {
@@ -82,7 +85,7 @@ export async function mission(context: MissionContext): Promise<void> {
 }
 
 function drive(context: Context, nodes: Nodes, kind: Kind, work: (driven: Driven) => Promise<void>): Promise<void> {
-  const command = nodes.clients(kind === "highest" ? readingGroups : 0)
+  const command = (kind === "own" && nodes.ownClients) || nodes.clients(kind === "highest" ? readingGroups : 0)
   return withClients(context.processes, command, (send) => work({ ...nodes, send }))
 }
 
@@ -95,7 +98,7 @@ function measureCold(context: MissionContext, load: Load, systems: readonly Thre
 /** The highest rate comes last, because it leaves much data and other compiled code behind. */
 function measureWarm(context: MissionContext, all: readonly Load[], systems: readonly ThreeNodes[]): Promise<void> {
   const measureAll = async (started: readonly Nodes[]): Promise<void> => {
-    for (const kind of ["steady", "highest"] as const) {
+    for (const kind of ["steady", "own", "highest"] as const) {
       const own = all.filter((load) => kindOf(load) === kind)
       if (own.length > 0) await measureKind(context, kind, own, started)
     }

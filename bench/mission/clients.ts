@@ -1,10 +1,11 @@
 /**
- * Runs a program with a producer and its readers, `latency.c` or `model-clients.ts`, for several runs.
+ * Runs a program with a producer and its readers, `latency.c`, `own-clients.ts` or `model-clients.ts`.
  *
  * The program prints a line when its readers are ready. Then each line of its input, "RATE SECONDS", starts a run, and
  * it prints the `Outcome` in JSON when every reader has all records. The rate 0 means the highest rate.
  */
 import { createInterface } from "node:readline"
+import { fileURLToPath } from "node:url"
 import type { Outcome } from "../ordinary/shape.js"
 import { ProcessError, type Processes, stop } from "../processes.js"
 
@@ -14,6 +15,13 @@ export type Send = (rate: Rate, seconds: number) => Promise<Outcome>
 
 /** At the highest rate, the producer waits while the slowest reader lacks this many records. */
 export const unreadRecordsMax = 10_000
+
+export const ownClients = (bootstrap: string, topics: readonly string[]): Command => [
+  process.execPath,
+  fileURLToPath(new URL("./own-clients.js", import.meta.url)),
+  bootstrap,
+  ...topics,
+]
 
 /** Errors: ProcessError, also from `send`. */
 export async function withClients(

@@ -9,7 +9,7 @@ import { type Context, onFreshCluster } from "../context.js"
 import { collect, ProcessError, stop } from "../processes.js"
 import type { Subject } from "../report.js"
 import { host } from "../systems.js"
-import { type Command, unreadRecordsMax } from "./clients.js"
+import { type Command, ownClients, unreadRecordsMax } from "./clients.js"
 
 const topic = "orders"
 const partitions = 30
@@ -22,6 +22,8 @@ export interface Nodes {
   readonly servers: readonly { readonly pid: number }[]
   /** `groups`: the reading groups at the highest rate. 0: the clients for latency, with one consumer. */
   clients(groups: number): Command
+  /** Ottla's client. The model has only one. */
+  readonly ownClients?: Command
 }
 
 export interface ThreeNodes extends Pick<Nodes, "title"> {
@@ -41,7 +43,7 @@ export function ottlaNodes(context: Context, system: ClusterSystem, latencyProgr
         topic,
         ...[partitions, groups, groups === 0 ? 0 : highestRateLingerMs, unreadRecordsMax].map(String),
       ]
-      await work({ subject, title, servers, clients })
+      await work({ subject, title, servers, clients, ownClients: ownClients(`${host}:${ports[0]}`, [topic]) })
     })
   return { title, open }
 }

@@ -12,6 +12,8 @@ export interface Load {
   readonly rate: Rate
   /** Each run has new nodes, without a warm-up. */
   readonly isCold?: true
+  /** Ottla's client with its defaults, in place of librdkafka. */
+  readonly hasOwnClient?: true
   /** The major version of Node.js. Default: that of the image. */
   readonly node?: number
   readonly targets?: Readonly<Record<string, Pick<Figure, "absolute" | "ofLimit">>>
@@ -21,6 +23,7 @@ export const loads: readonly Load[] = [
   { row: "mission/200", label: "steady", rate: 200, targets: { cpu: { ofLimit: 1.4 } } },
   { row: "mission/1000", label: "steady", rate: 1000, targets: { p50: { ofLimit: 2.5 }, p99: { absolute: 10 } } },
   { row: "mission/5000", label: "steady", rate: 5000, targets: { p50: { ofLimit: 2.5 } } },
+  { row: "mission/own-client", label: "steady, with Ottla's client and its defaults", rate: 1000, hasOwnClient: true },
   { row: "mission/start", label: "the first 10 s after a start", rate: 1000, isCold: true },
   { row: `mission/node-${oldestNode}`, label: `steady, on Node ${oldestNode}`, rate: 1000, node: oldestNode },
   { row: "mission/five-groups", label: "highest rate with five reading groups", rate: "highest" },

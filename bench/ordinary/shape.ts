@@ -19,6 +19,7 @@ export interface Outcome {
   readonly seconds: number
   readonly p50Ms?: number
   readonly p99Ms?: number
+  readonly clientCores?: number
 }
 
 /** One run of a load. It calls `measured` once, with the part after its clients are ready and before they close. */

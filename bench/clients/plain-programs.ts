@@ -1,0 +1,112 @@
+/** Measures programs with default options: awaited sends beside other libraries, and a stream over many partitions. */
+import { rmSync } from "node:fs"
+import { join } from "node:path"
+import { fileURLToPath } from "node:url"
+import { succeeded } from "../../compat/upgrade/stage.js"
+import { Client } from "../../src/client/index.js"
+import { settleDisk } from "../../verify/harness/machine.js"
+import { median } from "../../verify/harness/statistics.js"
+import { ownClients, withClients } from "../mission/clients.js"
+import type { Outcome } from "../ordinary/shape.js"
+import type { Processes } from "../processes.js"
+import { bullMqVersion, installBullMq, startRedis } from "../queues/redis.js"
+import { host, ottla } from "../systems.js"
+import type { Library } from "./libraries.js"
+
+export interface Setup {
+  readonly processes: Processes
+  readonly directory: string
+  readonly runs: number
+}
+
+const worker = fileURLToPath(new URL("./awaited-worker.js", import.meta.url))
+const shown = (figure: number): string => figure.toLocaleString("en", { maximumSignificantDigits: 3 })
+
+async function withBroker<T>(directory: string, work: (port: number) => Promise<T>): Promise<T> {
+  const system = ottla(process.cwd())
+  rmSync(directory, { recursive: true, force: true })
+  await system.prepare(directory)
+  const server = await system.start(directory)
+  try {
+    return await work(server.port)
+  } finally {
+    await server.kill()
+    rmSync(directory, { recursive: true, force: true })
+    settleDisk()
+  }
+}
+
+/** Runs the worker with the arguments of each column in turn. The first column also warms the broker. */
+async function compare({ processes, runs }: Setup, columns: Record<string, readonly unknown[]>): Promise<string> {
+  const figuresOf = async (name: string): Promise<Record<string, number>> =>
+    JSON.parse(/^\{.*/m.exec(await processes.run(process.execPath, [worker, ...columns[name]!.map(String)]))![0])
+  const names = Object.keys(columns)
+  const rows = Object.keys(await figuresOf(names[0]!))
+  const samples = names.map((): Record<string, number>[] => [])
+  for (let run = 0; run < runs; run++)
+    for (const [column, name] of names.entries()) {
+      settleDisk()
+      samples[column]!.push(await figuresOf(name))
+    }
+  const lines = rows.map((row) => {
+    const [own, ...others] = samples.map((all) => median(all.map((each) => each[row]!))!)
+    return `| ${[row, shown(own!), ...others.map((each) => `${shown(each)} (${shown(own! / each)})`)].join(" | ")} |`
+  })
+  return [`| | ${names.join(" | ")} |`, `|---|${"---:|".repeat(names.length)}`, ...lines].join("\n")
+}
+
+export async function awaitedText(setup: Setup, libraries: readonly Library[], modules: string): Promise<string> {
+  const { processes, directory, runs } = setup
+  const redisVersion = await installBullMq(processes)
+  const tables = await withBroker(directory, async (port) => {
+    const records = await compare(
+      setup,
+      Object.fromEntries(libraries.map((name) => [name, ["records", name, port, modules]])),
+    )
+    const redis = await startRedis(processes, join(directory, "redis"))
+    const jobs = compare(setup, { ottla: ["jobs", "ottla", port], BullMQ: ["jobs", "bullMq", redis.port] })
+    return `${records}\n\n${await jobs.finally(() => redis.kill())}`
+  })
+  return `\`npm run bench -- clients awaited\` runs programs that await each send of a keyed record of 1 KB, with default options and one warm Ottla node. The libraries alternate, in the versions of [Clients](#clients). BullMQ ${bullMqVersion} uses Redis ${redisVersion} with a sync for each write. Figures are medians of ${runs} runs of 2 s. The brackets have Ottla's figure divided by that one.
+
+${tables}`
+}
+
+const partitionsPerTopic = 10
+const rate = 1000
+
+/** Creates the topics, and the first segment of each partition. */
+async function fill(bootstrap: string, topics: readonly string[]): Promise<void> {
+  await using client = new Client({ bootstrap })
+  const producer = client.producer()
+  for (const topic of topics) {
+    succeeded(await client.admin().createTopics([{ name: topic, partitions: partitionsPerTopic }]))
+    await producer.sendAll(
+      Array.from({ length: partitionsPerTopic }, (_, partition) => ({ topic, partition, value: "" })),
+    )
+  }
+}
+
+export async function partitionsText({ processes, directory, runs }: Setup): Promise<string> {
+  const lines: string[] = []
+  for (const partitions of [10, 1000, 10_000]) {
+    const topics = Array.from({ length: partitions / partitionsPerTopic }, (_, index) => `topic-${index}`)
+    const outcomes: Outcome[] = []
+    await withBroker(directory, async (port) => {
+      await fill(`${host}:${port}`, topics)
+      await withClients(processes, ownClients(`${host}:${port}`, topics), async (send) => {
+        await send(rate, 20)
+        while (outcomes.length < runs) outcomes.push(await send(rate, 5))
+      })
+    })
+    const figures = (["p50Ms", "p99Ms", "clientCores"] as const).map(
+      (key) => median(outcomes.map((each) => each[key]!))!,
+    )
+    lines.push(`| ${[partitions, ...figures].map(shown).join(" | ")} |`)
+  }
+  return `\`npm run bench -- clients partitions\` sends ${shown(rate)} keyed records of 1 KB a second to one node, in topics of ${partitionsPerTopic} partitions. One process has the producer and the consumer, with default options. Times are from the planned send to the handler, as medians of ${runs} runs of 5 s after a warm-up.
+
+| partitions | p50, ms | p99, ms | cores of the client |
+|---:|---:|---:|---:|
+${lines.join("\n")}`
+}
