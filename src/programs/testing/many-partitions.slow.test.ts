@@ -28,7 +28,7 @@ test("more tasks can ask for their offsets than a connection takes requests", as
   await simulate({ seed: 1, brokers: 1, topics: { t: 1 } }, async ({ client, sleep }) => {
     const consumer = client().consumer({ group: "g", topics: ["t"] })
     await consumer.poll({ timeout: "10s" })
-    const all = Promise.all(Array.from({ length: peerRequestsMax + 1 }, () => consumer.committed()))
-    assert.equal((await Promise.race([all, sleep("3s")]))?.length, peerRequestsMax + 1)
+    const all = Promise.all(Array.from({ length: 3 * peerRequestsMax }, () => consumer.committed()))
+    assert.equal((await Promise.race([all, sleep("3s")]))?.length, 3 * peerRequestsMax)
   })
 })
