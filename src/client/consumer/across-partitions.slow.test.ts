@@ -120,3 +120,19 @@ test("maxWait is refused without acrossPartitions, and outside its range", () =>
     for (const options of [{ maxWait: 5 }, { ...across, maxWait: -1 }, { ...across, maxWait: Number.NaN }])
       assert.throws(() => consumer.batches(options), { name: "ConfigError", message: /^maxWait/ })
   }))
+
+test("the backlog of one partition comes in full batches, without a wait", () =>
+  withTopics(async (world) => {
+    const records = numbers(200).map(() => ({ topic: "out", value: "x".repeat(1000) }))
+    await world.client().producer({ batchBytes: 3500 }).sendAll(records)
+    const consumer = world.client().consumer({ topics: ["out"], until: "latest", maxPartitionBytes: 23_000 })
+    const sizes: number[] = []
+    const loop = async () => {
+      for await (const { length } of consumer.batches({ ...across, max: 10, maxWait: "1h" })) {
+        sizes.push(length)
+        await world.sleep(100)
+      }
+    }
+    await Promise.race([loop(), world.sleep("30s")])
+    assert.deepEqual(sizes, new Array(20).fill(10))
+  }))

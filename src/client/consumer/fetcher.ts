@@ -234,9 +234,9 @@ export class Fetcher {
   /** There are records for the program, but fewer than `wanted`, and further ones can be read ahead. */
   hasFewerThan(wanted: number): boolean {
     let offsets = 0
-    for (const { bufferedOffsets, bufferedBytes, isStuck } of this.#turns.ready()) {
+    for (const { bufferedOffsets, unreadBytes, isStuck } of this.#turns.ready()) {
       offsets += bufferedOffsets
-      if (offsets >= wanted || bufferedBytes >= this.options.partitionMaxBytes || isStuck) return false
+      if (offsets >= wanted || unreadBytes >= this.options.partitionMaxBytes || isStuck) return false
     }
     if (offsets === 0 || this.readAhead.isFull) return false
     for (const { fetchOffset = -1, endOffset } of this.positions) if (fetchOffset < endOffset) return true

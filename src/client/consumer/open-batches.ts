@@ -11,7 +11,7 @@ const usualShare = 0.5
 /** A batch of 1 MiB for each turn of a slow program. */
 const closedBytesPerMs = (1 << 20) / 100
 
-const needsPlace = ({ isCompressed, openBytes }: Position): boolean => isCompressed && openBytes === 0
+export const needsPlace = ({ isCompressed, openBytes }: Position): boolean => isCompressed && openBytes === 0
 
 export class OpenBatches {
   /** In the order in which their batches were opened. */

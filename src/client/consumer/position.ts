@@ -150,6 +150,11 @@ export class Position {
     return this.#bytes
   }
 
+  /** Without the batches that are read, although their response is still in memory. */
+  get unreadBytes(): number {
+    return this.#bytes - (this.#reading === undefined ? 0 : this.#batchAt)
+  }
+
   /** The decompressed size of the batch that is being read. 0: there is none, or it is not compressed. */
   get openBytes(): number {
     return this.#openBytes

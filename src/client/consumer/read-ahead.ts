@@ -73,7 +73,7 @@ export class ReadAhead {
   admits(position: Position): boolean {
     if (!this.#isFull) {
       this.#inReserve.delete(position)
-      return position.bufferedBytes < this.limits.partitionMaxBytes
+      return position.unreadBytes < this.limits.partitionMaxBytes
     }
     if (this.reserveBytes === 0 || position.hasBuffered || !hasNoBacklog(position)) return false
     this.#inReserve.add(position)

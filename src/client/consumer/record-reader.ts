@@ -247,6 +247,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
         const isAcross = acrossWaitMs !== undefined
         const wanted = isAcross ? Math.min(max, this.recordsMax(undefined, nowMs)) : max
         const waits = wait?.holds(this.#failure === undefined && this.fetcher.hasFewerThan(wanted)) === true
+        if (waits) this.fetcher.stir()
         const records = waits ? [] : this.#takeOut(wanted, isAcross, nowMs)
         if (records.length > 0) return records
         this.waitsForRecords()

@@ -100,7 +100,7 @@ export class Activity {
   /** The largest number of records of this partition that the program gets at a time. */
   recordsMax(position: Position | undefined, nowMs: number): number {
     const { work } = this.processed
-    if (work !== undefined) return work.wanted
+    if (work !== undefined) return work.wantedOf(position!)
     return Math.min(this.#batchLimit.recordsMax(nowMs), this.sizes?.of(position) ?? Number.POSITIVE_INFINITY)
   }
 

@@ -14,6 +14,7 @@ import { type Handlers, notCalled } from "../../handlers/handlers.js"
 import type { LoopTurn } from "../../progress/loop-turn.js"
 import type { RecordInWork } from "../../progress/stuck-records.js"
 import { thrownText } from "../../thrown-text.js"
+import { needsPlace } from "../open-batches.js"
 import type { Position } from "../position.js"
 import type { ConsumerRecord } from "../record.js"
 import type { FailedRecords } from "./failed-records.js"
@@ -36,6 +37,7 @@ const partitionRecordsMax = 1_000
 const crowdedRecords = 4_000
 const crowdedBytes = 32 << 20
 const fewRecords = 32
+const stockPerHandler = 4
 /** Limits for all unfinished records and the size of their values. One more poll may be added to them. */
 const recordsMax = 100_000
 const valueBytesMax = 64 << 20
@@ -202,8 +204,11 @@ export class RecordWork {
   }
 
   /** The largest number of records to add at a time. */
-  get wanted(): number {
-    return this.#isCrowded ? fewRecords : partitionRecordsMax / 2
+  wantedOf(position: Position): number {
+    if (!this.#isCrowded) return partitionRecordsMax / 2
+    // Its batch may be closed soon, and the records must keep the handlers busy until its next turn.
+    const needsStock = needsPlace(position) && this.#bytes < crowdedBytes
+    return Math.max(fewRecords, needsStock ? stockPerHandler * this.options.concurrency : 0)
   }
 
   get isFull(): boolean {
