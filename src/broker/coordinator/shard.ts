@@ -113,7 +113,7 @@ export interface ShardOptions<S extends ShardState<R>, R extends ShardRecord> {
 /** Decisions of a shard that are not committed yet. */
 export const pendingDecisionsMax = 100_000
 /** Size of a read while loading, which limits the time of one turn of the event loop. */
-const loadBytes = 1 << 20
+const loadBytes = 64 << 10
 /** Records per batch of a decision that may be split. */
 const splitRecordsMax = 1000
 /** Buffer for the records of a typical decision. It grows if necessary. */
