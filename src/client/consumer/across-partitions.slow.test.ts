@@ -114,11 +114,12 @@ test("process stores each result once while a second member joins, and slow call
     assert.ok(widest > 1)
   }))
 
-test("maxWait is refused without acrossPartitions, and outside its range", () =>
+test("max and maxWait are refused outside their range, and maxWait without acrossPartitions", () =>
   withTopics(async ({ client }) => {
     const consumer = client().consumer(member)
     for (const options of [{ maxWait: 5 }, { ...across, maxWait: -1 }, { ...across, maxWait: Number.NaN }])
       assert.throws(() => consumer.batches(options), { name: "ConfigError", message: /^maxWait/ })
+    for (const max of [0, Number.NaN]) await assert.rejects(consumer.batches({ max }).next(), { message: /^max:/ })
   }))
 
 test("the backlog of one partition comes in full batches, without a wait", () =>

@@ -176,6 +176,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     const given = options.timeout === undefined ? options : withReleasedNames("call", options)
     const { tracing, typedTopics } = this.fetcherOptions
     if (this.#isTypedPoll) throw anotherPoll()
+    if (!((given.max ?? 1) > 0)) throw new ConfigError(`max: must be at least 1, not ${given.max}`)
     this.asked()
     this.#isTypedPoll = typedTopics.size > 0
     try {
@@ -317,6 +318,9 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   /** Returns the records in batches, by default of one partition. Ends like `records`. Errors: ConfigError. */
   batches({ max, signal, ...across }: BatchesOptions = {}): AsyncGenerator<R[]> {
     const acrossWaitMs = acrossWaitOf(across)
+    // Earlier releases have ignored unknown options here.
+    const unknown = Object.keys(across).find((name) => name !== "acrossPartitions" && name !== "maxWait")
+    if (unknown !== undefined) this.env.log.log("warn", `${unknown}: batches has no such option, so it is ignored`)
     const options = { ...(max !== undefined && { max }), ...(signal !== undefined && { signal }), acrossWaitMs }
     return this.#iterate(options, (records) => records)
   }

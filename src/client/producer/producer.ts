@@ -306,7 +306,8 @@ export class Producer implements AsyncDisposable {
     if (this.#closing !== undefined) return new ClosedError("the producer")
     if (!this.#waiting.isFull) return undefined
     const { bufferBytes } = this.options
-    const what = `more than bufferBytes = ${bufferBytes} of records are waiting. Await the promises of send() to slow down`
+    const why = this.#waiting.isHanging ? ", and the brokers have taken none for seconds" : ""
+    const what = `records of several times bufferBytes = ${bufferBytes} are waiting${why}. Await the promises of send() to slow down`
     return new ClientError("BUFFER_FULL", what, true)
   }
 

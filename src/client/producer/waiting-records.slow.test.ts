@@ -68,3 +68,9 @@ test("batchBytes may be larger than maxRequestBytes, which then limits the batch
     await producer.send({ topic: "t", value: "v" })
     assert.deepEqual(await t.readAll(), ["v"])
   }))
+
+test("a Promise.all of very many records succeeds with several times bufferBytes", () =>
+  inWorld({ bufferBytes: 6 << 20 }, async (_, producer) => {
+    const stored = await Promise.all(numbered(110_000).map((record) => producer.send(record)))
+    assert.equal(stored.at(-1)!.offset, 109_999n)
+  }))

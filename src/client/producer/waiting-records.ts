@@ -24,10 +24,11 @@ interface WaitingTopic {
 }
 
 /** Approximate memory of a waiting record in addition to its key and value. */
-const overheadBytes = 100
+const overheadBytes = 300
 const bytesOf = ({ key, value }: ProducerRecord): number => overheadBytes + (key?.length ?? 0) + (value?.length ?? 0)
-/** With more records than this, their total size is limited. */
+/** With more records than this, their total size is limited to a multiple of `bytesMax`. */
 const alwaysAllowed = 100_000
+const crowdedFactor = 8
 /**
  * The brokers count as hanging after this many ticks without progress, which is longer than a fail-over. A long turn of
  * the event loop, as for a large `Promise.all`, is only one tick.
@@ -63,9 +64,12 @@ export class WaitingRecords {
    * anyway.
    */
   get isFull(): boolean {
-    if (this.#count >= alwaysAllowed) return this.#bytes >= this.bytesMax
-    const isHanging = this.#ticksWithoutProgress >= hangingTicks
-    return isHanging && this.#bytes >= Math.max(hangingFactor * this.bytesMax, hangingBytesMin)
+    if (this.#count >= alwaysAllowed && this.#bytes >= crowdedFactor * this.bytesMax) return true
+    return this.isHanging && this.#bytes >= Math.max(hangingFactor * this.bytesMax, hangingBytesMin)
+  }
+
+  get isHanging(): boolean {
+    return this.#ticksWithoutProgress >= hangingTicks
   }
 
   tick(): void {
