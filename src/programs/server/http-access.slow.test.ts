@@ -456,3 +456,19 @@ test("if users can log in, a request without credentials is a super user only wi
     assert.equal(access!.anonymous !== undefined, isInsecure)
   }
 })
+
+test("a group reads again when a missing right is back", () =>
+  inSecuredNode(async ({ t, admin, as }) => {
+    const bob = as(basic("bob"))
+    const read = async () => {
+      await bob.post("/consumers/g/subscribe", { topics: ["t"] })
+      return (await bob.get("/consumers/g/poll")).status
+    }
+    await admin.createAcls([allow("read", "topic"), allow("read", "group")])
+    assert.equal(await read(), 200)
+    await admin.deleteAcls([allow("read", "topic")])
+    await t.passTime(11_000)
+    assert.equal(await read(), 403)
+    await admin.createAcls([allow("read", "topic")])
+    assert.equal(await read(), 200)
+  }))

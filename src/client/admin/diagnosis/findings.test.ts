@@ -209,3 +209,9 @@ test("members that idle beside one with several partitions are explained by the 
   ]
   for (const rest of withoutHint) assert.equal(last(rest)?.title, "More members than partitions")
 })
+
+test("a stalled member of the HTTP API gets the advice for workers that gather polls", () => {
+  const stalled = [partition(0, 5, { stalledMs: 60_000 })]
+  assert.match(textOf(stalled, { members: [member("a", { clientId: "ottla-gateway" })] }), /"hold": false/)
+  assert.doesNotMatch(textOf(stalled), /hold/)
+})

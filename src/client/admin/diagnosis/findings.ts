@@ -6,6 +6,7 @@
 import { needlesslyIdle } from "../../../core/assignment/idle-members.js"
 import { partitionsText } from "../../../core/base/partitions-text.js"
 import { countText, durationText, plural, rateText } from "../../../core/base/format.js"
+import { gatherAdvice, httpClientId } from "../../../core/protocol/member-mark.js"
 import type { Finding, Place } from "./types.js"
 import type { GroupFacts, PartitionFacts, Trend } from "./facts.js"
 import { jobFindings, letterFinding } from "./job-findings.js"
@@ -161,6 +162,7 @@ const stalled: Rule = (group) => {
     `${names.length === 1 ? "The member" : "The members"} ${listed(names)} ${names.length === 1 ? "has" : "have"} not advanced in ${placesText(found)} for at least ${durationText(found.at(-1)!.stalledMs)}, with a lag of ${plural(lagOf(found), "record")}.`,
     "The application may fail on the first unread record, or wait for another system.",
     !isLong && "It is also possible that it commits rarely.",
+    group.members?.some(({ id, clientId }) => owners.has(id) && clientId === httpClientId) && `${gatherAdvice}.`,
   ]
   const text = sentences.filter(Boolean).join(" ")
   return { title: "A member does not commit", tone: isLong ? "bad" : "warn", text, records: recordsOf(found) }

@@ -347,6 +347,16 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   }
 
   /** @internal */
+  reads(topic: string, partition: number): boolean {
+    return this.fetcher.position(topic, partition) !== undefined
+  }
+
+  /** @internal */
+  get isRefused(): boolean {
+    return this.#refusal !== undefined
+  }
+
+  /** @internal */
   topicIdOf(topic: string): string | undefined {
     return this.cluster.topic(topic)?.topicId
   }

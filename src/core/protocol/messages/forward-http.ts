@@ -19,7 +19,7 @@ export const forwardHttp = api({
     // earlier polls whose responses have not reached their callers
     lost: array(string()),
     clientAddress: string(),
-    // JSON with method, path, query and headers; empty: the request only reports `lost`
+    // JSON with method, path, query and headers; empty: the request only reports `lost`, and confirms the poll `id`
     head: bytes(),
     body: bytes(),
   },

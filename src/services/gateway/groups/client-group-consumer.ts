@@ -4,17 +4,68 @@
  * Each has its own client, so that a waiting poll delays no other request. The classic protocol is used only if the
  * cluster lacks the consumer protocol: it waits three seconds for more members, so a short first poll returns nothing.
  */
-import { zeroUuid } from "../../../core/base/ids.js"
+import type { Isolation } from "../../../client/cluster/lookup.js"
+import type { GroupConsumer as ClientConsumer } from "../../../client/consumer/group/group-consumer.js"
+import { type Uuid, zeroUuid } from "../../../core/base/ids.js"
 import { unlessAborted } from "../../../client/abort.js"
 import { type InternalGroupConfig, ownMembership } from "../../../client/consumer/group/group-options.js"
-import type { TopicPartition } from "../../../client/consumer/record-reader.js"
 import { ClientCore } from "../../../client/core.js"
 import { AuthenticationError, ClosedError, ConnectionError, GroupError } from "../../../client/errors.js"
 import { unobserved } from "../../../client/tracing/observer.js"
 import type { Env } from "../../../core/env/env.js"
+import { httpClientId } from "../../../core/protocol/member-mark.js"
 import type { ConnectionSecurity } from "../../../core/security/connection-security.js"
-import type { GroupConsumerConfig, OpenGroupConsumer } from "./group-session.js"
-import { SharedMembership } from "./shared-membership.js"
+import type { Partition } from "./partitions.js"
+import { SharedMembership, type Sharing } from "./shared-membership.js"
+
+export interface StoredOffset extends Partition {
+  readonly topicId: Uuid
+  /** -1: nothing is committed. */
+  readonly committed: number
+  readonly metadata: string
+}
+
+/** What the gateway needs of a consumer. */
+export interface GroupConsumer
+  extends Pick<ClientConsumer, "assignment" | "memberId" | "poll" | "commit" | "seek" | "skipTo" | "setPaused"> {
+  /** Resolves at the first assignment of partitions. */
+  readonly joined: Promise<void>
+  /** Resolves when other gateways can find the member, or never will. */
+  readonly admitted: Promise<void>
+  /** The offset of the next record of a partition. Undefined: it is not known, or not assigned. */
+  position(topic: string, partition: number): bigint | undefined
+  /** The group has refused the member for good. */
+  readonly isRefused: boolean
+  /** Adds memory for the records that are read ahead, for this number of polls that hold partitions. */
+  setHolders(count: number): void
+  /** Makes the membership ask `Sharing.keeps` again. */
+  reconsider(): void
+  /**
+   * Stores the mark, which renews the lease for all gateways. Returns the member's partitions.
+   * Errors: GroupError, BrokerError, ConnectionError, ClosedError.
+   */
+  renew(): Promise<StoredOffset[]>
+  /** `isStaying`: a member of the consumer protocol stays in its group, for other gateways. */
+  close(isStaying: boolean): Promise<void>
+}
+
+export interface GroupConsumerConfig {
+  readonly groupId: string
+  readonly groupInstanceId?: string
+  readonly topics: readonly string[]
+  readonly from: "earliest" | "latest"
+  readonly autoCommit: false
+  readonly isolationLevel: Isolation
+  readonly groupProtocol: "classic" | "consumer"
+  readonly maxPollIntervalMs: number
+}
+
+export type OpenGroupConsumer = (
+  config: GroupConsumerConfig,
+  sharing: Sharing,
+  /** Called when the assignment changes. */
+  onChanged: (revoked: GroupConsumer["assignment"]) => void,
+) => GroupConsumer
 
 /** For each consumer; there may be a thousand. */
 const readAheadBytes = 1 << 20
@@ -29,7 +80,7 @@ export const openGroupConsumer =
   (config, sharing, onChanged) => {
     const client = new ClientCore(
       env,
-      { bootstrap, clientId: "ottla-gateway", allowAutoTopicCreation: false, tracing: true },
+      { bootstrap, clientId: httpClientId, allowAutoTopicCreation: false, tracing: true },
       unobserved,
       security,
     )
@@ -62,7 +113,7 @@ export const openGroupConsumer =
     }
     let consumer = join(config.groupProtocol)
     /** All records of a partition that was added are newer than the group. */
-    const startsAtZero = (partition: TopicPartition): boolean =>
+    const startsAtZero = (partition: Partition): boolean =>
       config.from === "latest" && consumer.starts.isAdded(partition)
     const admit = async (): Promise<void> => {
       await membership?.admitted.promise
@@ -81,7 +132,11 @@ export const openGroupConsumer =
       get memberId() {
         return consumer.memberId
       },
-      position: (topic, partition) => consumer.position(topic, partition),
+      get isRefused() {
+        return consumer.isRefused
+      },
+      position: (topic, partition) =>
+        consumer.reads(topic, partition) ? consumer.position(topic, partition) : undefined,
       async poll(options) {
         try {
           return await consumer.poll(options)

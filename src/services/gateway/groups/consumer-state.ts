@@ -17,12 +17,12 @@ const endsWaitMsMax = 1_000
 
 /** Never rejects. */
 export async function stateAfterEmptyPoll({ env, lookup }: Services, session: GroupSession): Promise<ConsumerState> {
-  const { consumer, holds } = session
+  const { consumer, ledger } = session
   const { topics, isolation } = session.subscription
   const { assignment } = consumer
   if (assignment.length === 0) return "unassigned"
   // The records of another worker may come again.
-  if (holds.hasRecords) return "reading"
+  if (ledger.held.size > 0) return "reading"
   const positions = assignment.map(({ topic, partition }) => consumer.position(topic, partition))
   let state: ConsumerState = "reading"
   const compare = async (): Promise<void> => {

@@ -87,6 +87,33 @@ test("the records of a response that any node could not write come again", () =>
     assert.equal(new Set(await pollAll(nodes)).size, 2 * partitionCount)
   }))
 
+test("a response that a hanging node has not passed on comes again, also before the first commit", () =>
+  withBalancedNodes(async (nodes) => {
+    await subscribe(nodes)
+    const home = await nodes.coordinator()
+    const entry = (home % 3) + 1
+    void nodes.running.get(entry)!.g.get("/consumers/g/poll?timeout_ms=30000")
+    await nodes.t.passTime(1000)
+    nodes.t.of(entry).machine.pause(60_000)
+    nodes.running.delete(entry)
+    await nodes.store(1)
+    await nodes.t.passTime(1000)
+    assert.equal(new Set(await pollAll(nodes)).size, partitionCount)
+  }))
+
+for (const polls of [1, 2])
+  test(`what a first commit of ${polls} polls has decided survives the loss of the group's node`, () =>
+    withBalancedNodes(async (nodes) => {
+      await nodes.call("/topics/t/messages/batch", { messages: new Array(9).fill({ partition: 0, value: "" }) })
+      await subscribe(nodes)
+      const poll = async () => (await nodes.call("/consumers/g/poll?max_records=1&timeout_ms=5000")).messages
+      for (let count = 0; count < polls; count++) await poll()
+      await nodes.call("/consumers/g/offsets", {})
+      await nodes.end(await nodes.coordinator(), "kill")
+      if (polls > 1) await nodes.call("/consumers/g/offsets", commitOf(await poll()))
+      assert.deepEqual([(await poll()).length, (await poll()).length], [1, polls - 1])
+    }))
+
 const recordsEach = 40
 
 /** Workers come and go. With `hasFaults` they also crash, responses are lost, and nodes are killed or stopped. */

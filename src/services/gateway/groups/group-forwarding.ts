@@ -38,6 +38,9 @@ const passedHeaders = ["accept", "authorization", "content-encoding", "content-t
 /** With these errors of a problem, the request was not carried out because the node gives the group up. */
 const leavingErrors = new Set(["NOT_COORDINATOR", "BROKER_NOT_AVAILABLE"])
 
+/** In a request: its node can confirm that it has passed the response on. In the response: it must. */
+const confirmHeader = "ottla-confirm"
+
 const headSchema = v.object({
   method: v.picklist(["GET", "HEAD", "POST", "DELETE"]),
   path: v.pipe(v.string(), v.regex(/^(\/v1)?\/consumers\//)),
@@ -50,6 +53,8 @@ export class GroupForwarding {
   readonly #lost = new Map<string, string>()
   /** The polls of other nodes, by id. Oldest first. */
   readonly #polls = new Map<string, AbortController & { readonly sinceMs: number }>()
+  /** By the signal of such a poll. */
+  readonly #confirms = new WeakMap<AbortSignal, () => void>()
   readonly #homeRequests = new WeakSet<Context>()
   /** For each poll that waits at another node, the function that gives it up. */
   readonly #waiting = new Set<() => void>()
@@ -65,6 +70,12 @@ export class GroupForwarding {
   /** See `GroupCall.isHome`. */
   isHome(context: Context): boolean {
     return this.#homeRequests.has(context)
+  }
+
+  /** Resolves when the node that has forwarded this poll has passed its response on. Undefined: none will tell. */
+  confirmation({ req, env }: Context): Promise<true> | undefined {
+    if (!(env as Bindings).isForwarded || req.header(confirmHeader) === undefined) return undefined
+    return new Promise((resolve) => this.#confirms.set(req.raw.signal, () => resolve(true)))
   }
 
   /** Returns a route that runs `route` on the node of the group in its path. */
@@ -103,6 +114,7 @@ export class GroupForwarding {
     const { socket, path } = context.env as Bindings
     const id = isPoll ? this.env.random.uuid() : ""
     const headers = Object.fromEntries(passedHeaders.map((name) => [name, req.header(name)]))
+    headers[confirmHeader] = "1"
     const query = new URL(req.url).search
     const head = Buffer.from(JSON.stringify({ method: req.method, path, query, headers }))
     const lose = (): void => this.#reportLoss(to, group, id)
@@ -115,10 +127,9 @@ export class GroupForwarding {
         throw new GroupMoved(group, `the node of its coordinator answers ${errorName(response.errorCode)}`)
       if (isPoll && (req.raw.signal.aborted || this.#isStopping)) throw new GroupMoved(group)
       const { status } = response
-      return new Response(status === 204 ? null : response.body, {
-        status,
-        headers: JSON.parse(response.headers.toString()),
-      })
+      const { [confirmHeader]: mustConfirm, ...own } = JSON.parse(response.headers.toString())
+      if (mustConfirm) this.env.timers.soon(() => this.#notify(to, group, id))
+      return new Response(status === 204 ? null : response.body, { status, headers: own })
     } catch (error) {
       if (isPoll) lose()
       throw error
@@ -141,14 +152,20 @@ export class GroupForwarding {
 
   #reportLoss(to: PeerAddress, group: string, id: string): void {
     remember(this.#lost, id, group)
-    this.#send(to, group, lossNotice([]), responseMsMax).catch((error: unknown) =>
-      this.env.log.log("debug", "the next request reports a lost poll", { group, reason: String(error) }),
+    this.#notify(to, group, "")
+  }
+
+  /** Reports the lost polls, and confirms the one with this id. */
+  #notify(to: PeerAddress, group: string, id: string): void {
+    this.#send(to, group, { ...lossNotice([]), id }, responseMsMax).catch((error: unknown) =>
+      this.env.log.log("debug", "the outcome of a poll is not reported", { group, reason: String(error) }),
     )
   }
 
   /** Answers a request of another node. Never rejects. */
   async answer(api: HttpApi, { id, lost, clientAddress, head, body }: ForwardedRequest): Promise<ForwardedResponse> {
     for (const each of lost) this.#polls.get(each)?.abort()
+    if (this.#polls.has(id)) this.#confirms.get(this.#polls.get(id)!.signal)?.()
     if (head.length === 0) return unforwarded(Errors.NONE)
     const nowMs = this.env.clock.monotonicMs()
     for (const [each, { sinceMs }] of this.#polls) {
@@ -163,6 +180,7 @@ export class GroupForwarding {
     const bytes = Buffer.from(await response.arrayBuffer())
     if (response.status === 503 && bytes.length > 0 && leavingErrors.has(JSON.parse(bytes.toString()).kafka_error.name))
       return unforwarded(Errors.NOT_COORDINATOR)
+    if (this.#confirms.has(connection.signal)) response.headers.set(confirmHeader, "1")
     const headers = Buffer.from(JSON.stringify(Object.fromEntries(response.headers)))
     return { errorCode: Errors.NONE, status: response.status, headers, body: bytes }
   }

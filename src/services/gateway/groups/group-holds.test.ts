@@ -141,7 +141,7 @@ rule(
   },
 )
 
-rule("a seek lasts when the only worker has stopped", { workers: 1 }, async (worker, g) => {
+rule("a seek lasts when workers with holds have stopped", {}, async (worker, g) => {
   await worker.seek(7)
   await g.t.passTime(2 * leaseMs)
   await worker.subscribe()
@@ -254,3 +254,117 @@ rule(
     }
   },
 )
+
+rule("a first commit after one poll makes the polls hold", { workers: 1 }, async (worker) => {
+  await worker.poll()
+  await worker.commit(4)
+  assert.deepEqual([await worker.offsets(), await worker.offsets()], [[4, 5, 6, 7], []])
+})
+
+rule(
+  "after a first commit of several polls they continue, and the log warns once",
+  { workers: 1 },
+  async (worker, g) => {
+    for (const end of [3, 6]) {
+      for (const _ of [1, 2, 3]) await worker.call("poll?max_records=1")
+      await worker.commit(end)
+    }
+    assert.equal(
+      g.t.world.logLines.filter(({ message }) => message.includes("polls again before it commits")).length,
+      1,
+    )
+  },
+)
+
+rule("the option hold decides at once, also after a restart", { workers: 0 }, async (worker) => {
+  await worker.subscribe({ hold: true })
+  assert.deepEqual([await worker.offsets(), await worker.offsets()], [[0, 1, 2, 3], []])
+  await worker.subscribe({ hold: false })
+  assert.deepEqual(await worker.offsets(), [0, 1, 2, 3])
+  await worker.commit(4)
+  assert.deepEqual([await worker.offsets(), await worker.offsets()].flat(), [4, 5, 6, 7, 8, 9])
+})
+
+rule("a worker that gathers but gets holds is told what to send, and gets more after the lease", {}, async (worker) => {
+  await worker.call("poll?max_records=2")
+  assert.match(String((await worker.call("poll")).hint), /"hold": false/)
+  assert.deepEqual(await worker.offsets(`timeout_ms=${2 * leaseMs}`), [0, 1, 2, 3])
+})
+
+for (const workers of [1, 2])
+  rule(
+    `a late commit counts, and the next polls fit into the lease (${workers} subscriptions)`,
+    { workers },
+    async (worker, g) => {
+      await worker.poll()
+      await g.t.passTime(1.5 * leaseMs)
+      await worker.commit(4)
+      await worker.subscribe()
+      assert.deepEqual(await worker.offsets(), [4])
+      await worker.commit(5)
+      assert.deepEqual(await worker.offsets(), [5, 6, 7, 8])
+    },
+  )
+
+rule(
+  "a record that is given back comes again after a second, and holds up only its partition",
+  { partitions: 2 },
+  async (worker) => {
+    const { partition } = (await worker.poll())[0]!
+    await worker.call("offsets", { offsets: { t: { [Number(partition)]: 0 } }, release: true })
+    assert.notEqual((await worker.poll())[0]!.partition, partition)
+    assert.deepEqual([await worker.offsets("timeout_ms=500"), await worker.offsets()], [[], [0, 1, 2, 3]])
+  },
+)
+
+rule("a wrong offset does not stop the other partitions of a commit", { partitions: 2 }, async (worker) => {
+  const own = Number((await worker.poll())[0]!.partition)
+  const { offsets } = await worker.call("offsets", { offsets: { t: { [own]: 4, [1 - own]: 9 } } })
+  assert.deepEqual(offsets, { t: { [own]: 4, [1 - own]: 0 } })
+})
+
+for (const leases of [0, 2])
+  rule(
+    `a look at the last record skips nothing for the next worker, ${leases} leases later`,
+    { workers: 1 },
+    async (worker, g) => {
+      await worker.seek(9)
+      assert.deepEqual(await worker.offsets(), [9])
+      await g.t.passTime(leases * leaseMs)
+      await worker.subscribe()
+      assert.deepEqual(await worker.offsets(), [0, 1, 2, 3])
+    },
+  )
+
+rule(
+  "with the option hold, other topics are refused until the workers have ended",
+  { workers: 0 },
+  async (worker, g) => {
+    await g.t.createTopic("u")
+    await worker.subscribe({ hold: true })
+    await g.refused(g.post("/consumers/g/subscribe", { topics: ["u"] }), 409, "consumer_id")
+    assert.deepEqual(await worker.offsets(), [0, 1, 2, 3])
+    await g.t.passTime(2 * leaseMs)
+    await worker.subscribe({ topics: ["u"] })
+  },
+)
+
+for (const isStray of [true, false])
+  rule(
+    isStray ? "one stray subscription does not take a group over" : "two services with other topics get no records",
+    { workers: 1 },
+    async (worker, g) => {
+      await g.t.createTopic("u")
+      await worker.call("offsets", commitOf(await worker.poll()))
+      await worker.subscribe({ topics: ["u"] })
+      const topics = new Set<unknown>()
+      for (let seconds = 0; seconds < 30; seconds += 2, await g.t.passTime(2000))
+        for (const topic of isStray ? ["t"] : ["t", "u"]) {
+          const { status, json } = await g.get("/consumers/g/poll?timeout_ms=0")
+          if (status === 404) await worker.subscribe({ topics: [topic] })
+          assert.ok(isStray || status !== 200)
+          for (const message of json.messages ?? []) topics.add(message.topic)
+        }
+      assert.deepEqual([...topics], isStray ? ["t"] : [])
+    },
+  )

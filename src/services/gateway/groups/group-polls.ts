@@ -1,168 +1,254 @@
-/**
- * Takes records from a consumer for a poll, and remembers them for a single worker that names no position.
- *
- * Invariant: records whose response is known to be lost are returned again, and cannot be committed before that.
- */
+/** Carries out polls, commits and seeks without a position, as `poll-ledger.ts` decides. */
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
-import { ClientError } from "../../../client/errors.js"
-import type { Clock } from "../../../core/env/env.js"
-import { deferred } from "../../../core/env/waiting.js"
-import { Problem } from "../../../core/http/problem.js"
-import type { GroupConsumer, GroupSession, Partition } from "./group-session.js"
-
-export interface PollOptions {
-  readonly max: number
-  readonly timeoutMs: number
-  readonly signal: AbortSignal
-}
+import type { Env, Timer } from "../../../core/env/env.js"
+import { pause, resultWithin } from "../../../core/env/waiting.js"
+import { gatherAdvice, type PollMode } from "../../../core/protocol/member-mark.js"
+import type { StoredOffset } from "./client-group-consumer.js"
+import { beingPolled, whichConsumer } from "./group-problems.js"
+import type { GroupSession } from "./group-session.js"
+import { noteText, parseNote } from "./offset-notes.js"
+import { nameOf, type Offset, type Partition } from "./partitions.js"
+import { isBlocked, type LedgerHost, Poll, PollLedger, type Progress } from "./poll-ledger.js"
+import { type PollOptions, takeRecords } from "./poll-turns.js"
+import type { SlowPolls } from "./slow-polls.js"
+import { UnnamedCommits } from "./unnamed-commits.js"
 
 export interface PlainPollOptions<T> extends PollOptions {
   /** The header Host. */
   readonly host: string
+  readonly hasId: boolean
   /** Converts the records for the response. */
   convert(records: readonly ConsumerRecord[]): T | Promise<T>
+  /** See `GroupForwarding.confirmation`. */
+  confirmation(): Promise<true> | undefined
 }
 
-export const nameOf = ({ topic, partition }: Partition): string => `${topic}-${partition}`
+/** How long after its lease a worker is expected to continue without a new subscription, if its member has ended. */
+const sharedAfterLeaseMs = 600_000
+const confirmationMsMax = 1000
+const lateWarning = `an HTTP worker has not committed its records within the lease, so they are read again. ${gatherAdvice}`
+const lossWarning =
+  "an HTTP worker polls again before it commits. If it has missed a response, or shares its subscription, a commit " +
+  'skips records. Subscribe with "hold": true to prevent that, or with "hold": false if one worker gathers polls'
 
-/** Returns a controller that also aborts with the signal of a request. */
-export function abortedWith(signal: AbortSignal): AbortController {
-  const controller = new AbortController()
-  if (signal.aborted) controller.abort()
-  else signal.addEventListener("abort", () => controller.abort())
-  return controller
-}
+/** The signal of a forwarded poll outlives the member, and must not keep it in memory. */
+const onLoss = (signal: AbortSignal, ledger: WeakRef<PollLedger>, poll: Poll): void =>
+  signal.addEventListener("abort", () => ledger.deref()?.lost(poll))
 
-/** Runs the only poll of a consumer. Its signal also aborts at `session.poll.end`. Errors: Problem 409. */
-export async function asOnlyPoll<T>(
-  session: GroupSession,
-  signal: AbortSignal,
-  work: (signal: AbortSignal) => Promise<T>,
-): Promise<T> {
-  if (session.poll !== undefined)
-    throw new Problem({
-      status: 409,
-      slug: "being-polled",
-      title: "Another request polls this consumer",
-      detail: "another request waits for the records of this consumer",
-      remedy: "wait for its response, or subscribe one consumer for each client that polls",
-      retriable: true,
-    })
-  const [stop, ended] = [abortedWith(signal), deferred()]
-  session.poll = {
-    signal: stop.signal,
-    end() {
-      stop.abort()
-      return ended.promise
-    },
+export class GroupPolls implements LedgerHost {
+  readonly ledger: PollLedger
+  readonly #unnamed: UnnamedCommits
+  /** The partitions that the group wants back. They get no new hold. */
+  #wanted = new Map<string, Partition>()
+  /** The last poll with records, and without holds the confirmation of its forwarding node. */
+  #lastPoll: Poll | undefined
+  #confirmed: Promise<true> | undefined
+  #hasWarned = false
+  #timer: Timer | undefined
+  /** The partitions of each request that waits for a write. */
+  readonly #writing = new Set<ReadonlySet<Progress>>()
+  #lastWrite: Promise<void> | undefined
+  #nextWrite: Promise<void> | undefined
+
+  constructor(
+    private readonly env: Env,
+    private readonly session: GroupSession,
+    slow: SlowPolls,
+    mode: PollMode,
+  ) {
+    this.ledger = new PollLedger(env.clock, this, slow, mode)
+    this.#unnamed = new UnnamedCommits(env.clock)
   }
-  try {
-    return await work(session.poll.signal)
-  } finally {
-    session.poll = undefined
-    ended.resolve()
-  }
-}
 
-/** Waits for records, and adds those of other partitions that are in memory. After an error it has taken none. */
-export async function takeRecords(consumer: GroupConsumer, options: PollOptions): Promise<ConsumerRecord[]> {
-  const records = await consumer.poll(options)
-  try {
-    while (records.length > 0 && records.length < options.max) {
-      const more = await consumer.poll({ max: options.max - records.length, signal: AbortSignal.abort() })
-      if (more.length === 0) break
-      records.push(...more)
+  leaseMs(): number {
+    return this.session.leaseMs
+  }
+
+  position({ topic, partition }: Partition): number {
+    return Number(this.session.consumer.position(topic, partition) ?? -1)
+  }
+
+  changed(each: Progress, offset?: number): void {
+    const { consumer } = this.session
+    if (offset !== undefined) consumer.skipTo(each.topic, each.partition, BigInt(offset))
+    consumer.setPaused(each, isBlocked(each) || this.#wanted.has(nameOf(each)))
+    if (offset !== undefined) consumer.reconsider()
+  }
+
+  /** Says why a poll may be empty. Undefined: no partition is held. */
+  get hint(): string | undefined {
+    const [oldest] = this.ledger.held
+    if (oldest === undefined) return undefined
+    const leftS = Math.max(0, Math.round(this.#leftMs(oldest) / 1000))
+    return `an earlier poll holds ${nameOf(oldest)} until offset ${oldest.end} is committed, or its lease ends in ${leftS} s. ${gatherAdvice}`
+  }
+
+  #leftMs({ poll }: Progress): number {
+    return Math.min(this.leaseMs(), poll!.endsMs - this.env.clock.monotonicMs())
+  }
+
+  /** Continues with what an earlier node has stored. */
+  load(stored: readonly StoredOffset[]): void {
+    const { ledger } = this
+    const polls = new Map<number, Poll>()
+    for (const { committed, metadata, ...partition } of stored) {
+      const { hold, seek } = parseNote(metadata)
+      if (seek?.memberId === this.session.memberId) ledger.seek({ ...partition, offset: seek.offset }, committed, false)
+      const each = Object.assign(ledger.of(partition), { readUpTo: Number.POSITIVE_INFINITY })
+      if (hold === undefined) continue
+      const leftMs = Math.min(this.leaseMs(), hold.endsAtMs - this.env.clock.wallMs())
+      const poll = polls.get(hold.endsAtMs) ?? ledger.extend(new Poll(), leftMs)
+      polls.set(hold.endsAtMs, poll)
+      poll.records += Math.max(0, hold.end - committed)
+      ledger.set(Object.assign(each, { from: committed, end: hold.end }), hold.isVoid ? "void" : "held", poll)
     }
-  } catch (error) {
-    // A later poll reports an error that lasts.
-    if (!(error instanceof ClientError)) throw error
+    this.expire()
   }
-  return records
-}
 
-/** Returns the next records. Errors: Problem 409; those of the consumer and of `convert`. */
-export function pollNext<T>(clock: Clock, session: GroupSession, options: PlainPollOptions<T>): Promise<T> {
-  return asOnlyPoll(session, options.signal, async (signal) => {
-    session.polledBy = session.subscriptions.keys().next().value
-    const records = await takeRecords(session.consumer, { ...options, signal })
-    const spans = spansOf(records)
-    let isDelivered = false
+  /** Ends the holds whose lease is over, and waits for the next. Call it when there may be a new one. */
+  expire(): void {
+    const partitions = this.ledger.expire().map(nameOf).join(", ")
+    if (partitions !== "") this.#warn(lateWarning, { partitions, leaseMs: this.leaseMs() })
+    const leftMs = Math.min(...this.ledger.uncommitted.filter(isBlocked).map((each) => this.#leftMs(each)))
+    this.#timer?.cancel()
+    if (Number.isFinite(leftMs)) this.#timer = this.env.timers.after(Math.max(1, leftMs), () => this.expire())
+  }
+
+  #warn(line: string, fields = {}): void {
+    this.env.log.log("warn", line, { group: this.session.subscription.group, ...fields })
+  }
+
+  /** Errors: Problem 409; those of the consumer and of `convert`. */
+  async poll<T>(options: PlainPollOptions<T>): Promise<T> {
+    const { ledger, session } = this
+    const { host, signal, convert } = options
+    const [last, confirmed] = [this.#lastPoll!, this.#confirmed]
+    this.#confirmed = undefined
+    if (confirmed && !(await resultWithin(this.env.timers, confirmationMsMax, confirmed))) ledger.lost(last)
+    while (!session.turns.isIdle && !session.turns.isAwaited) await session.turns.endAll()
+    if (!session.turns.isIdle && ledger.isAlone && session.use === "plain" && !options.hasId) ledger.on("others")
+    if (!session.turns.isIdle && !ledger.holds) throw beingPolled()
+    const hasOpenPoll = [...ledger.polls].some((each) => each.host === host)
+    const isAdmitted = ledger.isAlone || this.#unnamed.admitsPoll(host, hasOpenPoll, session.leaseMs)
+    const poll = new Poll(host, ledger.isAlone ? [...session.subscriptions.keys()].at(-1) : undefined)
+    ledger.polls.add(poll)
     try {
-      const texts = await options.convert(records)
-      isDelivered = !signal.aborted
-      return isDelivered ? texts : options.convert([])
-    } finally {
-      if (isDelivered) noteDelivered(session, spans, clock.monotonicMs(), options)
-      else giveBack(session, spans)
+      this.expire()
+      if (!isAdmitted) await pause(this.env.timers, options.timeoutMs, signal)
+      const records = (isAdmitted && (await session.turns.run(options, (left) => this.#take(poll, left)))) || []
+      await session.settle()
+      const [converted] = await Promise.all([convert(records), records.length > 0 && ledger.holds && this.#store()])
+      if (signal.aborted || !poll.isIntact) {
+        ledger.lost(poll)
+        return await convert([])
+      }
+      const mayLose = ledger.responded(poll) && ledger.mode === "undecided"
+      if (mayLose && !this.#hasWarned) this.#warn(lossWarning)
+      this.#hasWarned ||= mayLose
+      if (records.length === 0) return converted
+      this.#lastPoll = poll
+      if (!ledger.holds) this.#confirmed = options.confirmation()
+      onLoss(signal, new WeakRef(ledger), poll)
+      this.expire()
+      return converted
+    } catch (error) {
+      ledger.lost(poll)
+      throw error
     }
-  })
-}
-
-interface Span extends Partition {
-  readonly first: bigint
-  end: bigint
-}
-
-function spansOf(records: readonly ConsumerRecord[]): Map<string, Span> {
-  const spans = new Map<string, Span>()
-  for (const record of records) {
-    const { topic, partition, offset } = record
-    const span = spans.get(nameOf(record))
-    if (span === undefined) spans.set(nameOf(record), { topic, partition, first: offset, end: offset + 1n })
-    else span.end = offset + 1n
   }
-  return spans
-}
 
-/** `signal` aborts if the connection ends before the whole response is written. */
-function noteDelivered(
-  session: GroupSession,
-  spans: ReadonlyMap<string, Span>,
-  polledMs: number,
-  { signal, host }: PlainPollOptions<unknown>,
-): void {
-  if (spans.size === 0) return
-  const assigned = new Set(session.consumer.assignment.map(nameOf))
-  const { polled } = session
-  for (const [name, { topic, partition, first, end }] of spans) {
-    if (assigned.has(name))
-      polled.set(name, { topic, partition, first: polled.get(name)?.first ?? first, offset: end, polledMs, host })
-    session.sought.delete(name)
-    if (end > (session.readUpTo.get(name) ?? 0n)) session.readUpTo.set(name, end)
+  /** Several workers get one share of the partitions each. There is one more share for a worker that comes next. */
+  #take(poll: Poll, options: PollOptions): Promise<ConsumerRecord[]> {
+    const { ledger } = this
+    const { consumer } = this.session
+    consumer.setHolders(ledger.holds ? ledger.polls.size : 0)
+    const keep = (part: ConsumerRecord[]): ConsumerRecord[] => {
+      const offsets = part.map(({ offset }) => Number(offset))
+      return part.slice(0, ledger.take(poll, part[0]!, offsets))
+    }
+    const wantsMore = (): boolean =>
+      ledger.isAlone || poll.firsts.size < Math.floor(consumer.assignment.length / (ledger.polls.size + 1))
+    return takeRecords(consumer, { ...options, max: Math.min(options.max, ledger.slow.recordsMax) }, keep, wantsMore)
   }
-  session.lostResponses.on(signal, () => {
-    // The records have become holds, which end with their lease.
-    if (session.polled !== polled) return
-    // A poll in progress may have taken later records.
-    void session.poll?.end()
-    giveBack(session, spans)
-  })
-}
 
-function giveBack({ consumer, polled, readUpTo, readElsewhere }: GroupSession, spans: ReadonlyMap<string, Span>): void {
-  const assigned = new Set(consumer.assignment.map(nameOf))
-  for (const [name, { topic, partition, first }] of spans) {
-    if (first < (readUpTo.get(name) ?? 0n)) readUpTo.set(name, first)
-    readElsewhere.delete(name)
-    const earlier = polled.get(name)
-    if (earlier !== undefined && first < earlier.offset) polled.set(name, { ...earlier, offset: first })
-    if (assigned.has(name) && first < (consumer.position(topic, partition) ?? 0n))
-      consumer.seek(topic, partition, first)
+  /** Returns where the partitions continue. Errors: Problem 400, 409; those of the consumer. */
+  async commit(named: readonly Offset[] | undefined, host: string, releases: boolean): Promise<Offset[]> {
+    this.#unnamed.hasNamedCommits ||= named !== undefined && this.ledger.holds
+    const offsets =
+      named ?? this.#polledUnder(host).map(({ topic, partition, end }) => ({ topic, partition, offset: end }))
+    const results = this.ledger.commit(offsets, releases)
+    this.expire()
+    await this.#store()
+    await this.session.settle()
+    return results
   }
-}
 
-export function noteCommitted(
-  { consumer, polled, readUpTo, readElsewhere }: GroupSession,
-  offsets: readonly (Partition & { readonly offset: bigint })[],
-): void {
-  const assigned = new Set(consumer.assignment.map(nameOf))
-  for (const { topic, partition, offset } of offsets) {
-    const name = nameOf({ topic, partition })
-    const open = polled.get(name)
-    // A poll may have returned more records in the meantime.
-    if (open !== undefined && offset < open.offset) polled.set(name, { ...open, first: offset })
-    else polled.delete(name)
-    if (readElsewhere.has(name) && assigned.has(name) && offset > (readUpTo.get(name) ?? 0n))
-      consumer.skipTo(topic, partition, offset)
+  /** Returns what a commit without offsets means. With holds, that is only the last poll. Errors: Problem 409. */
+  #polledUnder(host: string): Progress[] {
+    const { holds, held, uncommitted, isAlone } = this.ledger
+    if (!holds) return uncommitted
+    if (isAlone) return [...held].filter(({ poll }) => poll === this.#lastPoll)
+    if (this.#unnamed.admitsCommit(host, this.leaseMs())) return [...held].filter(({ poll }) => poll!.host === host)
+    throw whichConsumer(
+      `several workers poll ${this.session.subscription.group}, so it is not known which records this one has handled. ${gatherAdvice}`,
+      'send {"offsets": {topic: {partition: offset of the last record + 1}}}, or ',
+    )
+  }
+
+  /** Without holds the seek is only noted, for a node that continues the member. Errors: those of the consumer. */
+  async seek(target: Offset, isPlain: boolean): Promise<void> {
+    const { consumer, memberId } = this.session
+    const stored = this.ledger.holds ? [] : await consumer.renew()
+    const committed = stored.find((each) => nameOf(each) === nameOf(target))?.committed ?? -1
+    const { holds } = this.ledger
+    this.ledger.seek(target, Math.max(0, committed), isPlain)
+    const metadata = noteText({ seek: { memberId, offset: target.offset } })
+    if (holds) await this.#store()
+    else if (committed >= 0) await consumer.commit([{ ...target, offset: BigInt(committed), metadata }])
+  }
+
+  /** See `Sharing.keeps`. */
+  keeps(partitions: readonly Partition[]): boolean {
+    const before = this.#wanted
+    this.#wanted = new Map(partitions.map((each) => [nameOf(each), each]))
+    for (const each of [...before.values(), ...partitions]) this.changed(this.ledger.of(each))
+    const wanted = partitions.map((each) => this.ledger.of(each))
+    return wanted.some((each) => isBlocked(each) || [...this.#writing].some((all) => all.has(each)))
+  }
+
+  close(): void {
+    this.#timer?.cancel()
+    for (const each of this.ledger.uncommitted) this.ledger.forget(each)
+  }
+
+  /** Resolves when all changes are committed. Those that are made during one write share the next. */
+  async #store(): Promise<void> {
+    const partitions = new Set(this.ledger.unstored.keys())
+    this.#writing.add(partitions)
+    this.#lastWrite = this.#nextWrite ??= Promise.allSettled([this.#lastWrite]).then(() => this.#write())
+    await this.#lastWrite.finally(() => {
+      this.#writing.delete(partitions)
+      this.session.consumer.reconsider()
+    })
+  }
+
+  async #write(): Promise<void> {
+    const { unstored, isAlone } = this.ledger
+    const [wallMs, nowMs] = [this.env.clock.wallMs(), this.env.clock.monotonicMs()]
+    const sharedUntilMs = isAlone ? undefined : Math.ceil(wallMs) + this.leaseMs() + sharedAfterLeaseMs
+    const all = [...unstored]
+    const offsets = all.map(([{ topic, partition, state, end, poll }, offset]) => {
+      const endsAtMs = Math.ceil(wallMs + Math.min(this.leaseMs(), (poll?.endsMs ?? 0) - nowMs))
+      const hold = state === "held" || state === "void" ? { end, endsAtMs, isVoid: state === "void" } : undefined
+      return { topic, partition, offset: BigInt(offset), metadata: noteText({ sharedUntilMs, hold }) }
+    })
+    this.#nextWrite = undefined
+    unstored.clear()
+    try {
+      if (all.length > 0) await this.session.consumer.commit(offsets)
+    } catch (error) {
+      for (const [each, offset] of all) if (this.position(each) >= 0 && !unstored.has(each)) unstored.set(each, offset)
+      throw error
+    }
   }
 }

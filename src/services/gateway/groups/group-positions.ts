@@ -7,8 +7,10 @@
 import type { Uuid } from "../../../core/base/ids.js"
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import { latestTimestamp } from "../../../client/cluster/lookup.js"
-import { asOnlyPoll, nameOf, type PollOptions, takeRecords } from "./group-polls.js"
-import type { GroupSession, Partition } from "./group-session.js"
+import { notRead } from "./group-problems.js"
+import type { GroupSession } from "./group-session.js"
+import { nameOf, type Offset, type Partition } from "./partitions.js"
+import { type PollOptions, takeRecords } from "./poll-turns.js"
 import { parsePosition, positionText, type Progress } from "./position-token.js"
 import type { Services } from "../services.js"
 
@@ -50,15 +52,21 @@ export function positionOf({ subscription }: GroupSession, places: readonly Plac
   return positionText(subscription.consumerId, position)
 }
 
-export const toCommit = ({
-  topic,
-  partition,
-  offset,
-}: Partition & { readonly offset: number }): Partition & { readonly offset: bigint } => ({
+export const toCommit = ({ topic, partition, offset }: Offset): Partition & { readonly offset: bigint } => ({
   topic,
   partition,
   offset: BigInt(offset),
 })
+
+/** Without `wanted`, it commits what the caller has received. Errors: Problem 400; those of the consumer. */
+export async function commitAt({ consumer }: GroupSession, places: Place[], wanted?: Offset[]): Promise<Offset[]> {
+  const received = new Map(places.map((place) => [nameOf(place), Math.max(0, place.offset, place.committed)]))
+  const unread = wanted?.find((each) => each.offset > (received.get(nameOf(each)) ?? 0))
+  if (unread !== undefined) throw notRead(unread, received.get(nameOf(unread)) ?? 0)
+  const offsets = wanted ?? places.filter(({ isNamed }) => isNamed)
+  if (offsets.length > 0) await consumer.commit(offsets.map(toCommit))
+  return offsets
+}
 
 /** Ends an earlier poll, whose caller has given it up. Errors: as `placesAt`; those of the consumer. */
 export async function pollAt(
@@ -69,15 +77,16 @@ export async function pollAt(
 ): Promise<Polled> {
   const { clock } = services.env
   const endMs = clock.monotonicMs() + options.timeoutMs
-  while (session.poll !== undefined) await session.poll.end()
-  return asOnlyPoll(session, options.signal, async (signal) => {
+  while (!session.turns.isIdle) await session.turns.endAll()
+  const result = await session.turns.run(options, async ({ signal }) => {
     do {
       const timeoutMs = Math.max(0, endMs - clock.monotonicMs())
       const polled = await pollOnce(services, session, position, { max: options.max, timeoutMs, signal })
       if (polled !== undefined) return polled
     } while (!signal.aborted && clock.monotonicMs() < endMs)
-    return { records: [], position, isInterrupted: true }
+    return undefined
   })
+  return result ?? { records: [], position, isInterrupted: true }
 }
 
 /** Undefined: the assignment has changed in the meantime. */

@@ -1,6 +1,6 @@
 /** The problems with which requests of group consumers are refused. */
 import { badField, Problem } from "../../../core/http/problem.js"
-import type { Partition } from "./group-session.js"
+import type { Offset, Partition } from "./partitions.js"
 
 const tooSlow = "poll with a smaller max_records, or subscribe with a larger lease_ms"
 const separateGateways =
@@ -45,7 +45,24 @@ export const whichConsumer = (detail: string, otherWay = ""): Problem =>
     remedy: `${otherWay}add consumer_id to each request, as POST /consumers/{group}/subscribe has returned it`,
   })
 
-export const leaseEnded = ({ topic, partition }: Partition, offset: number, leaseMs: number): Problem =>
+export const otherTopics = (group: string, status: 404 | 409): Problem =>
+  (status === 404 ? unknownConsumer(group) : whichConsumer("")).with({
+    detail: `the subscriptions of ${group} differ in their topics or isolation`,
+    remedy:
+      "give each service its own group. After a change of the topics, subscribe again until the old workers have ended",
+  })
+
+export const beingPolled = (): Problem =>
+  new Problem({
+    status: 409,
+    slug: "being-polled",
+    title: "Another request polls this consumer",
+    detail: "another request waits for the records of this consumer",
+    remedy: "wait for its response, or subscribe one consumer for each client that polls",
+    retriable: true,
+  })
+
+export const leaseEnded = ({ topic, partition, offset }: Offset, leaseMs: number): Problem =>
   new Problem({
     status: 409,
     slug: "lease-ended",
@@ -67,12 +84,12 @@ export const notAssigned = ({ topic, partition }: Partition, field: string): Pro
     kafka: "REBALANCE_IN_PROGRESS",
   })
 
-export const notRead = (field: string, offset: number, reached: number): Problem =>
+export const notRead = ({ topic, partition, offset }: Offset, reached: number): Problem =>
   new Problem({
     status: 400,
     slug: "offset-not-read",
     title: "The consumer has not read up to this offset",
-    field,
+    field: `offsets.${topic}.${partition}`,
     detail: `${offset} is larger than ${reached}, up to which this consumer has read`,
     remedy: `commit at most ${reached}, or poll more records; to skip records, seek first`,
   })

@@ -12,14 +12,14 @@ import type { Env } from "../../../core/env/env.js"
 import { within } from "../../../core/env/waiting.js"
 import { consumerStates, stateAfterEmptyPoll } from "./consumer-state.js"
 import { leaseMsDefault, leaseMsMax, leaseMsMin } from "./consumer-ids.js"
-import type { Offset } from "./group-holds.js"
-import { nameOf, noteCommitted, type PlainPollOptions, pollNext } from "./group-polls.js"
-import { notAssigned, notRead, unknownConsumer } from "./group-problems.js"
-import { type Place, placesAt, pollAt, positionOf, toCommit } from "./group-positions.js"
-import type { GroupConsumer, GroupSession, Partition } from "./group-session.js"
+import type { GroupConsumer } from "./client-group-consumer.js"
+import { notAssigned, unknownConsumer } from "./group-problems.js"
+import { commitAt, placesAt, pollAt, positionOf, toCommit } from "./group-positions.js"
+import type { GroupSession } from "./group-session.js"
 import { type GroupCall, joinWaitMsMax } from "./group-sessions.js"
 import { type GroupRequest, sessionFor, subscribe, unsubscribe } from "./group-subscriptions.js"
-import { noteText } from "./offset-notes.js"
+import { noteText, parseNote } from "./offset-notes.js"
+import { nameOf, type Offset, type Partition } from "./partitions.js"
 import { pollTimeoutMsMax } from "../limits.js"
 import { consumerIdIn, positionText } from "./position-token.js"
 import { protocolToJoin } from "../admin/groups-of-cluster.js"
@@ -81,6 +81,8 @@ const consumerNameSchema = v.pipe(
     "The new consumer replaces the caller's earlier one with this name in the group, also on another gateway, and continues with its partitions from the committed offsets.",
   ),
 )
+const flag = (name: string, description: string) =>
+  v.pipe(v.optional(v.boolean(`${name}: write true or false`)), v.description(description))
 const stateSchema = v.pipe(
   v.picklist(consumerStates),
   v.description("Whether more records are to be read; see the description of the request"),
@@ -132,31 +134,11 @@ export function groupRoutes(services: Services): Route[] {
     throw unknownConsumer(call.group, consumerId)
   }
 
-  const pollPlain = async <T>(session: GroupSession, isNamed: boolean, options: PlainPollOptions<T>): Promise<T> => {
-    while (session.poll?.signal.aborted) await session.poll.end()
-    session.hasUnknownWorkers ||= session.poll !== undefined && session.use === "plain" && !isNamed
-    if (!session.usesHolds) return pollNext(env.clock, session, options)
-    await session.settle()
-    await session.holds.begin()
-    return session.holds.poll(options)
-  }
-
-  /** Offsets can be committed for assigned partitions, up to their ends. */
-  const checkOffsets = async (
-    session: GroupSession,
-    offsets: ReadonlyMap<string, ReadonlyMap<string, number>>,
-  ): Promise<Offset[]> => {
-    const wanted = [...offsets].flatMap(([topic, partitions]) => {
-      if (!isValidTopicName(topic))
-        throw badField("offsets", `${topic} is not a valid topic name`, "write {topic: {partition: offset}}")
-      return [...partitions].map(([text, offset]) => {
-        if (!/^(?:0|[1-9]\d{0,9})$/.test(text))
-          throw badField(`offsets.${topic}`, `${text} is not a partition`, "write {topic: {partition: offset}}")
-        return { topic, partition: Number(text), offset }
-      })
-    })
+  /** Returns those to commit. They must be of assigned partitions, up to their ends. */
+  const checkOffsets = async ({ ledger, consumer }: GroupSession, wanted: Offset[]): Promise<Offset[]> => {
     // A polled offset exists, and its commit need not wait for the leader of its partition.
-    const unknown = wanted.filter((each) => !session.holds.hasReturned(each))
+    const polled = new Map(ledger.uncommitted.map((each) => [nameOf(each), each.end]))
+    const unknown = wanted.filter((each) => each.offset > (polled.get(nameOf(each)) ?? -1))
     for (const { topic, partition } of unknown) await lookup.findPartition(topic, partition)
     const ends = await lookup.offsetsAt(unknown, latestTimestamp)
     for (const [index, { topic, partition, offset }] of unknown.entries()) {
@@ -165,36 +147,23 @@ export function groupRoutes(services: Services): Route[] {
       const first = await lookup.offsetAt(topic, partition, earliestTimestamp)
       throw offsetOutOfRange(`offsets.${topic}.${partition}`, offset, first, end)
     }
-    for (const { topic, partition } of unknown)
-      await mustBeAssigned(env, session.consumer, topic, partition, `offsets.${topic}.${partition}`)
+    if (ledger.holds && unknown.length < wanted.length) return wanted.filter((each) => isAssigned(consumer, each))
+    for (const each of unknown) await mustBeAssigned(env, consumer, each, `offsets.${each.topic}.${each.partition}`)
     return wanted
   }
 
-  /** Without `wanted`, it commits what the caller has received. */
-  const commit = async (
-    session: GroupSession,
-    wanted: Offset[] | undefined,
-    places: readonly Place[] | undefined,
-    host: string,
-  ): Promise<Offset[]> => {
-    if (session.usesHolds) {
-      await session.holds.begin()
-      return session.holds.commit(wanted, host)
-    }
-    mustBeRead(session, wanted ?? [], places)
-    const received = places?.filter(({ isNamed }) => isNamed).map(toCommit) ?? [...session.polled.values()]
-    const offsets =
-      wanted?.map((each) => toCommit({ ...each, offset: session.sought.get(nameOf(each)) ?? each.offset })) ?? received
-    if (offsets.length > 0) await session.consumer.commit(offsets)
-    const committed = offsets.map(({ topic, partition, offset }) => ({ topic, partition, offset: Number(offset) }))
-    if (places === undefined) noteCommitted(session, offsets)
-    // A second worker has come during the commit.
-    if (session.holds.hasRecords)
-      await session.holds.commit(
-        committed.filter((each) => session.holds.hasReturned(each)),
-        host,
-      )
-    return committed
+  /** Commits the polls of a member that has ended, unless the group has moved on or has other members. */
+  const commitLate = async (call: GroupCall, wanted: readonly Offset[]): Promise<Response> => {
+    const slow = groups.slowPollsOf(call)
+    const stored = new Map(slow && (await admin.listGroupOffsets(call.group)).map((each) => [nameOf(each), each]))
+    const late = wanted.filter((each) => slow?.has(each, Number(stored.get(nameOf(each))?.offset ?? -1)))
+    slow?.committed(wanted, false)
+    const metadataOf = (each: Offset): string =>
+      noteText({ sharedUntilMs: parseNote(stored.get(nameOf(each))?.metadata ?? "").sharedUntilMs })
+    const offsets = late.map((each) => ({ ...toCommit(each), metadata: metadataOf(each) }))
+    if (late.length === 0 || (await admin.alterGroupOffsets(call.group, offsets)).some(({ error }) => error))
+      throw unknownConsumer(call.group)
+    return offsetsAnswer(late)
   }
 
   const targetOf = async ({ topic, partition, offset, timestamp }: SeekBody): Promise<Offset> => {
@@ -215,7 +184,6 @@ export function groupRoutes(services: Services): Route[] {
     return { topic, partition, offset: target }
   }
 
-  /** A plain seek is committed, because it may be that of an operator, and the next poll may come after the lease. */
   const seek = async (
     session: GroupSession,
     target: Offset,
@@ -223,31 +191,22 @@ export function groupRoutes(services: Services): Route[] {
     isNamed: boolean,
   ): Promise<Response> => {
     const { consumer } = session
-    const { topic, partition, offset } = target
     if (position !== undefined) await consumer.renew()
-    await mustBeAssigned(env, consumer, topic, partition, "partition")
+    await mustBeAssigned(env, consumer, target, "partition")
     if (position !== undefined) {
       const places = await placesAt(session, position)
       const place = places.find((each) => nameOf(each) === nameOf(target))
       if (place === undefined) throw notAssigned(target, "partition")
-      place.offset = offset
+      place.offset = target.offset
       return jsonAnswer({ ...target, position: positionOf(session, places) })
     }
-    if (session.usesHolds) {
-      await session.holds.begin()
-      await session.holds.seek(target)
-    } else {
-      consumer.seek(topic, partition, BigInt(offset))
-      session.polled.delete(nameOf(target))
-      session.readElsewhere.delete(nameOf(target))
-      if (isNamed) session.sought.delete(nameOf(target))
-      else session.sought.set(nameOf(target), offset)
-      await (isNamed ? storeSeek(session, target) : consumer.commit([toCommit(target)]))
-    }
+    await session.polls.seek(target, !isNamed)
     return jsonAnswer(target)
   }
 
-  const seekEmpty = async (group: string, target: Offset): Promise<Response> => {
+  const seekEmpty = async (call: GroupCall, target: Offset): Promise<Response> => {
+    const { group } = call
+    groups.slowPollsOf(call)?.forget(target)
     const { error } = (await admin.alterGroupOffsets(group, [toCommit(target)]))[0]!
     if (error === undefined) return jsonAnswer(target)
     if (error.code !== "UNKNOWN_MEMBER_ID") throw error
@@ -274,6 +233,10 @@ export function groupRoutes(services: Services): Route[] {
           v.maxLength(subscribedTopicsMax, `topics: write at most ${subscribedTopicsMax} names`),
         ),
         name: consumerNameSchema,
+        hold: flag(
+          "hold",
+          "Whether a poll holds its partitions until its records are committed. Write false only for a single worker that commits after several polls. Default: the subscriptions and the first commit decide.",
+        ),
         from: v.optional(v.picklist(["earliest", "latest"], "from: write earliest or latest"), "earliest"),
         lease_ms: v.optional(
           v.pipe(v.number("lease_ms: write a number"), v.integer(), v.minValue(leaseMsMin), v.maxValue(leaseMsMax)),
@@ -297,7 +260,7 @@ export function groupRoutes(services: Services): Route[] {
       problems: {
         400: "a field is invalid",
         404: "a topic does not exist, and the cluster does not create it",
-        409: replacedProblem,
+        409: `the workers of the group read other topics, or ${replacedProblem}`,
         429: "this gateway has too many consumers",
         503: "no broker can be reached",
       },
@@ -305,9 +268,9 @@ export function groupRoutes(services: Services): Route[] {
         const topics = [...new Set(body.topics)]
         await Promise.all(topics.map((topic) => services.missingTopics.findOrCreate(topic)))
         const groupProtocol = await protocolToJoin(admin, group)
-        const { name, from, lease_ms: leaseMs, isolation } = body
+        const { name, from, lease_ms: leaseMs, isolation, hold } = body
         const subscribedMs = Math.floor(env.clock.wallMs())
-        const options = { from, leaseMs, isolation, subscribedMs }
+        const options = { from, leaseMs, isolation, subscribedMs, hold }
         const consumerId = user.ids.create(group, name, options)
         await subscribe(groups, callOf(context, group), { ...options, consumerId, group, name, topics, groupProtocol })
         const position = positionText(consumerId, new Map())
@@ -322,7 +285,7 @@ export function groupRoutes(services: Services): Route[] {
       tag: "Consume",
       summary: "Read the next records",
       description:
-        "Responds when there are records, or with none after timeout_ms. No record is committed. If several workers poll without `consumer_id` and `position`, a poll holds the partitions of its records until they are committed or lease_ms is over. With `position` the poll can be repeated. If a poll without it fails, subscribe again, so that its records are not skipped. `state` is `unassigned` if the consumer has no partitions, `reading` if there may be more records, `assigned_read` if it has read its partitions but has not all of its topics, and `all_read` if it has read all partitions of its topics. With Accept: application/x-ndjson the state and the position are in the headers Consumer-State and Consumer-Position.",
+        "Responds when there are records, or with none after timeout_ms. No record is committed. With `hold` in the subscription, a poll without `consumer_id` and `position` holds the partitions of its records until they are committed or lease_ms is over. Such a poll can be repeated, and so can one with `position`. If another one fails, subscribe again, so that its records are not skipped. `state` is `unassigned` if the consumer has no partitions, `reading` if there may be more records, `assigned_read` if it has read its partitions but has not all of its topics, and `all_read` if it has read all partitions of its topics. With Accept: application/x-ndjson the state and the position are in the headers Consumer-State and Consumer-Position.",
       params,
       query: v.strictObject({
         max_records: v.optional(integerText("max_records", 1, pollRecordsMax)),
@@ -355,8 +318,10 @@ export function groupRoutes(services: Services): Route[] {
           const textsOf = (records: readonly ConsumerRecord[]) => services.schemaRecords.outputTexts(records, query)
           const polled = named === undefined ? undefined : await pollAt(services, session, named, options)
           const messages = await (polled === undefined
-            ? pollPlain(session, query.consumer_id !== undefined, {
+            ? session.polls.poll({
                 ...options,
+                hasId: query.consumer_id !== undefined,
+                confirmation: () => groupForwarding.confirmation(context),
                 host: hostOf(context),
                 convert: textsOf,
               })
@@ -367,7 +332,7 @@ export function groupRoutes(services: Services): Route[] {
             return takenAnswer(
               messagesAnswer(messages, {
                 state,
-                hint: isReading ? undefined : session.holds.hint,
+                hint: isReading ? undefined : session.polls.hint,
                 position: polled?.position,
               }),
             )
@@ -386,10 +351,14 @@ export function groupRoutes(services: Services): Route[] {
       tag: "Consume",
       summary: "Commit offsets",
       description:
-        "Each offset is that of the next record to read. It may be at most one more than that of the last record that this consumer has received, or the position of a seek. Without `offsets`, everything before `position` is committed, or without that everything that was polled, except for partitions that other consumers have taken over. Several workers without `consumer_id` and `position` must send `offsets`. If one offset is invalid, none is committed.",
+        "Each offset is that of the next record to read. It may be at most one more than that of the last record that this consumer has received, or the position of a seek. Without `offsets`, everything before `position` is committed, or without that everything that was polled, except for partitions that other consumers have taken over. Several workers without `consumer_id` and `position` must send `offsets`. With holds, each partition is judged by itself. Otherwise, if one offset is invalid, none is committed.",
       params,
       isBodyOptional: true,
-      body: strictObject({ offsets: v.optional(offsetsSchema), ...consumerEntries }),
+      body: strictObject({
+        offsets: v.optional(offsetsSchema),
+        release: flag("release", "Gives the polled records from `offsets` on back, for the next poll."),
+        ...consumerEntries,
+      }),
       query: v.strictObject(consumerEntries),
       answers: {
         200: {
@@ -400,15 +369,23 @@ export function groupRoutes(services: Services): Route[] {
         },
       },
       problems: consumerProblems,
-      handle: ({ context, params: { group }, query, body }) =>
-        withConsumer(callOf(context, group), "commit", { ...query, ...body }, async (session, position) => {
+      handle({ context, params: { group }, query, body }) {
+        const call = callOf(context, group)
+        const given = body.offsets && offsetsIn(body.offsets)
+        const commit = async (session: GroupSession, position: string | undefined): Promise<Response> => {
+          if (body.release && (position !== undefined || given === undefined))
+            throw badField(
+              "release",
+              "it needs offsets, and no position",
+              "send the offsets of the first unhandled records",
+            )
           const places = position === undefined ? undefined : await placesAt(session, position)
-          const wanted = body.offsets && (await checkOffsets(session, body.offsets))
-          const committed = new Map<string, Record<string, number>>()
-          for (const { topic, partition, offset } of await commit(session, wanted, places, hostOf(context)))
-            committed.set(topic, Object.assign(committed.get(topic) ?? {}, { [partition]: offset }))
-          return jsonAnswer({ offsets: Object.fromEntries(committed) })
-        }),
+          const wanted = given && (await checkOffsets(session, given))
+          if (places !== undefined) return offsetsAnswer(await commitAt(session, places, wanted))
+          return offsetsAnswer(await session.polls.commit(wanted, hostOf(context), body.release === true))
+        }
+        return withConsumer(call, "commit", { ...query, ...body }, commit, () => commitLate(call, given ?? []))
+      },
     }),
     route({
       name: "seek",
@@ -417,7 +394,7 @@ export function groupRoutes(services: Services): Route[] {
       tag: "Consume",
       summary: "Change the position",
       description:
-        "Continues at an offset, at the start, at the end, or at the first record that is not older than a time. Without `consumer_id` and `position` the offset is committed, also if the group has no members.",
+        "Continues at an offset, at the start, at the end, or at the first record that is not older than a time. The offset is committed if the polls hold, or if the group has no members.",
       params,
       query: v.strictObject(consumerEntries),
       body: strictObject({
@@ -453,7 +430,7 @@ export function groupRoutes(services: Services): Route[] {
           "seek",
           named,
           async (session, position) => seek(session, await targetOf(body), position, named.consumer_id !== undefined),
-          async () => seekEmpty(group, await targetOf(body)),
+          async () => seekEmpty(callOf(context, group), await targetOf(body)),
         )
       },
     }),
@@ -518,42 +495,31 @@ interface SeekBody extends Partition {
   readonly timestamp?: number | undefined
 }
 
-/** Stores a seek without committing it. Otherwise a node that continues the consumer would skip the sought records. */
-async function storeSeek({ consumer, memberId }: GroupSession, target: Offset): Promise<void> {
-  const { committed = -1 } = (await consumer.renew()).find((each) => nameOf(each) === nameOf(target)) ?? {}
-  const metadata = noteText({ seek: { memberId, offset: target.offset } })
-  if (committed >= 0) await consumer.commit([{ ...target, offset: BigInt(committed), metadata }])
+/** Errors: Problem 400. */
+const offsetsIn = (offsets: ReadonlyMap<string, ReadonlyMap<string, number>>): Offset[] =>
+  [...offsets].flatMap(([topic, partitions]) => {
+    const remedy = "write {topic: {partition: offset}}"
+    if (!isValidTopicName(topic)) throw badField("offsets", `${topic} is not a valid topic name`, remedy)
+    return [...partitions].map(([text, offset]) => {
+      if (!/^(?:0|[1-9]\d{0,9})$/.test(text)) throw badField(`offsets.${topic}`, `${text} is not a partition`, remedy)
+      return { topic, partition: Number(text), offset }
+    })
+  })
+
+function offsetsAnswer(offsets: readonly Offset[]): Response {
+  const byTopic = new Map<string, Record<string, number>>()
+  for (const { topic, partition, offset } of offsets)
+    byTopic.set(topic, Object.assign(byTopic.get(topic) ?? {}, { [partition]: offset }))
+  return jsonAnswer({ offsets: Object.fromEntries(byTopic) })
 }
 
 const hostOf = ({ req }: Context): string => req.header("host") ?? "localhost"
 
-const isAssigned = ({ assignment }: GroupConsumer, topic: string, partition: number): boolean =>
+const isAssigned = ({ assignment }: GroupConsumer, { topic, partition }: Partition): boolean =>
   assignment.some((each) => each.topic === topic && each.partition === partition)
 
 /** Errors: Problem 409. */
-async function mustBeAssigned(
-  env: Env,
-  consumer: GroupConsumer,
-  topic: string,
-  partition: number,
-  field: string,
-): Promise<void> {
-  if (isAssigned(consumer, topic, partition)) return
-  await within(env.timers, joinWaitMsMax, consumer.joined)
-  if (!isAssigned(consumer, topic, partition)) throw notAssigned({ topic, partition }, field)
-}
-
-/** Refuses an offset after the last record that the consumer has read. Errors: Problem 400. */
-function mustBeRead(session: GroupSession, offsets: readonly Offset[], places: readonly Place[] | undefined): void {
-  const received = places && new Map(places.map((place) => [nameOf(place), Math.max(place.offset, place.committed)]))
-  for (const { topic, partition, offset } of offsets) {
-    const name = nameOf({ topic, partition })
-    if (received === undefined && session.readElsewhere.has(name)) continue
-    const known =
-      received === undefined
-        ? [session.consumer.position(topic, partition), session.readUpTo.get(name)]
-        : [received.get(name)]
-    const reached = Math.max(0, ...known.map((each) => Number(each ?? 0)))
-    if (offset > reached) throw notRead(`offsets.${topic}.${partition}`, offset, reached)
-  }
+async function mustBeAssigned(env: Env, consumer: GroupConsumer, partition: Partition, field: string): Promise<void> {
+  if (!isAssigned(consumer, partition)) await within(env.timers, joinWaitMsMax, consumer.joined)
+  if (!isAssigned(consumer, partition)) throw notAssigned(partition, field)
 }

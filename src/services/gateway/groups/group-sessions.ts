@@ -15,6 +15,7 @@ import type { GroupUser } from "./group-user.js"
 import { groupConsumersMax } from "../limits.js"
 import { type MemberMark, parseMark, type Use } from "../../../core/protocol/member-mark.js"
 import { memberRequestMsMax, type StoredMember } from "./named-members.js"
+import { SlowPolls } from "./slow-polls.js"
 
 /** How long a new consumer may take to join its group before a request about its partitions fails. */
 export const joinWaitMsMax = 5_000
@@ -38,7 +39,11 @@ interface Entry {
   release(): void
 }
 
+const keyOf = ({ identity }: GroupUser, group: string): string => JSON.stringify([identity, group])
+
 export class GroupSessions {
+  /** Of members for plain requests whose lease has ended, by `keyOf`. Oldest first. */
+  readonly #slow = new Map<string, SlowPolls>()
   /** By the id of the member's own subscription. */
   readonly #entries = new Map<string, Entry>()
   /** Oldest first. */
@@ -68,6 +73,10 @@ export class GroupSessions {
     return found
   }
 
+  slowPollsOf({ user, group }: GroupCall): SlowPolls | undefined {
+    return this.#slow.get(keyOf(user, group))
+  }
+
   /** The session that serves a subscription. Errors: Problem 409 if it is replaced. */
   find(call: GroupCall, consumerId: string): GroupSession | undefined {
     if (this.#replacedIds.has(consumerId)) throw replaced(call.group)
@@ -85,7 +94,7 @@ export class GroupSessions {
       mustWait = await members.freePlace({ group, name }, topics)
       this.#replace(earlier())
     }
-    const session = this.#add(call, subscription, use, false)
+    const session = this.#add(call, subscription, { use }, false)
     if (mustWait)
       await members.awaitPlace({ group, name: name! }, () =>
         this.#entryOf(session) ? session.consumer.memberId : undefined,
@@ -121,12 +130,12 @@ export class GroupSessions {
   continue(
     call: GroupCall,
     { name, topics }: StoredMember,
-    { consumerId, use, leaseMs }: Pick<MemberMark, "consumerId" | "use" | "leaseMs">,
+    { consumerId, leaseMs, ...how }: Omit<MemberMark, "writer" | "isOfNode">,
   ): void {
     const { user, group } = call
     const options = user.ids.read(group, consumerId)?.options
     if (options === undefined || this.#knows(consumerId)) return
-    this.#add(call, { ...options, consumerId, group, name, topics, leaseMs, groupProtocol: "consumer" }, use, true)
+    this.#add(call, { ...options, consumerId, group, name, topics, leaseMs, groupProtocol: "consumer" }, how, true)
   }
 
   #knows(consumerId: string): boolean {
@@ -143,15 +152,17 @@ export class GroupSessions {
       )
   }
 
-  #add({ user, isHome }: GroupCall, subscription: Subscription, use: Use, isAdopted: boolean): GroupSession {
+  #add(call: GroupCall, subscription: Subscription, how: Pick<MemberMark, "use" | "mode">, isAdopted: boolean) {
+    const { user, isHome } = call
     if (this.#isClosed) throw stopping()
     this.#checkRoom(user)
     const follows = (coordinatorId: number): boolean => {
       if (entry.isHome && !this.brokerIds?.includes(coordinatorId)) this.#passOn(session)
       return !this.#passedOn.has(session)
     }
-    const isOfNode = this.brokerIds !== undefined
-    const session: GroupSession = new GroupSession(this.env, user, subscription, { use, isAdopted, isOfNode, follows })
+    const slow = this.slowPollsOf(call) ?? new SlowPolls(this.env.clock)
+    const options = { ...how, isAdopted, isOfNode: this.brokerIds !== undefined, follows, slow }
+    const session: GroupSession = new GroupSession(this.env, user, subscription, options)
     const entry: Entry = { session, isHome, release: user.hold() }
     this.#entries.set(subscription.consumerId, entry)
     this.#watch(entry)
@@ -181,6 +192,7 @@ export class GroupSessions {
       // The next attempt opens the consumer with the login of the present caller.
       if (session.user !== call.user && mayBeAboutLogin(error)) this.#passOn(session)
       if (this.#entryOf(session) === undefined) this.#refuseEnded(session)
+      if (session.consumer.isRefused) await this.end(session)
       throw error
     } finally {
       session.lastUsedMs = this.env.clock.monotonicMs()
@@ -231,9 +243,7 @@ export class GroupSessions {
   #watch(entry: Entry): void {
     const { session } = entry
     const leftMs = (): number =>
-      session.poll !== undefined || session.holds.isPolled
-        ? session.leaseMs
-        : session.lastUsedMs + session.leaseMs - this.env.clock.monotonicMs()
+      session.leaseMs - (session.turns.isIdle ? this.env.clock.monotonicMs() - session.lastUsedMs : 0)
     entry.timer = this.env.timers.after(Math.max(1, leftMs()), () => {
       if (leftMs() > 0) this.#watch(entry)
       else this.#endLease(entry).catch((error: unknown) => this.#notClean(error))
@@ -249,13 +259,17 @@ export class GroupSessions {
     if (session.lastUsedMs !== lastUsedMs) return this.#watch(entry)
     if (!isStaying)
       this.env.log.log("info", "a consumer leaves its group after its lease", { group, consumerId, leaseMs })
+    const { slow, polls } = session.ledger
+    if (session.use === "plain") for (const poll of polls) slow.add(poll)
+    if (!slow.isEmpty) this.#slow.set(keyOf(session.user, group), slow)
+    if (this.#slow.size > groupConsumersMax) this.#slow.delete(this.#slow.keys().next().value!)
     await this.end(session, isStaying)
   }
 
   /** Whether another gateway has had the last request of the consumer. */
   async #isUsedElsewhere(session: GroupSession): Promise<boolean> {
     const { group } = session.subscription
-    const key = JSON.stringify([session.user.identity, group])
+    const key = keyOf(session.user, group)
     const lookUp = this.#lookUps.get(key) ?? session.user.members.stored(group).finally(() => this.#lookUps.delete(key))
     this.#lookUps.set(key, lookUp)
     try {
@@ -275,8 +289,7 @@ export class GroupSessions {
     if (entry === undefined) return false
     entry.timer?.cancel()
     entry.release()
-    session.holds.close()
-    session.lostResponses.close()
+    session.polls.close()
     this.#entries.delete(session.subscription.consumerId)
     return true
   }
@@ -305,11 +318,11 @@ export class GroupSessions {
     this.env.log.log("warn", "a consumer did not leave cleanly", { reason: String(error) })
   }
 
-  /** The members stay that another node can continue, and those with several workers also for the next start. */
+  /** The members stay that another node can continue, and those with holds also for the next start. */
   async close(hasOtherNodes: boolean): Promise<void> {
     this.#isClosed = true
     const end = async ({ session, isHome }: Entry): Promise<void> => {
-      const isContinued = session.usesPositions || (isHome && (hasOtherNodes || !session.isAlone))
+      const isContinued = session.usesPositions || (isHome && (hasOtherNodes || session.ledger.holds))
       await this.end(session, isContinued || (await this.#isUsedElsewhere(session)))
     }
     await Promise.all([...this.#entries.values()].map(end))

@@ -5,7 +5,7 @@
  * member. All others share one member from the first plain request on, which is a request that names neither.
  */
 import { Problem } from "../../../core/http/problem.js"
-import { missingPosition, unknownConsumer, whichConsumer } from "./group-problems.js"
+import { missingPosition, otherTopics, unknownConsumer, whichConsumer } from "./group-problems.js"
 import type { GroupSession, Subscription } from "./group-session.js"
 import type { GroupCall, GroupSessions } from "./group-sessions.js"
 import { isForPlainRequests } from "../../../core/protocol/member-mark.js"
@@ -19,40 +19,44 @@ export interface GroupRequest extends GroupCall {
 /** Workers whose polls are refused subscribe again within this time, if they still run. */
 const resubscribeMsMax = 10_000
 
-const isShared = ({ use, isSuccessor }: GroupSession): boolean => use === "plain" || (use === "new" && isSuccessor)
+const isShared = ({ use, rollCall }: GroupSession): boolean => use === "plain" || (use === "new" && !!rollCall)
 
 const readsTheSame = (a: Subscription, b: Subscription): boolean =>
   a.isolation === b.isolation && [...a.topics].sort().join() === [...b.topics].sort().join()
 
 /** Errors: Problem 409, 429, 503; errors of the client. */
 export async function subscribe(sessions: GroupSessions, call: GroupCall, subscription: Subscription): Promise<void> {
-  const { name } = subscription
+  const { name, hold } = subscription
+  const use = hold === undefined ? "new" : "plain"
   await takeOver(sessions, call, false)
   for (const each of sessions.of(call).filter(isShared)) {
     const earlier = name && [...each.subscriptions.values()].find((other) => other.name === name)
     await checkRights(call, each)
-    if (earlier && !(each.isAlone && each.subscription === earlier))
+    const isOnlyWorker = earlier && each.ledger.isAlone
+    const isDeclared = hold !== undefined || each.ledger.mode === "holdOn" || each.ledger.mode === "holdOff"
+    if (isDeclared && !isOnlyWorker && !readsTheSame(each.subscription, subscription))
+      throw otherTopics(call.group, 409)
+    if (earlier && !(isOnlyWorker && each.subscription === earlier))
       await unsubscribe(sessions, each, earlier.consumerId)
   }
   const shared = sessions.of(call).find((each) => isShared(each) && readsTheSame(each.subscription, subscription))
   const replacesMember = sessions
     .of(call)
     .some(({ subscriptions }) => name !== undefined && [...subscriptions.values()].some((each) => each.name === name))
-  if (shared === undefined || replacesMember) return void (await sessions.join(call, subscription, "new"))
+  if (shared === undefined || replacesMember) return void (await sessions.join(call, subscription, use))
   shared.addSubscription(subscription)
   try {
     await sessions.use(call, shared, () => {})
   } catch (error) {
-    shared.subscriptions.delete(subscription.consumerId)
+    shared.removeSubscription(subscription.consumerId)
     if (!(error instanceof Problem && error.status === 404)) throw error
-    await sessions.join(call, subscription, "new")
+    await sessions.join(call, subscription, use)
   }
 }
 
 /** Ends a subscription. Its member leaves the group unless it serves others. */
 export async function unsubscribe(sessions: GroupSessions, session: GroupSession, consumerId: string): Promise<void> {
-  if (session.polledBy === consumerId) await session.holds.endInherited()
-  session.subscriptions.delete(consumerId)
+  session.removeSubscription(consumerId)
   if (session.subscriptions.size === 0 && !session.hasUnknownSubscriptions) await sessions.end(session)
 }
 
@@ -114,10 +118,9 @@ async function sharedSession(sessions: GroupSessions, request: GroupRequest): Pr
   if (shared === undefined) return undefined
   const others = forPlainRequests(sessions, request).filter((each) => each !== shared)
   const same = others.filter((each) => readsTheSame(each.subscription, shared.subscription))
-  if (same.length === others.length) shared.refusedSinceMs = undefined
+  if (same.length === others.length) shared.rollCall = undefined
   else if (request.kind === "poll") {
-    for (const other of others) other.isSuccessor = true
-    await endIfOutdated(sessions, shared)
+    await callRoll(sessions, shared, others)
     return sharedSession(sessions, request)
   }
   shared.use = "plain"
@@ -125,26 +128,35 @@ async function sharedSession(sessions: GroupSessions, request: GroupRequest): Pr
     const left = sessions.end(other)
     for (const each of other.subscriptions.values()) shared.addSubscription(each, left)
   }
-  if (request.kind !== "poll") return shared
+  const { ledger, subscriptions } = shared
+  const mayChange = subscriptions.size === 1 && (ledger.mode === "several" || (!ledger.holds && ledger.polls.size > 0))
+  if (request.kind !== "poll" || request.isHome || !mayChange) return shared
   // The uncommitted records may be those of a worker that has subscribed at another gateway.
-  if (!request.isHome && (shared.isAlone ? shared.polled.size > 0 : shared.hasOtherGateways))
-    shared.hasOtherGateways = (await sessions.elsewhere(request)).some(({ mark }) => isForPlainRequests(mark.use))
+  if ((await sessions.elsewhere(request)).some(({ mark }) => isForPlainRequests(mark.use))) ledger.on("joins")
+  else shared.noteIfAlone()
   return shared
 }
 
 /**
- * Ends a member whose workers were replaced by some with other topics. Until then no poll is answered, because a worker
- * could get records of a topic that it does not know. Errors: Problem 409.
+ * Finds out which topics still have workers, and ends the other members. Until then each poll is refused, because it
+ * does not show its sender, and status 404 makes that subscribe again. Errors: Problem 404, 409.
  */
-function endIfOutdated(sessions: GroupSessions, session: GroupSession): Promise<void> {
+async function callRoll(
+  sessions: GroupSessions,
+  shared: GroupSession,
+  others: readonly GroupSession[],
+): Promise<unknown> {
   const nowMs = sessions.env.clock.monotonicMs()
-  const hasRecords = session.holds.isInUse || session.polled.size > 0 || session.poll !== undefined
-  if (hasRecords || session.refusedSinceMs === undefined) session.refusedSinceMs = nowMs
-  if (session.use === "plain" && nowMs >= session.refusedSinceMs + resubscribeMsMax) return sessions.end(session)
-  throw whichConsumer(
-    `the subscriptions of ${session.subscription.group} differ in their topics or isolation`,
-    "stop the workers with the old topics, and subscribe and poll again until their subscription has ended, or ",
-  )
+  const all = [shared, ...others]
+  const { group } = shared.subscription
+  for (const each of all) each.lastUsedMs = nowMs
+  const hasBegun = all.every(({ rollCall }) => rollCall) && shared.turns.isIdle && shared.ledger.held.size === 0
+  if (hasBegun && nowMs < shared.rollCall!.sinceMs + resubscribeMsMax) throw otherTopics(group, 404)
+  const [present, ...further] = all.filter(({ rollCall }) => hasBegun && rollCall!.isAnswered)
+  if (present !== undefined && further.length === 0)
+    return Promise.all(all.map((each) => readsTheSame(each.subscription, present.subscription) || sessions.end(each)))
+  for (const each of all) each.rollCall = { sinceMs: nowMs, isAnswered: false }
+  throw otherTopics(group, 409)
 }
 
 /** Returns the member of a subscription that reads with its id or with positions. */
@@ -158,8 +170,9 @@ async function ownSession(
   const subscription = session.subscriptions.get(id)
   if (subscription === undefined) throw unknownConsumer(group, id)
   const isMember = subscription === session.subscription
-  if (hasPosition ? isMember && !session.usesHolds : isMember || session.isAlone) {
-    if (hasPosition) session.sought.clear()
+  const { ledger } = session
+  if (session.subscriptions.size === 1 && !session.hasUnknownSubscriptions) ledger.on("byId")
+  if (hasPosition ? isMember && !ledger.holds : isMember || ledger.isAlone) {
     if (hasPosition || session.use === "new") session.use = hasPosition ? "position" : "id"
     return session
   }

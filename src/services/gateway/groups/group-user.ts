@@ -10,7 +10,8 @@ import { mayRead, permitted } from "../../../client/queue/retry-topics.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { heartbeat } from "../../../core/protocol/messages/heartbeat.js"
 import type { ConsumerIds } from "./consumer-ids.js"
-import type { OpenGroupConsumer, Subscription } from "./group-session.js"
+import type { OpenGroupConsumer } from "./client-group-consumer.js"
+import type { Subscription } from "./group-session.js"
 import type { NamedMembers } from "./named-members.js"
 
 export interface GroupUser {

@@ -16,7 +16,8 @@ const textSchema = v.pipe(v.string(), v.parseJson(), noteSchema)
 
 export type OffsetNote = v.InferOutput<typeof noteSchema>
 
-export const noteText = (note: OffsetNote): string => prefix + JSON.stringify(note)
+export const noteText = (note: OffsetNote): string =>
+  Object.values(note).some((each) => each !== undefined) ? prefix + JSON.stringify(note) : ""
 
 /** The metadata of other clients is an empty note. */
 export function parseNote(metadata: string): OffsetNote {

@@ -1,0 +1,328 @@
+/**
+ * Knows which records the workers of one member have, if they send no position, and decides what their requests change.
+ * It is synchronous: `group-polls.ts` reads, waits and stores.
+ *
+ * Invariant: while polls hold, each starts at the committed offset, so no commit passes the records of another poll.
+ */
+import type { Clock } from "../../../core/env/env.js"
+import type { PollMode } from "../../../core/protocol/member-mark.js"
+import { leaseEnded, notRead } from "./group-problems.js"
+import { nameOf, type Offset, type Partition } from "./partitions.js"
+import type { SlowPolls } from "./slow-polls.js"
+
+/**
+ * `joins`, `leaves`: a further subscription begins, or the last further one ends. `others`: there are workers without
+ * a known subscription, as overlapping polls show. `named`, `byId`: the only worker has a name, or polls with its id.
+ */
+export type ModeEvent = "commitsOne" | "commitsSeveral" | "joins" | "leaves" | "others" | "named" | "byId"
+
+const company = { joins: "several", others: "unknown" } as const
+/** An event that is not listed changes nothing. The option `hold` leads from any mode to one of the last two. */
+const modes: Record<PollMode, { holds: boolean; isAlone: boolean } & { [Event in ModeEvent]?: PollMode }> = {
+  undecided: {
+    holds: false,
+    isAlone: true,
+    ...company,
+    commitsOne: "commitsEach",
+    commitsSeveral: "gathers",
+    named: "named",
+    byId: "named",
+  },
+  gathers: { holds: false, isAlone: true, ...company },
+  named: { holds: false, isAlone: true, ...company },
+  commitsEach: { holds: true, isAlone: true, ...company, byId: "named" },
+  several: { holds: true, isAlone: false, leaves: "undecided", others: "unknown" },
+  unknown: { holds: true, isAlone: false },
+  holdOn: { holds: true, isAlone: false, byId: "named" },
+  holdOff: { holds: false, isAlone: true, joins: "several" },
+}
+
+/** One poll, from its arrival until it has no uncommitted records. */
+export class Poll {
+  /** The first offset that it has got of each partition. */
+  readonly firsts = new Map<Progress, number>()
+  /** Those that it still has. */
+  readonly partitions = new Set<Progress>()
+  /** It has held them from its beginning. */
+  held = true
+  records = 0
+  leaseMs = 0
+  /** Monotonic times. A partial commit starts the lease again. */
+  sinceMs = 0
+  endsMs = Number.POSITIVE_INFINITY
+  /** No partition has been taken from it or moved back. */
+  isIntact = true
+
+  /** `host`: its header Host. `owner`: the subscription, if there is only one. */
+  constructor(
+    readonly host = "",
+    readonly owner?: string,
+  ) {}
+}
+
+export interface Progress extends Partition {
+  /**
+   * `free`: no record is uncommitted. `sought`: the same after a plain seek, which no commit undoes. `open`: the next
+   * poll continues after the uncommitted records. `held`: it waits for their commit. `void`: a seek has moved the held
+   * partition, so their commit only ends the hold. `resting`: a worker has given all its records back.
+   */
+  state: "free" | "sought" | "open" | "held" | "void" | "resting"
+  poll?: Poll | undefined
+  /** Where the partition continues if its uncommitted records are given back, and the offset after them. */
+  from: number
+  end: number
+  /** After the last record that was ever returned. Infinite: an earlier node may have returned any. */
+  readUpTo: number
+  /** `readUpTo` at the last seek. A worker may still send such offsets. */
+  staleUpTo: number
+  /** The committed offset, while a seek is not committed. */
+  beforeSeek?: number | undefined
+  /** The end of the last hold, if its lease was over before any commit. */
+  lateEnd?: number | undefined
+}
+
+export interface LedgerHost {
+  leaseMs(): number
+  /** Of the next record that is read. -1: not known yet. */
+  position(partition: Partition): number
+  /** The state has changed. With `offset`, reading continues there. */
+  changed(partition: Progress, offset?: number): void
+}
+
+/** So a record that always fails does not keep the workers busy. */
+const restMs = 1000
+
+export const isBlocked = ({ poll, state }: Progress): boolean => poll !== undefined && state !== "open"
+
+export class PollLedger {
+  readonly polls = new Set<Poll>()
+  /** The partitions in the states `held` and `void`, oldest first. */
+  readonly held = new Set<Progress>()
+  /** The offsets that the next write commits. */
+  readonly unstored = new Map<Progress, number>()
+  readonly #partitions = new Map<string, Progress>()
+  /** The responses since the first open record. */
+  #openPolls = 0
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly host: LedgerHost,
+    readonly slow: SlowPolls,
+    public mode: PollMode,
+  ) {}
+
+  get isAlone(): boolean {
+    return modes[this.mode].isAlone
+  }
+
+  /** Oldest first. */
+  get uncommitted(): Progress[] {
+    return [...this.polls].flatMap(({ partitions }) => [...partitions])
+  }
+
+  get holds(): boolean {
+    return modes[this.mode].holds || this.held.size > 0
+  }
+
+  of({ topic, partition }: Partition): Progress {
+    const name = nameOf({ topic, partition })
+    if (!this.#partitions.has(name))
+      this.#partitions.set(name, { topic, partition, state: "free", from: 0, end: 0, readUpTo: 0, staleUpTo: 0 })
+    return this.#partitions.get(name)!
+  }
+
+  on(event: ModeEvent): void {
+    this.#enter(modes[this.mode][event] ?? this.mode)
+  }
+
+  /** A further worker has subscribed with this option. It must not miss records because of another one's seek. */
+  subscribed(hold: boolean | undefined): void {
+    for (const each of this.#partitions.values()) {
+      if ((each.beforeSeek ?? each.from) < each.from) this.#free(each, each.beforeSeek)
+      else if (hold === false && each.poll !== undefined) this.#free(each)
+      each.beforeSeek = undefined
+    }
+    if (hold === undefined) this.on("joins")
+    else this.#enter(hold ? "holdOn" : "holdOff")
+  }
+
+  #enter(mode: PollMode): void {
+    this.mode = mode
+    const [before, after] = modes[mode].holds ? (["open", "held"] as const) : (["held", "open"] as const)
+    for (const each of this.uncommitted) if (each.state === before && !each.poll!.held) this.set(each, after, each.poll)
+  }
+
+  /** Gives the poll records of one partition, and returns how many of them it may have. */
+  take(poll: Poll, partition: Partition, offsets: readonly number[]): number {
+    const [each, { holds }] = [this.of(partition), this]
+    if (isBlocked(each) || this.host.position(each) <= offsets.at(-1)!) return 0
+    // With the same end, the late commit would be taken for that of this poll.
+    const count = holds && offsets.at(-1)! + 1 === each.lateEnd ? Math.ceil(offsets.length / 2) : offsets.length
+    if (each.state !== "open") each.from = offsets[0]!
+    each.end = offsets[count - 1]! + 1
+    each.readUpTo = Math.max(each.readUpTo, each.end)
+    poll.records += count
+    poll.held = holds
+    this.set(each, holds ? "held" : "open", poll, offsets[0])
+    return count
+  }
+
+  /** Starts the lease. */
+  extend(poll: Poll, forMs: number = this.host.leaseMs()): Poll {
+    poll.endsMs = this.clock.monotonicMs() + forMs
+    poll.leaseMs = this.host.leaseMs()
+    poll.sinceMs = poll.endsMs - poll.leaseMs
+    return poll
+  }
+
+  /** The response leaves. Returns whether it has passed the uncommitted records of an earlier one. */
+  responded(poll: Poll): boolean {
+    if (this.extend(poll).partitions.size === 0) this.polls.delete(poll)
+    const open = this.uncommitted.filter(({ state }) => state === "open")
+    const hasEarlier = open.some((each) => each.from !== poll.firsts.get(each))
+    this.#openPolls = hasEarlier ? this.#openPolls + 1 : 1
+    return hasEarlier
+  }
+
+  /** The worker has not got the response. Its records come again, and cannot be committed before. */
+  lost(poll: Poll): void {
+    for (const [each, first] of poll.firsts) {
+      if (each.state === "open") each.readUpTo = each.end = Math.max(each.from, Math.min(first, each.end))
+      else if (each.poll !== poll) continue
+      each.poll!.isIntact = false
+      if (each.state === "open" && each.from < each.end) this.host.changed(each, each.end)
+      else this.#free(each)
+    }
+    if (poll.partitions.size === 0) this.polls.delete(poll)
+  }
+
+  /** The records of a worker that was the only one come again at once. */
+  unsubscribed(owner: string): void {
+    for (const each of this.uncommitted) if (each.poll!.owner === owner) this.#free(each)
+  }
+
+  /** Ends the holds whose time is over. Returns the partitions that were not committed in time. */
+  expire(): Progress[] {
+    const over = this.uncommitted.filter((each) => isBlocked(each) && each.poll!.endsMs <= this.clock.monotonicMs())
+    const late = over.filter(({ state }) => state !== "resting")
+    for (const poll of new Set(late.map(({ poll }) => poll!))) this.slow.add(poll)
+    for (const each of late) each.lateEnd = each.end
+    for (const each of over) this.#free(each)
+    return late
+  }
+
+  /**
+   * Judges each offset, and returns where the partitions continue. `releases`: the records after the offsets are given
+   * back. Errors: Problem 400 without holds; 409 with holds, if the commit has a wrong offset and no right one.
+   */
+  commit(offsets: readonly Offset[], releases: boolean): Offset[] {
+    const isOfPoll = (given: Offset): boolean =>
+      this.of(given).poll !== undefined && this.of(given).end === given.offset
+    const late = new Set(offsets.filter((given) => this.slow.has(given, Math.max(0, this.host.position(given)))))
+    if (offsets.length > 0) this.slow.committed(offsets, offsets.some(isOfPoll))
+    // These records are from a member that has ended.
+    if ([...late].some((given) => given.offset > this.of(given).readUpTo)) this.on("others")
+    const { holds, uncommitted } = this
+    const reached = (each: Progress): number =>
+      holds && each.poll !== undefined ? each.end : Math.max(this.host.position(each), holds ? 0 : each.readUpTo)
+    const isRight = (given: Offset, each = this.of(given)): boolean =>
+      given.offset <= reached(each) || (late.has(given) && each.poll === undefined)
+    const wrong = offsets.find((given) => !isRight(given) && !(holds && given.offset <= this.of(given).staleUpTo))
+    if (wrong !== undefined && !holds) throw notRead(wrong, reached(this.of(wrong)))
+    if (wrong !== undefined && !offsets.some((given) => isRight(given))) throw leaseEnded(wrong, this.host.leaseMs())
+    const polls = new Set(offsets.flatMap((given) => this.of(given).poll ?? []))
+    const results = offsets.map((given) => {
+      const each = this.of(given)
+      const isFirst = given.offset === each.from
+      const offset = holds
+        ? this.#commitHeld(each, isRight(given) ? given.offset : -1)
+        : this.#commitOpen(each, given.offset)
+      if (releases && each.poll !== undefined && (offset === given.offset || each.state === "void")) {
+        this.#free(each)
+        if (isFirst) this.set(each, "resting", this.extend(new Poll(), restMs))
+      }
+      return { ...given, offset }
+    })
+    for (const poll of polls) if (!this.polls.has(poll)) this.slow.finished(poll)
+    if (!holds && uncommitted.length > 0 && offsets.length > 0)
+      this.on(this.#openPolls > 1 && this.uncommitted.length === 0 ? "commitsSeveral" : "commitsOne")
+    return results
+  }
+
+  /** An offset that is passed already changes nothing. */
+  #commitHeld(each: Progress, offset: number): number {
+    const position = Math.max(0, this.host.position(each))
+    if (each.poll === undefined && offset <= position) return position
+    if (each.poll === undefined) this.#free(each, offset)
+    else if (each.state === "held" && offset > each.from) {
+      each.from = offset
+      each.lateEnd = each.beforeSeek = undefined
+      each.poll.endsMs = this.clock.monotonicMs() + this.host.leaseMs()
+      for (const other of each.poll.partitions) this.unstored.set(other, other.from)
+    }
+    if (offset === each.end && each.state !== "resting") this.#free(each)
+    this.unstored.set(each, each.from)
+    return each.from
+  }
+
+  #commitOpen(each: Progress, given: number): number {
+    const offset = each.state === "sought" ? each.from : given
+    const isFromElsewhere = each.readUpTo === Number.POSITIVE_INFINITY && offset > Math.max(each.staleUpTo, each.end)
+    if (isFromElsewhere) this.#free(each, offset)
+    else if (each.state === "open" && offset >= each.end) this.set(each, "free")
+    else if (each.state === "open") each.from = offset
+    each.beforeSeek = undefined
+    this.unstored.set(each, offset)
+    return offset
+  }
+
+  /**
+   * Moves a partition. With holds that is committed: a seek to a held record ends the hold, and any other one waits for
+   * its end. `committed`: without holds, the offset that stays. `isPlain`: the caller may be an operator.
+   */
+  seek({ offset, ...partition }: Offset, committed: number, isPlain: boolean): void {
+    const [each, { holds }] = [this.of(partition), this]
+    const waits = each.state === "void" || (each.state === "held" && (offset < each.from || offset > each.end))
+    this.slow.forget(each)
+    Object.assign(each, {
+      from: offset,
+      staleUpTo: each.readUpTo,
+      lateEnd: undefined,
+      beforeSeek: holds ? undefined : committed,
+    })
+    if (waits) this.set(each, "void", each.poll)
+    else this.#free(each)
+    if (holds) this.unstored.set(each, offset)
+    else if (isPlain) each.state = "sought"
+  }
+
+  /** The partition is not assigned any more. */
+  forget(partition: Partition): void {
+    const each = this.of(partition)
+    each.beforeSeek = undefined
+    this.set(each, "free")
+    this.unstored.delete(each)
+  }
+
+  #free(each: Progress, from: number = each.from): void {
+    each.from = each.end = from
+    this.set(each, "free")
+    this.host.changed(each, from)
+  }
+
+  /** The beginning and the end of a hold are stored, so that it also lasts when another node continues the member. */
+  set(each: Progress, state: Progress["state"], poll?: Poll, first: number = each.from): void {
+    const before = each.poll
+    const isHeld = state === "held" || state === "void"
+    if (this.held.delete(each) || isHeld) this.unstored.set(each, each.from)
+    if (isHeld) this.held.add(each)
+    before?.partitions.delete(each)
+    poll?.partitions.add(each)
+    Object.assign(each, { state, poll })
+    if (poll !== undefined) this.polls.add(poll)
+    if (poll?.firsts.has(each) === false) poll.firsts.set(each, first)
+    if (before !== undefined && poll === undefined) before.isIntact = false
+    if (before?.partitions.size === 0) this.polls.delete(before)
+    this.host.changed(each)
+  }
+}
