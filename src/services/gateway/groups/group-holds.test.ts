@@ -368,3 +368,24 @@ for (const isStray of [true, false])
       assert.deepEqual([...topics], isStray ? ["t"] : [])
     },
   )
+
+rule("holds last through a deploy that deletes the old subscription", { workers: 0 }, async (worker, g) => {
+  const { consumer_id: id } = await worker.subscribe()
+  await worker.call("offsets", commitOf(await worker.poll()))
+  await worker.subscribe()
+  await g.ask("DELETE", `/consumers/g/${id}`)
+  assert.deepEqual([await worker.offsets(), await worker.offsets()], [[4, 5, 6, 7], []])
+})
+
+rule(
+  "a commit without offsets passes an earlier poll only if its records have come twice",
+  { workers: 1 },
+  async (worker) => {
+    await worker.call("offsets", commitOf(await worker.poll()))
+    for (const offsets of [{}, { t: { 0: 6 } }]) {
+      await worker.poll(`timeout_ms=${2 * leaseMs}`)
+      await worker.poll()
+      assert.deepEqual(await worker.call("offsets", {}), { offsets })
+    }
+  },
+)

@@ -40,7 +40,7 @@ export class GroupPolls implements LedgerHost {
   readonly #unnamed: UnnamedCommits
   /** The partitions that the group wants back. They get no new hold. */
   #wanted = new Map<string, Partition>()
-  /** The last poll with records, and without holds the confirmation of its forwarding node. */
+  /** The last poll, and without holds the confirmation of its forwarding node. */
   #lastPoll: Poll | undefined
   #confirmed: Promise<true> | undefined
   #hasWarned = false
@@ -93,12 +93,13 @@ export class GroupPolls implements LedgerHost {
     const polls = new Map<number, Poll>()
     for (const { committed, metadata, ...partition } of stored) {
       const { hold, seek } = parseNote(metadata)
-      if (seek?.memberId === this.session.memberId) ledger.seek({ ...partition, offset: seek.offset }, committed, false)
+      if (seek?.memberId === this.session.memberId) ledger.seek({ ...partition, offset: seek.offset }, false)
       const each = Object.assign(ledger.of(partition), { readUpTo: Number.POSITIVE_INFINITY })
       if (hold === undefined) continue
       const leftMs = Math.min(this.leaseMs(), hold.endsAtMs - this.env.clock.wallMs())
       const poll = polls.get(hold.endsAtMs) ?? ledger.extend(new Poll(), leftMs)
       polls.set(hold.endsAtMs, poll)
+      if (poll.endsMs >= (this.#lastPoll?.endsMs ?? 0)) this.#lastPoll = poll
       poll.records += Math.max(0, hold.end - committed)
       ledger.set(Object.assign(each, { from: committed, end: hold.end }), hold.isVoid ? "void" : "held", poll)
     }
@@ -145,8 +146,8 @@ export class GroupPolls implements LedgerHost {
       const mayLose = ledger.responded(poll) && ledger.mode === "undecided"
       if (mayLose && !this.#hasWarned) this.#warn(lossWarning)
       this.#hasWarned ||= mayLose
-      if (records.length === 0) return converted
       this.#lastPoll = poll
+      if (records.length === 0) return converted
       if (!ledger.holds) this.#confirmed = options.confirmation()
       onLoss(signal, new WeakRef(ledger), poll)
       this.expire()
@@ -183,11 +184,12 @@ export class GroupPolls implements LedgerHost {
     return results
   }
 
-  /** Returns what a commit without offsets means. With holds, that is only the last poll. Errors: Problem 409. */
+  /** Returns what a commit without offsets means. Errors: Problem 409. */
   #polledUnder(host: string): Progress[] {
     const { holds, held, uncommitted, isAlone } = this.ledger
     if (!holds) return uncommitted
-    if (isAlone) return [...held].filter(({ poll }) => poll === this.#lastPoll)
+    // An earlier response may have been lost. If its records have come twice, the worker probably gathers polls.
+    if (isAlone) return [...held].filter(({ poll, lateEnd }) => poll === this.#lastPoll || lateEnd !== undefined)
     if (this.#unnamed.admitsCommit(host, this.leaseMs())) return [...held].filter(({ poll }) => poll!.host === host)
     throw whichConsumer(
       `several workers poll ${this.session.subscription.group}, so it is not known which records this one has handled. ${gatherAdvice}`,
@@ -201,7 +203,7 @@ export class GroupPolls implements LedgerHost {
     const stored = this.ledger.holds ? [] : await consumer.renew()
     const committed = stored.find((each) => nameOf(each) === nameOf(target))?.committed ?? -1
     const { holds } = this.ledger
-    this.ledger.seek(target, Math.max(0, committed), isPlain)
+    this.ledger.seek(target, isPlain)
     const metadata = noteText({ seek: { memberId, offset: target.offset } })
     if (holds) await this.#store()
     else if (committed >= 0) await consumer.commit([{ ...target, offset: BigInt(committed), metadata }])

@@ -150,7 +150,8 @@ async function callRoll(
   const all = [shared, ...others]
   const { group } = shared.subscription
   for (const each of all) each.lastUsedMs = nowMs
-  const hasBegun = all.every(({ rollCall }) => rollCall) && shared.turns.isIdle && shared.ledger.held.size === 0
+  const isBusy = [...shared.ledger.polls].some(({ endsMs }) => endsMs > nowMs)
+  const hasBegun = all.every(({ rollCall }) => rollCall) && !isBusy
   if (hasBegun && nowMs < shared.rollCall!.sinceMs + resubscribeMsMax) throw otherTopics(group, 404)
   const [present, ...further] = all.filter(({ rollCall }) => hasBegun && rollCall!.isAnswered)
   if (present !== undefined && further.length === 0)
@@ -171,8 +172,9 @@ async function ownSession(
   if (subscription === undefined) throw unknownConsumer(group, id)
   const isMember = subscription === session.subscription
   const { ledger } = session
-  if (session.subscriptions.size === 1 && !session.hasUnknownSubscriptions) ledger.on("byId")
-  if (hasPosition ? isMember && !ledger.holds : isMember || ledger.isAlone) {
+  const isOnly = session.subscriptions.size === 1 && !session.hasUnknownSubscriptions
+  if (isOnly && (hasPosition || request.kind === "poll")) ledger.on("byId")
+  if (hasPosition ? isMember && !ledger.holds : isMember || (isOnly && ledger.isAlone)) {
     if (hasPosition || session.use === "new") session.use = hasPosition ? "position" : "id"
     return session
   }

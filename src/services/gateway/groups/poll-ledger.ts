@@ -30,7 +30,7 @@ const modes: Record<PollMode, { holds: boolean; isAlone: boolean } & { [Event in
   },
   gathers: { holds: false, isAlone: true, ...company },
   named: { holds: false, isAlone: true, ...company },
-  commitsEach: { holds: true, isAlone: true, ...company, byId: "named" },
+  commitsEach: { holds: true, isAlone: true, joins: "unknown", others: "unknown", byId: "named" },
   several: { holds: true, isAlone: false, leaves: "undecided", others: "unknown" },
   unknown: { holds: true, isAlone: false },
   holdOn: { holds: true, isAlone: false, byId: "named" },
@@ -75,7 +75,7 @@ export interface Progress extends Partition {
   readUpTo: number
   /** `readUpTo` at the last seek. A worker may still send such offsets. */
   staleUpTo: number
-  /** The committed offset, while a seek is not committed. */
+  /** Where the partition was before a seek that is not committed. */
   beforeSeek?: number | undefined
   /** The end of the last hold, if its lease was over before any commit. */
   lateEnd?: number | undefined
@@ -219,7 +219,7 @@ export class PollLedger {
     const isOfPoll = (given: Offset): boolean =>
       this.of(given).poll !== undefined && this.of(given).end === given.offset
     const late = new Set(offsets.filter((given) => this.slow.has(given, Math.max(0, this.host.position(given)))))
-    if (offsets.length > 0) this.slow.committed(offsets, offsets.some(isOfPoll))
+    this.slow.committed(offsets, offsets.some(isOfPoll))
     // These records are from a member that has ended.
     if ([...late].some((given) => given.offset > this.of(given).readUpTo)) this.on("others")
     const { holds, uncommitted } = this
@@ -278,19 +278,20 @@ export class PollLedger {
 
   /**
    * Moves a partition. With holds that is committed: a seek to a held record ends the hold, and any other one waits for
-   * its end. `committed`: without holds, the offset that stays. `isPlain`: the caller may be an operator.
+   * its end if there are several workers. `isPlain`: the caller may be an operator.
    */
-  seek({ offset, ...partition }: Offset, committed: number, isPlain: boolean): void {
+  seek({ offset, ...partition }: Offset, isPlain: boolean): void {
     const [each, { holds }] = [this.of(partition), this]
     const waits = each.state === "void" || (each.state === "held" && (offset < each.from || offset > each.end))
+    const before = each.beforeSeek ?? (each.poll === undefined ? this.host.position(each) : each.from)
     this.slow.forget(each)
     Object.assign(each, {
       from: offset,
       staleUpTo: each.readUpTo,
       lateEnd: undefined,
-      beforeSeek: holds ? undefined : committed,
+      beforeSeek: holds ? undefined : Math.max(0, before),
     })
-    if (waits) this.set(each, "void", each.poll)
+    if (waits && !this.isAlone) this.set(each, "void", each.poll)
     else this.#free(each)
     if (holds) this.unstored.set(each, offset)
     else if (isPlain) each.state = "sought"

@@ -47,6 +47,7 @@ export class SlowPolls {
     )
     if (poll === undefined) return
     if (!endsNewerPoll) this.recordsMax = this.#fitting(poll)
+    if (offsets.length === 0) poll.spans.clear()
     for (const each of offsets) poll.spans.delete(nameOf(each))
     this.#late = this.#late.filter(({ spans }) => spans.size > 0)
   }
