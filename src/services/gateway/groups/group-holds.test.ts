@@ -389,3 +389,17 @@ rule(
     }
   },
 )
+
+rule("holds return when a subscription without them is deleted", { workers: 0 }, async (worker, g) => {
+  await worker.subscribe({ hold: true })
+  await g.ask("DELETE", `/consumers/g/${(await worker.subscribe({ hold: false })).consumer_id}`)
+  assert.deepEqual([await worker.offsets(), await worker.offsets()], [[0, 1, 2, 3], []])
+})
+
+rule("a slow worker must subscribe again if other topics have taken over meanwhile", {}, async (worker, g) => {
+  await g.t.createTopic("u")
+  const messages = await worker.poll()
+  await g.t.passTime(2 * leaseMs)
+  await worker.subscribe({ topics: ["u"], hold: true })
+  await g.refused(g.post("/consumers/g/offsets", commitOf(messages)), 404, "consumer_id")
+})

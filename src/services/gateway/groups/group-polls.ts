@@ -26,7 +26,7 @@ export interface PlainPollOptions<T> extends PollOptions {
 /** How long after its lease a worker is expected to continue without a new subscription, if its member has ended. */
 const sharedAfterLeaseMs = 600_000
 const confirmationMsMax = 1000
-const lateWarning = `an HTTP worker has not committed its records within the lease, so they are read again. ${gatherAdvice}`
+const lateWarning = `an HTTP worker has not committed its records within the lease, so other polls can get them. ${gatherAdvice}`
 const lossWarning =
   "an HTTP worker polls again before it commits. If it has missed a response, or shares its subscription, a commit " +
   'skips records. Subscribe with "hold": true to prevent that, or with "hold": false if one worker gathers polls'
@@ -43,7 +43,7 @@ export class GroupPolls implements LedgerHost {
   /** The last poll, and without holds the confirmation of its forwarding node. */
   #lastPoll: Poll | undefined
   #confirmed: Promise<true> | undefined
-  #hasWarned = false
+  readonly #warned = new Set<string>()
   #timer: Timer | undefined
   /** The partitions of each request that waits for a write. */
   readonly #writing = new Set<ReadonlySet<Progress>>()
@@ -115,6 +115,11 @@ export class GroupPolls implements LedgerHost {
     if (Number.isFinite(leftMs)) this.#timer = this.env.timers.after(Math.max(1, leftMs), () => this.expire())
   }
 
+  warnOnce(line: string): void {
+    if (!this.#warned.has(line)) this.#warn(line)
+    this.#warned.add(line)
+  }
+
   #warn(line: string, fields = {}): void {
     this.env.log.log("warn", line, { group: this.session.subscription.group, ...fields })
   }
@@ -129,6 +134,8 @@ export class GroupPolls implements LedgerHost {
     while (!session.turns.isIdle && !session.turns.isAwaited) await session.turns.endAll()
     if (!session.turns.isIdle && ledger.isAlone && session.use === "plain" && !options.hasId) ledger.on("others")
     if (!session.turns.isIdle && !ledger.holds) throw beingPolled()
+    if (ledger.isAlone && ledger.held.size > 0)
+      this.warnOnce(`a poll has come while an earlier one holds records. ${gatherAdvice}`)
     const hasOpenPoll = [...ledger.polls].some((each) => each.host === host)
     const isAdmitted = ledger.isAlone || this.#unnamed.admitsPoll(host, hasOpenPoll, session.leaseMs)
     const poll = new Poll(host, ledger.isAlone ? [...session.subscriptions.keys()].at(-1) : undefined)
@@ -143,9 +150,7 @@ export class GroupPolls implements LedgerHost {
         ledger.lost(poll)
         return await convert([])
       }
-      const mayLose = ledger.responded(poll) && ledger.mode === "undecided"
-      if (mayLose && !this.#hasWarned) this.#warn(lossWarning)
-      this.#hasWarned ||= mayLose
+      if (ledger.responded(poll) && ledger.mode === "undecided") this.warnOnce(lossWarning)
       this.#lastPoll = poll
       if (records.length === 0) return converted
       if (!ledger.holds) this.#confirmed = options.confirmation()

@@ -13,7 +13,7 @@ import { within } from "../../../core/env/waiting.js"
 import { consumerStates, stateAfterEmptyPoll } from "./consumer-state.js"
 import { leaseMsDefault, leaseMsMax, leaseMsMin } from "./consumer-ids.js"
 import type { GroupConsumer } from "./client-group-consumer.js"
-import { notAssigned, unknownConsumer } from "./group-problems.js"
+import { notAssigned, otherTopics, unknownConsumer } from "./group-problems.js"
 import { commitAt, placesAt, pollAt, positionOf, toCommit } from "./group-positions.js"
 import type { GroupSession } from "./group-session.js"
 import { type GroupCall, joinWaitMsMax } from "./group-sessions.js"
@@ -379,6 +379,9 @@ export function groupRoutes(services: Services): Route[] {
               "it needs offsets, and no position",
               "send the offsets of the first unhandled records",
             )
+          const isForeign = ({ topic }: Offset): boolean => !session.subscription.topics.includes(topic)
+          // Other topics have taken over while this worker was slow, so it must not poll on.
+          if (given?.some((each) => isForeign(each) && session.ledger.slow.has(each, -1))) throw otherTopics(group, 404)
           const places = position === undefined ? undefined : await placesAt(session, position)
           const wanted = given && (await checkOffsets(session, given))
           if (places !== undefined) return offsetsAnswer(await commitAt(session, places, wanted))

@@ -142,6 +142,8 @@ export class GroupSession implements Sharing {
     this.subscriptions.set(subscription.consumerId, subscription)
     this.leaseMs = subscription.leaseMs
     if (this.rollCall !== undefined) this.rollCall.isAnswered = true
+    if (subscription.hold === false && this.ledger.mode === "holdOn")
+      this.polls.warnOnce('a subscription with "hold": false has ended the holds. Several workers can now lose records')
     if (subscription.hold === false) void this.turns.endAll()
     this.ledger.subscribed(subscription.hold)
     this.polls.expire()
@@ -155,6 +157,8 @@ export class GroupSession implements Sharing {
   removeSubscription(consumerId: string): void {
     this.subscriptions.delete(consumerId)
     this.ledger.unsubscribed(consumerId)
+    const newest = [...this.subscriptions.values()].at(-1)
+    if (this.ledger.mode === "holdOff" && newest && newest.hold !== false) this.ledger.subscribed(newest.hold)
     this.noteIfAlone()
   }
 

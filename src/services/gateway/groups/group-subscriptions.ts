@@ -32,7 +32,7 @@ export async function subscribe(sessions: GroupSessions, call: GroupCall, subscr
   for (const each of sessions.of(call).filter(isShared)) {
     const earlier = name && [...each.subscriptions.values()].find((other) => other.name === name)
     await checkRights(call, each)
-    const isOnlyWorker = earlier && each.ledger.isAlone
+    const isOnlyWorker = earlier && (each.ledger.isAlone || (earlier.hold && each.subscriptions.size === 1))
     const isDeclared = hold !== undefined || each.ledger.mode === "holdOn" || each.ledger.mode === "holdOff"
     if (isDeclared && !isOnlyWorker && !readsTheSame(each.subscription, subscription))
       throw otherTopics(call.group, 409)
@@ -150,6 +150,9 @@ async function callRoll(
   const all = [shared, ...others]
   const { group } = shared.subscription
   for (const each of all) each.lastUsedMs = nowMs
+  shared.polls.warnOnce(
+    "the HTTP subscriptions of a group differ in their topics or isolation, so its polls are refused",
+  )
   const isBusy = [...shared.ledger.polls].some(({ endsMs }) => endsMs > nowMs)
   const hasBegun = all.every(({ rollCall }) => rollCall) && !isBusy
   if (hasBegun && nowMs < shared.rollCall!.sinceMs + resubscribeMsMax) throw otherTopics(group, 404)
