@@ -23,7 +23,7 @@ export const settings = {
   // The lasting producer must keep its id over a slow round.
   "transactional.id.expiration.ms": "120000",
   // With the default, this light load would fill it for days.
-  "ottla.hot.cache.bytes": String(1 << 20),
+  "ottla.hot.cache.bytes": String(128 << 10),
   "offsets.retention.minutes": "1",
   "offsets.retention.check.interval.ms": "10000",
   "group.consumer.min.heartbeat.interval.ms": "500",
