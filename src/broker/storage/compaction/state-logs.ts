@@ -8,7 +8,7 @@ import type { Log } from "../log/log.js"
 import { rankOfTopic, ranks } from "../space/rules.js"
 
 /** A smaller segment adds little to a fail-over, also where the code that replays it is not compiled yet. */
-export const outgrownBytesMin = 256 * 1024
+export const outgrownBytesMin = 64 * 1024
 /** The active segment must be this many times as large as all others. So a run rewrites less than has been appended. */
 const outgrownFactor = 2
 
