@@ -20,8 +20,8 @@ const roundMs = 3000
 const samplesMax = 100
 const samplesMin = 6
 
-/** V8 keeps code in the heap. New machine code would look like a leak, and dropped bytecode would hide one. */
-const steadyCode = ["--no-opt", "--no-sparkplug", "--no-flush-bytecode"]
+/** V8 keeps code in the heap. New code and type feedback would look like a leak, and dropped bytecode hide one. */
+const steadyCode = ["--no-opt", "--no-sparkplug", "--no-flush-bytecode", "--no-lazy-feedback-allocation"]
 const nodeOptions = [...steadyCode, "--expose-gc", "--import", new URL("probe.js", import.meta.url).href]
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`)

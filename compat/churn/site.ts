@@ -24,6 +24,8 @@ export const settings = {
   "transactional.id.expiration.ms": "120000",
   // With the default, this light load would fill it for days.
   "ottla.hot.cache.bytes": String(128 << 10),
+  // Its charts fill for an hour, which is longer than the run.
+  "ottla.console.enable": "false",
   "offsets.retention.minutes": "1",
   "offsets.retention.check.interval.ms": "10000",
   "group.consumer.min.heartbeat.interval.ms": "500",
