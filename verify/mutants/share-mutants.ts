@@ -93,7 +93,7 @@ export const shareMutants: readonly Mutant[] = [
     "payload.includes(headerName)",
     "bytes.includes(headerName)",
   ),
-  mutant("does not wake a waiting member", any, "share-partition", "this.waiters.values().next().value.wake();", ""),
+  mutant("does not wake a waiting member", any, "share-partition", "this.waiters.values().next().value?.wake();", ""),
   mutant(
     "does not follow the start of the log",
     "delete-records",

@@ -224,12 +224,8 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     return result
   }
 
-  protected async take({
-    max = batchRecordsMax,
-    timeoutMs,
-    signal,
-    acrossWaitMs,
-  }: PollOptions): Promise<ConsumerRecord[]> {
+  protected async take(options: PollOptions): Promise<ConsumerRecord[]> {
+    const { max = batchRecordsMax, timeoutMs, signal, acrossWaitMs } = options
     if (!this.#isClosed) this.#lastError = undefined
     let isOver = signal?.aborted === true
     let timer: Timer | undefined

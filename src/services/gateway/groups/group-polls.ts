@@ -32,11 +32,13 @@ const lossWarning =
   'skips records. Subscribe with "hold": true to prevent that, or with "hold": false if one worker gathers polls'
 
 /** The signal of a forwarded poll outlives the member, and must not keep it in memory. */
-const onLoss = (signal: AbortSignal, ledger: WeakRef<PollLedger>, poll: Poll): void =>
-  signal.addEventListener("abort", () => ledger.deref()?.lost(poll))
+const onLoss = (signal: AbortSignal, open: { ledger?: PollLedger }, poll: Poll): void =>
+  signal.addEventListener("abort", () => open.ledger?.lost(poll))
 
 export class GroupPolls implements LedgerHost {
   readonly ledger: PollLedger
+  /** `close` empties it. */
+  readonly #open: { ledger?: PollLedger }
   readonly #unnamed: UnnamedCommits
   /** The partitions that the group wants back. They get no new hold. */
   #wanted = new Map<string, Partition>()
@@ -57,6 +59,7 @@ export class GroupPolls implements LedgerHost {
     mode: PollMode,
   ) {
     this.ledger = new PollLedger(env.clock, this, slow, mode)
+    this.#open = { ledger: this.ledger }
     this.#unnamed = new UnnamedCommits(env.clock)
   }
 
@@ -154,7 +157,7 @@ export class GroupPolls implements LedgerHost {
       this.#lastPoll = poll
       if (records.length === 0) return converted
       if (!ledger.holds) this.#confirmed = options.confirmation()
-      onLoss(signal, new WeakRef(ledger), poll)
+      onLoss(signal, this.#open, poll)
       this.expire()
       return converted
     } catch (error) {
@@ -224,6 +227,7 @@ export class GroupPolls implements LedgerHost {
   }
 
   close(): void {
+    delete this.#open.ledger
     this.#timer?.cancel()
     for (const each of this.ledger.uncommitted) this.ledger.forget(each)
   }
