@@ -5,7 +5,6 @@
  * settings, so only DefineQueue, which checks the permissions on the topic, can set them.
  */
 import type { Uuid } from "../../core/base/ids.js"
-import { lettersSetting } from "../../core/config/letter-topics.js"
 import type { Identity } from "../../core/security/identity.js"
 import { type ConfigOverrides, configKey, configOverrides, type MetadataImage, resourceTypes } from "./image.js"
 
@@ -46,18 +45,6 @@ export function queueSource(own: ConfigOverrides, topic: string): QueueSource | 
 export function isYoungerThanQueue(own: ConfigOverrides, { topic, topicId, partition }: NamedPartition): boolean {
   const older = queueSource(own, topic)?.older
   return older !== undefined && (older?.topicId !== topicId || partition >= older.partitions)
-}
-
-/** The dead-letter topics that queues and consumers have named. */
-export function namedLetterTopics({ configs }: MetadataImage): ReadonlySet<string> {
-  const names = new Set<string>()
-  for (const [, own] of configs) {
-    const last = own.get(lettersSetting)
-    if (last === undefined) continue
-    names.add(last)
-    for (const topic of queueTopics(own)) names.add(queueSource(own, topic)?.deadLetterTopic ?? last)
-  }
-  return names
 }
 
 const indexes = new WeakMap<MetadataImage["configs"], ReadonlyMap<string, readonly string[]>>()

@@ -1,7 +1,6 @@
 /** Collects the metrics of a broker's partitions, directories, metadata and transactions on request, in short turns. */
 import type { MetadataImage } from "../../broker/metadata/image.js"
-import { namedLetterTopics } from "../../broker/metadata/queues.js"
-import { lettersSuffix } from "../../core/config/letter-topics.js"
+import { letterOwners } from "../../broker/queues/letter-owners.js"
 import type { Samples } from "../../core/observe/exposition.js"
 import type { LongWork } from "../../core/env/long-work.js"
 import type { Partition, TopicTraffic } from "../../broker/replication/partition.js"
@@ -43,12 +42,10 @@ export async function collectPartitions(
     if (isr.length < minIsr) underMinIsr++
     if (isr.length === minIsr) atMinIsr++
   }
-  const letterTopics = namedLetterTopics(image)
   for (const [topic, { bytesIn, recordsIn, bytesOut, failedWrites, failedBytes }] of topics) {
     samples.add("ottla_topic_bytes_in_total", bytesIn, { topic })
     samples.add("ottla_topic_records_in_total", recordsIn, { topic })
-    if (topic.endsWith(lettersSuffix) || letterTopics.has(topic))
-      samples.add("ottla_topic_dead_letters_total", recordsIn, { topic })
+    if (letterOwners(image, topic) !== undefined) samples.add("ottla_topic_dead_letters_total", recordsIn, { topic })
     samples.add("ottla_topic_bytes_out_total", bytesOut, { topic })
     samples.add("ottla_topic_failed_produce_requests_total", failedWrites, { topic })
     samples.add("ottla_topic_rejected_bytes_total", failedBytes, { topic })
