@@ -35,6 +35,7 @@ const both = async (load: string): Promise<[string[], string[]]> => [
 const [fill, bossFill] = await both("fill")
 const [latency, bossLatency] = await both("latency")
 const [small, large] = [await measure("ottla", "backlog", 100_000), await measure("ottla", "backlog", 1_000_000)]
+const rebuild = await measure("ottla", "rebuild", 30_000)
 const version = (await server.rows("SHOW server_version"))[0]!.server_version
 
 const text = `\`npm run bench -- postgres\` measures \`ottla/postgres\` with one broker and PostgreSQL ${version}, both with default settings. An event has 200 bytes and a transaction of its own. Ottla's handler runs in \`once\`. pg-boss has its shortest polling interval of 0.5 s, and its backlog is fetched and completed in batches of 5,000. The relay's rates include its start. Each figure is one run.
@@ -48,6 +49,9 @@ ${machineLine(tmpdir(), (await runOk(node, ["--version"])).trim())}, ${new Date(
 | from commit to handler at 200 events/s, p50 and p99 in ms | ${latency.join(" and ")} | ${bossLatency.join(" and ")} |
 | 100,000 waiting rows, events/s and peak memory in MB | ${small.join(" and ")} | |
 | 1,000,000 waiting rows, events/s and peak memory in MB | ${large.join(" and ")} | |
+| a read model of 30,000 events is rebuilt with \`once\`, events/s | ${rebuild[0]} | |
+| with \`onceInBatches\` and a statement for each event | ${rebuild[1]} | |
+| with \`onceInBatches\` and a statement for each batch | ${rebuild[2]} | |
 `
 if (!process.argv.includes("--no-write")) writeSection(repository, "PostgreSQL", text)
 process.stdout.write(text)

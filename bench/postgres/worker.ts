@@ -3,7 +3,7 @@ import { createRequire } from "node:module"
 import { resolve } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import pg from "pg"
-import { Client } from "../../src/client/index.js"
+import { Client, type ConsumerRecord } from "../../src/client/index.js"
 import { postgres } from "../../src/client/postgres/index.js"
 import { until } from "../../verify/harness/until.js"
 
@@ -111,6 +111,41 @@ const loads: Readonly<Record<string, () => Promise<number[]>>> = {
     await until("all events are handled", () => times.length >= steady.measured)
     times.sort((a, b) => a - b)
     return [0.5, 0.99].map((share) => times[Math.floor(share * times.length)]!)
+  },
+  /** The rates with `once`, with batches and a statement for each record, and with one statement for each batch. */
+  async rebuild() {
+    const client = new Client({ bootstrap })
+    const store = postgres(client, pool)
+    await store.transaction(async (tx) => {
+      for (let id = 0; id < Number(rows); id++) await system.send(tx, id)
+    })
+    await system.empty()
+    await pool.query("CREATE TABLE sums (key text PRIMARY KEY, n int)")
+    const keyOf = ({ partition, key }: ConsumerRecord): string => `${partition} ${Number(key) % 1000}`
+    const merge = "ON CONFLICT (key) DO UPDATE SET n = sums.n + excluded.n"
+    const add = (record: ConsumerRecord, tx: pg.PoolClient) =>
+      tx.query(`INSERT INTO sums VALUES ($1, 1) ${merge}`, [keyOf(record)])
+    const handlers = [
+      store.once(add),
+      store.onceInBatches(async (records, tx) => {
+        for (const record of records) await add(record, tx)
+      }),
+      store.onceInBatches((records, tx) =>
+        tx.query(`INSERT INTO sums SELECT key, count(*) FROM unnest($1::text[]) key GROUP BY key ${merge}`, [
+          records.map(keyOf),
+        ]),
+      ),
+    ]
+    const rates: number[] = []
+    for (const [at, handler] of handlers.entries()) {
+      const beganMs = performance.now()
+      const reader = { group: `${topic}-${at}`, groupProtocol: "consumer", from: "earliest", until: "latest" } as const
+      await client.consumer({ ...reader, topics: [topic] }).run(handler)
+      rates.push((1000 * Number(rows)) / (performance.now() - beganMs))
+      const [{ sum }] = (await pool.query("WITH old AS (DELETE FROM sums RETURNING n) SELECT sum(n) FROM old")).rows
+      if (sum !== rows) throw new Error(`the read model has ${sum} of ${rows} events`)
+    }
+    return rates
   },
   async backlog() {
     await write(0)

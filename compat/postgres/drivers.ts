@@ -1,7 +1,7 @@
 /**
  * Compiles the lines that the manual gives for each driver, and runs them through PgBouncer.
  *
- * Each driver gets a rollback, a failing handler, and a connection that ends inside a handler.
+ * Each driver gets a rollback, a failing, a late and a hanging handler, and a connection that ends inside a handler.
  */
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -36,16 +36,23 @@ const drivers: Readonly<Record<string, readonly [setup: string, insert: string]>
     'tx.unsafe("INSERT INTO effects (name) VALUES ($1)", [name])',
   ],
   Drizzle: [
-    `import { drizzle } from "drizzle-orm/node-postgres"
-    import { pgTable, text } from "drizzle-orm/pg-core"
-    const db = drizzle(pool)`,
-    'tx.insert(pgTable("effects", { name: text() })).values({ name })',
+    'import { pgTable, text } from "drizzle-orm/pg-core"',
+    'tx.transaction((inner) => inner.insert(pgTable("effects", { name: text() })).values({ name }))',
   ],
-  Kysely: [
-    `import { Kysely, PostgresDialect } from "kysely"
-    type Tables = { effects: { name: string } }
-    const db = new Kysely<Tables>({ dialect: new PostgresDialect({ pool }) })`,
-    'tx.insertInto("effects").values({ name }).execute()',
+  Kysely: ["type Tables = { effects: { name: string } }", 'tx.insertInto("effects").values({ name }).execute()'],
+  "Drizzle of 0.4": [
+    `import { sql } from "drizzle-orm"
+    import { drizzle } from "drizzle-orm/node-postgres"
+    import { pgTable, text } from "drizzle-orm/pg-core"
+    const db = drizzle(pool)
+    const store = postgres<Parameters<Parameters<typeof db.transaction>[0]>[0]>(client, {
+      transaction: (work) => db.transaction(work),
+      async rows(text, values, tx) {
+        const parts = text.split(/\\$(\\d+)/).map((part, at) => (at % 2 ? sql.param(values[+part - 1]) : sql.raw(part)))
+        return (await (tx ?? db).execute(sql.join(parts))).rows
+      },
+    })`,
+    'tx.insert(pgTable("effects", { name: text() })).values({ name })',
   ],
   Prisma: [
     `import { PrismaPg } from "@prisma/adapter-pg"
@@ -66,13 +73,15 @@ const pool = new pg.Pool({ connectionString: url })
 ${lines}
 await store.createTables()
 await store.transaction((tx) => store.outbox(tx).send({ topic, value: "undone" }).then(() => Promise.reject(0))).catch(() => {})
-await store.transaction((tx) => Promise.all(["fails", "cut", "last"].map((value) => store.outbox(tx).send({ topic, value }))))
+await store.transaction((tx) => Promise.all(["fails", "late", "hangs", "cut", "last"].map((value) => store.outbox(tx).send({ topic, value }))))
 void store.relay().run()
 let isCut = false
 void client.consumer({ group: topic, topics: [topic], from: "earliest" }).run(
   store.once(async ({ value }, tx, { attempt }) => {
     let name = value + " " + attempt
     await ${insert}
+    if (name === "late 1") await Promise.all([sleep(50).then(() => ${insert}), Promise.reject(0)])
+    if (name === "hangs 1") await new Promise(() => {})
     if (name === "fails 1") name = "\\0"
     else if (name !== "cut 1" || isCut) return
     else {
@@ -82,7 +91,7 @@ void client.consumer({ group: topic, topics: [topic], from: "earliest" }).run(
     }
     await ${insert}
   }),
-  { retry: { delay: 10 } },
+  { retry: { delay: 200 }, timeout: "4s" },
 )
 while ((await pool.query("SELECT 1 FROM effects WHERE name LIKE 'last%'")).rowCount === 0) await sleep(100)
 await sleep(1000)
@@ -92,7 +101,7 @@ process.exit()
 
 function linesOf(heading: string): string {
   const page = readFileSync(join(repository, "docs/reference/postgres.md"), "utf8")
-  return page.split(`# ${heading}\n`)[1]!.split(/```(?:ts)?\n/)[1]!
+  return page.split(`# ${heading}\n`)[1]?.split(/```(?:ts)?\n/)[1] ?? ""
 }
 
 export const postgresDrivers: Check = {
@@ -110,7 +119,10 @@ export const postgresDrivers: Check = {
     const env = { PRISMA_SCHEMA_ENGINE_BINARY: "/bin/true", CHECKPOINT_DISABLE: "1" }
     await runOk(node, ["node_modules/.bin/prisma", "generate"], { cwd, env })
     const files = Object.entries(drivers).map(([name, [setup, insert]], index) => {
-      writeFileSync(join(cwd, `${index}.ts`), programOf(`${linesOf("Drivers")}\n${setup}\n${linesOf(name)}`, insert))
+      writeFileSync(
+        join(cwd, `${index}.ts`),
+        programOf(`${linesOf("Other drivers")}\n${setup}\n${linesOf(name)}`, insert),
+      )
       return `${index}.ts`
     })
     const flags = ["--strict", "--skipLibCheck", "--module", "nodenext"]
@@ -119,11 +131,15 @@ export const postgresDrivers: Check = {
     await using server = await PostgresServer.start()
     const url = await server.startBouncer()
     for (const [index, name] of Object.keys(drivers).entries()) {
-      await server.rows(`DROP TABLE IF EXISTS effects, ottla_outbox, ottla_relay, ottla_handled;
+      await server.rows(`DROP SCHEMA IF EXISTS public, ottla CASCADE; CREATE SCHEMA public;
         CREATE TABLE effects (id serial PRIMARY KEY, name text)`)
       await runOk(node, [`${index}.js`, bootstrap, url, topic(`driver-${index}`)], { cwd, timeoutMs: 60_000 })
       const effects = (await server.rows("SELECT name FROM effects ORDER BY id")).map((row) => row.name)
-      expectEqual(effects, ["fails 2", "cut 1", "last 1"], `the effects and their attempts with ${name}`)
+      expectEqual(
+        effects,
+        ["fails 2", "late 2", "hangs 2", "cut 1", "last 1"],
+        `the effects and their attempts with ${name}`,
+      )
     }
     return undefined
   },

@@ -1,5 +1,6 @@
 /**
  * Kills and freezes two instances of `billing.ts`, their broker and their database, while eight writers store payments.
+ * Meanwhile the instances are upgraded from release 0.4, two databases are restored, and one instance freezes for good.
  *
  * The amounts of an account are 1, 2, 3 and so on in the order of their commits. The topic and the read model must have
  * them in this order, and each must have one job. One instance uses PgBouncer.
@@ -11,14 +12,18 @@ import { Client } from "../../src/client/index.js"
 import { postgres, type PostgresStore } from "../../src/client/postgres/index.js"
 import { RunningTool } from "../../verify/harness/running-tool.js"
 import { until } from "../../verify/harness/until.js"
+import { buildRelease, importFrom, releases } from "../../verify/promises/releases.js"
 import type { Check } from "../check.js"
 import { SeededRandom } from "../random.js"
 import { RestartableBroker } from "../restartable-broker.js"
+import { runner } from "../upgrade/checks.js"
 import { succeeded } from "../upgrade/stage.js"
-import { expect, expectEqual, start } from "../work.js"
+import { expect, expectEqual, repository, start } from "../work.js"
 import { PostgresServer } from "./server.js"
 
-const faults = 50
+const faultsPerStep = 7
+const databases = ["source", "model", "jobs"]
+const otherJobsMsMax = 5000
 const writers = 8
 const accounts = 20
 const writeEveryMs = 200
@@ -60,61 +65,91 @@ function expectInOrder(what: string, payments: readonly Payment[]): number {
   return payments.reduce((sum, { amount }) => sum + (amount as number), 0)
 }
 
-async function judge(client: Client, server: PostgresServer, state: () => string): Promise<string> {
-  const source = (
-    await server.rows("SELECT sum(last)::int AS count, sum(last * (last + 1) / 2)::int FROM accounts")
-  )[0]!
-  const isDone = `SELECT 1 WHERE (SELECT count(*) FROM effects) >= 2 * ${source.count} AND NOT EXISTS (TABLE ottla_outbox)`
-  await until("all payments are handled", async () => (await server.rows(isDone)).length > 0, { everyMs: 500, state })
-  const records: Payment[] = []
+async function judge(
+  client: Client,
+  server: PostgresServer,
+  restoredRows: number,
+  state: () => string,
+): Promise<string> {
+  const totals = "SELECT sum(last)::int AS count, sum(last * (last + 1) / 2)::int FROM accounts"
+  const source = (await server.rows(totals, "source"))[0]!
+  const effects = (database: string, order: string) =>
+    server.rows(`SELECT * FROM effects WHERE account <> 'other' ORDER BY ${order}`, database)
+  for (const database of ["model", "jobs"]) {
+    const isDone = async () => (await effects(database, "id")).length >= Number(source.count)
+    await until(`all payments are in ${database}`, isDone, { everyMs: 500, state })
+  }
+  const records = new Map<string, Payment>()
+  let count = 0
   const consumer = client.consumer({ topics: ["payments"], until: "latest", isolationLevel: "read_committed" })
-  for await (const { key, value } of consumer) records.push({ account: `${key}`, amount: Number(value) })
+  for await (const { key, value, headers } of consumer) {
+    records.set(`${headers[0]!.value}`, { account: `${key}`, amount: Number(value) })
+    count++
+  }
+  const resent = count - records.size
+  expect(resent > 0 && resent <= restoredRows, `${resent} records are doubled, and the backup had ${restoredRows} rows`)
   const sums = Object.entries({
-    topic: records,
-    "read model": await server.rows("SELECT * FROM effects WHERE kind = 'read model' ORDER BY id"),
-    jobs: await server.rows("SELECT * FROM effects WHERE kind = 'jobs' ORDER BY amount"),
+    topic: [...records.values()],
+    "read model": await effects("model", "id"),
+    jobs: await effects("jobs", "amount"),
   }).map(([what, payments]) => [what, expectInOrder(what, payments)] as const)
   for (const [what, sum] of sums) expectEqual(sum, source.sum, `the sum in the ${what}`)
   for (const group of ["balances", "receipts"])
     expectEqual(await client.deadLetters({ group }).count(), 0, `the dead letters of ${group}`)
-  return `${faults} faults, ${source.count} payments; sums: source ${source.sum}, ${sums.map((each) => each.join(" ")).join(", ")}`
+  return `${source.count} payments, ${resent} sent again; sums: source ${source.sum}, ${sums.map((each) => each.join(" ")).join(", ")}`
 }
 
-async function disturb(broker: RestartableBroker, server: PostgresServer): Promise<string> {
-  const random = new SeededRandom(1)
-  await using client = new Client({ bootstrap: broker.bootstrap })
-  const store = postgres(client, new pg.Pool({ connectionString: server.url, allowExitOnIdle: true }))
-  await Promise.all([store.createTables(), store.createTables()])
-  await server.rows(`CREATE TABLE accounts (name text PRIMARY KEY, last int);
-    CREATE TABLE effects (kind text, account text, amount int, id serial)`)
-  succeeded(await client.admin().createTopics(["payments", "receipts"].map((name) => ({ name, partitions: 4 }))))
-  const urls = [server.url, await server.startBouncer()]
-  const program = fileURLToPath(new URL("./billing.js", import.meta.url))
-  const startInstance = (url: string): RunningTool =>
-    new RunningTool("billing", start(process.execPath, [program, broker.bootstrap, url]))
-  const instances = urls.map(startInstance)
-  const targets = [
-    broker,
-    server,
-    ...urls.map((url, index) => ({
-      signal: (signal: NodeJS.Signals) => instances[index]!.child.kill(signal),
-      async killAndStart() {
-        await instances[index]!.kill()
-        instances[index] = startInstance(url)
-      },
-    })),
-  ]
-  const state = (): string => instances.map(({ lastLines }) => lastLines).join("\n\n")
-  const handled = async (): Promise<unknown> => (await server.rows("SELECT max(id) FROM effects"))[0]!.max
-  const over = new AbortController()
-  const writing = write(store, new SeededRandom(2), over.signal)
-  try {
-    for (let fault = 0; fault < faults; fault++) {
+class Service {
+  readonly #random = new SeededRandom(1)
+  readonly #instances: RunningTool[] = []
+  readonly #roots: string[] = []
+  #writing = { over: new AbortController(), ended: Promise.resolve() }
+
+  constructor(
+    private readonly broker: RestartableBroker,
+    private readonly server: PostgresServer,
+    private readonly urls: readonly string[],
+    private readonly source: Store,
+  ) {}
+
+  readonly state = (): string => this.#instances.map(({ lastLines }) => lastLines).join("\n\n")
+
+  async start(index: number, root = this.#roots[index]!): Promise<void> {
+    const program = fileURLToPath(new URL("./billing.js", import.meta.url))
+    await this.#instances[index]?.kill()
+    this.#roots[index] = root
+    const child = start(process.execPath, [program, root, this.broker.bootstrap, this.urls[index]!])
+    this.#instances[index] = new RunningTool("billing", child)
+  }
+
+  startWriters(): void {
+    const over = new AbortController()
+    this.#writing = { over, ended: write(this.source, new SeededRandom(2), over.signal) }
+  }
+
+  stopWriters(): Promise<void> {
+    this.#writing.over.abort()
+    return this.#writing.ended
+  }
+
+  async #works(): Promise<void> {
+    const handled = async () => (await this.server.rows("SELECT max(id) FROM effects", "model"))[0]!.max
+    const before = await handled()
+    await until("the service works", async () => (await handled()) !== before, { everyMs: 200, state: this.state })
+  }
+
+  async disturb(count: number): Promise<void> {
+    const random = this.#random
+    const instances = this.urls.map((_, index) => ({
+      signal: (signal: NodeJS.Signals) => this.#instances[index]!.child.kill(signal),
+      killAndStart: () => this.start(index),
+    }))
+    const targets = [this.broker, this.server, ...instances]
+    for (let fault = 0; fault < count; fault++) {
       // Every second fault hits a working service, and the others its recovery.
-      const before = fault % 2 === 0 ? await handled() : undefined
-      await until("the service works", async () => (await handled()) !== before, { everyMs: 200, state })
+      if (fault % 2 === 0) await this.#works()
       await sleep(random.int(500))
-      for (const instance of instances) instance.expectAlive()
+      for (const instance of this.#instances) instance.expectAlive()
       const target = targets[random.int(targets.length)]!
       if (random.int(2) === 0) await target.killAndStart()
       else {
@@ -123,13 +158,88 @@ async function disturb(broker: RestartableBroker, server: PostgresServer): Promi
         target.signal("SIGCONT")
       }
     }
-    over.abort()
-    await writing
-    return await judge(client, server, state)
-  } finally {
-    over.abort()
-    await Promise.all(instances.map((instance) => instance.kill()))
+    await this.#works()
   }
+
+  /** Returns the number of rows that are sent again. The writers rest, because their payments would be lost. */
+  async restoreSource(): Promise<number> {
+    const { broker, server, state } = this
+    const waiting = async () => (await server.rows("SELECT id FROM ottla_outbox", "source")).length
+    broker.signal("SIGSTOP")
+    await until("rows wait", async () => (await waiting()) >= 50, { everyMs: 200 })
+    await this.stopWriters()
+    const [restore, count] = [await server.backup("source"), await waiting()]
+    broker.signal("SIGCONT")
+    await until("they are sent", async () => (await waiting()) === 0, { everyMs: 200, state })
+    await restore()
+    this.startWriters()
+    return count
+  }
+
+  /** Returns the longest wait of the jobs that are sent until the frozen transactions have ended. */
+  async freezeForGood(client: Client): Promise<number> {
+    const { server, state } = this
+    const [frozen, producer] = [this.#instances[1]!, client.producer()]
+    const hasBoth = async () =>
+      (await client.admin().describeGroups(["balances", "receipts"])).every(
+        (each) => each.error === undefined && each.members.length === 2,
+      )
+    await until("the groups have only the two instances", hasBoth, { everyMs: 500, state })
+    frozen.child.kill("SIGUSR2")
+    await frozen.printed(/^frozen/m)
+    const frozenAt = new Date().toISOString()
+    const open = `SELECT 1 FROM pg_stat_activity WHERE datname <> 'source' AND backend_xid IS NOT NULL AND xact_start < '${frozenAt}'`
+    let [count, longestMs] = [0, 0]
+    const sendOther = async (): Promise<boolean> => {
+      const beganMs = performance.now()
+      await producer.send({ topic: "receipts", key: "other", partition: count % 4, value: `${++count}` })
+      const done = `SELECT 1 FROM effects WHERE account = 'other' AND amount = ${count}`
+      await until("another job is done", async () => (await server.rows(done, "jobs")).length > 0, {
+        everyMs: 50,
+        state,
+      })
+      longestMs = Math.max(longestMs, performance.now() - beganMs)
+      return (await server.rows(open)).length === 0
+    }
+    await until("the frozen transactions have ended", sendOther, { everyMs: 200, withinMs: 90_000, state })
+    return Math.round(longestMs)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#writing.over.abort()
+    await Promise.all(this.#instances.map((instance) => instance.kill()))
+  }
+}
+
+async function disturb(broker: RestartableBroker, server: PostgresServer): Promise<string> {
+  const old = await buildRelease(runner, releases.find((each) => each.startsWith("b8909f4"))!)
+  const { tablesSql } = await importFrom<{ tablesSql: string }>(old, "dist/postgres.mjs")
+  await using client = new Client({ bootstrap: broker.bootstrap })
+  const stores = databases.map((name) =>
+    postgres(client, new pg.Pool({ connectionString: server.urlOf(name), allowExitOnIdle: true })),
+  )
+  const own = `CREATE TABLE accounts (name text PRIMARY KEY, last int);
+    CREATE TABLE effects (account text, amount int, id serial)`
+  for (const name of databases) await server.createDatabase(name).then(() => server.rows(tablesSql + own, name))
+  succeeded(await client.admin().createTopics(["payments", "receipts"].map((name) => ({ name, partitions: 4 }))))
+  await using service = new Service(broker, server, [server.url, await server.startBouncer()], stores[0]!)
+  let restoreModel!: () => Promise<void>
+  let restoredRows = 0
+  const steps = [
+    () => Promise.all([service.start(0, old), service.start(1, old), service.startWriters()]),
+    () => service.start(0, repository),
+    () => Promise.all([...stores, ...stores].map((store) => store.createTables())),
+    () => service.start(1, repository),
+    async () => (restoredRows = await service.restoreSource()),
+    async () => (restoreModel = await server.backup("model")),
+    () => restoreModel(),
+  ]
+  for (const step of steps) await step().then(() => service.disturb(faultsPerStep))
+  const waitedMs = await service.freezeForGood(client)
+  await service.stopWriters()
+  const sums = await judge(client, server, restoredRows, service.state)
+  expect(waitedMs <= otherJobsMsMax, `beside the frozen instance, a job has waited for ${waitedMs} ms`)
+  return `${steps.length * faultsPerStep} faults, other jobs waited ${waitedMs} ms at most; ${sums}`
 }
 
 export const postgresKills: Check = {

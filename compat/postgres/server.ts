@@ -65,8 +65,28 @@ export class PostgresServer implements AsyncDisposable {
     return urlAt(this.port)
   }
 
-  rows(text: string): Promise<Record<string, unknown>[]> {
-    return query(this.url, text)
+  urlOf(database: string): string {
+    return `${new URL(database, this.url)}`
+  }
+
+  rows(text: string, database = "app"): Promise<Record<string, unknown>[]> {
+    return query(this.urlOf(database), text)
+  }
+
+  async createDatabase(name: string): Promise<void> {
+    await query(urlAt(this.port, "postgres"), `CREATE DATABASE ${name} OWNER app`)
+  }
+
+  /** Dumps a database. The result puts the dump in its place, while the applications run. */
+  async backup(name: string): Promise<() => Promise<void>> {
+    const file = join(this.options.cwd, `${name}.dump`)
+    await runOk(join(this.programs, "pg_dump"), ["-Fc", "-f", file, this.urlOf(name)])
+    return async () => {
+      await this.createDatabase("restored")
+      await runOk(join(this.programs, "pg_restore"), ["-d", this.urlOf("restored"), file])
+      for (const text of [`DROP DATABASE ${name} WITH (FORCE)`, `ALTER DATABASE restored RENAME TO ${name}`])
+        await query(urlAt(this.port, "postgres"), text)
+    }
   }
 
   /** A start fails while killed processes still have the shared memory, so it is repeated. */
@@ -82,7 +102,7 @@ export class PostgresServer implements AsyncDisposable {
   async startBouncer(): Promise<string> {
     const port = await freePort()
     const settings = `[databases]
-app = host=127.0.0.1 port=${this.port} user=app
+* = host=127.0.0.1 port=${this.port} user=app
 [pgbouncer]
 listen_addr = 127.0.0.1
 listen_port = ${port}

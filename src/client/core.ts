@@ -220,7 +220,14 @@ export class ClientCore implements AsyncDisposable {
     }
     const consumer: Consumer<unknown> | GroupConsumer<unknown> =
       "groupId" in options
-        ? new GroupConsumer(this.env, cluster, options, closed, () => this.#deadLetterProducer())
+        ? new GroupConsumer(
+            this.env,
+            cluster,
+            options,
+            closed,
+            () => this.#deadLetterProducer(),
+            () => this.admin({ timeout: "10s" }),
+          )
         : new Consumer(this.env, cluster, options, closed)
     this.#open.add(consumer)
     return consumer

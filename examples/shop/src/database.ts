@@ -10,7 +10,8 @@ export type Store = PostgresStore<Queryable>
 /** `place` is the URL of a PostgreSQL server, or a folder for PGlite. Without it, the data is in memory. */
 export async function openDatabase(client: Client, place?: string) {
   const db = place?.startsWith("postgres") ? new pg.Pool({ connectionString: place, max: 20 }) : new PGlite(place)
-  const store: Store = db instanceof PGlite ? postgres(client, db) : postgres(client, db)
+  const options = { schema: "ottla" }
+  const store: Store = db instanceof PGlite ? postgres(client, db, options) : postgres(client, db, options)
   await store.createTables()
   await store.transaction(async (tx) => {
     // Several instances may start at the same time.

@@ -125,6 +125,8 @@ export interface Services extends NodeServices {
   readonly facts: NodeFacts
   /** Undefined: the node has no HTTP API. */
   readonly answerHttp: AnswerForwarded | undefined
+  /** The broker is `ottla dev` or that of a test. */
+  readonly isTemporary?: boolean
   /** Undefined: this broker does not copy the partition. */
   mirrorProgress(topic: string, partition: number): MirrorProgress | undefined
   /** Undefined: this broker does not copy the metadata of the mirror. */

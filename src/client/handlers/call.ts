@@ -1,6 +1,7 @@
 /** One call of a handler with one record, and the context that the handler gets. */
 import { zeroUuid } from "../../core/base/ids.js"
 import type { Cluster } from "../cluster/cluster.js"
+import type { RunPartitions } from "../consumer/group/run-partitions.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import type { ClientError } from "../errors.js"
 import type { Operation } from "../tracing/operation.js"
@@ -21,6 +22,16 @@ export type RecordHandler<R = ConsumerRecord> = (record: R, context: HandlerCont
 const handlerCall: unique symbol = Symbol.for("ottla.handlerCall")
 /** A consumer without an `isolationLevel` reads only committed records for a handler with this key. */
 export const needsCommitted: unique symbol = Symbol.for("ottla.needsCommitted")
+/** A consumer calls the handler's function with this key when its run begins. */
+export const beginsRun: unique symbol = Symbol.for("ottla.beginsRun")
+/** A consumer gives a handler with this key up to so many records in one `Call`. */
+export const batchMax: unique symbol = Symbol.for("ottla.batchMax")
+
+/**
+ * Why a failure uses up no attempt. "outage": all records would fail now. "conflict": only this one has to wait.
+ * Undefined: it is the record's own failure.
+ */
+export type Excuse = "outage" | "conflict" | undefined
 
 /** Pause before a handler is called again after an excused failure. */
 export const excusedPauseMs = 1000
@@ -30,6 +41,11 @@ export const excusedLine = "a record waits, and is tried again without using up 
 export interface RunOfCalls {
   readonly group: string
   readonly cluster: Cluster
+  /**
+   * Only a consumer has them.
+   * @internal
+   */
+  readonly partitions?: RunPartitions
   /** False also if the reader may not ask the brokers. Errors: retriable ones of the admin client. */
   readsCommitted(): boolean | Promise<boolean>
   /** Lets the run fail, because no record can be handled. */
@@ -60,8 +76,13 @@ export abstract class Call {
   problem: string | undefined
   /** The handler has called `later`. */
   isPutOff = false
-  /** The run asks it after a failure or a time-out. True: the record is not the cause. It must not reject. */
-  isExcused: ((error: unknown) => Promise<boolean>) | undefined
+  /** The run asks it after a failure or a time-out. It must not reject. */
+  excuseFor: ((error: unknown) => Promise<Excuse>) | undefined
+  /** Called also if the signal has aborted earlier, for another reason. */
+  onTimeout: (() => void) | undefined
+  /** The further records of a batch, which are finished with this call. Undefined: the handler takes no batches. */
+  following: ConsumerRecord[] | undefined
+  decodedFollowing: unknown[] | undefined
   #aborter: Aborter | undefined
   #topicId: string | undefined
 
@@ -80,6 +101,14 @@ export abstract class Call {
     return this.isWanted
   }
 
+  /** Asks the brokers whether this reader still has the record. Errors: ClientError. */
+  abstract isConfirmed(): Promise<boolean>
+
+  /** Where a consumer can continue when this call has succeeded. */
+  get nextOffset(): number {
+    return Number(this.record.offset) + 1
+  }
+
   protected abstract newAborter(): Aborter
 
   /** It is created on first use, because a signal costs more than the rest of a call. */
@@ -89,8 +118,7 @@ export abstract class Call {
 
   /** Undefined: the client has no metadata of the topic at the moment. */
   get topicId(): string | undefined {
-    const topicId = this.run.cluster.topic(this.record.topic)?.topicId
-    return (this.#topicId ??= topicId === zeroUuid ? undefined : topicId)
+    return (this.#topicId ??= topicIdOf(this.run.cluster, this.record.topic))
   }
 
   /** Returns a plain object with own properties, so that a wrapper can copy, extend or change it. */
@@ -107,3 +135,8 @@ export abstract class Call {
 
 export const callOf = (context: object | undefined): Call | undefined =>
   (context as { [handlerCall]?: Call } | undefined)?.[handlerCall]
+
+export function topicIdOf(cluster: Cluster, topic: string): string | undefined {
+  const topicId = cluster.topic(topic)?.topicId
+  return topicId === zeroUuid ? undefined : topicId
+}

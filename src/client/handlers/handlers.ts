@@ -49,6 +49,16 @@ function resultOf<A, C>(handler: (given: A, context: C) => unknown, given: A, co
 
 const apply = <A>(handler: (given: A) => unknown, given: A): unknown => handler(given)
 
+/** The batch ends before a record that cannot be decoded, which then fails in a call of its own. */
+async function decodeFollowing(call: Call, following: ConsumerRecord[], typed: DecodingTopic): Promise<void> {
+  const decoded: unknown[] = (call.decodedFollowing = [])
+  try {
+    for (const record of following) decoded.push((await typed.decode(record)) ?? record)
+  } catch {
+    following.length = decoded.length
+  }
+}
+
 export class Handlers {
   readonly running: Running = new Running()
   readonly #timers = new Set<Timer>()
@@ -108,6 +118,7 @@ export class Handlers {
         this.#timers.delete(timer)
         this.running.giveUp(slot)
         reject(error)
+        call.onTimeout?.()
         call.aborter.abort(error)
       })
       const ended = (): void => {
@@ -154,6 +165,7 @@ export class Handlers {
         if (this.#registryPauses.isOver || !call.mayWait) throw notCalled
       }
     call.problem = undefined
+    if (typed !== undefined && call.following !== undefined) await decodeFollowing(call, call.following, typed)
     // All calls that have started together continue here in the same turn of the event loop.
     while (turn?.pause() !== undefined) await turn.pause()
     if (!call.isWanted) throw notCalled

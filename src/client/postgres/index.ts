@@ -3,5 +3,5 @@ export type { Database, PgClient, PGliteDatabase, PgPool, Queryable, SqlValue } 
 export type { OnceHandler } from "./once.js"
 export type { Outbox } from "./outbox.js"
 export type { Relay, RelayStatus } from "./relay.js"
-export { postgres, type PostgresOptions, type PostgresStore } from "./store.js"
-export { tablesSql } from "./tables.js"
+export { postgres, type PostgresOptions, type PostgresStore, type WrapOptions } from "./store.js"
+export { type MigrationOptions, migrationSql, tablesSql } from "./tables.js"

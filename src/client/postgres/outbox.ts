@@ -6,11 +6,16 @@ import type { ClientCore } from "../core.js"
 import { ClientError, ConfigError, notStored } from "../errors.js"
 import { senderLog } from "../typed/json-losses.js"
 import { isDelayed, withNotBefore } from "../producer/delayed-records.js"
+import { eventIdHeaderOf, idOf, withoutEventId } from "../producer/event-ids.js"
 import type { ProducerRecord, RecordMetadata } from "../producer/producer.js"
-import { type Bytes, listOf, ProducerBatch } from "../producer/producer-batch.js"
+import { type Bytes, type Header, listOf, ProducerBatch } from "../producer/producer-batch.js"
 import { problemOf } from "../producer/record-problems.js"
 import { warnOfUnknownField } from "../producer/unknown-fields.js"
 import { type Database, rowsOf, type SqlValue } from "./database.js"
+import { transactionEnded } from "./guards.js"
+import type { Layouts } from "./layout.js"
+import type { Names } from "./tables.js"
+import type { Transaction } from "./transactions.js"
 
 /** Takes the place of a producer, also for typed topics. */
 export interface Outbox {
@@ -21,15 +26,27 @@ export interface Outbox {
   send(record: ProducerRecord, options?: Abortable): Promise<RecordMetadata>
 }
 
-/** The place of a record in the order of its transaction. */
-interface Reservation {
-  readonly id: string
-  readonly txid: string
+/** Where a row goes. */
+interface Target {
+  readonly names: Names
+  /** Its place in the order of its transaction. */
+  readonly id?: string
+  /** For a row that has waited. Its connection may be in another transaction by now. */
+  readonly txid?: string
 }
 
-const reserveSql = "SELECT nextval('ottla_outbox_id_seq')::text AS id, txid_current()::text AS txid"
-const insertSql = `INSERT INTO ottla_outbox (id, topic, partition, key, value, headers, timestamp_ms, not_before_ms)
-  SELECT coalesce($1::text::bigint, nextval('ottla_outbox_id_seq')), $3::text, $4::text::integer,
+export interface OutboxParts {
+  readonly client: ClientCore
+  readonly database: Database<unknown>
+  readonly layouts: Layouts
+  readonly recordBytesMax: number
+}
+
+const nextId = ({ outboxIds }: Names): string => `nextval('${outboxIds.replaceAll("'", "''")}')`
+const reserveSql = (names: Names): string => `SELECT ${nextId(names)}::text AS id, txid_current()::text AS txid`
+const insertSql = (names: Names): string =>
+  `INSERT INTO ${names.outbox} (id, topic, partition, key, value, headers, timestamp_ms, not_before_ms)
+  SELECT coalesce($1::text::bigint, ${nextId(names)}), $3::text, $4::text::integer,
     decode($5::text, 'base64'), decode($6::text, 'base64'), $7::text, $8::text::bigint, $9::text::bigint
   WHERE coalesce($2::text = txid_current()::text, true) RETURNING id::text`
 
@@ -37,12 +54,19 @@ const base64 = (bytes: Bytes): SqlValue =>
   bytes === null || bytes === undefined ? null : Buffer.from(bytes).toString("base64")
 
 export class TransactionOutbox implements Outbox {
+  /** How many equal records the handler of `once` has sent. */
+  readonly #counts = new Map<string, number>()
+  /** Set while the tables are looked for. The statements that wait for it keep their order. */
+  #finding: Promise<Target> | undefined
+
   constructor(
-    private readonly client: ClientCore,
-    private readonly database: Database<unknown>,
-    private readonly tx: object,
-    private readonly recordBytesMax: number,
+    private readonly parts: OutboxParts,
+    private readonly transaction: Transaction,
   ) {}
+
+  private get client(): ClientCore {
+    return this.parts.client
+  }
 
   get [senderLog](): Logger {
     return this.client.cluster.env.log
@@ -55,14 +79,11 @@ export class TransactionOutbox implements Outbox {
 
   /** For a codec that takes time. If the transaction has ended meanwhile, the row must not be inserted without it. */
   async sendEncoded(encoded: Promise<ProducerRecord>): Promise<RecordMetadata> {
-    const [record, [reserved]] = await Promise.all([
-      encoded,
-      rowsOf<Reservation>(this.database, reserveSql, [], this.tx),
-    ])
+    const [record, reserved] = await Promise.all([encoded, this.#reserve()])
     return this.#send(record, reserved)
   }
 
-  async #send(given: ProducerRecord, reserved?: Reservation): Promise<RecordMetadata> {
+  async #send(given: ProducerRecord, reserved?: Target): Promise<RecordMetadata> {
     const tracing = this.client.tracing?.look() ? this.client.tracing : undefined
     const problem = this.#problemOf(given)
     if (problem !== undefined) {
@@ -86,30 +107,62 @@ export class TransactionOutbox implements Outbox {
     const { topic, key, value, headers } = record
     if (!isValidTopicName(topic)) return new ConfigError(`topic: ${JSON.stringify(topic)} is not a valid name`)
     const bytes = ProducerBatch.bytesFor(key, value, headers)
-    if (bytes <= this.recordBytesMax) return undefined
-    const what = `a record of ${bytes} bytes for ${topic} is larger than maxRequestBytes = ${this.recordBytesMax}`
+    if (bytes <= this.parts.recordBytesMax) return undefined
+    const what = `a record of ${bytes} bytes for ${topic} is larger than maxRequestBytes = ${this.parts.recordBytesMax}`
     return new ClientError("RECORD_TOO_LARGE", what, false)
   }
 
-  async #insert(given: ProducerRecord, reserved: Reservation | undefined): Promise<RecordMetadata> {
+  async #insert(given: ProducerRecord, reserved: Target | undefined): Promise<RecordMetadata> {
     const nowMs = Math.floor(this.client.cluster.env.clock.wallMs())
     const record = isDelayed(given) ? withNotBefore(given, nowMs) : given
     const { topic, partition, key, value, timestamp = nowMs, notBefore } = record
-    const headers = JSON.stringify(listOf(record.headers ?? []).map((each) => [each.key, base64(each.value)]))
-    const fields = [
-      reserved?.id,
-      reserved?.txid,
-      topic,
-      partition,
-      base64(key),
-      base64(value),
-      headers,
-      timestamp,
-      notBefore,
-    ]
-    const values = fields.map((each) => each?.toString() ?? null)
-    if ((await rowsOf(this.database, insertSql, values, this.tx)).length === 0)
-      throw notStored(new ConfigError("outbox: the transaction is not open. Await each send before the commit"))
+    const headers = JSON.stringify(this.#headersOf(record, timestamp).map((each) => [each.key, base64(each.value)]))
+    const fields = [topic, partition, base64(key), base64(value), headers, timestamp, notBefore]
+    const found = reserved ?? this.#target()
+    const { names, id, txid } = found instanceof Promise ? await found : found
+    const values = [id, txid, ...fields].map((each) => each?.toString() ?? null)
+    if ((await this.#rows(insertSql(names), values)).length === 0) throw notStored(transactionEnded())
     return { topic, partition: partition ?? -1, offset: -1n, timestamp }
+  }
+
+  /** A handler that runs again after a restore gives the same ids to the same records. */
+  #headersOf({ topic, key, value, headers = [] }: ProducerRecord, timestamp: number): Header[] {
+    const { cause } = this.transaction
+    const { random, clock } = this.client.cluster.env
+    // The random numbers of a test broker are the same in each run.
+    let id = idOf([cause ?? `${random.uuid()} ${clock.wallMs()}`, topic, key, value])
+    if (cause !== undefined) {
+      const count = this.#counts.get(id) ?? 0
+      this.#counts.set(id, count + 1)
+      if (count > 0) id = idOf([id, `${count}`])
+    }
+    const others = withoutEventId(listOf(headers))
+    const all = [...others, eventIdHeaderOf(id, { topic, key, value, timestamp }, others)]
+    return ProducerBatch.bytesFor(key, value, all) <= this.parts.recordBytesMax ? all : others
+  }
+
+  /** Without a promise if the tables are known, so that a statement is in its transaction's order. */
+  #target(): Target | Promise<Target> {
+    const { layouts } = this.parts
+    const { names } = layouts
+    if (names !== undefined && this.#finding === undefined) return { names }
+    this.#finding ??= this.#rows<{ txid: string }>("SELECT txid_current()::text AS txid", []).then(async ([row]) => ({
+      ...row,
+      names: await layouts.namesFor(this.transaction.connection),
+    }))
+    const found = (): void => (this.#finding = undefined)
+    this.#finding.then(found, found)
+    return this.#finding
+  }
+
+  async #reserve(): Promise<Target> {
+    const found = this.#target()
+    const target = found instanceof Promise ? await found : found
+    return { ...(await this.#rows<Omit<Target, "names">>(reserveSql(target.names), []))[0], ...target }
+  }
+
+  async #rows<Row>(text: string, values: SqlValue[]): Promise<readonly Row[]> {
+    if (this.transaction.isEnded) throw notStored(transactionEnded())
+    return rowsOf<Row>(this.parts.database, text, values, this.transaction.connection)
   }
 }

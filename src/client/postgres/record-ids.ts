@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto"
 import { headerPrefix } from "../consumer/group/failed-records.js"
 import type { ConsumerRecord } from "../consumer/record.js"
+import { eventIdOf } from "../producer/event-ids.js"
 
 interface ReadRecord {
   readonly group: string
@@ -26,5 +27,17 @@ export function recordIds({ group, topicId, record }: ReadRecord): string[] {
       .update(value ?? "")
       .digest("hex")
       .slice(0, 32),
+  )
+}
+
+/** Returns the id of a record from an outbox, which is the same at each offset and in each cluster. */
+export function eventId({ group, record }: ReadRecord): string | undefined {
+  const id = eventIdOf(record, record.headers)
+  return (
+    id &&
+    createHash("sha256")
+      .update(JSON.stringify([group, id]))
+      .digest("hex")
+      .slice(0, 32)
   )
 }

@@ -33,7 +33,10 @@ export class RefusedTopics {
   readonly #suspects = new Map<string, Suspect>()
   #sentMs = Number.NEGATIVE_INFINITY
 
-  constructor(private readonly clock: Pick<Clock, "monotonicMs">) {}
+  constructor(
+    private readonly clock: Pick<Clock, "monotonicMs">,
+    private readonly outbox: string,
+  ) {}
 
   get problem(): string | null {
     const problems = [...this.#suspects.values()].flatMap(({ problem }) => problem ?? [])
@@ -69,7 +72,7 @@ export class RefusedTopics {
     const isFound = rows.length === 1 || error.retriable
     const wayOut = error.retriable
       ? "The relay keeps trying"
-      : `Correct the topic, the permissions or the row, or give the record up with: DELETE FROM ottla_outbox WHERE id = ${id}`
+      : `Correct the topic, the permissions or the row, or give the record up with: DELETE FROM ${this.outbox} WHERE id = ${id}`
     const delaysOthers = this.#sentMs >= (this.#suspects.get(record.topic)?.failedMs ?? Number.POSITIVE_INFINITY)
     const reason = error.message.replace(/\.$/, "")
     // The topic goes to the end, so that all suspects get their turn.
@@ -78,7 +81,7 @@ export class RefusedTopics {
       rows: isFound ? 1 : rows.length,
       failedMs: this.clock.monotonicMs(),
       waitMs: delaysOthers ? Math.min(retryMsMax, Math.max(retryMsMin, retryFactor * tookMs)) : retryMsMin,
-      problem: isFound ? `topic ${record.topic} waits at row ${id} of ottla_outbox: ${reason}. ${wayOut}` : undefined,
+      problem: isFound ? `topic ${record.topic} waits at row ${id} of ${this.outbox}: ${reason}. ${wayOut}` : undefined,
     })
   }
 }

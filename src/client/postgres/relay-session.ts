@@ -40,7 +40,7 @@ export class RelaySession {
     private readonly signal: AbortSignal,
   ) {
     this.#env = client.cluster.env
-    this.refused = new RefusedTopics(this.#env.clock)
+    this.refused = new RefusedTopics(this.#env.clock, tables.outbox)
     this.#producer = client.producer(untraced({ transactionalId: lease.name, ...limits }))
   }
 

@@ -7,12 +7,19 @@
 import type { Timers } from "../../core/env/env.js"
 import { resultWithin } from "../../core/env/waiting.js"
 import { ConnectionError, TimeoutError } from "../errors.js"
+import { fromOutbox } from "../producer/event-ids.js"
 import type { ProducerRecord } from "../producer/producer.js"
-import { type Database, reasonOf, rowsOf, type SqlValue } from "./database.js"
+import type { Header } from "../producer/producer-batch.js"
+import { type Database, rowsOf, type SqlValue } from "./database.js"
+import { reasonOf, sqlStateOf } from "./driver-errors.js"
+import type { Layout, Layouts } from "./layout.js"
+import type { ClusterIdentity } from "./relay-cluster.js"
 import { checkVersion, durably, tablesVersion } from "./tables.js"
 
 const leaseEnd = "clock_timestamp() + interval '5 seconds'"
 const statementMsMax = 15_000
+/** With "serializable" as the default, statements that change the row of the relay at the same time fail. */
+const conflictsMax = 10
 /** A batch takes no further row above this size. */
 const batchBytesMax = 8 << 20
 
@@ -22,6 +29,7 @@ export interface Lease {
   readonly epoch: string
   /** The batch that an earlier relay may have committed. */
   readonly batch: string | null
+  readonly hasCluster: boolean
 }
 
 export interface OutboxRow {
@@ -35,28 +43,40 @@ export interface Overview {
   readonly problem: string | null
 }
 
+type Sql = (layout: Layout) => string
+
 type Columns = Record<"id" | "topic" | "headers" | "timestamp_ms", string> &
   Record<"partition" | "key" | "value" | "not_before_ms", SqlValue>
 
 /** Jumps through the index from topic to topic, so the rows of a topic that waits cost nothing. */
-const topicsSql = `WITH RECURSIVE found AS (
-    SELECT min(topic) AS topic FROM ottla_outbox
+const topicsSql: Sql = ({ outbox }) => `WITH RECURSIVE found AS (
+    SELECT min(topic) AS topic FROM ${outbox}
     UNION ALL
-    SELECT (SELECT min(topic) FROM ottla_outbox WHERE topic > found.topic) FROM found WHERE topic IS NOT NULL)
+    SELECT (SELECT min(topic) FROM ${outbox} WHERE topic > found.topic) FROM found WHERE topic IS NOT NULL)
   SELECT topic FROM found WHERE topic IS NOT NULL`
 
 /** With "=" in the inner query, the planner could choose the index of the ids and pass all rows of other topics. */
-const rowsSql = `SELECT id::text, topic, partition::text, encode(key, 'base64') AS key, encode(value, 'base64') AS value,
+const rowsSql: Sql = ({
+  outbox,
+}) => `SELECT id::text, topic, partition::text, encode(key, 'base64') AS key, encode(value, 'base64') AS value,
     headers, timestamp_ms::text, not_before_ms::text
   FROM (
     SELECT own.*, sum(coalesce(length(key), 0) + coalesce(length(value), 0) + octet_length(headers))
       OVER (ORDER BY id ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS bytes_before
     FROM unnest(string_to_array($1::text, ',')) AS wanted,
-      LATERAL (SELECT * FROM ottla_outbox WHERE topic >= wanted ORDER BY topic, id LIMIT $2::text::integer) AS own
+      LATERAL (SELECT * FROM ${outbox} WHERE topic >= wanted ORDER BY topic, id LIMIT $2::text::integer) AS own
     WHERE own.topic = wanted) AS chosen
   WHERE coalesce(bytes_before, 0) < ${batchBytesMax} ORDER BY chosen.id`
 
 const bytesOf = (text: SqlValue): Buffer | null => (text === null ? null : Buffer.from(text, "base64"))
+
+function headersOf(text: string): Header[] {
+  const headers: Header[] & { [fromOutbox]?: true } = (JSON.parse(text) as [string, SqlValue][]).map(
+    ([key, value]) => ({ key, value: bytesOf(value) }),
+  )
+  headers[fromOutbox] = true
+  return headers
+}
 
 const rowOf = (row: Columns): OutboxRow => ({
   id: row.id,
@@ -64,7 +84,7 @@ const rowOf = (row: Columns): OutboxRow => ({
     topic: row.topic,
     key: bytesOf(row.key),
     value: bytesOf(row.value),
-    headers: (JSON.parse(row.headers) as [string, SqlValue][]).map(([key, value]) => ({ key, value: bytesOf(value) })),
+    headers: headersOf(row.headers),
     timestamp: Number(row.timestamp_ms),
     ...(row.partition !== null && { partition: Number(row.partition) }),
     ...(row.not_before_ms !== null && { notBefore: Number(row.not_before_ms) }),
@@ -77,11 +97,35 @@ type Kind = "work" | "poll"
 export class RelayTables {
   constructor(
     private readonly database: Database<unknown>,
+    private readonly layouts: Layouts,
     private readonly timers: Timers,
   ) {}
 
-  async #rows<Row>(kind: Kind, text: string, ...values: SqlValue[]): Promise<readonly Row[]> {
-    const running = rowsOf<Row>(this.database, text, values).catch((error: unknown) => {
+  /** The name of the outbox in messages. */
+  get outbox(): string {
+    return this.layouts.names?.outbox.replace('"public".', "") ?? "ottla_outbox"
+  }
+
+  async #repeated<Row>(sql: Sql, values: SqlValue[]): Promise<readonly Row[]> {
+    for (let conflicts = 0; ; conflicts++)
+      try {
+        return await rowsOf<Row>(this.database, sql(await this.layouts.current()), values)
+      } catch (error) {
+        if (conflicts === conflictsMax || !sqlStateOf(error).startsWith("40")) throw error
+      }
+  }
+
+  #rows<Row>(kind: Kind, sql: Sql, ...values: SqlValue[]): Promise<readonly Row[]> {
+    return this.#bounded(kind, this.#repeated<Row>(sql, values))
+  }
+
+  async #hasCluster(): Promise<boolean> {
+    return (await this.#bounded("poll", this.layouts.current())).hasCluster
+  }
+
+  async #bounded<T>(kind: Kind, work: Promise<T>): Promise<T> {
+    const running = work.catch((error: unknown) => {
+      this.layouts.failed(error)
       throw new ConnectionError(`the database has failed: ${reasonOf(error)}`, error)
     })
     const awaited = kind === "poll" ? this.timers.expectPollEnd?.(running) : this.timers.expectEnd?.(running)
@@ -95,34 +139,69 @@ export class RelayTables {
   async overview(): Promise<Overview> {
     const [row] = await this.#rows<{ version: string; problem: SqlValue; age: SqlValue }>(
       "poll",
-      `SELECT version::text, problem,
-        (SELECT extract(epoch FROM clock_timestamp() - created_at) FROM ottla_outbox ORDER BY id LIMIT 1)::text AS age
-      FROM ottla_relay`,
+      ({ outbox, relay }) => `SELECT version::text, problem,
+        (SELECT extract(epoch FROM clock_timestamp() - created_at) FROM ${outbox} ORDER BY id LIMIT 1)::text AS age
+      FROM ${relay}`,
     )
     // Tests empty all tables, and a dump of a schema has no rows.
     if (row === undefined)
-      await this.#rows("work", `INSERT INTO ottla_relay (version) VALUES (${tablesVersion}) ON CONFLICT DO NOTHING`)
+      await this.#rows(
+        "work",
+        ({ relay }) => `INSERT INTO ${relay} (version) VALUES (${tablesVersion}) ON CONFLICT DO NOTHING`,
+      )
     else checkVersion(row.version)
     return { problem: row?.problem ?? null, oldestRowAgeMs: Math.max(0, Math.round(1000 * Number(row?.age ?? 0))) }
   }
 
-  /** Undefined: another relay has the lease. */
-  async acquire(): Promise<Lease | undefined> {
+  /** Undefined: another relay has the lease, or the outbox belongs to another cluster. */
+  async acquire({ clusterId, isTemporary }: ClusterIdentity): Promise<Lease | undefined> {
+    const [changes = "", condition = "", ...values] = (await this.#hasCluster())
+      ? [
+          ", cluster_id = $1::text, cluster_is_temporary = cluster_is_temporary IS NOT FALSE AND $2::text::boolean",
+          "AND (cluster_is_temporary IS NOT FALSE OR cluster_id = $1::text)",
+          ...[clusterId, `${isTemporary}`],
+        ]
+      : []
     const [lease] = await this.#rows<Lease>(
       "poll",
-      `UPDATE ottla_relay SET epoch = epoch + 1, leased_until = ${leaseEnd}
-      WHERE leased_until < clock_timestamp() AND version = ${tablesVersion} RETURNING name, epoch::text, batch, ${durably}`,
+      ({ relay }) => `UPDATE ${relay} SET epoch = epoch + 1, leased_until = ${leaseEnd} ${changes}
+      WHERE leased_until < clock_timestamp() AND version = ${tablesVersion} ${condition}
+      RETURNING name, epoch::text, batch, ${durably}`,
+      ...values,
     )
-    return lease
+    return lease && { ...lease, hasCluster: values.length > 0 }
+  }
+
+  /** The id of the only cluster whose relays may send. Undefined: any may. */
+  async owner(): Promise<string | undefined> {
+    if (!(await this.#hasCluster())) return undefined
+    const sql: Sql = ({ relay }) => `SELECT cluster_id FROM ${relay} WHERE NOT cluster_is_temporary`
+    return (await this.#rows<{ cluster_id: string }>("poll", sql))[0]?.cluster_id
+  }
+
+  /** The noted batch is sent again, because a mirror may have copied its marker without its records. */
+  async move({ clusterId, isTemporary }: ClusterIdentity): Promise<void> {
+    if (!(await this.#hasCluster())) return
+    await this.#rows(
+      "work",
+      ({ relay }) => `UPDATE ${relay} SET epoch = epoch + 1, leased_until = 'epoch', cluster_id = $1::text,
+        cluster_is_temporary = $2::text::boolean, batch = CASE WHEN cluster_id IS NULL THEN batch END
+      WHERE cluster_id IS DISTINCT FROM $1::text RETURNING ${durably}`,
+      clusterId,
+      `${isTemporary}`,
+    )
   }
 
   /** False: another relay has taken over. */
   async #update(kind: Kind, { name, epoch }: Lease, changes: string, ...values: SqlValue[]): Promise<boolean> {
-    const text = `UPDATE ottla_relay SET ${changes} WHERE name = $1::text AND epoch = $2::text::bigint RETURNING ${durably}`
+    const text: Sql = ({ relay }) =>
+      `UPDATE ${relay} SET ${changes} WHERE name = $1::text AND epoch = $2::text::bigint RETURNING ${durably}`
     return (await this.#rows(kind, text, name, epoch, ...values)).length > 0
   }
 
-  renew(lease: Lease, problem: SqlValue): Promise<boolean> {
+  /** A lease from before the migration ends, so that the next one stores the cluster. */
+  async renew(lease: Lease, problem: SqlValue): Promise<boolean> {
+    if (!lease.hasCluster && (await this.#hasCluster())) return false
     return this.#update("poll", lease, `leased_until = ${leaseEnd}, problem = $3::text`, problem)
   }
 
@@ -145,8 +224,11 @@ export class RelayTables {
   async deleteBatch(batch: string): Promise<void> {
     await this.#rows(
       "work",
-      `WITH sent AS (UPDATE ottla_relay SET batch = NULL WHERE batch = $1::text RETURNING batch_ids, ${durably})
-      DELETE FROM ottla_outbox WHERE id = ANY (ARRAY(SELECT unnest(batch_ids) FROM sent))`,
+      ({
+        outbox,
+        relay,
+      }) => `WITH sent AS (UPDATE ${relay} SET batch = NULL WHERE batch = $1::text RETURNING batch_ids, ${durably})
+      DELETE FROM ${outbox} WHERE id = ANY (ARRAY(SELECT unnest(batch_ids) FROM sent))`,
       batch,
     )
   }

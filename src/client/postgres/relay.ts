@@ -5,9 +5,9 @@ import type { Abortable } from "../abort.js"
 import type { ClientCore } from "../core.js"
 import { ClosedError, ConfigError } from "../errors.js"
 import { failed, type Status, starting, stopped, waiting, waitingForMembers, working } from "../status.js"
-import type { Database } from "./database.js"
+import { clusterOf, refusalOf } from "./relay-cluster.js"
 import { RelaySession } from "./relay-session.js"
-import { type Lease, type Overview, RelayTables } from "./relay-tables.js"
+import type { Lease, Overview, RelayTables } from "./relay-tables.js"
 
 /** The interval of renewing the lease, of asking for it, and of reading the status. */
 const lookMs = 1000
@@ -47,10 +47,10 @@ export class OutboxRelay implements Relay {
 
   constructor(
     private readonly client: ClientCore,
-    database: Database<unknown>,
+    tables: RelayTables,
   ) {
     this.#env = client.cluster.env
-    this.#tables = new RelayTables(database, this.#env.timers)
+    this.#tables = tables
     this.#leaveClient = client.closeWithMembers(this)
   }
 
@@ -117,7 +117,10 @@ export class OutboxRelay implements Relay {
   async #compete(): Promise<void> {
     let lease: Lease | undefined
     try {
-      lease = await this.#tables.acquire()
+      const cluster = await clusterOf(this.client)
+      lease = await this.#tables.acquire(cluster)
+      const refusal = lease === undefined ? refusalOf(await this.#tables.owner(), cluster) : undefined
+      if (refusal !== undefined) throw new ConfigError(refusal)
       if (lease !== undefined && !this.#stop.signal.aborted) {
         this.#session = new RelaySession(this.client, this.#tables, lease, this.#stop.signal)
         await this.#session.run()

@@ -4,35 +4,48 @@ import type { ClientCore } from "../core.js"
 import type { Duration } from "../options/duration.js"
 import { durationOption } from "../options/released-names.js"
 import { ConfigError } from "../errors.js"
-import { type HandlerContext, needsCommitted } from "../handlers/call.js"
+import type { HandlerContext } from "../handlers/call.js"
 import { limitOption } from "../options/options.js"
+import { createTables } from "./create-tables.js"
 import {
   type AnyDatabase,
   confirmOpen,
   type Database,
-  databaseOf,
   type PgClient,
   type PGliteDatabase,
   type PgPool,
   type Queryable,
 } from "./database.js"
+import { driverOf } from "./driver.js"
+import { Layouts } from "./layout.js"
 import { Once, type OnceHandler } from "./once.js"
 import { type Outbox, TransactionOutbox } from "./outbox.js"
 import { OutboxRelay, type Relay } from "./relay.js"
-import { createTables } from "./tables.js"
+import { clusterOf } from "./relay-cluster.js"
+import { RelayTables } from "./relay-tables.js"
+import { checkSchema } from "./tables.js"
+import { type Transaction, Transactions } from "./transactions.js"
 
 const recordBytesMax = 32 << 20
 const keepMsMax = 100 * 365 * 86_400_000
+const batchRecords = { usual: 500, max: 1000 } as const
 
 export interface PostgresOptions {
+  /** The schema of Ottla's tables. Default: the one in which the connections find them. */
+  readonly schema?: string | undefined
   /** How long `once` remembers a record. Default: "14d". */
   readonly keep?: Duration | undefined
   /** The outbox refuses a larger record, as a producer does. Default: 1 MiB. */
   readonly maxRequestBytes?: number | undefined
 }
 
+export interface WrapOptions<Connection, Tx> extends PostgresOptions {
+  /** Turns the connection of a transaction into the `tx` of a library such as Drizzle or Kysely. */
+  readonly wrap: (connection: Connection) => Tx
+}
+
 export interface PostgresStore<Tx> {
-  /** Creates the tables unless they exist. Any number of instances may call it at the same time. */
+  /** Creates the tables, or adds what they lack. Any number of instances may call it at the same time. */
   createTables(): Promise<void>
   /** Runs `work` in a transaction of the database. It rolls back if `work` or one of its statements fails. */
   transaction<T>(work: (tx: Tx) => T | PromiseLike<T>): Promise<T>
@@ -40,13 +53,30 @@ export interface PostgresStore<Tx> {
   outbox(tx: Tx): Outbox
   /** Creates a relay, which moves the rows of the outbox to their topics. Run one in each instance. */
   relay(): Relay
+  /** Gives the outbox to the cluster of this store's client. The relays of all other clusters stop sending. */
+  moveRelay(): Promise<void>
   /** Wraps a handler for the `run` of a consumer or queue, so that its writes to `tx` count once for each record. */
   once<R = ConsumerRecord, Context extends HandlerContext = HandlerContext>(
     handler: OnceHandler<R, Tx, Context>,
   ): (record: R, context: Context) => Promise<void>
+  /** Like `once` for a consumer, with up to `max` records of a partition in each transaction. Default: 500. */
+  onceInBatches<R = ConsumerRecord>(
+    handler: OnceHandler<R[], Tx>,
+    options?: { readonly max?: number | undefined },
+  ): (record: R, context: HandlerContext) => Promise<void>
 }
 
 /** Creates the store of a database. Errors: ConfigError. */
+export function postgres<Connection extends PgClient, Tx>(
+  client: ClientCore,
+  pool: PgPool<Connection>,
+  options: WrapOptions<Connection, Tx>,
+): PostgresStore<Tx>
+export function postgres<Connection extends Queryable, Tx>(
+  client: ClientCore,
+  pglite: PGliteDatabase<Connection>,
+  options: WrapOptions<Connection, Tx>,
+): PostgresStore<Tx>
 export function postgres<Tx extends PgClient>(
   client: ClientCore,
   pool: PgPool<Tx>,
@@ -61,40 +91,45 @@ export function postgres<Tx>(client: ClientCore, database: Database<Tx>, options
 export function postgres(
   client: ClientCore,
   given: AnyDatabase,
-  options: PostgresOptions = {},
+  options: Partial<WrapOptions<never, unknown>> = {},
 ): PostgresStore<unknown> {
-  const { keep = "14d", maxRequestBytes, ...unknown } = options
+  const { keep = "14d", maxRequestBytes, schema, wrap, ...unknown } = options
   for (const name of Object.keys(unknown))
-    throw new ConfigError(`${name}: postgres has no such option. Its options are keep, maxRequestBytes`)
+    throw new ConfigError(`${name}: postgres has no such option. Its options are keep, maxRequestBytes, schema, wrap`)
+  checkSchema(schema)
   const { env } = client.cluster
   const bytesMax = limitOption("maxRequestBytes", maxRequestBytes, 1 << 20, 1, recordBytesMax)
   const keepMs = limitOption("keep", durationOption("keep", keep), 0, 1, keepMsMax)
-  const database = databaseOf(given, env.log)
-  const once = new Once(env, database, keepMs)
+  const database = driverOf(given, env)
+  const transactions = new Transactions(database, wrap)
+  const layouts = new Layouts(env, database, schema)
+  const parts = { client, database, layouts, recordBytesMax: bytesMax }
+  const once = new Once(parts, transactions, keepMs)
+  const relayTables = new RelayTables(database, layouts, env.timers)
   // A typed topic keeps the order of its records for each sender, so a transaction always gets the same one.
-  const outboxes = new WeakMap<object, Outbox>()
+  const outboxes = new WeakMap<Transaction, Outbox>()
   return {
-    createTables: () => createTables(database),
+    createTables: () => createTables(database, layouts, env.log),
     async transaction<T>(work: (tx: unknown) => T | PromiseLike<T>): Promise<T> {
       let result!: T
-      await database.transaction(async (tx) => {
+      if (layouts.names === undefined) await layouts.find()
+      await transactions.run(async ({ tx, connection }) => {
         result = await work(tx)
-        await confirmOpen(database, tx)
+        await confirmOpen(database, connection)
       })
       return result
     },
     outbox(tx) {
       if (Object(tx) !== tx || tx === given) throw new ConfigError("outbox: give it the open transaction")
-      const outbox = outboxes.get(tx!) ?? new TransactionOutbox(client, database, tx!, bytesMax)
-      outboxes.set(tx!, outbox)
+      const transaction = transactions.of(tx!)
+      const outbox = outboxes.get(transaction) ?? new TransactionOutbox(parts, transaction)
+      outboxes.set(transaction, outbox)
       return outbox
     },
-    relay: () => new OutboxRelay(client, database),
-    once<R, Context extends HandlerContext>(handler: OnceHandler<R, unknown, Context>) {
-      if (typeof handler !== "function") throw new ConfigError("once: the handler is not a function")
-      const wrapped = (record: R, context: Context): Promise<void> =>
-        once.run(context, (tx) => handler(record, tx, context))
-      return Object.assign(wrapped, { [needsCommitted]: true })
-    },
+    relay: () => new OutboxRelay(client, relayTables),
+    moveRelay: async () => relayTables.move(await clusterOf(client)),
+    once: (handler) => once.forRecords(handler),
+    onceInBatches: (handler, { max } = {}) =>
+      once.forBatches(handler, limitOption("max", max, batchRecords.usual, 1, batchRecords.max)),
   }
 }

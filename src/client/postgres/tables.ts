@@ -1,11 +1,30 @@
-/** Defines and creates the tables. They are a stored format, whose version is in `ottla_relay`. */
+/**
+ * Defines the tables. They are a stored format, whose version is in `ottla_relay`.
+ *
+ * Release 0.4 ignores the additions, so they have not changed the version.
+ */
 import { ConfigError } from "../errors.js"
-import { type Database, rowsOf } from "./database.js"
 
 export const tablesVersion = "1"
 
-const statements = [
-  `CREATE TABLE ottla_outbox (
+/** The names for statements. */
+export type Names = Readonly<Record<"outbox" | "outboxIds" | "relay" | "handled" | "positions", string>>
+
+export const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`
+
+export function namesIn(schema: string | undefined): Names {
+  const prefix = schema === undefined ? "ottla_" : `${quoted(schema)}.ottla_`
+  return {
+    outbox: `${prefix}outbox`,
+    outboxIds: `${prefix}outbox_id_seq`,
+    relay: `${prefix}relay`,
+    handled: `${prefix}handled`,
+    positions: `${prefix}positions`,
+  }
+}
+
+export const firstStatements = ({ outbox, relay, handled }: Names): string[] => [
+  `CREATE TABLE IF NOT EXISTS ${outbox} (
   id bigserial PRIMARY KEY,
   topic text COLLATE "C" NOT NULL,
   partition integer,
@@ -16,8 +35,8 @@ const statements = [
   not_before_ms bigint,
   created_at timestamptz NOT NULL DEFAULT clock_timestamp()
 )`,
-  "CREATE INDEX ottla_outbox_topic ON ottla_outbox (topic, id)",
-  `CREATE TABLE ottla_relay (
+  `CREATE INDEX IF NOT EXISTS ottla_outbox_topic ON ${outbox} (topic, id)`,
+  `CREATE TABLE IF NOT EXISTS ${relay} (
   version integer PRIMARY KEY,
   name text NOT NULL DEFAULT 'ottla-relay-' || gen_random_uuid(),
   epoch bigint NOT NULL DEFAULT 0,
@@ -26,35 +45,60 @@ const statements = [
   batch_ids bigint[],
   problem text
 )`,
-  `INSERT INTO ottla_relay (version) VALUES (${tablesVersion})`,
-  `CREATE TABLE ottla_handled (
+  `INSERT INTO ${relay} (version) SELECT ${tablesVersion} WHERE NOT EXISTS (SELECT FROM ${relay})`,
+  `CREATE TABLE IF NOT EXISTS ${handled} (
   id uuid PRIMARY KEY,
   expires_at timestamptz NOT NULL
 )`,
-  "CREATE INDEX ottla_handled_expiry ON ottla_handled (expires_at)",
+  `CREATE INDEX IF NOT EXISTS ottla_handled_expiry ON ${handled} (expires_at)`,
 ]
 
-/** The statements of `createTables`, for a migration tool. */
-export const tablesSql: string = statements.map((statement) => `${statement};\n`).join("")
+/** They lock no table that the transactions of a running service use. */
+export const additions = ({ relay, positions }: Names): string[] => [
+  `ALTER TABLE ${relay} ADD IF NOT EXISTS cluster_id text, ADD IF NOT EXISTS cluster_is_temporary boolean`,
+  `CREATE TABLE IF NOT EXISTS ${positions} (
+  group_id text COLLATE "C",
+  topic_id text COLLATE "C",
+  partition integer,
+  slot integer,
+  topic text NOT NULL,
+  token text NOT NULL,
+  next_offset bigint NOT NULL,
+  commits bigint NOT NULL,
+  PRIMARY KEY (group_id, topic_id, partition, slot)
+)`,
+]
+
+/** Errors: ConfigError. */
+export function checkSchema(schema: unknown): void {
+  if (schema !== undefined && (typeof schema !== "string" || !/^[\w-]{1,63}$/.test(schema)))
+    throw new ConfigError(`schema: ${JSON.stringify(schema)} is not a name of up to 63 letters, digits, "_" and "-"`)
+}
+
+export interface MigrationOptions {
+  /** Default: the current schema of the migration. */
+  readonly schema?: string | undefined
+  /** The release whose tables exist. Default: there are none. */
+  readonly from?: "0.4" | undefined
+}
+
+/** Returns the statements of `createTables`, for a migration tool. Errors: ConfigError. */
+export function migrationSql({ schema, from }: MigrationOptions = {}): string {
+  checkSchema(schema)
+  if (from !== undefined && from !== "0.4") throw new ConfigError(`from: ${JSON.stringify(from)} is not "0.4"`)
+  const names = namesIn(schema)
+  const ofSchema = schema === undefined ? [] : [`CREATE SCHEMA IF NOT EXISTS ${quoted(schema)}`]
+  const first = from === undefined ? [...ofSchema, ...firstStatements(names)] : []
+  return [...first, ...additions(names)].map((statement) => `${statement};\n`).join("")
+}
+
+/** The result of `migrationSql()`. */
+export const tablesSql: string = migrationSql()
 
 /** Errors: ConfigError. */
 export function checkVersion(version: string): void {
   if (version !== tablesVersion)
     throw new ConfigError(`Ottla's tables have version ${version}, and this release knows only ${tablesVersion}`)
-}
-
-export async function createTables(database: Database<unknown>): Promise<void> {
-  await database.transaction(async (tx) => {
-    const rows = <Row>(text: string): Promise<readonly Row[]> => rowsOf<Row>(database, text, [], tx)
-    await rows("SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
-    await rows("SELECT pg_advisory_xact_lock(hashtext('ottla_relay'))::text")
-    const found = await rows(
-      "SELECT 1 FROM pg_tables WHERE tablename = 'ottla_relay' AND schemaname = current_schema()",
-    )
-    if (found.length === 0) for (const statement of statements) await rows(statement)
-    for (const { version } of await rows<{ version: string }>("SELECT version::text FROM ottla_relay"))
-      checkVersion(version)
-  })
 }
 
 /** A result column that makes the commit wait for the disk, also in a database whose commits usually do not. */

@@ -20,6 +20,7 @@ import { AbortedSends } from "./aborted-sends.js"
 import { BatchMemory } from "./batch-memory.js"
 import { DelayLimits } from "./delay-limits.js"
 import { isDelayed, withNotBefore } from "./delayed-records.js"
+import { asNewEvent } from "./event-ids.js"
 import {
   allStored,
   errorOfCall,
@@ -282,7 +283,8 @@ export class Producer implements AsyncDisposable {
 
   /** Adds the record to a batch, or to the waiting records. */
   #add(given: ProducerRecord, wanted: QueuedDelivery, signal: AbortSignal | undefined): void {
-    const record = isDelayed(given) ? withNotBefore(given, this.env.clock.wallMs()) : given
+    const own = given.timestamp === undefined ? given : asNewEvent(given)
+    const record = isDelayed(own) ? withNotBefore(own, this.env.clock.wallMs()) : own
     const delivery = signal === undefined ? wanted : this.#aborted.watch(wanted, signal)
     if (!this.#waiting.hasOf(record.topic) && this.#put(record, delivery)) return
     this.#waiting.add(record, delivery, this.env.clock.monotonicMs())

@@ -13,7 +13,7 @@ import type { Admin } from "../admin/admin.js"
 import { goodbyeMs } from "../consumer/group/commits.js"
 import { FailedRecords, isTooLarge } from "../consumer/group/failed-records.js"
 import { ClientError, ConfigError } from "../errors.js"
-import { excusedLine, excusedPauseMs, type RecordHandler, type RunOfCalls } from "../handlers/call.js"
+import { type Excuse, excusedLine, excusedPauseMs, type RecordHandler, type RunOfCalls } from "../handlers/call.js"
 import { Handlers, notCalled, stopMsDefault } from "../handlers/handlers.js"
 import { thrownText } from "../thrown-text.js"
 import { checkedOptions } from "../options/option-names.js"
@@ -262,20 +262,29 @@ export class QueueRun implements Taker {
     this.#free(job)
   }
 
-  /** Keeps the job and its place, because the next job would fail in the same way. */
-  async #callAgain(job: Job, error: unknown): Promise<void> {
+  /** In an outage the job keeps its place, because the next job would fail in the same way. */
+  async #callAgain(job: Job, error: unknown, excuse: Excuse): Promise<void> {
     const { first, startedMs } = job
     this.#excused.set(first.lock, {
       sinceMs: this.#excused.get(first.lock)?.sinceMs ?? startedMs,
       error: thrownText(error),
     })
     this.#failures.warn(excusedLine, first.record, error, {})
+    if (excuse === "conflict") return this.#stepAside(job)
     await pause(this.parts.env.timers, excusedPauseMs)
     const { delivery } = job
     if (this.isStopping || delivery.lock.isSettled || delivery.lock.lost !== undefined) return this.#giveBack(job)
     this.#free(job)
     // The copy has a new signal.
     this.take([delivery.with(delivery.record)])
+  }
+
+  /** With Apache Kafka the worker keeps the lock, because a release would cost an attempt. */
+  #stepAside(job: Job): void {
+    const { lock } = job.delivery
+    if (lock.partition.isQueue || lock.isSettled) return void this.#giveBack(job, excusedPauseMs)
+    this.parts.member.offerAgain(job.delivery, excusedPauseMs)
+    this.#free(job)
   }
 
   #succeeded(job: Job): void {
@@ -298,7 +307,8 @@ export class QueueRun implements Taker {
 
   async #handleFailure(job: Job, error: unknown): Promise<void> {
     if (job.laterMs !== undefined) return this.#giveBack(job, job.laterMs)
-    if (job.isExcused !== undefined && (await job.isExcused(error))) return this.#callAgain(job, error)
+    const excuse = job.excuseFor && (await job.excuseFor(error))
+    if (excuse !== undefined) return this.#callAgain(job, error, excuse)
     const { lock, record, deliveryCount } = job.delivery
     const isUsedUp = deliveryCount > this.#attempts.count
     try {

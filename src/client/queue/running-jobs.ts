@@ -43,6 +43,11 @@ export class Job extends Call {
     return this.delivery.lock.lost === undefined
   }
 
+  async isConfirmed(): Promise<boolean> {
+    await this.delivery.renew()
+    return true
+  }
+
   protected newAborter(): LockedRecord {
     return (this.watched = this.delivery)
   }

@@ -283,6 +283,13 @@ export class ShareMember implements SessionHost, KeeperHost {
     else keeper.hold(lock, delayMs + timerErrorMs, bytes, () => this.#offer(lock, record, deliveryCount, undefined))
   }
 
+  /** Keeps the lock, and gives the record to a taker again after the delay. */
+  offerAgain({ lock, record, deliveryCount }: LockedRecord, delayMs: number): void {
+    this.keeper.hold(lock, delayMs, record.value?.length ?? 0, () =>
+      this.#offer(lock, record, deliveryCount, undefined),
+    )
+  }
+
   #offer(lock: Lock, record: ConsumerRecord, deliveryCount: number, error: ClientError | undefined): void {
     lock.isKept = true
     this.#ready.push(new LockedRecord(this.env, this.keeper, lock, record, deliveryCount, error))

@@ -99,6 +99,7 @@ const ownFields = [
   "DescribeClusterResponse.describesLoad",
   "DescribeClusterResponse.forwardsHttp",
   "DescribeClusterResponse.hasQueues",
+  "DescribeClusterResponse.isTemporary",
   "DescribeClusterResponse.principal",
   "DescribeQuorumResponse.clocks",
   "ElectLeadersRequest.candidateId",

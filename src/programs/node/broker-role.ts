@@ -81,6 +81,7 @@ import { ThrottleShare } from "./balancer/throttle-share.js"
 export interface BrokerRoleOptions extends NodeFacts {
   readonly config: ServerConfig
   readonly isForDevelopment: boolean
+  readonly isTemporary: boolean
   readonly answerHttp: Services["answerHttp"]
   readonly node: NodeServices
   readonly logs: LogManager
@@ -318,6 +319,7 @@ export class BrokerRole {
       schemaChecks: this.#schemaChecks,
       facts: options,
       answerHttp: options.answerHttp,
+      isTemporary: options.isTemporary,
       doubtfulLeaders: new DoubtfulLeaders({
         env,
         metadata: this.#metadata,

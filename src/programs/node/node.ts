@@ -71,6 +71,8 @@ export interface NodeOptions {
   readonly insecure?: boolean
   /** Groups do not wait for the session of a member whose process was reloaded. */
   readonly isForDevelopment?: boolean
+  /** The relay of a database may leave this cluster for another one. Default: `isForDevelopment`. */
+  readonly isTemporary?: boolean
   /** Answers the HTTP requests that other nodes pass on. */
   readonly answerHttp?: AnswerForwarded | undefined
   /** Advertised for a listener on all interfaces. */
@@ -251,6 +253,7 @@ export class Node {
           config,
           answerHttp: options.answerHttp,
           isForDevelopment: options.isForDevelopment === true,
+          isTemporary: (options.isTemporary ?? options.isForDevelopment) === true,
           node,
           incarnationId,
           logs,

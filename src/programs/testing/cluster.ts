@@ -234,6 +234,7 @@ export class TestCluster {
     const network = this.#networkOf(member, env.network)
     const node = await Node.start({ ...env, network, disk }, config, {
       insecure: true,
+      isTemporary: true,
       hostname: machine.name,
       onFatal,
     })

@@ -50,7 +50,7 @@ test("the outbox stores a value of json() with a loss, and its client warns", as
   assert.deepEqual(await t.sent("a"), ['{"rate":null}'])
 })
 
-test("the outbox stores the same record as a producer", async () => {
+test("the outbox stores the same record as a producer, and its id", async () => {
   await using t = await postgresSite(db)
   const headers = { "\0'": ["", null, Buffer.of(0, 255)] }
   const records = [
@@ -66,7 +66,11 @@ test("the outbox stores the same record as a producer", async () => {
   await t.sent("a")
   const relayed = await t.broker.records("a", committed)
   assert.deepEqual(
-    relayed.map((record) => ({ ...record, topic: "b" })),
+    relayed.map((record) => ({
+      ...record,
+      topic: "b",
+      headers: record.headers.filter(({ key }) => key !== "ottla-event-id"),
+    })),
     await t.broker.records("b"),
   )
 })
@@ -91,9 +95,9 @@ test("a record whose codec ends after its transaction is not stored", async () =
 })
 
 const steps = {
-  "before it fences": /^after UPDATE ottla_relay SET epoch/,
+  "before it fences": /^after UPDATE \S+ SET epoch/,
   "after it has read the rows": /^after SELECT id::text/,
-  "after its note": /^after UPDATE ottla_relay SET batch =/,
+  "after its note": /^after UPDATE \S+ SET batch =/,
   "after its commit": /^WITH sent/,
 }
 for (const [when, step] of Object.entries(steps))

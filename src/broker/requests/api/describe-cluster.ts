@@ -32,6 +32,7 @@ export const describeBrokersHandler = handler(describeCluster, (services, reques
     brokers: brokersOf(services.image(), listenerName, version >= 2 && request.includeFencedBrokers),
     principal: request.asksForLoad ? context.identity.principal : "",
     forwardsHttp: request.asksForLoad && services.answerHttp !== undefined,
+    isTemporary: request.asksForLoad && services.isTemporary === true,
     hasQueues: request.asksForLoad,
     describesLoad: request.asksForLoad,
     describesConditions: request.asksForLoad,

@@ -109,12 +109,21 @@ export class Assignment {
     try {
       const found = await starts.of(partitions, isMember)
       if (!isMember()) return
-      for (const { topic, partition, offset, leaderEpoch, metadata, from, isStartMark, lacksNote } of found) {
+      for (const { topic, partition, offset, leaderEpoch, metadata, from, isStartMark, lacksNote, stored } of found) {
         const position = fetcher.add(topic, partition, offset >= 0 ? offset : from, leaderEpoch)
         this.#handedOver.returned(position)
         position.finished = finishedIn(metadata, offset)
         const committedFinished = position.finished === undefined ? "" : metadata
-        processed.add({ topic, partition, position, committed: offset, committedFinished, isStartMark, lacksNote })
+        processed.add({
+          topic,
+          partition,
+          position,
+          committed: offset,
+          committedFinished,
+          isStartMark,
+          lacksNote,
+          stored,
+        })
       }
       const unnoted = processed.withoutNotes(partitions)
       if (unnoted.length > 0) this.parts.commitStarts(unnoted)

@@ -4,6 +4,8 @@
  * The note is `=ottla-began:1:`, the number of partitions that the topic had then, and `:start` for a start mark. It
  * follows the list of finished records, whose base64 ends at the `=` for readers that know no notes. Metadata that a
  * program has set gets no note, and programs do not see notes.
+ *
+ * Before this note, `=ottla-stored:1:` and a text can say what the database of a handler has stored.
  */
 import { isFinishedText } from "./finished-records.js"
 
@@ -16,13 +18,23 @@ export interface CommitNote {
 
 const prefix = "=ottla-began:1:"
 const pattern = /=ottla-began:1:([1-9]\d{0,9})(:start)?$/
+const storedPattern = /=ottla-stored:1:([\w.-]+)/
 
 export function withNote(metadata: string, { firstPartitions, isStart }: CommitNote): string {
   if (metadata !== "" && !isFinishedText(metadata)) return metadata
   return `${metadata}${prefix}${firstPartitions}${isStart ? ":start" : ""}`
 }
 
-export const withoutNote = (metadata: string): string => metadata.replace(pattern, "")
+/** Call it after `withNote`. */
+export function withStored(metadata: string, stored: string | undefined): string {
+  const own = withoutNote(metadata)
+  if (stored === undefined || (own !== "" && !isFinishedText(own))) return metadata
+  return `${own}=ottla-stored:1:${stored}${metadata.slice(own.length)}`
+}
+
+export const storedIn = (metadata: string): string | undefined => storedPattern.exec(metadata)?.[1]
+
+export const withoutNote = (metadata: string): string => metadata.replace(pattern, "").replace(storedPattern, "")
 
 export function noteIn(metadata: string): CommitNote | undefined {
   const found = pattern.exec(metadata)

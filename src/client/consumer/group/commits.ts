@@ -10,6 +10,7 @@ import { Errors } from "../../../core/protocol/errors.js"
 import { inBackground } from "../../background.js"
 import { BrokerError, ConfigError, GroupError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"
+import { withStored } from "./commit-notes.js"
 import type { Membership } from "./membership.js"
 import type { GroupOffsets, OffsetToCommit } from "./offsets.js"
 import type { Assigned, Processed, Start } from "./processed.js"
@@ -210,7 +211,11 @@ export class Commits {
         const assigned = this.processed.of(topic, partition)
         return assigned !== undefined && before.includes(assigned)
       })
-    const noted = (): OffsetToCommit[] => collect().map((each) => this.starts.noted(each, isMark?.(each)))
+    const noted = (): OffsetToCommit[] =>
+      collect().map((each) => {
+        const { metadata } = this.starts.noted(each, isMark?.(each))
+        return { ...each, metadata: withStored(metadata, this.processed.of(each.topic, each.partition)?.stored) }
+      })
     const committed = await this.offsets.commit(noted, withinMs, isOurs).catch((error: unknown) => {
       if (!isTooLarge(error)) throw error
       return this.offsets.commit(collect, withinMs, isOurs)

@@ -12,7 +12,7 @@ import type { FinishedRecords, OffsetRange } from "../position.js"
 
 const prefix = "ottla-finished:1:"
 /** The text stays below 4,096 characters, the default of `offset.metadata.max.bytes`. Later ranges are left out. */
-const bytesMax = 3_000
+const bytesMax = 2_950
 const checksumBytes = 4
 
 export const isFinishedText = (metadata: string): boolean => metadata.startsWith(prefix)

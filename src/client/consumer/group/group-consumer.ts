@@ -9,6 +9,7 @@ import { boundedStop } from "../../../core/env/bounded-stops.js"
 import type { Env } from "../../../core/env/env.js"
 import { within } from "../../../core/env/waiting.js"
 import { type Abortable, unlessAborted } from "../../abort.js"
+import type { Admin } from "../../admin/admin.js"
 import { inBackground } from "../../background.js"
 import type { Cluster } from "../../cluster/cluster.js"
 import { Coordinator } from "../../cluster/coordinator.js"
@@ -103,6 +104,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     closed: () => void,
     /** Creates the producer for dead letters. */
     private readonly producer: () => Producer,
+    private readonly admin: () => Admin,
   ) {
     super(env, cluster, options, options.topics)
     const { groupId, topics } = options
@@ -425,6 +427,9 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     const parts: RunParts = {
       ...{ env, cluster, fetcher, activity, producer, topics, maxPollIntervalMs },
       ...{ processed: this.#processed, commits: this.#commits, calling: { ...this.calling, typedTopics, tracing } },
+      admin: this.admin,
+      memberId: () => this.memberId,
+      seek: (topic, partition, to) => this.seek(topic, partition, to),
       take: (signal) => this.take({ signal }),
       isAtEnd: () => this.isAtEnd,
       wakeUp: () => this.wakeUp(),

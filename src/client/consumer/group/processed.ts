@@ -24,6 +24,10 @@ export interface Assigned extends TopicPartition {
   isStartMark?: boolean
   /** The commit must be repeated with a note, because the topic may grow before it gets another record. */
   lacksNote?: boolean
+  /** What the database of the handler has stored. Commits pass it on to the next member. */
+  stored?: string | undefined
+  /** The next commit is needed even at the same offset, because `stored` has changed. */
+  hasMovedBack?: boolean
   /** Offset of the first record that was returned to the program and is not committed. Undefined: there is none. */
   uncommittedFrom?: number | undefined
 }
@@ -133,7 +137,7 @@ export class Processed {
   committed(assigned: Assigned, { offset, metadata }: OffsetToCommit): void {
     assigned.committed = offset
     assigned.committedFinished = isFinishedText(metadata) ? withoutNote(metadata) : ""
-    assigned.lacksNote = false
+    assigned.lacksNote = assigned.hasMovedBack = false
     assigned.isStartMark = noteIn(metadata)?.isStart === true
     if (offset >= assigned.position.offset) assigned.uncommittedFrom = undefined
     else if (assigned.uncommittedFrom !== undefined) assigned.uncommittedFrom = offset
@@ -184,7 +188,7 @@ export class Processed {
       const offset = this.processedOffset(position)
       if (!this.isStill(each) || offset < 0) return []
       const metadata = this.commitsFinished ? finishedText(offset, this.finishedAfter(position, offset)) : ""
-      if (offset === committed && metadata === committedFinished) return []
+      if (offset === committed && metadata === committedFinished && each.hasMovedBack !== true) return []
       return { topic, partition, offset, leaderEpoch: position.epochFor(offset), metadata }
     })
   }

@@ -9,7 +9,14 @@ import { Bag } from "../../../core/base/bag.js"
 import type { Clock, Env, Timer } from "../../../core/env/env.js"
 import { type Deferred, deferred, within } from "../../../core/env/waiting.js"
 import { inBackground } from "../../background.js"
-import { Call, excusedLine, excusedPauseMs, type RecordHandler, type RunOfCalls } from "../../handlers/call.js"
+import {
+  batchMax,
+  Call,
+  excusedLine,
+  excusedPauseMs,
+  type RecordHandler,
+  type RunOfCalls,
+} from "../../handlers/call.js"
 import { type Handlers, notCalled } from "../../handlers/handlers.js"
 import type { LoopTurn } from "../../progress/loop-turn.js"
 import type { RecordInWork } from "../../progress/stuck-records.js"
@@ -46,6 +53,8 @@ const stuckPartitionBytesMax = 4 << 20
 /** Paused partitions and those with a stuck record do not count for the limits of the total, but for this one. */
 const stuckBytesMax = 256 << 20
 const errorLengthMax = 200
+/** A batch is halved after a failure, until the record that fails is alone. Quick ones double, and slow ones shrink. */
+const batching = { first: 32, quickMs: 2_000, slowMs: 5_000 } as const
 
 interface Entry {
   record: ConsumerRecord
@@ -83,6 +92,8 @@ interface PartitionWork {
   /** Size of the values of `entries`. */
   bytes: number
   readonly lanes: Map<string, Lane>
+  /** The largest number of records in the next call, if the handler takes batches. */
+  batchSize: number
   active: number
   /** Resolves when `active` is 0. A rebalance and the end of the run can wait for it at the same time. */
   idle: Deferred | undefined
@@ -106,6 +117,17 @@ class RecordCall extends Call {
     return !this.partition.isAborted
   }
 
+  isConfirmed(): Promise<boolean> {
+    return this.run.partitions!.isConfirmed(this.record)
+  }
+
+  override get nextOffset(): number {
+    const { entries, position } = this.partition
+    const own = new Set([this.record, ...(this.following ?? [])].map(({ offset }) => Number(offset)))
+    for (const { offset } of entries) if (!own.has(offset)) return Math.min(offset, position.offset)
+    return position.offset
+  }
+
   /** It aborts with the partition, until `end`. */
   newAborter(): AbortController {
     const controller = new AbortController()
@@ -125,6 +147,8 @@ export class RecordWork {
   /** The partitions that have ready lanes, in the order of their turns. */
   readonly #ready: PartitionWork[] = []
   readonly #running = new Bag<RecordCall>()
+  /** Undefined: the handler takes single records. */
+  readonly #batchMax: number | undefined
   #count = 0
   #bytes = 0
   #isStopped = false
@@ -143,7 +167,9 @@ export class RecordWork {
     private readonly onSettled: (wantsRecords: boolean) => void,
     /** Called when `isDelayed` of a position has changed. */
     private readonly onDelayed: () => void,
-  ) {}
+  ) {
+    this.#batchMax = Object(handler)[batchMax]
+  }
 
   private get clock(): Clock {
     return this.env.clock
@@ -250,6 +276,7 @@ export class RecordWork {
         paused: [],
         bytes: 0,
         lanes: new Map(),
+        batchSize: Math.min(batching.first, this.#batchMax ?? 1),
         active: 0,
         idle: undefined,
         isDropped: false,
@@ -352,6 +379,10 @@ export class RecordWork {
     entry.attempts++
     const { failures, handlers, run } = this.options
     const call = new RecordCall(run, entry, partition, nowMs)
+    if (this.#batchMax !== undefined)
+      call.following = lane.waiting
+        .slice(0, entry.attempts > 1 ? 0 : partition.batchSize - 1)
+        .map(({ record }) => record)
     const running = this.#running.add(call)
     const ended = (isDone: boolean, delayMs?: number) => {
       const wasHeld = partition.position.isHeld
@@ -359,6 +390,7 @@ export class RecordWork {
       call.end()
       partition.active--
       if (isDone) this.#finished(partition, entry)
+      if (isDone && call.following !== undefined) this.#finishedBatch(lane, call.following.length, nowMs)
       if (partition.active === 0) partition.idle?.resolve()
       if (delayMs !== undefined) this.#startAgain(lane, entry, delayMs)
       else if (lane.waiting.length > 0) this.#makeReady(lane)
@@ -380,8 +412,14 @@ export class RecordWork {
       async (error) => {
         // The run has halted or the partition is dropped, so the next record of the lane does not start.
         if (error === notCalled) return ended(false)
-        const { isExcused } = call
-        const waits = isExcused !== undefined && (await isExcused(error))
+        const { excuseFor, following = [] } = call
+        const waits = excuseFor !== undefined && (await excuseFor(error)) !== undefined
+        if (!waits && following.length > 0 && !partition.isAborted) {
+          failures.warn("a batch has failed, and is tried again in halves", entry.record, error, {})
+          partition.batchSize = (following.length + 1) >> 1
+          entry.attempts--
+          return ended(false, 0)
+        }
         if (partition.isAborted || !(waits || failures.handlesErrors)) return failed(error)
         const sinceMs = entry.failure?.sinceMs ?? this.clock.monotonicMs()
         entry.failure = { sinceMs, error: thrownText(error).slice(0, errorLengthMax) }
@@ -396,6 +434,15 @@ export class RecordWork {
           .then((delayMs) => ended(delayMs === undefined, delayMs), failed)
       },
     )
+  }
+
+  #finishedBatch({ partition, waiting }: Lane, following: number, beganMs: number): void {
+    for (const entry of waiting.splice(0, following)) this.#finished(partition, entry)
+    const tookMs = this.clock.monotonicMs() - beganMs
+    const size = following + 1
+    if (tookMs > batching.slowMs) partition.batchSize = Math.ceil(size / 2)
+    else if (tookMs < batching.quickMs)
+      partition.batchSize = Math.min(this.#batchMax!, Math.max(partition.batchSize, 2 * size))
   }
 
   #startAgain(lane: Lane, entry: Entry, delayMs: number): void {

@@ -1,9 +1,8 @@
 /** One `run` of a consumer: takes records while there is room for them, and ends with a commit of the finished ones. */
 import type { Env } from "../../../core/env/env.js"
 import { deferred } from "../../../core/env/waiting.js"
-import type { Cluster } from "../../cluster/cluster.js"
 import { ClosedError, UnreadableError } from "../../errors.js"
-import { needsCommitted, type RecordHandler, type RunOfCalls } from "../../handlers/call.js"
+import { beginsRun, needsCommitted, type RecordHandler, type RunOfCalls } from "../../handlers/call.js"
 import { Handlers, type HandlersOptions, stopMsDefault } from "../../handlers/handlers.js"
 import type { Producer } from "../../producer/producer.js"
 import type { LoopTurn } from "../../progress/loop-turn.js"
@@ -11,15 +10,13 @@ import type { Fetcher } from "../fetcher.js"
 import type { Activity } from "./activity.js"
 import type { Commits } from "./commits.js"
 import { FailedRecords } from "./failed-records.js"
-import type { Processed } from "./processed.js"
 import { RecordWork } from "./record-work.js"
 import type { CheckedRunOptions } from "./run-options.js"
+import { type PartitionsHost, RunPartitions } from "./run-partitions.js"
 
-export interface RunParts {
+export interface RunParts extends PartitionsHost {
   readonly env: Env
-  readonly cluster: Cluster
   readonly fetcher: Fetcher
-  readonly processed: Processed
   readonly commits: Commits
   readonly activity: Activity
   readonly calling: HandlersOptions & { readonly turn: LoopTurn }
@@ -38,6 +35,7 @@ export class ConsumerRun {
   readonly handlers: Handlers
   readonly #failures: FailedRecords
   readonly #work: RecordWork
+  readonly #ofCalls: Required<RunOfCalls>
   readonly #stopping = new AbortController()
   readonly #ended = deferred()
   /** What has ended the run, if it is an error. */
@@ -58,15 +56,17 @@ export class ConsumerRun {
       timeoutMs,
       onRegistryAway: (record, error) => failures.warn("a record waits for the schema registry", record, error, {}),
     })
-    const run: RunOfCalls = {
+    const run: Required<RunOfCalls> = {
       group,
       cluster,
+      partitions: new RunPartitions(parts, group),
       readsCommitted: () => fetcher.isReadCommitted,
       fail: (error) => {
         this.#work.failure ??= { error }
         this.#halt()
       },
     }
+    this.#ofCalls = run
     this.#failures = failures
     this.handlers = handlers
     const workOptions = { concurrency, order, failures, turn, handlers, run }
@@ -102,6 +102,7 @@ export class ConsumerRun {
     if (signal?.aborted === true) this.#halt()
     signal?.addEventListener("abort", this.#halt, { once: true })
     processed.work = work
+    Object(this.handler)[beginsRun]?.(this.#ofCalls)
     try {
       await this.#takeRecords()
     } catch (error) {
@@ -113,6 +114,7 @@ export class ConsumerRun {
     await this.handlers.stop(work.idle(), stopMs ?? maxPollIntervalMs)
     work.abort()
     this.handlers.end()
+    this.#ofCalls.partitions.end()
     await commits.byItself()
     await this.#failures.close()
     this.#takeBack()
@@ -130,6 +132,7 @@ export class ConsumerRun {
         await take(signal)
         if (!isAtEnd()) continue
         await work.finished()
+        if (!signal.aborted) await this.#ofCalls.partitions.watcher?.look()
         // A rebalance in the meantime may have brought unfinished records back.
         if (isAtEnd()) return
       } catch (error) {

@@ -3,7 +3,7 @@ import type { Cluster } from "../../cluster/cluster.js"
 import type { Reset } from "../position.js"
 import type { TopicPartition } from "../record-reader.js"
 import { AddedPartitions } from "./added-partitions.js"
-import { noteIn, withNote, withoutNote } from "./commit-notes.js"
+import { noteIn, storedIn, withNote, withoutNote } from "./commit-notes.js"
 import { partitionKey } from "./membership.js"
 import type { CommittedOffset, GroupOffsets, OffsetToCommit } from "./offsets.js"
 
@@ -14,6 +14,7 @@ export interface StartOfPartition extends CommittedOffset {
   readonly isStartMark: boolean
   /** No commit of the topic has a note, and this one could. */
   readonly lacksNote: boolean
+  readonly stored: string | undefined
 }
 
 export class Starts {
@@ -79,6 +80,7 @@ export class Starts {
         ...each,
         offset: isOverruled ? -1 : each.offset,
         metadata: withoutNote(each.metadata),
+        stored: storedIn(each.metadata),
         from: isNew ? "earliest" : (pausedAt ?? -1) >= 0 ? pausedAt! : from,
         lacksNote: from !== "earliest" && !isNoted && each.offset >= 0 && each.metadata === "",
         isStartMark: isStartMark && !isOverruled,

@@ -42,5 +42,7 @@ export const describeCluster = api({
     // of the sender; a broker that returns it has RecordAudit
     principal: string({ taggedVersions: "0+", tag: 10_006 }),
     forwardsHttp: bool({ taggedVersions: "0+", tag: 10_007 }),
+    // the broker is `ottla dev` or that of a test
+    isTemporary: bool({ taggedVersions: "0+", tag: 10_008 }),
   },
 })

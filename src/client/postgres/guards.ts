@@ -1,0 +1,74 @@
+/**
+ * Lets a `tx` refuse statements after the end of its transaction.
+ *
+ * They would be committed one by one, or with the next transaction on the same connection.
+ */
+import { ConfigError } from "../errors.js"
+
+export const transactionEnded = (): ConfigError =>
+  new ConfigError("tx: the transaction is not open any more. Await each statement and each send before its end")
+
+/** PGlite has all three. */
+const statementMethods: ReadonlySet<unknown> = new Set(["query", "exec", "sql"])
+
+type Method = (...parts: unknown[]) => unknown
+
+/** `pg` also takes a callback, or an object such as a cursor. */
+function refuse(parts: readonly unknown[]): unknown {
+  const callback = parts.at(-1)
+  if ("submit" in Object(parts[0])) throw transactionEnded()
+  const refusal = Promise.reject(transactionEnded())
+  return typeof callback === "function" ? void refusal.catch(callback as Method) : refusal
+}
+
+/** Returns a view of a connection for one transaction. `rewrite` can replace the text of a statement. */
+export function guarded(
+  connection: object,
+  isEnded: () => boolean,
+  rewrite?: (text: string) => string | undefined,
+): object {
+  return new Proxy(connection, {
+    get(target, name): unknown {
+      const value = Reflect.get(target, name)
+      // Kysely releases its connection after each statement.
+      if (name === "release") return () => {}
+      if (!statementMethods.has(name) || typeof value !== "function") return value
+      return (...parts: unknown[]): unknown => {
+        if (isEnded()) return refuse(parts)
+        const text = rewrite?.(String(Object(parts[0]).text ?? parts[0]))
+        return (value as Method).apply(target, text === undefined ? parts : [text, ...parts.slice(1)])
+      }
+    },
+  })
+}
+
+/**
+ * Turns the transactions of a library into savepoints. The library does not know that its connection is in a
+ * transaction, and would commit a part of it.
+ */
+export function savepoints(): (text: string) => string | undefined {
+  const open: string[] = []
+  let count = 0
+  return (text) => {
+    if (/^(begin|start transaction)\b.*isolation level (repeatable|serializable)/i.test(text))
+      throw new ConfigError("tx: a transaction inside another one cannot have its own isolation level")
+    if (/^(begin|start transaction)\b[a-z ,]*$/i.test(text)) {
+      open.push(`ottla_${++count}`)
+      return `SAVEPOINT ${open.at(-1)}`
+    }
+    if (!/^(commit|rollback)$/i.test(text)) return undefined
+    if (open.length === 0) throw new ConfigError(`tx: ${text} has no transaction of its own to end`)
+    return `${/^c/i.test(text) ? "RELEASE" : "ROLLBACK TO"} ${open.pop()}`
+  }
+}
+
+/** Drizzle's own transactions accept statements after their end. Those of the other libraries refuse them. */
+export function closeIfDrizzle(tx: object): void {
+  if (!/Transaction$/.test(Reflect.get(Object(tx.constructor), Symbol.for("drizzle:entityKind")))) return
+  const session = Reflect.get(tx, "session")
+  const prepareQuery = (query: { readonly sql: string }, ...more: unknown[]): unknown => {
+    if (!/^(commit|rollback|release)\b/i.test(query.sql)) throw transactionEnded()
+    return session.prepareQuery(query, ...more)
+  }
+  Reflect.set(tx, "session", Object.assign(Object.create(session ?? null), { prepareQuery }))
+}

@@ -1,0 +1,42 @@
+/**
+ * Ends transactions of `once` from another connection.
+ *
+ * A transaction is named by its process and its start, because PgBouncer gives the same process to other programs.
+ */
+import type { Call } from "../handlers/call.js"
+import { type Database, rowsOf } from "./database.js"
+import type { Names } from "./tables.js"
+
+export const ownTransactionSql = "pg_backend_pid() || ' ' || extract(epoch FROM now())"
+const transactionSql = "pid || ' ' || extract(epoch FROM xact_start)"
+
+/** Another program can use the same number for a lock, but does not write to Ottla's table too. */
+const holdersSql = `WITH own AS (
+    SELECT * FROM pg_locks WHERE granted AND database = (SELECT oid FROM pg_database WHERE datname = current_database()))
+  SELECT ${transactionSql} AS transaction FROM pg_stat_activity
+  WHERE xact_start < now() AND pid IN (SELECT pid FROM own WHERE relation = to_regclass($1::text) AND mode = 'RowExclusiveLock')
+    AND pid IN (SELECT pid FROM own WHERE locktype = 'advisory' AND objsubid = 1
+      AND (classid::bigint << 32 | objid::bigint) IN (hashtextextended($2::text, 0), hashtextextended($3::text, 0)))`
+
+/** False: the transaction had ended before. Errors: those of the driver. */
+export async function terminate(database: Database<unknown>, transaction: string): Promise<boolean> {
+  const text = `SELECT pg_terminate_backend(pid)::text FROM pg_stat_activity
+    WHERE ${transactionSql} = $1::text AND pid <> pg_backend_pid()`
+  return (await rowsOf(database, text, [transaction])).length > 0
+}
+
+/**
+ * Ends the transactions that have these locks, and returns whether there were any. They are found before the brokers
+ * confirm that the call still has its record, so none is of a newer attempt. Errors: those of the driver and the brokers.
+ */
+export async function terminateEarlier(
+  database: Database<unknown>,
+  { handled }: Names,
+  locks: readonly [string, string],
+  call: Call,
+): Promise<boolean> {
+  const holders = await rowsOf<{ transaction: string }>(database, holdersSql, [handled, ...locks])
+  if (holders.length === 0 || !(await call.isConfirmed()) || call.aborter.signal.aborted) return false
+  for (const { transaction } of holders) await terminate(database, transaction)
+  return true
+}
