@@ -12,7 +12,7 @@ import { reasonOf, sqlStateOf } from "./driver-errors.js"
 import type { Layout, Layouts } from "./layout.js"
 import type { Positions, Step } from "./positions.js"
 import { terminate, terminateEarlier } from "./terminate.js"
-import type { Transaction, Transactions } from "./transactions.js"
+import { isPostgresJs, type Transaction, type Transactions } from "./transactions.js"
 
 /** The database counts as away if it does not respond within this time. */
 const probeMsMax = 2000
@@ -170,12 +170,14 @@ export class Attempt {
     this.#excuse = this.#excuseForTimeout()
     this.#endStep()
     if (this.#transaction !== undefined) this.#transaction.isEnded = true
-    if (transactions.driver.givesConnections) this.#giveUp.resolve()
+    // Version 3 of postgres.js gives the statements of an ended connection to the next one.
+    const how = isPostgresJs(this.#transaction?.connection) ? "cancel" : "terminate"
+    if (transactions.driver.givesConnections || how === "cancel") this.#giveUp.resolve()
     await within(env.timers, terminateAfterMs, ended)
     // A commit that waits for a standby would become visible without it.
     if (this.#claimed === undefined || this.#state === "commit") return
     try {
-      if (await terminate(transactions.driver, this.#claimed.transaction)) this.#giveUp.resolve()
+      if (await terminate(transactions.driver, this.#claimed.transaction, how)) this.#giveUp.resolve()
     } catch (error) {
       env.log.log("debug", "a transaction cannot be ended after its time-out", { reason: reasonOf(error) })
     }

@@ -62,12 +62,30 @@ export function savepoints(): (text: string) => string | undefined {
   }
 }
 
-/** Drizzle's own transactions accept statements after their end. Those of the other libraries refuse them. */
-export function closeIfDrizzle(tx: object): void {
+/** Returns a view of a transaction of postgres.js, and of its savepoints. Its version 3 accepts late statements. */
+export function guardedFunction(sql: Method, isEnded: () => boolean): Method {
+  const checked = (method: Method, parts: unknown[]): unknown => {
+    if (isEnded()) throw transactionEnded()
+    return method.apply(sql, parts)
+  }
+  const inner = (part: unknown): unknown =>
+    typeof part === "function" ? (own: Method) => part(guardedFunction(own, isEnded)) : part
+  return new Proxy(sql, {
+    apply: (_, __, parts) => checked(sql, parts),
+    get(_, name): unknown {
+      const value = Reflect.get(sql, name)
+      if (name === "savepoint") return (...parts: unknown[]) => checked(value, parts.map(inner))
+      return name === "unsafe" || name === "file" ? (...parts: unknown[]) => checked(value, parts) : value
+    },
+  })
+}
+
+/** Drizzle's own transactions accept late statements. Its savepoints and queries take the session from `tx`. */
+export function guardIfDrizzle(tx: object, isEnded: () => boolean): void {
   if (!/Transaction$/.test(Reflect.get(Object(tx.constructor), Symbol.for("drizzle:entityKind")))) return
   const session = Reflect.get(tx, "session")
   const prepareQuery = (query: { readonly sql: string }, ...more: unknown[]): unknown => {
-    if (!/^(commit|rollback|release)\b/i.test(query.sql)) throw transactionEnded()
+    if (isEnded() && !/^(commit|rollback)$/i.test(query.sql)) throw transactionEnded()
     return session.prepareQuery(query, ...more)
   }
   Reflect.set(tx, "session", Object.assign(Object.create(session ?? null), { prepareQuery }))

@@ -102,3 +102,19 @@ export async function storeStarts(
     ON CONFLICT DO NOTHING RETURNING ${durably}`
   await rowsOf(database, text, [group, JSON.stringify(starts), token])
 }
+
+/** Stores where seeks have led. It does not wait for the slots of a frozen member. Errors: those of the driver. */
+export async function storeSeeks(
+  database: Database<unknown>,
+  { positions }: Names,
+  group: string,
+  seeks: readonly (Place & { readonly offset: number })[],
+): Promise<void> {
+  const text = `WITH free AS (
+      SELECT group_id, topic_id, partition, slot, "offset" FROM ${placesSql} JOIN ${positions} AS own USING (partition)
+      WHERE group_id = $1::text AND topic_id = "topicId" FOR UPDATE OF own SKIP LOCKED)
+    UPDATE ${positions} AS own SET next_offset = "offset" FROM free
+    WHERE (own.group_id, own.topic_id, own.partition, own.slot) = (free.group_id, free.topic_id, free.partition, free.slot)
+    RETURNING ${durably}`
+  await rowsOf(database, text, [group, JSON.stringify(seeks)])
+}

@@ -22,8 +22,10 @@ import {
   readPositions,
   type Slot,
   type StoredPosition,
+  storeSeeks,
   storeStarts,
 } from "./position-rows.js"
+import type { Names } from "./tables.js"
 
 /** New partitions are looked at after the first time, and all after the second. Each record checks its own. */
 const lookMs = { fresh: 1000, all: 10_000 } as const
@@ -39,6 +41,8 @@ interface Known extends StoredPosition {
   readonly topicId: string
   /** The slots of running handlers. */
   readonly taken: Set<number>
+  /** Of the consumer's position, which counts its seeks. Undefined: an operator may have moved the group. */
+  generation: number | undefined
 }
 
 /** One handler's use of a slot. */
@@ -101,7 +105,7 @@ export class Positions implements RunWatcher {
       const nowMs = this.#env.clock.monotonicMs()
       const isDue = nowMs - this.#lookedMs >= lookMs.all
       if (isDue) this.#lookedMs = nowMs
-      await this.look(this.partitions.all().filter((each) => isDue || !this.#known.has(each)))
+      await this.look(this.partitions.all().filter((each) => isDue || this.#hasMoved(each)))
       this.#lookLater()
     })
   }
@@ -121,6 +125,10 @@ export class Positions implements RunWatcher {
     this.#timer?.cancel()
   }
 
+  #hasMoved(assigned: Assigned): boolean {
+    return this.#known.get(assigned)?.generation !== assigned.position.generation
+  }
+
   #knownOf(assigned: Assigned, topicId: string | undefined): Known | undefined {
     const known = this.#known.get(assigned)
     return known?.topicId === topicId ? known : undefined
@@ -131,7 +139,8 @@ export class Positions implements RunWatcher {
     const { topic, partition } = call.record
     const topicId = call.topicId!
     const assigned = this.partitions.of(call.record)
-    if (assigned !== undefined && (isInDoubt || !this.#knownOf(assigned, topicId))) await this.#compare([assigned])
+    if (assigned !== undefined && (isInDoubt || this.#hasMoved(assigned) || !this.#knownOf(assigned, topicId)))
+      await this.#compare([assigned])
     call.aborter.signal.throwIfAborted()
     const known = assigned && this.#knownOf(assigned, topicId)
     if (known === undefined) throw new Error("the position of its partition is not known")
@@ -181,6 +190,10 @@ export class Positions implements RunWatcher {
       if (found[at] === undefined) missing.push(each)
       else this.#take(each, found[at], firstOffsets.get(each))
     }
+    await this.#storeSeeks(
+      layout,
+      all.filter((_, at) => found[at] !== undefined),
+    )
     if (missing.length === 0 || !mayStart) return
     this.#forget(missing)
     const starts = missing.map(({ assigned, place }) => ({ ...place, offset: partitions.offsetOf(assigned) }))
@@ -189,6 +202,22 @@ export class Positions implements RunWatcher {
       missing.map(({ assigned }) => assigned),
       false,
     )
+  }
+
+  /** Otherwise a restore would lead to a position from before the seek. */
+  async #storeSeeks(names: Names, all: readonly Expected[]): Promise<void> {
+    const seeks = all.flatMap(({ assigned, place }) => {
+      const [known, offset] = [this.#knownOf(assigned, place.topicId), this.partitions.offsetOf(assigned)]
+      const isNeeded = known !== undefined && this.#hasMoved(assigned) && this.partitions.of(place) === assigned
+      return isNeeded ? { assigned, known, generation: assigned.position.generation, to: { ...place, offset } } : []
+    })
+    const changed = seeks.filter(({ known, to }) => totalOf(known).nextOffset !== to.offset).map(({ to }) => to)
+    if (changed.length > 0) await storeSeeks(this.parts.database, names, this.group, changed)
+    for (const { assigned, known, generation, to } of seeks) {
+      known.generation = generation
+      for (const [at, { commits }] of known.slots) known.slots.set(at, { commits, nextOffset: to.offset })
+      if (this.#known.get(assigned) === known) assigned.stored = noteOf(known)
+    }
   }
 
   async #firstOffsets(behind: readonly Expected[]): Promise<Map<Expected, number>> {
@@ -209,7 +238,10 @@ export class Positions implements RunWatcher {
       known.incarnation = found.incarnation
       return
     }
-    this.#known.set(assigned, { ...found, topicId: place.topicId, taken: new Set() })
+    const continues =
+      assigned.stored?.startsWith(found.token) && this.partitions.offsetOf(assigned) === assigned.committed
+    const generation = continues ? assigned.position.generation : undefined
+    this.#known.set(assigned, { ...found, topicId: place.topicId, taken: new Set(), generation })
     assigned.stored = noteOf(found)
     if (firstOffset === undefined) return
     const fromOffset = this.partitions.offsetOf(assigned)

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto"
 import { headerPrefix } from "../consumer/group/failed-records.js"
 import type { ConsumerRecord } from "../consumer/record.js"
-import { eventIdOf } from "../producer/event-ids.js"
+import { lastingIdOf } from "../producer/event-ids.js"
 
 interface ReadRecord {
   readonly group: string
@@ -32,7 +32,7 @@ export function recordIds({ group, topicId, record }: ReadRecord): string[] {
 
 /** Returns the id of a record from an outbox, which is the same at each offset and in each cluster. */
 export function eventId({ group, record }: ReadRecord): string | undefined {
-  const id = eventIdOf(record, record.headers)
+  const id = lastingIdOf(record)
   return (
     id &&
     createHash("sha256")

@@ -18,9 +18,13 @@ const holdersSql = `WITH own AS (
     AND pid IN (SELECT pid FROM own WHERE locktype = 'advisory' AND objsubid = 1
       AND (classid::bigint << 32 | objid::bigint) IN (hashtextextended($2::text, 0), hashtextextended($3::text, 0)))`
 
-/** False: the transaction had ended before. Errors: those of the driver. */
-export async function terminate(database: Database<unknown>, transaction: string): Promise<boolean> {
-  const text = `SELECT pg_terminate_backend(pid)::text FROM pg_stat_activity
+/** "cancel" ends only a running statement. False: the transaction had ended before. Errors: those of the driver. */
+export async function terminate(
+  database: Database<unknown>,
+  transaction: string,
+  how: "terminate" | "cancel" = "terminate",
+): Promise<boolean> {
+  const text = `SELECT pg_${how}_backend(pid)::text FROM pg_stat_activity
     WHERE ${transactionSql} = $1::text AND pid <> pg_backend_pid()`
   return (await rowsOf(database, text, [transaction])).length > 0
 }

@@ -1,7 +1,7 @@
 /** Begins the transactions of a store, creates their `tx`, and knows which of them have ended. */
 import { ConfigError } from "../errors.js"
 import { type Driver, hasMethod, unless } from "./driver.js"
-import { closeIfDrizzle, guarded, savepoints } from "./guards.js"
+import { guarded, guardedFunction, guardIfDrizzle, savepoints } from "./guards.js"
 
 export interface Transaction {
   /** What the driver needs for a statement. */
@@ -15,6 +15,8 @@ export interface Transaction {
 
 /** Such a `tx` outlives its transaction, and the program can begin the next one on it. */
 const isConnection = (tx: unknown): boolean => ["release", "end", "close"].some((name) => hasMethod(tx, name))
+
+export const isPostgresJs = (tx: unknown): boolean => typeof tx === "function" && hasMethod(tx, "unsafe")
 
 export class Transactions {
   readonly #byTx = new WeakMap<object, Transaction>()
@@ -33,13 +35,15 @@ export class Transactions {
     await this.driver.transaction(async (connection) => {
       const transaction: Transaction = { connection, tx: connection, isEnded: false }
       if (this.driver.givesConnections) this.#guard(transaction)
+      else if (isPostgresJs(connection))
+        transaction.tx = guardedFunction(connection as never, () => transaction.isEnded)
+      else guardIfDrizzle(Object(connection), () => transaction.isEnded)
       const tx: object = Object(transaction.tx)
       this.#byTx.set(tx, transaction)
       try {
         await unless(givenUp, work(transaction))
       } finally {
         transaction.isEnded = true
-        closeIfDrizzle(tx)
         if (tx === connection && isConnection(tx)) this.#byTx.delete(tx)
       }
     }, givenUp)

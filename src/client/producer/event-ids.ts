@@ -5,6 +5,7 @@
  * for a new record to which a program has passed the headers.
  */
 import { createHash } from "node:crypto"
+import type { ConsumerRecord } from "../consumer/record.js"
 import { Base64Value } from "./base64-value.js"
 import type { ProducerRecord } from "./producer.js"
 import { type Bytes, type Header, listOf } from "./producer-batch.js"
@@ -50,7 +51,7 @@ export function eventIdHeaderOf(
 }
 
 /** Undefined: the record has no id, or that of another record. */
-export function eventIdOf(record: Content, headers: readonly Header[]): string | undefined {
+function eventIdOf(record: Content, headers: readonly Header[]): string | undefined {
   const bytes = headers.findLast(({ key }) => key === eventIdHeader)?.value
   if (!bytes) return undefined
   const text = Buffer.from(bytes).toString()
@@ -67,4 +68,23 @@ export function asNewEvent(record: ProducerRecord): ProducerRecord {
   const bytes = value instanceof Base64Value ? Buffer.from(value.text, "base64") : value
   if (eventIdOf({ topic, key, value: bytes, timestamp: record.timestamp }, list) === undefined) return record
   return { ...detailsOf(record), topic, key, value, headers: withoutEventId(list) } as ProducerRecord
+}
+
+const letterHeader = "__dlq.errors.event"
+
+const letterText = (id: string, { topic, key, value }: Content): string =>
+  `${id}.${idOf([id, topic, key, value]).slice(0, checksumLength)}`
+
+/** Like `eventIdOf`, also for a record that a redrive has sent back with a new time and the headers of its failure. */
+export function lastingIdOf(record: ConsumerRecord): string | undefined {
+  const own = eventIdOf(record, record.headers)
+  const text = record.headers.findLast(({ key }) => key === letterHeader)?.value?.toString()
+  if (own !== undefined || text === undefined) return own
+  return letterText(text.slice(0, idLength), record) === text ? text.slice(0, idLength) : undefined
+}
+
+/** The value of the header `event` of a dead letter. */
+export function eventOfLetter(record: ConsumerRecord): string | undefined {
+  const id = lastingIdOf(record)
+  return id && letterText(id, record)
 }

@@ -282,8 +282,10 @@ export class QueueRun implements Taker {
   /** With Apache Kafka the worker keeps the lock, because a release would cost an attempt. */
   #stepAside(job: Job): void {
     const { lock } = job.delivery
-    if (lock.partition.isQueue || lock.isSettled) return void this.#giveBack(job, excusedPauseMs)
-    this.parts.member.offerAgain(job.delivery, excusedPauseMs)
+    // Jobs that return together would conflict again.
+    const delayMs = 1 + this.parts.env.random.int(2 * excusedPauseMs)
+    if (lock.partition.isQueue || lock.isSettled) return void this.#giveBack(job, delayMs)
+    this.parts.member.offerAgain(job.delivery, delayMs)
     this.#free(job)
   }
 

@@ -264,3 +264,46 @@ test("tables of 0.4 work without a migration, and a running service notices one"
   const stored = "SELECT FROM ottla_positions, ottla_relay WHERE cluster_id IS NOT NULL"
   await t.broker.until.is("position and cluster are stored", async () => (await db.query(stored)).rows.length > 0, long)
 })
+
+for (const [offset, effects] of [
+  [0n, "1,2,3,4"],
+  [3n, "4"],
+] as const)
+  test(`a restore leads to the offset ${offset} of a seek that is older than the backup`, async () => {
+    await using t = await postgresSite(db)
+    await produce(t, "1", "2")
+    await catchUp(t)
+    await produce(t, "3")
+    await db.exec("TRUNCATE effects, ottla_handled")
+    await t.client.admin().alterGroupOffsets("g", [{ topic: "a", partition: 0, offset }])
+    const consumer = t.client.consumer(reader)
+    consumer.pause("a")
+    void consumer.run(t.store.once(effect))
+    await t.broker.clock.advance("3s")
+    const restore = await backup()
+    await consumer.close()
+    await produce(t, "4")
+    await catchUp(t)
+    await restore()
+    assert.equal(await catchUp(t), effects)
+  })
+
+for (const kind of ["consumer", "queue"] as const)
+  test(`two dead letters of an event count once after a redrive to a ${kind}`, async () => {
+    await using t = await postgresSite(db)
+    await t.send("a", "1")
+    await db.exec(
+      "INSERT INTO ottla_outbox (topic, value, headers, timestamp_ms) SELECT topic, value, headers, timestamp_ms FROM ottla_outbox",
+    )
+    void t.store.relay().run()
+    let calls = 0
+    const handler = t.store.once((record, tx) => (++calls <= 2 ? raise(tx, "22000") : effect(record, tx)))
+    void (kind === "queue" ? t.client.queue(reader) : t.client.consumer(reader)).run(handler, oneAttempt)
+    await t.sent("a")
+    await t.broker.until.groupLag("g", 0, long)
+    const [{ sent }] = await Promise.all([
+      t.client.deadLetters({ group: "g" }).redrive(),
+      t.broker.clock.advance("20s"),
+    ])
+    assert.deepEqual([sent, await t.effects()], [2, ["1"]])
+  })

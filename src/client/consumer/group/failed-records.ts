@@ -11,6 +11,7 @@ import type { Cluster } from "../../cluster/cluster.js"
 import { ClientError, ConfigError, optionError } from "../../errors.js"
 import { checkedOptions } from "../../options/option-names.js"
 import { limitOption } from "../../options/options.js"
+import { eventOfLetter } from "../../producer/event-ids.js"
 import type { Producer } from "../../producer/producer.js"
 import type { ConsumerRecord } from "../record.js"
 import type { Duration } from "../../options/duration.js"
@@ -132,11 +133,12 @@ export class FailedRecords {
 
   async #sendDeadLetter(
     to: string,
-    { topic, partition, offset, key, value, headers }: ConsumerRecord,
+    record: ConsumerRecord,
     error: unknown,
     attempts: number,
     signal: AbortSignal,
   ): Promise<void> {
+    const { topic, partition, offset, key, value, headers } = record
     const producer = (this.#producer ??= this.parts.producer())
     // The producer decides, because the cluster of a consumer with `until` never creates topics.
     if (this.#letterTopics !== undefined) await this.#letterTopics.prepare(to, producer.createsTopics, signal)
@@ -152,7 +154,7 @@ export class FailedRecords {
       return producer.send({ topic: to, key, value, headers: [...own, ...added] }, { signal })
     }
     try {
-      await send({ ...origin, ...details }).catch((failure: unknown) =>
+      await send({ ...origin, ...details, event: eventOfLetter(record) }).catch((failure: unknown) =>
         isTooLarge(failure) ? send(origin) : Promise.reject(failure),
       )
     } catch (failure) {
