@@ -45,6 +45,8 @@ import { type QueueConfig, queueOptions } from "./queue/options.js"
 import { Queue } from "./queue/queue.js"
 import { type ReadTopic, type RecordOf, topicsOption } from "./options/read-topics.js"
 import { connectionSecurity } from "./options/security-options.js"
+import { RunningSchedule, type Schedule, type ScheduleConfig } from "./schedule/schedule.js"
+import { Scheduler } from "./schedule/scheduler.js"
 import { Tracing } from "./tracing/tracing.js"
 import type { Renewable } from "./options/renewable.js"
 
@@ -88,6 +90,7 @@ export class ClientCore implements AsyncDisposable {
   readonly #retryBackoffMaxMs: number
   readonly #open = new Set<{ close(): Promise<void> }>()
   readonly #otherMembers = new Set<{ close(): Promise<void> }>()
+  #scheduler: Scheduler | undefined
   #acceptsMembers = true
   #isClosed = false
   readonly #closing: Closing
@@ -247,6 +250,15 @@ export class ClientCore implements AsyncDisposable {
     })
     this.#open.add(queue)
     return queue
+  }
+
+  /**
+   * Creates a schedule, which sends one record at each tick of a cron rule, however many instances run it. Errors:
+   * ConfigError; CodecError.
+   */
+  schedule<const T extends ReadTopic>(config: ScheduleConfig<T>): Schedule {
+    if (!this.#acceptsMembers) throw new ClosedError("the client")
+    return new RunningSchedule((this.#scheduler ??= new Scheduler(this)), config as ScheduleConfig)
   }
 
   /** @internal */

@@ -209,11 +209,14 @@ export type {
   QueueConfig,
   QueueContext,
   QueueHandler,
+  QueueLimit,
   QueueRunOptions,
   ReceiveOptions,
   ReleaseOptions,
 } from "./queue/options.js"
 export type { Queue } from "./queue/queue.js"
+export type { QueueRules } from "../core/config/queue-rules.js"
+export type { Schedule, ScheduleConfig, ScheduleStatus } from "./schedule/schedule.js"
 export { SchemaMismatchError, SchemaRegistryError } from "./schema/errors.js"
 export type { SubjectContext } from "./schema/options.js"
 export type {

@@ -39,6 +39,7 @@ const shares: Readonly<Record<string, number>> = {
   operations: 3,
   moves: 1,
   waits: 1,
+  jobs: 2,
 }
 const failuresMaxDefault = 5
 const batchStackFrames = 3

@@ -8,6 +8,7 @@ import { cpuMs } from "../harness/thread-cpu.js"
 import { brokerWorkload } from "../workloads/broker-workload.js"
 import { balancerWorkload, clusterWorkload, lastingWorkload, slowWorkload } from "../workloads/cluster-workload.js"
 import { groupWorkload } from "../workloads/group-workload.js"
+import { jobsWorkload } from "../workloads/jobs-workload.js"
 import { journalWorkload } from "../workloads/journal-workload.js"
 import { logWorkload } from "../workloads/log-workload.js"
 import { operationsWorkload } from "../workloads/operations-workload.js"
@@ -65,6 +66,7 @@ export const workloads: readonly Workload[] = [
     drain({ admin, env, say() {} }, { dryRun: false, concurrency: 8, timeout: 120 }, id),
   ),
   waitsWorkload,
+  jobsWorkload,
 ]
 
 const logLinesShown = 40

@@ -5,6 +5,7 @@
  * settings, so only DefineQueue, which checks the permissions on the topic, can set them.
  */
 import type { Uuid } from "../../core/base/ids.js"
+import { hasLimit, isRetryTopic, queueRulesOf } from "../../core/config/queue-rules.js"
 import type { Identity } from "../../core/security/identity.js"
 import { type ConfigOverrides, configKey, configOverrides, type MetadataImage, resourceTypes } from "./image.js"
 
@@ -64,3 +65,14 @@ export function queuesByTopic({ configs }: MetadataImage): ReadonlyMap<string, r
   indexes.set(configs, index)
   return index
 }
+
+/** Whether a queue with a limit may deliver the jobs of this topic. */
+export function suitsLimit(image: MetadataImage, groupId: string, topic: string): boolean {
+  const first = queueTopics(groupOverrides(image, groupId)).find((name) => !isRetryTopic(name))
+  return (topic === first || isRetryTopic(topic)) && image.topics.get(topic)?.partitions.length === 1
+}
+
+export const limitedQueueOf = (image: MetadataImage, topic: string): string | undefined =>
+  queuesByTopic(image)
+    .get(topic)
+    ?.find((groupId) => hasLimit(queueRulesOf((name) => groupOverrides(image, groupId).get(name))))

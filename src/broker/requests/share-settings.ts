@@ -9,6 +9,7 @@ import { attemptsSetting, isYoungerThanQueue, type NamedPartition, topicsSetting
 import type { ConfigView } from "./config-view.js"
 import { groupNumber } from "./group-settings.js"
 import { lettersSetting } from "../../core/config/letter-topics.js"
+import { type QueueRules, queueRulesOf } from "../../core/config/queue-rules.js"
 
 export type ShareOffsetReset =
   | { readonly type: "earliest" | "latest" }
@@ -29,6 +30,7 @@ export interface ShareSettings {
   readonly offsetReset: ShareOffsetReset
   /** Undefined: the group is no queue, and behaves as in Kafka. */
   readonly queue: { readonly deadLetterTopic: string | undefined } | undefined
+  readonly rules?: QueueRules | undefined
 }
 
 /** With a partition, `offsetReset` is the one for this partition. Such a result is not kept. */
@@ -54,14 +56,17 @@ function settingsOf(configs: ConfigView, own: ReadonlyMap<string, string>): Shar
   const text = (name: string): string => own.get(name)?.trim().toLowerCase() ?? ""
   const isQueue = own.get(topicsSetting) !== undefined
   const attempts = isQueue ? Number(text(attemptsSetting)) : 0
+  const rules = isQueue ? queueRulesOf(text) : undefined
   return {
     lockMs: groupNumber(configs, own, "share.record.lock.duration.ms"),
     deliveryLimit: Math.max(groupNumber(configs, own, "share.delivery.count.limit"), attempts + 1),
     maxLocks: groupNumber(configs, own, "share.partition.max.record.locks"),
     renewEnabled: text("share.renew.acknowledge.enable") !== "false",
-    isolation: text("share.isolation.level") === "read_committed" ? "read_committed" : "read_uncommitted",
+    isolation:
+      rules?.unique || text("share.isolation.level") === "read_committed" ? "read_committed" : "read_uncommitted",
     offsetReset: offsetResetOf(text("share.auto.offset.reset")),
     queue: isQueue ? { deadLetterTopic: own.get(lettersSetting) } : undefined,
+    ...(rules && { rules }),
   }
 }
 

@@ -7,6 +7,7 @@
  * Source: KIP-932, KIP-1206; Kafka's SharePartition.
  */
 import type { Offset } from "../../core/base/ids.js"
+import { isControlBatch } from "../../core/protocol/batch-header.js"
 import { wholePayloadBytesMax } from "../../core/protocol/record-batch.js"
 import type { Chunk, ChunkBatch, Delay, SearchedBatch } from "./chunk.js"
 import type { DeliveryWindow, WindowRules } from "./delivery-window.js"
@@ -116,11 +117,14 @@ export class Acquisition {
   }
 
   #skipAborted(first: Offset, last: Offset): void {
-    const { batches, aborted } = this.chunk
-    if (!aborted?.length || first > last) return
+    const { batches, aborted, bytes } = this.chunk
+    // The markers of transactions must not count for a limit.
+    const skipsMarkers = this.rules.rules !== undefined
+    if (!(aborted?.length || skipsMarkers) || first > last) return
     for (let index = this.chunk.indexAt(first); (batches[index]?.first ?? last + 1) <= last; index++) {
       const batch = batches[index]!
-      if (batch.isAborted) this.window.skip(Math.max(first, batch.first), Math.min(last, batch.last))
+      if (batch.isAborted || (skipsMarkers && isControlBatch(bytes, batch.start)))
+        this.window.skip(Math.max(first, batch.first), Math.min(last, batch.last))
     }
   }
 

@@ -18,6 +18,10 @@ export interface DeliveryCounts {
   exhausted: number
   /** Offsets that the log has deleted before they were finished. */
   deleted: number
+  /** Unique jobs that have given way to another job with their key. */
+  replaced: number
+  /** Unique jobs that a tombstone has removed. */
+  cancelled: number
 }
 
 export const noCounts = (): DeliveryCounts => ({
@@ -29,6 +33,8 @@ export const noCounts = (): DeliveryCounts => ({
   expired: 0,
   exhausted: 0,
   deleted: 0,
+  replaced: 0,
+  cancelled: 0,
 })
 
 /** `partition`: the one that was loaded last. */

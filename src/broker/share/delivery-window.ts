@@ -17,7 +17,7 @@ import type { DeliveryCounts } from "./delivery-counts.js"
 import { attemptsOf, isFinished, type Lock, newLock, type Run, Runs, type RunState, sizeOf, type Unit } from "./runs.js"
 import type { StateBatch } from "./state-client.js"
 import { batchOf, endedMs, joinedDeliveryCount, stored, UnstoredBatches } from "./stored-runs.js"
-import { WaitingRecords } from "./waiting-records.js"
+import { heldMs, WaitingRecords } from "./waiting-records.js"
 
 export const acknowledgeTypes = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4 } as const
 
@@ -44,7 +44,7 @@ export interface Refusal {
   readonly errorMessage: string | null
 }
 
-export type WindowRules = Pick<ShareSettings, "deliveryLimit" | "maxLocks" | "queue">
+export type WindowRules = Pick<ShareSettings, "deliveryLimit" | "maxLocks" | "queue" | "rules">
 
 /** `interrupted`: the member has given no result. `uncounted`: in a queue, the delivery was no attempt. */
 export type Ending = "released" | "interrupted" | "uncounted"
@@ -68,6 +68,8 @@ export class DeliveryWindow {
     archived: 0,
     passed: 0,
   }
+  /** Called for records that are finished or forgotten. It must not change the window. */
+  onFinished: ((first: Offset, last: Offset) => void) | undefined
   /** Available and acquired records that have waited. */
   #returned = 0
   /** All records below it are finished or were delayed. */
@@ -123,11 +125,7 @@ export class DeliveryWindow {
 
   /** New records may enter the window. */
   get hasRoom(): boolean {
-    return (
-      this.inFlight < this.rules().maxLocks &&
-      this.waiting.count < waitingRecordsMax &&
-      this.#changes.length < pageOfBatchesMax
-    )
+    return this.inFlight < this.rules().maxLocks && this.waiting.count < waitingRecordsMax && !this.hasManyChanges
   }
 
   get #isQueue(): boolean {
@@ -165,6 +163,33 @@ export class DeliveryWindow {
       if (notBeforeMs > nowMs) this.#changes.add(this.#wait(run, notBeforeMs))
       else this.#setWaited(run, Math.max(endedMs.released, notBeforeMs))
     })
+  }
+
+  /** Lets an unread record wait, even if it is due. So a long backlog needs no runs. */
+  enqueue(offset: Offset, notBeforeMs: number): void {
+    this.#extendTo(offset)
+    this.runs.change(offset, offset, (run) => this.#changes.add(this.#wait(run, notBeforeMs)))
+  }
+
+  /** Archives a record that is not acquired. */
+  drop(offset: Offset): void {
+    const batch = this.waiting.removeAt(offset)
+    if (batch === undefined) return void this.skip(offset, offset)
+    const finished = { deliveryState: stored.passed, deliveryCount: joinedDeliveryCount, uncounted: 0, notBeforeMs: 0 }
+    this.#changes.add({ ...batch, ...finished })
+    this.onFinished?.(offset, offset)
+  }
+
+  /** Keeps an available or waiting record from members until the result is called. */
+  hold(offset: Offset): () => void {
+    this.runs.change(offset, offset, (run) => {
+      if (run.state === "available") this.#wait(run, endedMs[run.wasInterrupted ? "interrupted" : "released"])
+    })
+    const batch = this.waiting.removeAt(offset)!
+    this.waiting.add({ ...batch, notBeforeMs: heldMs })
+    return () => {
+      if (this.waiting.removeAt(offset) !== undefined) this.waiting.add(batch)
+    }
   }
 
   /** Makes waiting records available whose time has come. Returns the milliseconds until more can be. */
@@ -223,6 +248,7 @@ export class DeliveryWindow {
     const state = run.last < this.#plainFrom || this.#isQueue ? "passed" : outcome
     this.#close(run, state)
     this.#store(run, stored[state])
+    this.onFinished?.(run.first, run.last)
   }
 
   /** The log has deleted the records below `offset`. Returns the number of unfinished ones among them. */
@@ -230,6 +256,7 @@ export class DeliveryWindow {
     if (offset <= this.runs.start) return 0
     const count = offset - this.runs.start
     const finishedBefore = this.#finishedCount
+    this.onFinished?.(this.runs.start, offset - 1)
     this.waiting.removeBelow(offset)
     this.#removeBelow(offset)
     const unfinished = count - (finishedBefore - this.#finishedCount)
@@ -249,6 +276,10 @@ export class DeliveryWindow {
       if (isFinished(run) && run.state !== "passed")
         runs.change(run.first, run.last, (each) => this.finish(each, "archived"))
     }
+  }
+
+  get hasManyChanges(): boolean {
+    return this.#changes.length >= pageOfBatchesMax
   }
 
   get hasChanges(): boolean {

@@ -4,7 +4,7 @@ import { listedRetries } from "../../core/protocol/messages/queue-jobs.js"
 import { Chunk, notBeforeOf } from "./chunk.js"
 import { openOffsets } from "./job-census.js"
 import type { LoadedPartition } from "./loaded-partition.js"
-import { isRetry } from "./waiting-records.js"
+import { heldMs, isRetry } from "./waiting-records.js"
 
 export interface ListedJob {
   readonly offset: Offset
@@ -49,7 +49,7 @@ export async function listJobs(
       for (let offset = Math.max(first, from); offset <= last; offset++) {
         if (left-- === 0) end = Math.min(end, offset)
         if (offset >= end) return false
-        jobs.push({ offset, deliveryCount, notBeforeMs })
+        jobs.push({ offset, deliveryCount, notBeforeMs: notBeforeMs === heldMs ? 0 : notBeforeMs })
       }
       return true
     }

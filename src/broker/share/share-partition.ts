@@ -23,6 +23,7 @@ import {
   type Refusal,
   type StateChanges,
 } from "./delivery-window.js"
+import { RuleKeeper, type RulesHost } from "./rule-keeper.js"
 import { newLock } from "./runs.js"
 import type { ShareKey, ShareStateClient } from "./state-client.js"
 import { notLeading, refusalOf, StateWriter, type Stored } from "./state-writer.js"
@@ -34,6 +35,7 @@ import type { LoadedPartition } from "./loaded-partition.js"
 import { expireLocks, followSession, type SessionChange } from "./lock-ends.js"
 import type { ShareSession } from "./share-sessions.js"
 import { loadPages } from "./state-loading.js"
+import type { KeyBudget } from "./unique-jobs.js"
 
 export interface SharePartitionHome {
   readonly env: Env
@@ -41,6 +43,8 @@ export interface SharePartitionHome {
   readonly chunks: ChunkReader
   readonly letters: LetterWriter
   readonly settings: ShareSettingsOf
+  readonly keys: KeyBudget
+  suitsLimit(groupId: string, topic: string): boolean
   /** Where a group without a stored offset begins. */
   firstOffset(partition: Partition, settings: ShareSettings): Promise<Offset | Refusal>
   onBroken(error: unknown): void
@@ -77,6 +81,7 @@ export interface Loaded extends LoadedPartition {
   readonly stateEpoch: number
   readonly dead: DeadJobs
   readonly census: JobCensus
+  readonly keeper: RuleKeeper
 }
 
 export class SharePartition implements AdvanceListener {
@@ -143,14 +148,14 @@ export class SharePartition implements AdvanceListener {
     const refusal = await loadPages(window, state, readFrom, home.env.clock)
     if (refusal !== undefined || this.#droppedFor !== undefined) return this.drop(refusal)
     this.#warnIfAhead(window.runs.end)
-    this.#loaded = this.#partsOf(window, state.stateEpoch)
+    this.#loaded = this.#partsOf(window, state.stateEpoch, isNew || window.runs.end === 0)
     // Otherwise a group that begins at the end would miss the records that arrive before its next load.
     if (isNew) this.verify()
     this.#expire()
     this.changed()
   }
 
-  #partsOf(window: DeliveryWindow, stateEpoch: number): Loaded {
+  #partsOf(window: DeliveryWindow, stateEpoch: number, isNew: boolean): Loaded {
     const { home, key, leaderEpoch, partition } = this
     const write = (changes: StateChanges) => {
       // The window has no room while too many changes wait.
@@ -168,7 +173,17 @@ export class SharePartition implements AdvanceListener {
       changed: () => this.#windowChanged(),
     }
     const dead = new DeadJobs(loaded, home.letters, home.onBroken)
-    return { ...loaded, stateEpoch, dead, census: new JobCensus(loaded) }
+    const host: RulesHost = {
+      keys: home.keys,
+      onBroken: home.onBroken,
+      suitsLimit: () => home.suitsLimit(key.groupId, partition.topic),
+      hasWaitingFetch: () => this.waiters.size + this.resting.size > 0,
+      offerIn: (ms) => {
+        home.env.timers.expectWork?.(ms)
+        this.#expireIn(ms)
+      },
+    }
+    return { ...loaded, stateEpoch, dead, census: new JobCensus(loaded), keeper: new RuleKeeper(loaded, host, isNew) }
   }
 
   /** The stored state cannot show whether the log has lost its end, or the group was reset to a later offset. */
@@ -187,6 +202,7 @@ export class SharePartition implements AdvanceListener {
     this.#droppedFor = refusal
     this.#loaded?.writer.stop(refusal)
     this.#loaded?.dead.stop()
+    this.#loaded?.keeper.stop()
     this.#timer?.cancel()
     this.home.chunks.forget(this)
     this.partition.removeAdvanceListener(this.#listening, "read_uncommitted")
@@ -239,19 +255,23 @@ export class SharePartition implements AdvanceListener {
 
   /** Wakes the first waiting fetch if there is something for it. */
   offer(): void {
+    void this.#loaded?.keeper.catchUp()
     if (this.waiters.size + this.resting.size === 0 || this.unseen(this.home.settings(this.key.groupId)) === 0) return
     for (const entry of this.resting) entry.wake()
     this.waiters.values().next().value?.wake()
   }
 
-  /** The number of offsets from the next one that may be acquired to the end of the log. 0: there is none. */
+  /** The number of offsets from the next one that may be acquired to the end of the log or limit. 0: there is none. */
   unseen(settings: ShareSettings): number {
     const window = this.window
     if (window === undefined || this.#droppedFor !== undefined) return 0
     this.#followLogStart()
     const next = window.nextOffset()
     if (next === window.runs.end && !window.hasRoom) return 0
-    return Math.max(0, this.#endOffset(settings) - next)
+    const count = Math.max(0, this.#endOffset(settings) - next)
+    if (settings.rules === undefined || count === 0) return count
+    const { jobs, end } = this.#loaded!.keeper.allowance()
+    return Math.max(0, Math.min(count, jobs, end - next))
   }
 
   #endOffset({ isolation }: ShareSettings): Offset {
@@ -327,14 +347,26 @@ export class SharePartition implements AdvanceListener {
   ): Delivery | undefined {
     const chunk = this.unseen(settings) === 0 ? undefined : this.#chunk(settings)
     if (chunk === undefined) return undefined
-    const { window, writer } = this.#loaded!
+    const { window, writer, keeper } = this.#loaded!
     const { clock } = this.home.env
     const next = window.nextOffset()
     if (!isFirst && chunk.slice(next, next).length > maxBytes) return undefined
     const lock = newLock(session.memberId, Number.POSITIVE_INFINITY, keepMsOf(session, settings))
     const waitingBefore = window.waiting.count
-    const acquisition = new Acquisition(window, chunk, demand, settings, lock, clock.wallMs(), this.#searched)
-    const { ranges, count, unsearched } = acquisition.run(chunk.lastWithin(next, maxBytes))
+    const allowed = settings.rules && keeper.allowance()
+    const limited = allowed && { ...demand, isStrict: true, maxRecords: Math.min(demand.maxRecords, allowed.jobs) }
+    const last = Math.min(chunk.lastWithin(next, maxBytes), (allowed?.end ?? Number.POSITIVE_INFINITY) - 1)
+    const acquisition = new Acquisition(
+      window,
+      chunk,
+      limited ?? demand,
+      settings,
+      lock,
+      clock.wallMs(),
+      this.#searched,
+    )
+    const { ranges, count, unsearched } = acquisition.run(last)
+    const sent = settings.rules && keeper.acquired(count, settings.rules)
     if (unsearched !== undefined) this.#searching ??= this.#search(chunk, unsearched)
     if (this.#searched !== undefined && window.nextOffset() > this.#searched.last) this.#searched = undefined
     const records =
@@ -348,6 +380,7 @@ export class SharePartition implements AdvanceListener {
     else this.home.chunks.keep(this, chunk)
     const stored = writer.flush()
     const startLock = (): void => {
+      sent?.()
       const lockMs = lock.isAbandoned ? 0 : settings.lockMs
       lock.deadlineMs = clock.monotonicMs() + lockMs
       this.#expireIn(lockMs)
@@ -402,6 +435,7 @@ export class SharePartition implements AdvanceListener {
 
   #plan(): void {
     const { clock, timers } = this.home.env
+    this.#loaded!.keeper.follow()
     const dueInMs = this.#loaded!.window.returnDue(clock.wallMs())
     timers.expectWork?.(dueInMs)
     this.#expireIn(dueInMs)

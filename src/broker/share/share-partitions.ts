@@ -7,8 +7,9 @@
  */
 import type { Offset, Uuid } from "../../core/base/ids.js"
 import type { Env, Timer } from "../../core/env/env.js"
+import { within } from "../../core/env/waiting.js"
 import { topicById } from "../metadata/image.js"
-import { groupOverrides, queueTopics } from "../metadata/queues.js"
+import { groupOverrides, queueTopics, suitsLimit } from "../metadata/queues.js"
 import type { Samples } from "../../core/observe/exposition.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { Partition } from "../replication/partition.js"
@@ -71,6 +72,8 @@ export class SharePartitions {
     this.#counted = new CountedTopics(options.env.timers, (key) => this.#hasEnded(key))
     this.#home = {
       ...options,
+      keys: { used: 0, max: () => options.services().configs.brokerNumber("ottla.queue.unique.keys.max") },
+      suitsLimit: (groupId, topic) => suitsLimit(options.services().image(), groupId, topic),
       chunks: new ChunkReader(options.services),
       firstOffset: (partition, settings) => this.#firstOffset(partition, settings),
     }
@@ -119,7 +122,13 @@ export class SharePartitions {
 
   /** Undefined: the group has not started in the partition. */
   countJobs(groupId: string, partition: Partition, deadlineMs: number): Promise<JobCounts | Refusal | undefined> {
-    return this.#started(groupId, partition, ({ census, dead }) => census.count(deadlineMs, dead.failure))
+    return this.#started(groupId, partition, async ({ census, dead, keeper }) => {
+      const { timers, clock } = this.options.env
+      const scanned = keeper.catchUp()
+      if (scanned !== undefined) await within(timers, Math.max(0, deadlineMs - clock.monotonicMs()), scanned)
+      const counts = await census.count(deadlineMs, dead.failure)
+      return { ...counts, obstacle: keeper.obstacle ?? counts.obstacle }
+    })
   }
 
   /** Undefined: as for `countJobs`. */
@@ -232,7 +241,9 @@ export class SharePartitions {
     if (this.sessions.hasGroup(groupId) || this.#isStopped) return
     const isUnused = (): boolean => {
       const { acquired = 0, dead = 0 } = shared.window?.sizes ?? {}
-      const hasWork = acquired + dead > 0 && this.options.settings(groupId).queue !== undefined
+      const { queue, rules } = this.options.settings(groupId)
+      // After a load, a limit per time would wait as at a new leader.
+      const hasWork = acquired + dead + (rules?.jobs ?? 0) > 0 && queue !== undefined
       return !this.sessions.hasGroup(groupId) && !hasWork && !this.#used.has(shared) && shared.calls === 0
     }
     if (isUnused()) shared.unload(isUnused).catch(this.options.onBroken)

@@ -10,6 +10,9 @@ import type { StateBatch } from "./state-client.js"
 
 const countOf = ({ firstOffset, lastOffset }: StateBatch): number => lastOffset - firstOffset + 1
 
+/** The time of a unique job that waits for the running job of its key. It is never stored. */
+export const heldMs: number = 2 ** 50
+
 export const isRetry = (batch: StateBatch): boolean => attemptsOf(batch) > 0
 
 export class WaitingRecords {
@@ -84,6 +87,12 @@ export class WaitingRecords {
     }
     this.#dueMs = this.#batches.earliestMs()
     return taken
+  }
+
+  removeAt(offset: Offset): StateBatch | undefined {
+    const batch = this.#batches.removeAt(offset)
+    if (batch !== undefined) this.#changeCounts(batch, -1)
+    return batch
   }
 
   removeBelow(offset: Offset): void {

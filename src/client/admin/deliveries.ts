@@ -20,7 +20,8 @@ export async function describeDeliveries(
     if (result.error !== undefined) throw result.error
     for (const { topic, ...counts } of result.topics) {
       const sum = sums.get(topic) ?? {}
-      for (const [name, count] of Object.entries(counts)) sum[name] = (sum[name] ?? 0) + count
+      for (const [name, count] of Object.entries(counts))
+        if (count > 0 || (name !== "replaced" && name !== "cancelled")) sum[name] = (sum[name] ?? 0) + count
       sums.set(topic, sum)
     }
   }

@@ -1,5 +1,6 @@
 /** Counts the ready, delayed, running and dead jobs of a queue. */
 import { byTopic } from "../../core/base/group-by.js"
+import { type QueueRules, queueRulesOf } from "../../core/config/queue-rules.js"
 import { resultWithin } from "../../core/env/waiting.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
@@ -47,11 +48,13 @@ export async function describeJobs(
     return { value: undefined }
   })
   let letters: Promise<Letters | undefined> | undefined
-  const [outcomes, deliveries] = await Promise.all([
+  let rules: QueueRules | undefined
+  const [outcomes, earlier] = await Promise.all([
     routing.byLeader(places, call, async (nodeId, batch) => {
       const partitions = batch.map(({ topic, partition }) => ({ topicId: topicIds.get(topic)!, partition }))
       const answer = await routing.node(nodeId, describeApi, { groupId, partitions }, call)
       if (answer.errorCode !== Errors.NONE) throw new BrokerError(answer.errorCode, what)
+      rules ??= queueRulesOf((setting) => answer.rules.find(({ name }) => name === setting)?.value)
       const queue = { group: groupId, deadLetterTopic: answer.deadLetterTopic ?? undefined }
       if (countLetters !== undefined && deadMax > 0)
         letters ??= lettersWithin(routing, call, deadMax, (limits) => countLetters(queue, limits))
@@ -59,19 +62,24 @@ export async function describeJobs(
     }),
     describeDeliveries(routing, groupId, options).catch(unknown),
   ])
+  // Counting the jobs has made the leaders read their keys.
+  const deliveries = rules?.unique ? await describeDeliveries(routing, groupId, options).catch(unknown) : earlier
   const dead = await letters
   const nowMs = routing.cluster.env.clock.wallMs()
-  const deleted = new Map(deliveries?.map((each) => [each.topic, each.deleted]))
+  const ended = new Map(deliveries?.map((each) => [each.topic, each]))
   const all = places.map(({ topic, partition }, at) => ({ topic, jobs: jobsOf(partition, outcomes[at]!, nowMs) }))
   return [...byTopic(all)].map(([topic, own]) => {
     const partitions = own.map(({ jobs }) => jobs)
+    const { deleted = 0, replaced = 0, cancelled = 0 } = ended.get(topic) ?? {}
     return {
       topic,
       ...sumOfJobs(partitions),
       dead: dead === undefined ? null : (dead.counts.get(topic) ?? 0),
       hasMoreDead: dead?.hasMore === true,
-      deleted: deleted.get(topic) ?? 0,
+      deleted,
       partitions,
+      ...(rules && { rules }),
+      ...(rules?.unique && { replaced, cancelled }),
     }
   })
 }

@@ -20,4 +20,8 @@ export interface TopicDeliveries {
   readonly exhausted: number
   /** Deleted by the log before they were finished. */
   readonly deleted: number
+  /** Unique jobs that have given way to another job with their key. Absent: none. */
+  readonly replaced?: number
+  /** Unique jobs that a tombstone has removed. Absent: none. */
+  readonly cancelled?: number
 }

@@ -1,4 +1,5 @@
-/** Defines the result of `describeJobs`. It imports nothing, because the console's web app uses it too. */
+/** Defines the result of `describeJobs`. It imports only a type, because the console's web app uses it too. */
+import type { QueueRules } from "../../core/config/queue-rules.js"
 
 export interface JobCounts {
   /** A worker can get them now. */
@@ -35,6 +36,12 @@ export interface TopicJobs extends JobCounts {
   /** Unfinished jobs that the log has deleted. Each broker counts from its start. */
   readonly deleted: number
   readonly partitions: readonly PartitionJobs[]
+  /** Absent: the queue has no unique jobs, no limit and no pause. */
+  readonly rules?: QueueRules
+  /** With unique jobs: those that have given way to another job. Each broker counts from its start. */
+  readonly replaced?: number
+  /** With unique jobs: those that a tombstone has removed. */
+  readonly cancelled?: number
 }
 
 export const deadText = ({ dead, hasMoreDead }: TopicJobs): string => `${dead ?? "?"}${hasMoreDead ? "+" : ""}`

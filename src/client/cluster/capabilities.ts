@@ -25,6 +25,8 @@ export interface Capabilities {
   readonly describesRemoteLogs: boolean
   /** The broker stores the definitions of queues and counts their jobs. */
   readonly hasQueues: boolean
+  /** The broker applies unique jobs, limits and pauses of queues. */
+  readonly hasQueueRules: boolean
   /** The broker stores idempotency keys. */
   readonly hasSyncKey: boolean
   /** The broker passes requests of other nodes to its HTTP API. */
@@ -33,7 +35,7 @@ export interface Capabilities {
 
 type Answer = Pick<
   ResponseOf<typeof describeCluster>,
-  "describesLoad" | "describesConditions" | "hasQueues" | "forwardsHttp"
+  "describesLoad" | "describesConditions" | "hasQueues" | "hasQueueRules" | "forwardsHttp"
 >
 
 export const capabilityQuestion = {
@@ -47,6 +49,7 @@ export const capabilitiesOf = ({
   describesLoad,
   describesConditions,
   hasQueues,
+  hasQueueRules,
   forwardsHttp,
 }: Answer): Capabilities => ({
   isOttla: describesLoad,
@@ -55,6 +58,7 @@ export const capabilitiesOf = ({
   hasExactMirrors: describesLoad,
   describesRemoteLogs: describesLoad,
   hasQueues,
+  hasQueueRules,
   hasSyncKey: hasQueues,
   forwardsHttp,
 })
@@ -63,6 +67,7 @@ export const noCapabilities = capabilitiesOf({
   describesLoad: false,
   describesConditions: false,
   hasQueues: false,
+  hasQueueRules: false,
   forwardsHttp: false,
 })
 

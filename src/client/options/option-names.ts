@@ -18,7 +18,8 @@ import type {
   TransactionalProducerConfig,
 } from "./options.js"
 import type { DeadLetterOptions, RedriveOptions } from "../queue/dead-letters.js"
-import type { QueueConfig, QueueRunOptions, ReceiveOptions, ReleaseOptions } from "../queue/options.js"
+import type { QueueConfig, QueueLimit, QueueRunOptions, ReceiveOptions, ReleaseOptions } from "../queue/options.js"
+import type { ScheduleConfig } from "../schedule/schedule.js"
 import type { SchemaOptions } from "../schema/options.js"
 import type { RegistryOptions } from "../schema/transport.js"
 import type { TlsOptions } from "./security-options.js"
@@ -115,6 +116,20 @@ const queue: Names<QueueConfig> = {
   isolationLevel: true,
   maxBytes: true,
   maxBlock: true,
+  unique: true,
+  limit: true,
+}
+
+const limit: Names<QueueLimit> = { jobs: true, per: true, concurrency: true }
+
+const schedule: Names<ScheduleConfig> = {
+  name: true,
+  cron: true,
+  timeZone: true,
+  topic: true,
+  key: true,
+  value: true,
+  headers: true,
 }
 
 const queueRun: Names<QueueRunOptions> = {
@@ -193,6 +208,8 @@ const all = {
   "consumer of a group": groupConsumer,
   retry,
   queue,
+  limit,
+  schedule,
   "run of a queue": queueRun,
   "call of receive": receive,
   "call of release": release,

@@ -7,8 +7,18 @@ import { ConfigError } from "../errors.js"
 import { checkedOptions } from "../options/option-names.js"
 import { limitOption } from "../options/options.js"
 import type { GroupSettings } from "./group-settings.js"
+import { ruleOptions } from "./rules.js"
 import { type ReadTopic, type ReadTopics, topicsOption } from "../options/read-topics.js"
 import type { ReleasedQueueOptions, ReleasedQueueRunOptions } from "../options/released-names.js"
+
+/** A limit for all workers of a queue together. */
+export interface QueueLimit {
+  /** At most so many jobs start within `per`. */
+  readonly jobs?: number | undefined
+  readonly per?: Duration | undefined
+  /** At most so many jobs run at the same time. */
+  readonly concurrency?: number | undefined
+}
 
 export interface QueueConfig<T extends ReadTopic = ReadTopic> extends ReleasedQueueOptions {
   /** The name of the share group. No consumer group may have the same name. */
@@ -22,6 +32,13 @@ export interface QueueConfig<T extends ReadTopic = ReadTopic> extends ReleasedQu
   readonly from?: "earliest" | "latest" | undefined
   /** Sets `share.isolation.level` of the group. Default: the group's setting, "read_committed" for a new queue. */
   readonly isolationLevel?: "read_uncommitted" | "read_committed" | undefined
+  /**
+   * Only one job with the same key waits: the "first" or the "last" one. A value of null cancels it. Default: the
+   * group's setting, at first false.
+   */
+  readonly unique?: "first" | "last" | false | undefined
+  /** It needs one topic with one partition. Default: the group's setting, at first false. */
+  readonly limit?: QueueLimit | false | undefined
   /** Size of a response. A single batch may be larger. Default: 50 MiB. */
   readonly maxBytes?: number
   /** How long the queue waits for a missing topic, and for the brokers when it starts. Default: "1m". */
@@ -115,6 +132,7 @@ export function queueOptions(given: QueueConfig, bytesMax: number): CheckedQueue
     settings: {
       ...(from !== undefined && { "share.auto.offset.reset": from }),
       ...(isolationLevel !== undefined && { "share.isolation.level": isolationLevel }),
+      ...ruleOptions(config),
     },
     maxBytes: limitOption("maxBytes", config.maxBytes, 50 << 20, 1, bytesMax),
     maxBlockMs: limitOption("maxBlockMs", config.maxBlockMs, 60_000, 1),

@@ -13,7 +13,7 @@ import { Admin } from "../admin/admin.js"
 import type { Cluster } from "../cluster/cluster.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import { durationMs } from "../options/duration.js"
-import { ClosedError, ConfigError } from "../errors.js"
+import { ClosedError, ConfigError, TimeoutError } from "../errors.js"
 import { Closing } from "../handlers/closing.js"
 import { refuseUnknownOptions } from "../options/option-names.js"
 import { numberOption } from "../options/options.js"
@@ -27,6 +27,7 @@ import { patiently } from "./patiently.js"
 import { QueueRun, recordsMax } from "./queue-run.js"
 import { receiveFrom } from "./receive.js"
 import { mayRead, permitted, retryTopicOf } from "./retry-topics.js"
+import { checkRules, setsRules } from "./rules.js"
 import { type MemberOptions, ShareMember, type Taker } from "./share-member.js"
 import { noShareGroups } from "./share-membership.js"
 import { thrownText } from "../thrown-text.js"
@@ -252,12 +253,17 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
     const features = await this.#admin.describeFeatures({ signal })
     const level = features.find(({ name }) => name === "share.version")?.level ?? 0
     if (level < 1) throw noShareGroups(group, null)
+    if (setsRules(settings)) await checkRules(this.cluster, this.#admin, this.options, signal)
     if (Object.keys(settings).length > 0) await ensureGroupSettings(this.cluster, this.#admin, group, settings, signal)
     if (this.isPlainMember) return
     const names = this.options.topics.map((topic) => retryTopicOf(group, topic))
     const retryTopics = await permitted(this.cluster, names, mayRead)
     for (const name of retryTopics) this.#member.retryTopics.add(name)
     const defined = await this.definer.define({ retryTopics })
+    if (defined === undefined && setsRules(settings))
+      throw new TimeoutError(
+        `the brokers have not stored the queue ${group}, which unique and limit need. Check its permissions`,
+      )
     if (defined === undefined && !("share.isolation.level" in settings))
       await readCommittedIfNew(this.cluster, this.#admin, group, signal)
     this.warnings = await warnOfSkippedRecords(this.cluster, this.#admin, this.options, signal)

@@ -98,6 +98,7 @@ const ownFields = [
   "DescribeClusterResponse.describesConditions",
   "DescribeClusterResponse.describesLoad",
   "DescribeClusterResponse.forwardsHttp",
+  "DescribeClusterResponse.hasQueueRules",
   "DescribeClusterResponse.hasQueues",
   "DescribeClusterResponse.isTemporary",
   "DescribeClusterResponse.principal",

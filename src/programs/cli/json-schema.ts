@@ -37,6 +37,8 @@ export const jsonKeys = {
     "remote",
     "problem",
   ],
+  "queue list": ["name", "topics", "workers", "ready", "delayed", "running", "dead", "replaced", "cancelled", "rules"],
+  "queue schedules": ["name", "cron", "timeZone", "topic", "lastMs", "nextMs"],
   "queue describe": [
     "topic",
     "locked",

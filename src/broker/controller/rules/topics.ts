@@ -4,6 +4,8 @@
  * Each function reads an image and returns records and the result of every item of the request. It changes nothing
  * itself. Source: Kafka's ReplicationControlManager, whose messages clients show to people.
  */
+import { limitNeeds } from "../../../core/config/queue-rules.js"
+import { limitedQueueOf } from "../../metadata/queues.js"
 import { collidesInCase, collidesInSeparators } from "./collision-texts.js"
 import { type BrokerId, isValidTopicName, type Uuid } from "../../../core/base/ids.js"
 import {
@@ -305,6 +307,9 @@ export function createPartitions(
         `The topic ${topic.name} keeps its ${present} partition(s): with another number, committed offsets and transactions would no longer be found.`,
       )
     }
+    const limited = limitedQueueOf(image, topic.name)
+    if (limited !== undefined)
+      return failure(Errors.INVALID_PARTITIONS, `The queue ${limited} reads ${topic.name}, and ${limitNeeds}.`)
     const additional = wanted.count - present
     if (additional > partitionsPerRequestMax) {
       return failure(Errors.POLICY_VIOLATION, "Excessively large number of partitions per request.")

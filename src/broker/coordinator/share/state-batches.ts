@@ -72,6 +72,22 @@ export class StateBatches {
     })
   }
 
+  /** Removes one offset, and returns its state. */
+  removeAt(offset: Offset): StateBatch | undefined {
+    if (offset < this.firstOffset) return undefined
+    let removed: StateBatch | undefined
+    this.#change(this.#pageOf(offset), (numbers) => {
+      const at = firstEndingFrom(numbers, offset)
+      if (!(numbers[at]! <= offset)) return
+      removed = { ...batchAt(numbers, at), firstOffset: offset, lastOffset: offset }
+      const rest: number[] = []
+      append(rest, numbers[at]!, offset - 1, numbers[at + 2]!, numbers[at + 3]!)
+      append(rest, offset + 1, numbers[at + 1]!, numbers[at + 2]!, numbers[at + 3]!)
+      numbers.splice(at, width, ...rest)
+    })
+    return removed
+  }
+
   /** The batches whose time is at most `ms`, in the order of their offsets. */
   *until(ms: number): Generator<StateBatch> {
     for (const page of this.#pages) {

@@ -4,6 +4,8 @@
  * Behaviour: each partition succeeds or fails separately. Both work without a session, and load the state if
  *            necessary. SettleJobs responds when its outcomes are stored.
  */
+import { ruleSettings } from "../../../core/config/queue-rules.js"
+import { groupOverrides } from "../../metadata/queues.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { describeJobs, jobActions, listedStates, settleJobs } from "../../../core/protocol/messages/queue-jobs.js"
 import { accessOf } from "../access/access.js"
@@ -56,5 +58,7 @@ export const describeJobsHandler = handler(describeJobs, async (services, reques
     results.push(...(await Promise.all(counting)))
   }
   const deadLetterTopic = services.shareSettings(groupId).queue?.deadLetterTopic ?? null
-  return { errorCode: Errors.NONE, deadLetterTopic, partitions: results }
+  const own = groupOverrides(services.image(), groupId)
+  const rules = Object.values(ruleSettings).flatMap((name) => (own.has(name) ? { name, value: own.get(name)! } : []))
+  return { errorCode: Errors.NONE, deadLetterTopic, rules, partitions: results }
 })

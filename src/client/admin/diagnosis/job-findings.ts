@@ -1,5 +1,6 @@
 /** Explains in sentences why the jobs of a queue are not finished, and that a group has dead letters. */
 import { countText, durationText, plural } from "../../../core/base/format.js"
+import { hasLimit, rulesText } from "../../../core/config/queue-rules.js"
 import { sumOfJobs } from "../jobs.js"
 import type { TopicJobs } from "../topic-jobs.js"
 import { deadLettersTitle, type Finding, type OpenLetters } from "./types.js"
@@ -18,6 +19,8 @@ export function jobFindings(jobs: readonly TopicJobs[], hasMembers: boolean): Fi
       const text = `In ${topic}-${partition}: ${obstacle!.replace(/\.$/, "")}.`
       return { title: isCounted ? "Jobs are held up" : "Jobs unknown", tone: "warn", text }
     })
+  if (jobs[0]?.rules?.isPaused === true)
+    findings.push({ title: "Paused", tone: "warn", text: "Workers get no jobs until ottla queue resume." })
   const isHeld = findings.length > 0
   const deleted = jobs.reduce((sum, each) => sum + each.deleted, 0)
   if (deleted > 0) {
@@ -57,6 +60,9 @@ function progressOf(jobs: readonly TopicJobs[], hasMembers: boolean): Finding {
   const isClear = jobs.every(({ partitions }) => partitions.every(({ obstacle }) => obstacle === null))
   if (isClear && ready + running + awaitingLetter === 0) return { title: "Up to date", tone: "good", text }
   if ((oldestReadyAgeMs ?? 0) < waitingMsMin) return { title: "Unfinished records", tone: null, text }
+  const rules = jobs[0]?.rules
+  if (rules?.isPaused || hasLimit(rules))
+    return { title: "Unfinished records", tone: null, text: `${text} The rules of the queue: ${rulesText(rules!)}.` }
   const advice = running > 0 ? "Add workers, or look for handlers that hang." : "No worker asks for them."
   return { title: "Jobs wait for a worker", tone: "warn", text: `${text} ${advice}` }
 }

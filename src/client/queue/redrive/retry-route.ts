@@ -4,6 +4,7 @@
  * Invariant: a job is written to a retry topic only when the group cannot start behind it.
  */
 import { groupBy } from "../../../core/base/group-by.js"
+import { hasLimit, queueRulesOf } from "../../../core/config/queue-rules.js"
 import { pause } from "../../../core/env/waiting.js"
 import { describeGroupDetails } from "../../admin/group-details.js"
 import { isNotFound, Routing } from "../../admin/routing.js"
@@ -34,6 +35,8 @@ export async function openRetryTopic(
   if (isNotFound(described!.error) || resultOf(described).type !== "share") return undefined
   const { configs } = resultOf((await admin.describeConfigs([{ type: "group", name: group }]))[0])
   const setting = (key: string): string => configs.find((each) => each.name === key)?.value ?? ""
+  // The leader of a retry topic would have a limit of its own.
+  if (hasLimit(queueRulesOf(setting))) return undefined
   const { subscribedTopics = [] } = resultOf(described).details
   const isDefined = setting("ottla.queue.topics").split(",").includes(name)
   const wasRead = isDefined || found.some(({ record }) => letterHeader(record, "retry.topic") === name)

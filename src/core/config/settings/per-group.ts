@@ -92,8 +92,32 @@ export const perGroupSettings = [
     text: "The dead-letter topic that a worker has named last. Only workers change where the dead letters of their topics go.",
     internal: true,
   }),
+  live("ottla.queue.limit.concurrency", "int", "0", {
+    text: "Most jobs that all workers of the queue have at once. 0: no limit.",
+    valid: "[0,...]",
+    internal: true,
+  }),
+  live("ottla.queue.limit.jobs", "int", "0", {
+    text: "Most jobs that all workers of the queue get within `ottla.queue.limit.per.ms`. 0: no limit.",
+    valid: "[0,...]",
+    internal: true,
+  }),
+  live("ottla.queue.limit.per.ms", "int", "1000", {
+    text: "The time for `ottla.queue.limit.jobs`.",
+    valid: "[1,...,86400000]",
+    internal: true,
+  }),
+  live("ottla.queue.paused", "boolean", "false", {
+    text: "The workers of the queue get no further jobs.",
+    internal: true,
+  }),
   live("ottla.queue.topics", "list", "", {
     text: "The topics of the queue. Workers add theirs. A share group without this setting is no queue.",
+    internal: true,
+  }),
+  live("ottla.queue.unique", "string", "none", {
+    text: "Which of two waiting jobs with the same key stays. With `first` and `last`, a tombstone cancels the job of its key.",
+    valid: "[none, first, last]",
     internal: true,
   }),
 ] as const

@@ -153,4 +153,8 @@ export const shareGroupSettings = [
     text: "How much longer than `retention.ms` a queue keeps a ready job. Then the job becomes a dead letter.",
     valid: "[0,...]",
   }),
+  live("ottla.queue.unique.keys.max", "int", "2000000", {
+    text: "Most keys of unfinished unique jobs that a broker keeps. Further jobs run, but cannot be replaced or cancelled.",
+    valid: "[0,...,8000000]",
+  }),
 ] as const

@@ -44,5 +44,6 @@ export const describeCluster = api({
     forwardsHttp: bool({ taggedVersions: "0+", tag: 10_007 }),
     // the broker is `ottla dev` or that of a test
     isTemporary: bool({ taggedVersions: "0+", tag: 10_008 }),
+    hasQueueRules: bool({ taggedVersions: "0+", tag: 10_009 }),
   },
 })

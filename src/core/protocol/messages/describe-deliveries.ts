@@ -32,6 +32,8 @@ export const describeDeliveries = api({
       exhausted: int64(),
       // unfinished offsets that the log has deleted
       deleted: int64({ taggedVersions: "0+", tag: 0, default: 0 }),
+      replaced: int64({ taggedVersions: "0+", tag: 1, default: 0 }),
+      cancelled: int64({ taggedVersions: "0+", tag: 2, default: 0 }),
     }),
   },
 })

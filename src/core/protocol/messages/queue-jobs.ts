@@ -86,5 +86,7 @@ export const describeJobs = api({
       // the part of `delayed` that has had an attempt
       retrying: int64({ taggedVersions: "0+", tag: 2, default: 0 }),
     }),
+    // the group's settings for unique jobs, limits and pauses
+    rules: array({ name: string(), value: string() }, { taggedVersions: "0+", tag: 0 }),
   },
 })

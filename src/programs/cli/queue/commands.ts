@@ -5,6 +5,7 @@ import { connection, dryRun, listing, listingAliases, oneName, parsed, text, tex
 import type { Io } from "../../command/io.js"
 import { parseDuration, wholeNumber, within } from "../units.js"
 import type { DescribeFlags, LetterFlags, RedriveFlags } from "./inspect.js"
+import type { PauseFlags } from "./pause.js"
 import type { WorkFlags } from "./work.js"
 
 const group = oneName("group", "Share group")
@@ -66,6 +67,37 @@ const work = defineCommand({
   },
 })
 
+const list = defineCommand({
+  docs: {
+    brief: "List the queues with their jobs and rules, and the schedules",
+    fullDescription: "Only the table has the schedules.\nExample: ottla queue list",
+  },
+  parameters: { flags: listing, aliases: listingAliases },
+  loader: async () => (await import("./list.js")).list,
+})
+
+const schedules = defineCommand({
+  docs: {
+    brief: "List the schedules with their last and next tick",
+    fullDescription: "Example: ottla queue schedules",
+  },
+  parameters: { flags: listing, aliases: listingAliases },
+  loader: async () => (await import("./list.js")).schedules,
+})
+
+const pausing = (name: "pause" | "resume", brief: string) =>
+  defineCommand({
+    docs: { brief, fullDescription: `Only Ottla's brokers support it.\nExample: ottla queue ${name} resizers` },
+    parameters: { flags: connection, aliases: { b: "bootstrapServer" }, positional: group },
+    loader: async () => {
+      const { setPaused } = await import("./pause.js")
+      return (io: Io, flags: PauseFlags, groupId: string) => setPaused(io, flags, groupId, name === "pause")
+    },
+  })
+
+const pause = pausing("pause", "Give the workers of a queue no further jobs")
+const resume = pausing("resume", "End the pause of a queue")
+
 const describe = defineCommand({
   docs: {
     brief: "Count the ready, delayed, running and dead jobs of a queue",
@@ -125,7 +157,7 @@ const drop = defineCommand({
 })
 
 export const queueRoutes = buildRouteMap({
-  routes: { work, describe, peek, redrive, drop },
+  routes: { work, list, describe, schedules, pause, resume, peek, redrive, drop },
   docs: {
     brief: "Work on queues, and show or send back their dead letters",
     fullDescription: "Example: ottla queue work resizers --topic jobs --from earliest -- ./resize.sh",

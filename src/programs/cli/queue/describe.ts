@@ -2,12 +2,14 @@
 import { jobFindings } from "../../../client/admin/diagnosis/job-findings.js"
 import { ifUnsupported } from "../../../client/admin/jobs.js"
 import type { TopicDeliveries, TopicJobs } from "../../../client/index.js"
+import { rulesText } from "../../../core/config/queue-rules.js"
 import { CommandError } from "../../command/errors.js"
 import type { Io } from "../../command/io.js"
 import { type Column, printListing } from "../output.js"
 import { runSession } from "../../command/session.js"
 import type { DescribeFlags } from "./inspect.js"
 import { jobColumns } from "./job-columns.js"
+import { printSchedules } from "./list.js"
 
 /** Brokers of earlier versions do not count `jobs`. */
 type Row = TopicDeliveries & { readonly jobs: TopicJobs | null }
@@ -39,8 +41,15 @@ const columns: readonly Column<Row>[] = [
   ...jobColumns.map(({ head, of }) => ({ head, of: ({ jobs }: Row) => (jobs === null ? "?" : of(jobs)) })),
 ]
 
+const ruleColumns: readonly Column<Row>[] = [
+  { head: "REPLACED", of: ({ replaced = 0 }) => `${replaced}` },
+  { head: "CANCELLED", of: ({ cancelled = 0 }) => `${cancelled}` },
+  { head: "RULES", of: ({ jobs }) => (jobs?.rules === undefined ? "-" : rulesText(jobs.rules)) },
+]
+
 export const describe = (io: Io, flags: DescribeFlags, groupId: string): Promise<number> =>
-  runSession(io, flags, async ({ admin, say }) => {
+  runSession(io, flags, async (session) => {
+    const { admin, say } = session
     const group = (await admin.describeGroups([groupId]))[0]!
     if (group.error !== undefined) throw group.error
     if (group.type !== "share") throw new CommandError(`${groupId} is a ${group.type} group, not a share group`)
@@ -53,9 +62,11 @@ export const describe = (io: Io, flags: DescribeFlags, groupId: string): Promise
     }
     const rows = [...found.keys()].sort().map((topic) => found.get(topic)!)
     const none = "no member has fetched since the brokers started"
-    printListing(io, { rows, columns, nameOf: ({ topic }) => topic, none }, flags.output)
-    if (flags.output === "table")
-      for (const { title, tone, text } of jobFindings(counted, group.members.length > 0))
-        if (tone === "warn" || tone === "bad") say(`${title}: ${text}`)
+    const shown = counted[0]?.rules === undefined ? columns : [...columns, ...ruleColumns]
+    printListing(io, { rows, columns: shown, nameOf: ({ topic }) => topic, none }, flags.output)
+    if (flags.output !== "table") return undefined
+    await printSchedules(session, [...found.keys()])
+    for (const { title, tone, text } of jobFindings(counted, group.members.length > 0))
+      if (tone === "warn" || tone === "bad") say(`${title}: ${text}`)
     return undefined
   })

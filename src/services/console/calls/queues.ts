@@ -14,6 +14,8 @@ import { sumOfJobs } from "../../../client/admin/jobs.js"
 import { type DeadLetter, deadLetterTopicOf } from "../../../client/queue/dead-letters.js"
 import { findLetters } from "../../../client/queue/find-letters.js"
 import { progressTopicOf } from "../../../client/queue/redrive/progress.js"
+import { listSchedules } from "../../../client/schedule/stored-ticks.js"
+import { rulesText } from "../../../core/config/queue-rules.js"
 import type { Handlers, UserClients } from "../handler.js"
 import { Decoder } from "../records/decoder.js"
 import {
@@ -42,7 +44,16 @@ async function jobsOf({ admin }: UserClients, group: string, deadMax: number): P
   if (!topics?.every(({ partitions }) => partitions.every(({ isCounted }) => isCounted))) return null
   const { ready, delayed, retrying, running } = sumOfJobs(topics)
   const dead = topics.some((each) => each.dead === null) ? null : topics.reduce((sum, each) => sum + each.dead!, 0)
-  return { ready, delayed, retrying, running, dead, hasMoreDead: topics.some(({ hasMoreDead }) => hasMoreDead) }
+  const rules = topics[0]?.rules && { rules: rulesText(topics[0].rules) }
+  return {
+    ready,
+    delayed,
+    retrying,
+    running,
+    dead,
+    ...rules,
+    hasMoreDead: topics.some(({ hasMoreDead }) => hasMoreDead),
+  }
 }
 
 async function listQueues(clients: UserClients): Promise<WithGaps<ListedQueue>> {
@@ -130,6 +141,7 @@ const letterId = v.pipe(v.string(), v.regex(/^(0|[1-9]\d{0,8}):(0|[1-9]\d{0,14})
 
 export const queueHandlers: Handlers<QueueCalls> = {
   "queues.list": { kind: "read", input: v.strictObject({}), run: listQueues },
+  "schedules.list": { kind: "read", input: v.strictObject({}), run: ({ client }) => listSchedules(client) },
   "jobs.list": {
     kind: "read",
     input: v.strictObject({

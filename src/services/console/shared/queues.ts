@@ -1,5 +1,6 @@
 /** Defines the calls for queues, and for the dead letters of any group. */
 import type { OpenLetters } from "../../../client/admin/diagnosis/types.js"
+import type { ListedSchedule } from "../../../client/schedule/listed-schedule.js"
 import type { Call, Nothing } from "./calls.js"
 import type { ListedGroup, Place } from "./groups.js"
 import type { Content, ShownRecord } from "./records.js"
@@ -18,6 +19,8 @@ export interface QueueJobs {
   readonly running: number
   readonly dead: number | null
   readonly hasMoreDead: boolean
+  /** Its unique jobs, limit and pause, in words. */
+  readonly rules?: string
 }
 
 export interface ListedQueue extends ListedGroup {
@@ -79,6 +82,7 @@ interface Source {
 
 export interface QueueCalls {
   "queues.list": Call<Nothing, WithGaps<ListedQueue>>
+  "schedules.list": Call<Nothing, readonly ListedSchedule[]>
   "jobs.list": Call<{ readonly group: string; readonly state: JobState; readonly from?: JobPlace | undefined }, Jobs>
   /** Of all groups and queues. */
   "letters.count": Call<Nothing, readonly OpenLetters[]>

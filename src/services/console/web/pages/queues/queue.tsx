@@ -1,6 +1,7 @@
 /** Shows a share group whose jobs the brokers count: its problems, its counts, a chart, and lists of its jobs. */
 import { deadLettersTitle } from "../../../../../client/admin/diagnosis/types.js"
 import type { TopicJobs } from "../../../../../client/admin/topic-jobs.js"
+import { rulesText } from "../../../../../core/config/queue-rules.js"
 import type { Group } from "../../../shared/groups.js"
 import { countText, durationText, plural } from "../../kit/format.js"
 import { Facts, Note, Tabs } from "../../kit/layout.js"
@@ -9,6 +10,7 @@ import { Charts } from "../charts/charts.js"
 import { Members } from "../groups/group-tabs.js"
 import { JobList } from "./jobs.js"
 import { DeadLetters } from "./letters.js"
+import { Schedules } from "./schedules.js"
 import "./queue.css"
 
 interface Props {
@@ -16,8 +18,10 @@ interface Props {
   readonly jobs: readonly TopicJobs[]
 }
 
-const sumOf = (jobs: readonly TopicJobs[], name: "ready" | "delayed" | "retrying" | "running" | "dead"): number =>
-  jobs.reduce((sum, each) => sum + (each[name] ?? 0), 0)
+const sumOf = (
+  jobs: readonly TopicJobs[],
+  name: "ready" | "delayed" | "retrying" | "running" | "dead" | "replaced" | "cancelled",
+): number => jobs.reduce((sum, each) => sum + (each[name] ?? 0), 0)
 
 const hasMoreDead = (jobs: readonly TopicJobs[]): boolean => jobs.some((each) => each.hasMoreDead)
 
@@ -55,6 +59,7 @@ function Problems({ group, jobs }: Props) {
 
 function Counts({ group, jobs }: Props) {
   const ages = jobs.flatMap(({ oldestReadyAgeMs }) => oldestReadyAgeMs ?? [])
+  const rules = jobs[0]?.rules
   const isDeadKnown = jobs.every(({ dead }) => dead !== null)
   return (
     <Facts
@@ -64,6 +69,11 @@ function Counts({ group, jobs }: Props) {
         Retrying: countText(sumOf(jobs, "retrying")),
         Running: countText(sumOf(jobs, "running")),
         Dead: isDeadKnown ? `${countText(sumOf(jobs, "dead"))}${hasMoreDead(jobs) ? "+" : ""}` : "–",
+        ...(rules?.unique && {
+          Replaced: countText(sumOf(jobs, "replaced")),
+          Cancelled: countText(sumOf(jobs, "cancelled")),
+        }),
+        ...(rules && { Rules: rulesText(rules) }),
         "Oldest ready": durationText(ages.length === 0 ? null : Math.max(...ages)),
         Workers: countText(group.members?.length),
         Topics: group.topics.map((topic, index) => (
@@ -82,6 +92,7 @@ export function Queue({ group, jobs }: Props) {
     <>
       <Problems group={group} jobs={jobs} />
       <Counts group={group} jobs={jobs} />
+      <Schedules topics={group.topics} />
       <Charts of="queue" name={group.id} />
       <div class="stack job-lists">
         <Tabs

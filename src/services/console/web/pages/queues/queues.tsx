@@ -4,13 +4,28 @@ import { refreshMs, useCall } from "../../kit/api.js"
 import { minor, numberColumn } from "../../kit/columns.js"
 import { Command, useOttla } from "../../kit/command.js"
 import { countText } from "../../kit/format.js"
-import { Empty, Loaded, Page } from "../../kit/layout.js"
+import { Badge, Empty, Loaded, Page } from "../../kit/layout.js"
 import { href } from "../../kit/router.js"
 import { type Column, Table } from "../../kit/table.js"
 import { Gaps } from "../topics/parts.js"
+import { Schedules } from "./schedules.js"
 
 const columns: readonly Column<ListedQueue>[] = [
-  { title: "Queue", value: ({ id }) => id, show: ({ id }) => <a href={href(["queues", id])}>{id}</a> },
+  {
+    title: "Queue",
+    value: ({ id }) => id,
+    show: ({ id, jobs }) => (
+      <>
+        <a href={href(["queues", id])}>{id}</a>
+        {jobs?.rules && (
+          <>
+            {" "}
+            <Badge>{jobs.rules}</Badge>
+          </>
+        )}
+      </>
+    ),
+  },
   numberColumn("Lag", ({ lag }) => lag),
   numberColumn("Ready", ({ jobs }) => jobs?.ready ?? null),
   minor(numberColumn("Delayed", ({ jobs }) => jobs && jobs.delayed - jobs.retrying)),
@@ -62,6 +77,7 @@ export function QueuesPage() {
           </>
         )}
       </Loaded>
+      <Schedules />
     </Page>
   )
 }

@@ -1,0 +1,168 @@
+/**
+ * Reads the unfinished records of a partition up to the end of its log, and passes their keys to `UniqueJobs`.
+ *
+ * Invariant: no job is delivered before the records behind it are read, because one of them may cancel it.
+ */
+import type { Offset } from "../../core/base/ids.js"
+import { pause } from "../../core/env/waiting.js"
+import { errorByCode, Errors } from "../../core/protocol/errors.js"
+import type { RecordView } from "../../core/protocol/record-batch.js"
+import { Chunk, notBeforeOf } from "./chunk.js"
+import { waitingRecordsMax } from "./delivery-window.js"
+import type { LoadedPartition } from "./loaded-partition.js"
+import { isFinished } from "./runs.js"
+import type { StateBatch } from "./state-client.js"
+import { endedMs } from "./stored-runs.js"
+import { type KeyBudget, UniqueJobs } from "./unique-jobs.js"
+
+/** A read is small after one that has had only a few unfinished records. */
+const reads = { bytes: 512 << 10, smallBytes: 16 << 10, fewRecords: 4 } as const
+const recordsPerStep = 2000
+const batchesPerLookup = 64
+const failedReadPauseMs = 200
+/** Producers may never rest. A fetch that has waited while the scan reached so many ends of the log is served. */
+const missedEndsMax = 20
+
+/** A job that a redrive has appended is older than its offset, so it must replace no other. */
+const isRedriven = ({ key }: { readonly key: string }): boolean => key === "__dlq.errors.letter"
+
+export class KeyScan {
+  readonly jobs: UniqueJobs
+  /** All records before it are read. */
+  offset: Offset
+  #running: Promise<void> | undefined
+  #isStopped = false
+  #missedEnds = 0
+  #bytes: number = reads.bytes
+  #failure: string | undefined
+  /** The next waiting batches, in descending order. They are valid for one step. */
+  #waiting: StateBatch[] = []
+
+  constructor(
+    private readonly loaded: LoadedPartition,
+    stays: "first" | "last",
+    private readonly host: { readonly keys: KeyBudget; isAwaited(): boolean; onBroken(error: unknown): void },
+  ) {
+    this.jobs = new UniqueJobs(loaded.window, stays, host.keys)
+    this.offset = loaded.window.runs.start
+  }
+
+  get #isFull(): boolean {
+    const { runs, waiting } = this.loaded.window
+    return this.offset >= runs.end && waiting.count >= waitingRecordsMax
+  }
+
+  get #hasMore(): boolean {
+    return !this.#isStopped && this.offset < this.loaded.endOffset() && !this.#isFull
+  }
+
+  get mayDeliver(): boolean {
+    return this.loaded.partition.offsets.knowsCommitted && (!this.#hasMore || this.#missedEnds >= missedEndsMax)
+  }
+
+  get obstacle(): string | undefined {
+    return this.#failure ?? (this.#hasUntracked ? this.#budgetText : undefined)
+  }
+
+  get #hasUntracked(): boolean {
+    return this.jobs.lastUntracked >= this.loaded.window.runs.start
+  }
+
+  get #budgetText(): string {
+    return `the broker keeps at most ${this.host.keys.max()} keys (ottla.queue.unique.keys.max), so some jobs may run although they are replaced or cancelled`
+  }
+
+  delivered(): void {
+    this.#missedEnds = 0
+  }
+
+  /** Reads the new records. Undefined: there are none. */
+  catchUp(): Promise<void> | undefined {
+    if (this.#running === undefined && this.#hasMore) this.#running = this.#run().catch(this.host.onBroken)
+    return this.#running
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.jobs.stop()
+  }
+
+  async #run(): Promise<void> {
+    const { loaded, host } = this
+    do {
+      const end = loaded.endOffset()
+      do await this.#readNext()
+      while (this.#hasMore && this.offset < end)
+      this.#missedEnds = host.isAwaited() ? this.#missedEnds + 1 : 0
+      loaded.changed()
+    } while (this.#hasMore)
+    this.#running = undefined
+  }
+
+  async #readNext(): Promise<void> {
+    const { env, window, writer, endOffset, read } = this.loaded
+    this.#waiting = []
+    this.offset = this.#openFrom(this.offset)
+    if (this.offset >= endOffset()) return
+    const chunk = await read(this.offset, this.#bytes)
+    if (!(chunk instanceof Chunk)) {
+      if (chunk !== Errors.NONE)
+        this.#failure = `the keys at offset ${this.offset} cannot be read (${errorByCode(chunk)?.name})`
+      return pause(env.timers, failedReadPauseMs)
+    }
+    this.#failure = undefined
+    this.#bytes = reads.smallBytes
+    const records = chunk.recordsFrom(this.offset)
+    while (!this.#isStopped && this.offset <= chunk.last) {
+      this.#step(records, chunk.last)
+      if (window.hasManyChanges) await writer.flush()
+      // A read from memory does not let other requests run.
+      else if (this.#hasMore) await env.longWork.pause()
+    }
+  }
+
+  #step(records: ReturnType<Chunk["recordsFrom"]>, last: Offset): void {
+    const { env, window, groupId, partition } = this.loaded
+    const [wallMs, keysMax, hadUntracked] = [env.clock.wallMs(), this.host.keys.max(), this.#hasUntracked]
+    this.#waiting = []
+    for (let [left, open] = [recordsPerStep, 0]; left > 0 && this.offset <= last; left--) {
+      const { done, value } = records.next()
+      const offset = done ? last + 1 : value.offset
+      // Markers, aborted records, and the gaps of compaction.
+      const first = Math.max(this.offset, window.runs.start)
+      if (first < offset) window.skip(first, offset - 1)
+      this.offset = done ? offset : offset + 1
+      if (done || this.#openFrom(offset) > offset) continue
+      if (++open > reads.fewRecords || offset >= window.runs.end) this.#bytes = reads.bytes
+      this.#add(offset, value.record, wallMs, keysMax)
+    }
+    this.jobs.follow()
+    window.settle()
+    if (hadUntracked || !this.#hasUntracked) return
+    env.log.log("warn", this.#budgetText, { groupId, topic: partition.topic, partition: partition.partition })
+  }
+
+  #add(offset: Offset, record: RecordView | undefined, wallMs: number, keysMax: number): void {
+    const { window } = this.loaded
+    const isUnread = offset >= window.runs.end || window.runs.at(offset)!.state === "unread"
+    const dueMs = (isUnread && record !== undefined && notBeforeOf(record)) || 0
+    const notBeforeMs = isUnread ? (dueMs > wallMs ? dueMs : endedMs.released) : undefined
+    if (record?.key && !record.headers.some(isRedriven))
+      this.jobs.add({ offset, key: record.key, isTombstone: record.value === null, notBeforeMs }, keysMax)
+    else if (notBeforeMs !== undefined) window.enqueue(offset, notBeforeMs)
+  }
+
+  /** The first unfinished offset from `from` on. Within a step, `from` only grows. */
+  #openFrom(from: Offset): Offset {
+    const { runs, waiting } = this.loaded.window
+    let offset = Math.max(from, runs.start)
+    for (let run = runs.at(offset); run !== undefined && isFinished(run); run = runs.at(offset)) {
+      while ((this.#waiting.at(-1)?.lastOffset ?? offset) < offset) this.#waiting.pop()
+      if (this.#waiting.length === 0) this.#waiting = waiting.from(offset, batchesPerLookup).reverse()
+      const next = Math.max(offset, this.#waiting.at(-1)?.firstOffset ?? Number.POSITIVE_INFINITY)
+      if (next <= run.last) return next
+      offset = run.last + 1
+    }
+    return offset
+  }
+}

@@ -1,0 +1,93 @@
+/** Applies the unique keys, the limit and the pause of a queue to one share partition. */
+import type { Offset } from "../../core/base/ids.js"
+import { hasLimit, isRetryTopic, limitNeeds, type QueueRules } from "../../core/config/queue-rules.js"
+import { KeyScan } from "./key-scan.js"
+import type { LoadedPartition } from "./loaded-partition.js"
+import { RateLimit } from "./rate-limit.js"
+import type { KeyBudget } from "./unique-jobs.js"
+
+export interface RulesHost {
+  readonly keys: KeyBudget
+  suitsLimit(): boolean
+  hasWaitingFetch(): boolean
+  offerIn(ms: number): void
+  onBroken(error: unknown): void
+}
+
+export class RuleKeeper {
+  readonly #rate: RateLimit
+  #scan: KeyScan | undefined
+  #isStopped = false
+
+  /** `isNew`: the group has had no job of this partition. */
+  constructor(
+    private readonly loaded: LoadedPartition,
+    private readonly host: RulesHost,
+    isNew: boolean,
+  ) {
+    this.#rate = new RateLimit(isNew ? Number.NEGATIVE_INFINITY : loaded.env.clock.monotonicMs())
+  }
+
+  /** Follows a change of the settings, and reads the keys of new records. Undefined: there are none. */
+  catchUp(): Promise<void> | undefined {
+    if (this.#isStopped) return undefined
+    const { loaded, host } = this
+    const wanted = loaded.window.rules().rules?.unique ?? undefined
+    const stays = wanted === undefined || isRetryTopic(loaded.partition.topic) ? undefined : wanted
+    if (stays !== this.#scan?.jobs.stays) {
+      const isAwaited = (): boolean => host.hasWaitingFetch() && loaded.window.sizes.available > 0 && this.#room() > 0
+      this.#scan?.stop()
+      this.#scan = stays && new KeyScan(loaded, stays, { ...host, isAwaited })
+      host.offerIn(0)
+    }
+    return this.#scan?.catchUp()
+  }
+
+  /** Locks have ended. */
+  follow(): void {
+    this.#scan?.jobs.follow()
+  }
+
+  /** How many jobs a fetch may get now, and below which offset. */
+  allowance(): { readonly jobs: number; readonly end: Offset } {
+    void this.catchUp()
+    const scan = this.#scan
+    return { jobs: scan?.mayDeliver === false ? 0 : this.#room(), end: scan?.offset ?? Number.POSITIVE_INFINITY }
+  }
+
+  #room(): number {
+    const { env, window } = this.loaded
+    const { rules, maxLocks } = window.rules()
+    if (rules === undefined) return Number.POSITIVE_INFINITY
+    if (rules.isPaused || this.#isRefused(rules)) return 0
+    const free = Math.min(maxLocks, rules.concurrency || maxLocks) - window.sizes.acquired
+    if (rules.jobs === 0) return free
+    const { room, waitMs } = this.#rate.roomAt(env.clock.monotonicMs(), rules)
+    if (room <= 0) this.host.offerIn(waitMs)
+    return Math.min(free, room)
+  }
+
+  #isRefused(rules: QueueRules | undefined): boolean {
+    return hasLimit(rules) && !this.host.suitsLimit()
+  }
+
+  /** Call the result with the response. */
+  acquired(count: number, { jobs }: QueueRules): (() => void) | undefined {
+    this.#scan?.delivered()
+    if (jobs === 0 || count === 0) return undefined
+    this.#rate.acquired(count)
+    return () => this.#rate.sent(count, this.loaded.env.clock.monotonicMs())
+  }
+
+  get obstacle(): string | undefined {
+    return this.#isRefused(this.loaded.window.rules().rules)
+      ? `no job is delivered, because ${limitNeeds}`
+      : this.#scan?.obstacle
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#scan?.stop()
+    this.#scan = undefined
+  }
+}

@@ -1,0 +1,168 @@
+/**
+ * Decides which jobs of a partition stay in a queue with unique keys. It gets the unfinished records in their order.
+ *
+ * The keys are not stored. Invariant: the same calls for the records that are still unfinished give the same state. So
+ * a tombstone stays unfinished until the job that it has found running has ended.
+ */
+import { createHash } from "node:crypto"
+import type { Offset } from "../../core/base/ids.js"
+import type { DeliveryWindow } from "./delivery-window.js"
+import { isFinished } from "./runs.js"
+import { endedMs } from "./stored-runs.js"
+
+/** Shared by all partitions of a broker. */
+export interface KeyBudget {
+  used: number
+  max(): number
+}
+
+export interface KeyedRecord {
+  readonly offset: Offset
+  readonly key: Uint8Array
+  readonly isTombstone: boolean
+  /** When it is due. Undefined: the window has it already. */
+  readonly notBeforeMs: number | undefined
+}
+
+/** A key whose job had begun when a later record came. */
+interface Succession {
+  /** More than one only if they began before the queue was unique. */
+  begun: Offset[]
+  tombstone?: Offset | undefined
+  /** Lets the key's newest job start. */
+  release?: (() => void) | undefined
+}
+
+const hashBytes = 32
+
+function nameOf(key: Uint8Array): string {
+  if (key.length >= hashBytes) return createHash("sha256").update(key).digest("binary")
+  return Buffer.from(key.buffer, key.byteOffset, key.length).toString("latin1")
+}
+
+export class UniqueJobs {
+  /** The last job whose key has exceeded the budget. */
+  lastUntracked: Offset = -1
+  /** The newest unfinished job of each key. */
+  readonly #offsets = new Map<string, Offset>()
+  readonly #keys = new Map<Offset, string>()
+  readonly #successions = new Map<string, Succession>()
+
+  constructor(
+    private readonly window: DeliveryWindow,
+    readonly stays: "first" | "last",
+    private readonly budget: KeyBudget,
+  ) {
+    window.onFinished = (first, last) => {
+      if (last - first < this.#keys.size) for (let offset = first; offset <= last; offset++) this.#forget(offset)
+      else for (const offset of this.#keys.keys()) if (offset >= first && offset <= last) this.#forget(offset)
+    }
+  }
+
+  add(record: KeyedRecord, keysMax: number): void {
+    const { window } = this
+    const { offset, isTombstone, notBeforeMs } = record
+    const key = nameOf(record.key)
+    const hasBegun = notBeforeMs === undefined && this.#isTaken(offset)
+    const before = this.#offsets.get(key)
+    if (before !== undefined) {
+      if (this.#isTaken(before)) this.#precedes(key, before)
+      else if (isTombstone || this.stays === "last") this.#drop(before, isTombstone ? "cancelled" : "replaced")
+      else if (hasBegun || this.#getsSuccessor(before, notBeforeMs === undefined)) this.#precedes(key, before)
+      else return void this.#drop(offset, "replaced")
+    }
+    const succession = this.#successions.get(key)
+    if (isTombstone && (succession === undefined || succession.tombstone !== undefined)) return void window.drop(offset)
+    if (notBeforeMs !== undefined) window.enqueue(offset, notBeforeMs)
+    if (succession !== undefined && !hasBegun) {
+      const release = window.hold(offset)
+      if (isTombstone) succession.tombstone = offset
+      else succession.release = release
+    }
+    if (isTombstone) return
+    if (succession === undefined && before === undefined && this.budget.used >= keysMax) this.lastUntracked = offset
+    else {
+      this.#offsets.set(key, offset)
+      this.#keys.set(offset, key)
+      this.budget.used++
+    }
+  }
+
+  /** Call it after locks have ended, and before the next acquisition. */
+  follow(): void {
+    if (this.#successions.size === 0) return
+    for (const [key, succession] of this.#successions) {
+      const { tombstone } = succession
+      succession.begun = succession.begun.filter((offset) => {
+        const state = this.#stateOf(offset)
+        if (state !== "waiting") return state === "running"
+        if (tombstone === undefined && this.stays === "first") return true
+        this.#drop(offset, tombstone === undefined ? "replaced" : "cancelled")
+        return false
+      })
+      if (succession.begun.length === 0) this.#end(key, succession)
+    }
+    this.window.settle()
+  }
+
+  /** The queue is no longer unique in this way, or the partition is unloaded. */
+  stop(): void {
+    for (const [key, succession] of this.#successions) this.#end(key, succession)
+    this.window.settle()
+    this.window.onFinished = undefined
+    this.budget.used -= this.#keys.size
+  }
+
+  #end(key: string, { tombstone, release }: Succession): void {
+    this.#successions.delete(key)
+    if (tombstone !== undefined && tombstone >= this.window.runs.start) this.window.drop(tombstone)
+    release?.()
+  }
+
+  #stateOf(offset: Offset): "running" | "waiting" | "ended" {
+    const { runs, waiting } = this.window
+    const run = offset < runs.start ? undefined : runs.at(offset)
+    if (run === undefined || run.state === "dead") return "ended"
+    if (isFinished(run)) return waiting.at(offset) === undefined ? "ended" : "waiting"
+    return run.state === "acquired" ? "running" : "waiting"
+  }
+
+  /** A worker has it, or its dead letter is being stored. */
+  #isTaken(offset: Offset): boolean {
+    const state = this.window.runs.at(offset)?.state
+    return state === "acquired" || state === "dead"
+  }
+
+  /**
+   * For the waiting job of a queue with "first". After a crash of its worker it may have no attempt left. A job that
+   * `wasKept` by an earlier leader has come while this one ran.
+   */
+  #getsSuccessor(offset: Offset, wasKept: boolean): boolean {
+    const run = this.window.runs.at(offset)!
+    const { deliveryCount, notBeforeMs } = isFinished(run) ? this.window.waiting.at(offset)! : run
+    const wasInterrupted = isFinished(run) ? notBeforeMs === endedMs.interrupted : run.wasInterrupted
+    return deliveryCount > 0 && (wasKept || wasInterrupted)
+  }
+
+  #precedes(key: string, offset: Offset): void {
+    const succession = this.#successions.get(key) ?? { begun: [] }
+    succession.release?.()
+    succession.release = undefined
+    succession.begun.push(offset)
+    this.#successions.set(key, succession)
+    this.#forget(offset)
+  }
+
+  #drop(offset: Offset, reason: "replaced" | "cancelled"): void {
+    this.window.counts[reason]++
+    this.window.drop(offset)
+  }
+
+  #forget(offset: Offset): void {
+    const key = this.#keys.get(offset)
+    if (key === undefined) return
+    this.#keys.delete(offset)
+    this.#offsets.delete(key)
+    this.budget.used--
+  }
+}

@@ -1,0 +1,80 @@
+/** Turns the options `unique` and `limit` into settings of the group, and refuses brokers and topics that cannot keep them. */
+import { inspect } from "node:util"
+import { hasLimit, isRetryTopic, limitNeeds, queueRulesOf, ruleSettings } from "../../core/config/queue-rules.js"
+import type { Admin } from "../admin/admin.js"
+import { CapabilityWatch } from "../cluster/capabilities.js"
+import type { Cluster } from "../cluster/cluster.js"
+import { ClientError, ConfigError } from "../errors.js"
+import { refuseUnknownOptions } from "../options/option-names.js"
+import { durationOption } from "../options/released-names.js"
+import { type GroupSettings, readGroupSettings } from "./group-settings.js"
+import type { CheckedQueueConfig, QueueConfig, QueueLimit } from "./options.js"
+
+const perMsMax = 86_400_000
+const countMax = 2 ** 31 - 1
+
+function limitSettings(limit: QueueLimit): GroupSettings {
+  refuseUnknownOptions("limit", limit)
+  const { jobs, per, concurrency } = limit
+  for (const [name, count] of Object.entries({ jobs, concurrency }))
+    if (count !== undefined && !(Number.isInteger(count) && count >= 1 && count <= countMax))
+      throw new ConfigError(`limit.${name}: ${inspect(count)} is not a whole number from 1 to ${countMax}`)
+  if ((jobs === undefined) !== (per === undefined))
+    throw new ConfigError(
+      'limit: jobs and per belong together, as in { jobs: 10, per: "1s" }. For jobs at once, use concurrency',
+    )
+  const perMs = Math.ceil(durationOption("limit.per", per ?? 1000))
+  if (!(perMs >= 1 && perMs <= perMsMax)) throw new ConfigError(`limit.per: ${per} is not between 1 ms and a day`)
+  return {
+    [ruleSettings.jobs]: `${jobs ?? 0}`,
+    [ruleSettings.perMs]: `${perMs}`,
+    [ruleSettings.concurrency]: `${concurrency ?? 0}`,
+  }
+}
+
+/** Errors: ConfigError. */
+export function ruleOptions({ unique, limit, isolationLevel }: QueueConfig): GroupSettings {
+  if (unique !== undefined && unique !== false && unique !== "first" && unique !== "last")
+    throw new ConfigError(`unique: ${inspect(unique)} is neither "first", "last" nor false`)
+  if (unique && isolationLevel === "read_uncommitted")
+    throw new ConfigError('unique: it needs the isolation level "read_committed"')
+  return {
+    ...(unique !== undefined && { [ruleSettings.unique]: unique || "none" }),
+    ...(limit !== undefined && limitSettings(limit === false ? {} : limit)),
+  }
+}
+
+export const setsRules = (settings: GroupSettings): boolean =>
+  Object.values(ruleSettings).some((name) => name in settings)
+
+/** Errors: ClientError. */
+export async function refuseOtherBrokers(cluster: Cluster, what: string): Promise<void> {
+  if (await new CapabilityWatch(cluster, "hasQueueRules").isEverywhere()) return
+  throw new ClientError("UNSUPPORTED_VERSION", `${what}: all brokers must be Ottla 0.5 or later`, false)
+}
+
+/** Call it before the settings are stored. Errors: ConfigError; those of the admin client. */
+export async function checkRules(
+  cluster: Cluster,
+  admin: Admin,
+  { group, topics, settings }: CheckedQueueConfig,
+  signal: AbortSignal,
+): Promise<void> {
+  await refuseOtherBrokers(cluster, "the options unique and limit of a queue")
+  if (!hasLimit(queueRulesOf((name) => settings[name]))) return
+  const [earlier = ""] = Object.values(await readGroupSettings(admin, group, ["ottla.queue.topics"], signal))
+  const all = new Set([...earlier.split(","), ...topics].filter((name) => name !== "" && !isRetryTopic(name)))
+  if (all.size > 1)
+    throw new ConfigError(
+      `limit: ${limitNeeds}, but the group ${group} has ${[...all].join(" and ")}. Give each topic its own group`,
+    )
+  const name = topics[0]!
+  let found = (await admin.describeTopics([name], { signal }))[0]!
+  // The brokers' default may be several partitions.
+  if (found.error?.code === "UNKNOWN_TOPIC_OR_PARTITION" && cluster.options.allowAutoTopicCreation) {
+    await admin.createTopics([{ name, partitions: 1 }], { signal })
+    found = (await admin.describeTopics([name], { signal }))[0]!
+  }
+  if (found.error === undefined && found.partitions.length > 1)
+    throw new ConfigError(`limit: ${limitNeeds}, but ${name} has ${found.partitions.length} partitions`)
+}

@@ -1,0 +1,62 @@
+/** Names and reads the settings of a group with which a queue has unique jobs, a limit or a pause. */
+import { retryInfix } from "./letter-topics.js"
+
+export const ruleSettings = {
+  unique: "ottla.queue.unique",
+  jobs: "ottla.queue.limit.jobs",
+  perMs: "ottla.queue.limit.per.ms",
+  concurrency: "ottla.queue.limit.concurrency",
+  isPaused: "ottla.queue.paused",
+} as const
+
+export interface QueueRules {
+  /** Which of two waiting jobs with the same key stays. Null: both. */
+  readonly unique: "first" | "last" | null
+  /** The workers get at most so many jobs within `perMs`. 0: no limit. */
+  readonly jobs: number
+  readonly perMs: number
+  /** The workers have at most so many jobs at once. 0: no limit. */
+  readonly concurrency: number
+  readonly isPaused: boolean
+}
+
+/** Undefined: the queue has none. */
+export function queueRulesOf(setting: (name: string) => string | undefined): QueueRules | undefined {
+  const text = (rule: keyof QueueRules): string => setting(ruleSettings[rule])?.trim().toLowerCase() ?? ""
+  const unique = text("unique")
+  const rules: QueueRules = {
+    unique: unique === "first" || unique === "last" ? unique : null,
+    jobs: Number(text("jobs")),
+    perMs: Number(text("perMs")) || 1000,
+    concurrency: Number(text("concurrency")),
+    isPaused: text("isPaused") === "true",
+  }
+  return rules.unique !== null || rules.isPaused || hasLimit(rules) ? rules : undefined
+}
+
+export const hasLimit = (rules: QueueRules | undefined): boolean =>
+  rules !== undefined && rules.jobs + rules.concurrency > 0
+
+export const isRetryTopic = (topic: string): boolean => topic.includes(retryInfix)
+
+/** One leader applies the limit, so it must have all jobs. */
+export const limitNeeds = "a queue with a limit needs one topic with one partition"
+
+const units = [
+  ["d", 86_400_000],
+  ["h", 3_600_000],
+  ["m", 60_000],
+  ["s", 1000],
+  ["ms", 1],
+] as const
+
+export function rulesText({ unique, jobs, perMs, concurrency, isPaused }: QueueRules): string {
+  const [unit, unitMs] = units.find(([, ms]) => perMs % ms === 0)!
+  const parts = [
+    isPaused && "paused",
+    unique && `unique ${unique}`,
+    jobs > 0 && `${jobs} per ${perMs / unitMs}${unit}`,
+    concurrency > 0 && `${concurrency} at once`,
+  ]
+  return parts.filter(Boolean).join(", ")
+}

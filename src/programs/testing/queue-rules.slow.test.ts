@@ -1,0 +1,157 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import type { ProducerRecord, QueueConfig } from "../../client/index.js"
+import { type BrokerOptions, createBroker } from "./index.js"
+
+async function site(rules: Partial<QueueConfig<string>>, options: BrokerOptions = {}) {
+  const broker = await createBroker({ clock: "manual", topics: { jobs: 1, wide: 2 }, ...options })
+  const client = broker.client({ logger: {} })
+  const config = { group: "g", topics: ["jobs"], from: "earliest", ...rules } as const
+  const queue = client.queue(config)
+  const producer = client.producer()
+  const during = async <T>(work: Promise<T>, time = "1s") => (await Promise.all([work, broker.clock.advance(time)]))[0]
+  await during(queue.ready())
+  /** "a1" is a job with the key "a", "a-" its tombstone, and "1" a job without a key. */
+  const recordOf = (text: string): ProducerRecord => ({
+    topic: "jobs",
+    key: text.at(-2),
+    value: text.endsWith("-") ? null : text,
+  })
+  const receive = () => during(queue.receive({ max: 100, wait: 500 }))
+  return {
+    ...{ broker, client, config, queue, during, recordOf, receive },
+    send: (texts: string, delay?: string) =>
+      during(producer.sendAll(texts.split(" ").map((text) => ({ ...recordOf(text), delay })))),
+    /** Finishes the jobs that are delivered now. */
+    async take(): Promise<string> {
+      const deliveries = await receive()
+      await during(Promise.all(deliveries.map((each) => each.accept())))
+      return deliveries.map(({ record }) => record.value).join(" ")
+    },
+    jobs: async () => (await during(client.admin().describeJobs("g")))[0]!,
+    set: (name: string, value: string) =>
+      client.admin().incrementalAlterConfigs([{ type: "group", name: "g", changes: [{ name, value }] }]),
+    restart: () =>
+      broker
+        .crash()
+        .then(() => broker.restart())
+        .then(() => broker.clock.advance("2s")),
+    [Symbol.asyncDispose]: () => broker.close(),
+  }
+}
+
+for (const [unique, kept] of [
+  ["first", "a1 1 2 c2"],
+  ["last", "1 2 a3 c2"],
+] as const) {
+  test(`the ${unique} waiting job of a key stays, a tombstone cancels, and a finished job frees its key`, async () => {
+    await using t = await site({ unique })
+    await t.send("a1 1 a2 b1 2 a3 b- c1 c- c2 d-")
+    const { ready, replaced, cancelled } = await t.jobs()
+    assert.deepEqual([ready, replaced, cancelled, await t.take()], [4, 2, 2, kept])
+    await t.send("a4")
+    assert.equal(await t.take(), "a4")
+  })
+
+  test(`a running job has one successor, the ${unique}, which starts after it, also at a new leader`, async () => {
+    await using t = await site({ unique })
+    t.queue.keepWholeLocks()
+    await t.send("a1")
+    const [running] = await t.receive()
+    await t.send("a2 a3 b1")
+    await t.restart()
+    assert.equal(await t.take(), "b1")
+    await t.during(running!.accept())
+    assert.equal(await t.take(), unique === "first" ? "a2" : "a3")
+  })
+
+  test(`with "${unique}", a job that is cancelled while it runs gets no further attempt`, async () => {
+    await using t = await site({ unique })
+    await t.send("a1")
+    await t.receive()
+    await t.send("a- a2")
+    await t.restart()
+    await t.broker.clock.advance("40s")
+    assert.deepEqual([await t.take(), (await t.jobs()).delayed], ["a2", 0])
+  })
+}
+
+test("a new leader replaces and cancels delayed jobs, and aborted records count for nothing", async () => {
+  await using t = await site({ unique: "last" })
+  await t.send("a1 b1 c1 d1", "1m")
+  await t.restart()
+  const producer = t.client.producer({ transactionalId: "p" })
+  await t.during(producer.transaction((tx) => tx.sendAll(["c2", "d-"].map(t.recordOf)).then(() => tx.abort())))
+  await t.send("a2 b-")
+  assert.equal(await t.take(), "a2")
+  await t.broker.clock.advance("1m")
+  assert.equal(await t.take(), "c1 d1")
+})
+
+test("a queue with a backlog can become unique, and ordinary again", async () => {
+  await using t = await site({})
+  await t.send("a1 a2 b1 b2")
+  const [running] = await t.during(t.queue.receive())
+  await t.set("ottla.queue.unique", "last")
+  assert.deepEqual([`${running!.record.value}`, await t.take()], ["a1", "b2"])
+  await t.set("ottla.queue.unique", "none")
+  assert.equal(await t.take(), "a2")
+})
+
+test("beyond the budget of keys no job is dropped, and the queue says so", async () => {
+  await using t = await site({ unique: "last" }, { settings: { "ottla.queue.unique.keys.max": 1 } })
+  await t.send("a1 b1 a2 b2")
+  assert.match((await t.jobs()).partitions[0]!.obstacle!, /at most 1 keys/)
+  assert.equal(await t.take(), "b1 a2 b2")
+  await t.send("c1 c2")
+  assert.deepEqual([(await t.jobs()).partitions[0]!.obstacle, await t.take()], [null, "c2"])
+})
+
+test("workers share a limit per time, also through a restart, and markers do not count", async () => {
+  await using t = await site({ limit: { jobs: 5, per: "10s" } })
+  const producer = t.client.producer({ transactionalId: "p" })
+  for (let count = 0; count < 20; count++) await producer.transaction((tx) => tx.send(t.recordOf("1")))
+  const times: number[] = []
+  for (const queue of [t.queue, t.client.queue(t.config)]) void queue.run(() => times.push(t.broker.clock.nowMs))
+  await t.broker.clock.advance("11s")
+  assert.equal(times.length, 10)
+  await t.restart()
+  await t.broker.clock.advance("22s")
+  assert.deepEqual([times.length, times.filter((ms, at) => ms - times[at - 5]! < 10_000)], [20, []])
+})
+
+test("a limit of jobs at once and a pause hold jobs back without an attempt", async () => {
+  await using t = await site({ limit: { concurrency: 2 } })
+  await t.send("1 2 3 4")
+  const running = await t.receive()
+  assert.deepEqual([running.length, await t.take()], [2, ""])
+  await t.set("ottla.queue.paused", "true")
+  await t.during(running[0]!.accept())
+  assert.equal(await t.take(), "")
+  await t.set("ottla.queue.paused", "false")
+  assert.deepEqual(
+    (await t.receive()).map(({ deliveryCount }) => deliveryCount),
+    [1],
+  )
+})
+
+test("a limit refuses further partitions and topics", async () => {
+  await using t = await site({ limit: { concurrency: 2 } })
+  await assert.rejects(t.client.queue({ ...t.config, group: "h", topics: ["wide"] }).ready(), /wide has 2 partitions/)
+  await assert.rejects(t.client.queue({ ...t.config, topics: ["other"] }).ready(), /has jobs and other/)
+  assert.match(
+    (await t.client.admin().createPartitions([{ name: "jobs", count: 2 }]))[0]!.error!.message,
+    /one partition/,
+  )
+  assert.throws(() => t.client.queue({ ...t.config, limit: { jobs: 1 } }), /jobs and per/)
+})
+
+test("a redriven job counts for the limit, and replaces no newer job", async () => {
+  await using t = await site({ unique: "last", limit: { concurrency: 1 } })
+  const calls: string[] = []
+  void t.queue.run(({ value }) => assert.ok(calls.push(`${value}`) > 1), { retry: { attempts: 1 } })
+  await t.send("a1")
+  await t.send("a2", "1m")
+  await t.during(t.client.deadLetters({ group: "g" }).redrive(), "2m")
+  assert.deepEqual([calls, (await t.broker.records("jobs")).length], [["a1", "a1", "a2"], 3])
+})

@@ -1,0 +1,192 @@
+/**
+ * Tests unique jobs, limits and schedules while workers crash and leaders change. `jobs/model.ts` has the rules.
+ *
+ * One sender requests, replaces and cancels the jobs of a few keys. Each worker also runs two schedules.
+ */
+import { ClientCore } from "../../src/client/core.js"
+import { ClientError } from "../../src/client/errors.js"
+import { pause } from "../../src/core/env/waiting.js"
+import type { SimulatedNode } from "../../src/core/sim/node.js"
+import { SeededRandom } from "../../src/core/sim/random.js"
+import type { World } from "../../src/core/sim/world.js"
+import { TestCluster, type WorldTime } from "../../src/programs/testing/cluster.js"
+import { exemptFrom, faultGate } from "../../src/programs/testing/fault-gate.js"
+import { Faults } from "../../src/programs/testing/faults.js"
+import { Observer } from "../../src/programs/testing/observer.js"
+import { WorldFaults } from "../../src/programs/testing/world-faults.js"
+import { ViolationError } from "../history.js"
+import { type JobRun, judgeJobs, judgeTicks, type Request, type Rules } from "./jobs/model.js"
+import type { Workload } from "./workload.js"
+
+const [group, topic] = ["workers", "jobs"]
+const scheduleNames = ["one", "two"]
+const finishesWithinMs = 120_000
+
+interface JobsOptions extends Rules {
+  readonly brokers: number
+  readonly faults: "calm" | "kills" | "all"
+  readonly keys: number
+  readonly requests: number
+}
+
+function drawOptions(random: SeededRandom): JobsOptions {
+  const faults = random.pick(["calm", "kills", "kills", "all", "all"] as const)
+  const limit = { jobs: random.between(1, 5), per: random.pick([300, 1000]), concurrency: random.between(1, 3) }
+  return {
+    ...{ faults, isPunctual: faults !== "all", brokers: random.chance(0.3) ? 3 : 1 },
+    ...{ unique: random.pick(["first", "last"] as const), limit: random.chance(0.4) && limit },
+    ...{ keys: random.between(1, 6), requests: random.between(10, 50) },
+  }
+}
+
+class JobsRun {
+  readonly #random: SeededRandom
+  readonly #cluster: TestCluster
+  readonly #faults: Faults
+  readonly #requests: Request[] = []
+  readonly #runs: JobRun[] = []
+  #failure: string | undefined
+
+  constructor(
+    private readonly world: World,
+    private readonly options: JobsOptions,
+  ) {
+    const random = (this.#random = world.random.fork("workload"))
+    const sleep = (ms: number) => world.sleep(ms)
+    const time: WorldTime = { envOf: ({ env }) => env, passUntil: (work) => work, sleep, advance: sleep }
+    this.#faults = new Faults(
+      (chance) => random.chance(chance),
+      () => {},
+    )
+    this.#cluster = new TestCluster(world, time, {
+      count: options.brokers,
+      settings: {
+        "offsets.topic.num.partitions": "1",
+        "share.coordinator.state.topic.num.partitions": "1",
+        "transaction.state.log.num.partitions": "1",
+        "group.share.min.record.lock.duration.ms": "1000",
+        "group.share.record.lock.duration.ms": "3000",
+      },
+      ports: [],
+      files: undefined,
+      gate: faultGate(this.#faults, time, () => exempt),
+      onFatal: (id, reason) => (this.#failure ??= `broker ${id} has stopped: ${reason}`),
+    })
+    const exempt = exemptFrom(this.#cluster)
+  }
+
+  async run(): Promise<Record<string, number>> {
+    const { world, options } = this
+    const cluster = this.#cluster
+    const observer = new Observer(cluster, () => cluster.observer.env.network)
+    await cluster.start()
+    await observer.createTopics({ [topic]: options.limit ? 1 : 2, ticks: 1 })
+    const client = new ClientCore(cluster.observer.env, { bootstrap: cluster.internalBootstrap })
+    const machines = [0, 1, 2].map((index) => {
+      // With different clocks, the instances of a schedule meet in their transactions.
+      const wallSkewMs = options.faults === "calm" ? 0 : this.#random.between(0, 400)
+      return world.addNode(`worker-${index}`, { clock: { wallSkewMs } })
+    })
+    cluster.applications.push(...machines)
+    for (const machine of machines) this.#start(machine)
+    await Promise.all([this.#send(client), options.faults !== "calm" && this.#disturb(machines)])
+    const calmMs = cluster.observer.env.clock.wallMs()
+    let ticks: number[][] = []
+    await this.#eventually("jobs are not finished", async () => {
+      const [jobs] = await client.admin().describeJobs(group, { deadMax: 0 })
+      return (
+        jobs?.partitions.every((each) => each.isCounted && each.firstUnfinishedOffset === null && !each.obstacle) ===
+        true
+      )
+    })
+    await this.#eventually("the schedules do not continue", async () => {
+      const records = await observer.records("ticks", { isolationLevel: "read_committed" })
+      ticks = scheduleNames.map((name) =>
+        records.filter(({ value }) => `${value}` === name).map(({ timestamp }) => timestamp),
+      )
+      return ticks.every((own) => own.at(-1)! > calmMs)
+    })
+    judgeJobs(options, this.#requests, this.#runs)
+    for (const own of ticks) judgeTicks(own, options.faults === "calm")
+    return { jobRequests: this.#requests.length, jobRuns: this.#runs.length, ticks: ticks.flat().length }
+  }
+
+  #start(machine: SimulatedNode): void {
+    const { world } = this
+    const { unique, limit } = this.options
+    if (!machine.alive) machine.restart()
+    const env = { ...machine.env, network: this.#cluster.networkFor(machine.env.network) }
+    const client = new ClientCore(env, { bootstrap: this.#cluster.bootstrap, requestTimeoutMs: 3000 })
+    const working = client.queue({ group, topics: [topic], from: "earliest", unique, limit }).run(
+      async ({ value }) => {
+        const run: JobRun = { id: Number(`${value}`), startMs: world.nowMs }
+        this.#runs.push(run)
+        await pause(env.timers, this.#random.magnitude(1, 800))
+        run.endMs = world.nowMs
+        run.hasSucceeded = this.#random.chance(0.8)
+        if (!run.hasSucceeded) throw new Error("the job has failed")
+      },
+      { concurrency: 2, retry: { attempts: 100, delay: 200, maxDelay: 200 } },
+    )
+    const schedules = scheduleNames.map((name) =>
+      client.schedule({ name, cron: "* * * * * *", topic: "ticks", value: name }).run(),
+    )
+    Promise.all([working, ...schedules]).catch((error: unknown) => (this.#failure ??= `${machine.name}: ${error}`))
+  }
+
+  async #send(client: ClientCore): Promise<void> {
+    const { world, options } = this
+    const random = this.#random
+    const [producer, aborting] = [client.producer(), client.producer({ transactionalId: "aborting" })]
+    for (let id = 0; id < options.requests; id++) {
+      await world.sleep(random.magnitude(1, 700))
+      const [key, sentMs, delay] = [`${random.int(options.keys)}`, world.nowMs, random.pick([0, 0, 500, 2500])]
+      const record = { topic, key, value: random.chance(0.25) ? null : `${id}`, delay }
+      // An open transaction hides the tombstones behind it, so it must end in time.
+      const isAborted = options.faults === "calm" && random.chance(0.2)
+      await (isAborted ? aborting.transaction((tx) => tx.send(record).then(() => tx.abort())) : producer.send(record))
+      const kind = isAborted ? "aborted" : record.value === null ? "tombstone" : "job"
+      this.#requests.push({ id, key, kind, sentMs, dueMs: sentMs + delay, storedMs: world.nowMs })
+    }
+  }
+
+  async #disturb(machines: readonly SimulatedNode[]): Promise<void> {
+    const { world, options } = this
+    const random = this.#random
+    const brokerFaults = new WorldFaults(world, this.#cluster, random.fork("faults"))
+    brokerFaults.begin(options.isPunctual ? { partitions: false, delays: false, resets: false } : {})
+    if (!options.isPunctual) {
+      const api = ["ShareFetch", "ShareAcknowledge", "SettleJobs", "Produce", "EndTxn"]
+      this.#faults.on({ api, chance: 0.03 }, { close: "answer" })
+      this.#faults.on({ api, chance: 0.05 }, { delayMs: random.magnitude(50, 1000) })
+    }
+    for (const endMs = world.nowMs + random.between(2000, 6000); world.nowMs < endMs; ) {
+      await world.sleep(random.magnitude(100, 2000))
+      const machine = random.pick(machines)
+      if (!options.isPunctual && random.chance(0.4)) machine.pause(random.magnitude(100, 5000))
+      else {
+        machine.crash(random.pick(["kill", "power"] as const))
+        await world.sleep(random.magnitude(1, 300))
+        this.#start(machine)
+      }
+    }
+    this.#faults.clear()
+    await brokerFaults.end()
+  }
+
+  async #eventually(otherwise: string, isDone: () => Promise<boolean>): Promise<void> {
+    for (const endMs = this.world.nowMs + finishesWithinMs; this.world.nowMs < endMs; await this.world.sleep(1000)) {
+      if (this.#failure !== undefined) throw new ViolationError(this.#failure)
+      if (await isDone().catch((error: unknown) => !(error instanceof ClientError) && Promise.reject(error))) return
+    }
+    throw new ViolationError(`liveness: ${otherwise} within ${finishesWithinMs} ms`)
+  }
+}
+
+export const jobsWorkload: Workload = {
+  name: "jobs",
+  prepare(seed) {
+    const options = drawOptions(new SeededRandom(seed).fork("options"))
+    return { options: { ...options }, world: {}, run: (world) => new JobsRun(world, options).run() }
+  },
+}
