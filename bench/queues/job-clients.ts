@@ -5,9 +5,13 @@ import { Client } from "../../src/client/index.js"
 import { host } from "../systems.js"
 import { bullMqHome } from "./redis.js"
 
+export const uniqueName = "unique"
+
 export interface Job {
   readonly value: string
   readonly delayMs?: number
+  /** Only in the queue `uniqueName`, where the first job of a key stays. */
+  readonly key?: string
 }
 
 export interface JobClient {
@@ -26,9 +30,12 @@ function ottla(port: number, name: string): JobClient {
       const [created] = await client.admin().createTopics([{ name, partitions: 1 }])
       if (created!.error !== undefined) throw created!.error
     },
-    add: (jobs) => producer.sendAll(jobs.map(({ value, delayMs }) => ({ topic: name, value, delay: delayMs }))),
+    add: (jobs) =>
+      producer.sendAll(jobs.map(({ key, value, delayMs }) => ({ topic: name, key, value, delay: delayMs }))),
     work: (concurrency, handle) =>
-      void client.queue({ group: name, topics: [name], from: "earliest" }).run(handle, { concurrency }),
+      void client
+        .queue({ group: name, topics: [name], from: "earliest", unique: name === uniqueName ? "first" : undefined })
+        .run(handle, { concurrency }),
     close: () => client.close(),
   }
 }
@@ -41,7 +48,9 @@ function bullMq(port: number, name: string): JobClient {
   return {
     create: () => queue.waitUntilReady(),
     add: (jobs) =>
-      queue.addBulk(jobs.map(({ value, delayMs }) => ({ name: "j", data: value, opts: { delay: delayMs } }))),
+      queue.addBulk(
+        jobs.map(({ key, value, delayMs }) => ({ name: "j", data: value, opts: { jobId: key, delay: delayMs } })),
+      ),
     work(concurrency, handle) {
       worker = new Worker(name, async () => handle(), { connection, concurrency })
     },

@@ -8,7 +8,7 @@ import { residentBytes, settleDisk } from "../../verify/harness/machine.js"
 import { median } from "../../verify/harness/statistics.js"
 import { until } from "../../verify/harness/until.js"
 import type { Processes } from "../processes.js"
-import { type JobClient, jobClients, type JobSystem } from "./job-clients.js"
+import { type Job, type JobClient, jobClients, type JobSystem, uniqueName } from "./job-clients.js"
 import type { Progress } from "./job-worker.js"
 import type { JobServer } from "./redis.js"
 
@@ -72,12 +72,18 @@ async function startWorkers({ processes, system, server, name, concurrency }: Jo
   }
 }
 
-async function add(client: JobClient, count: number, delayOf?: (index: number) => number): Promise<void> {
+export const delayOf = (index: number, count: number): number => hourMs + 1000 * ((index * delayStep) % count)
+
+export async function add(
+  client: Pick<JobClient, "add">,
+  count: number,
+  more?: (index: number) => Partial<Job>,
+): Promise<void> {
   for (let from = 0; from < count; from += addedAtOnce)
     await client.add(
       Array.from({ length: Math.min(addedAtOnce, count - from) }, (_, at) => ({
         value: randomBytes(jobBytes / 2).toString("hex"),
-        ...(delayOf && { delayMs: delayOf(from + at) }),
+        ...more?.(from + at),
       })),
     )
 }
@@ -95,6 +101,21 @@ export async function backlog(load: JobLoad): Promise<Backlog> {
   return { jobsPerSecond: (1000 * jobs) / (lastMs - firstMs), bytesPerJobByte: bytes / (jobs * jobBytes) }
 }
 
+/** Each key is requested twice. The time includes the sending, because BullMQ compares the keys then. */
+export async function uniqueBacklog(load: JobLoad): Promise<Pick<Backlog, "jobsPerSecond">> {
+  const client = jobClients[load.system](load.server.port, uniqueName)
+  await client.create()
+  const beganMs = performance.now()
+  await add(client, 2 * load.count, (index) => ({ key: `page-${index % load.count}` }))
+  const addingMs = performance.now() - beganMs
+  await client.close()
+  const workers = await startWorkers({ ...load, name: uniqueName })
+  const startedMs = Number(process.hrtime.bigint()) / 1e6
+  const { jobs, lastMs } = await workers.reach(load.count)
+  await workers.stop()
+  return { jobsPerSecond: (1000 * jobs) / (addingMs + lastMs - startedMs) }
+}
+
 export async function delayed(load: JobLoad): Promise<Delayed> {
   const { server, count } = load
   const client = jobClients[load.system](server.port, load.name)
@@ -110,7 +131,7 @@ export async function delayed(load: JobLoad): Promise<Delayed> {
   await arrivalMs()
   await sleep(settleMs)
   const beforeBytes = residentBytes(server.pid) ?? Number.NaN
-  await add(client, count, (index) => hourMs + 1000 * ((index * delayStep) % count))
+  await add(client, count, (index) => ({ delayMs: delayOf(index, count) }))
   const firstMs = await arrivalMs()
   const times: number[] = []
   while (times.length < readyJobs) times.push(await arrivalMs())

@@ -1,6 +1,6 @@
 /**
  * `npm run bench -- queues`: measures share groups beside Apache Kafka and jobs beside BullMQ, and writes the section
- * in bench/RESULTS.md. Words select parts: `throughput`, `memory`, `fail-over`, `jobs`.
+ * in bench/RESULTS.md. Words select parts: `throughput`, `memory`, `fail-over`, `jobs`, `keys`.
  * Options: `--runs N`, `--concurrency N` of each worker in `jobs`, `--quick`, `--no-write`.
  */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
@@ -15,10 +15,11 @@ import { Processes } from "../processes.js"
 import { median } from "../../verify/harness/statistics.js"
 import { deletesSoon, kafka, ottla, type Server, type System } from "../systems.js"
 import type { JobSystem } from "./job-clients.js"
-import { backlog, delayed, jobBytes, type JobLoad, jobWorkers, readyJobs } from "./job-loads.js"
+import { backlog, delayed, jobBytes, type JobLoad, jobWorkers, readyJobs, uniqueBacklog } from "./job-loads.js"
 import { bullMqVersion, installBullMq, type JobServer, startRedis } from "./redis.js"
 import { heldPerPartition, hold, type Mode, prepareHolding, recordsPerBatch, recordsPerPoll } from "./loads.js"
 import { type Throughput, throughput, workerCount } from "./loads.js"
+import { waitingKeys } from "./waiting-keys.js"
 
 const { values: options, positionals: words } = parseArgs({
   allowPositionals: true,
@@ -114,7 +115,7 @@ async function jobsText(folder: string): Promise<string> {
     const results: Record<JobSystem, R[]> = { ottla: [], bullMq: [] }
     for (let run = 0; run < times; run++)
       for (const system of ["ottla", "bullMq"] as const) {
-        const server = await starts[system](join(folder, `${system}-${count}-${run}`))
+        const server = await starts[system](join(folder, `${system}-${load.name}-${run}`))
         results[system].push(await load({ processes, system, server, name: "jobs", count, concurrency }))
         await server.kill()
         process.stderr.write(`${system}: ${JSON.stringify(results[system].at(-1))}\n`)
@@ -125,6 +126,7 @@ async function jobsText(folder: string): Promise<string> {
     }
   }
   const ofBacklog = await measure(backlog, backlogJobs, runs)
+  const ofUnique = await measure(uniqueBacklog, backlogJobs, runs)
   const ofDelayed = await measure(delayed, delayedJobs, 1)
   return `### Beside BullMQ
 
@@ -133,6 +135,7 @@ ${jobWorkers} worker processes with a concurrency of ${concurrency} run jobs of 
 | work | Ottla | BullMQ ${bullMqVersion}, Redis ${redisVersion} |
 |---|---|---|
 ${ofBacklog(`backlog of ${text(backlogJobs)} jobs, jobs/s`, "jobsPerSecond")}
+${ofUnique("as many unique jobs, each requested twice, with the time for sending and starting, jobs/s", "jobsPerSecond")}
 ${ofBacklog("bytes that workers receive for each byte of a job", "bytesPerJobByte")}
 ${ofDelayed(`arrival of a ready job directly after ${text(delayedJobs)} delayed ones, ms`, "firstMs")}
 ${ofDelayed(`the next ${readyJobs} ready jobs, median, ms`, "medianMs")}
@@ -140,7 +143,28 @@ ${ofDelayed("the slowest of them, ms", "slowestMs")}
 ${ofDelayed("growth of the server's resident memory with the delayed jobs, MB", "growthMb")}`
 }
 
-const parts = { throughput: throughputText, memory: memoryText, "fail-over": failOverText, jobs: jobsText }
+async function keysText(folder: string): Promise<string> {
+  const lines: string[] = []
+  for (const count of [delayedJobs / 10, delayedJobs]) {
+    const { growthMb, gapMs } = await waitingKeys(count, join(folder, `keys-${count}`))
+    lines.push(`| ${text(count)} | ${text(growthMb)} | ${text(gapMs)} |`)
+  }
+  return `### Waiting keys
+
+Unique jobs with different delays wait in one partition with three replicas. The gap lasts from \`kill -9\` of its leader until a new job has run. Each figure is one run.
+
+| keys | growth of the leader's resident memory, MB | gap, ms |
+|---|---|---|
+${lines.join("\n")}`
+}
+
+const parts = {
+  throughput: throughputText,
+  memory: memoryText,
+  "fail-over": failOverText,
+  jobs: jobsText,
+  keys: keysText,
+}
 for (const word of words) expect(Object.hasOwn(parts, word), `${word}: use ${Object.keys(parts).join(", ")}`)
 
 try {

@@ -106,7 +106,7 @@ class Deployment {
       subject: string
     }
     if (level >= 40) this.warnings.push(msg)
-    if (msg !== "mail") return
+    if (msg !== "mail" || subject.startsWith("Orders of")) return
     const order = this.orders[Number(subject.split(" ").at(-1))]!
     order[subject.startsWith("We have") ? "confirmedMs" : "remindedMs"].push(time)
   }

@@ -1,7 +1,7 @@
 /** `npm run compat -- production`: installs the programs, and runs `rehearsal.ts` in namespaces of its own. */
 import { randomInt } from "node:crypto"
 import { once } from "node:events"
-import { mkdirSync, rmSync } from "node:fs"
+import { cpSync, mkdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { buildRelease, releases } from "../../verify/promises/releases.js"
 import { pythonWith } from "../clients/kafka-python.js"
@@ -35,9 +35,12 @@ export async function production(options: Readonly<Record<string, string>>): Pro
     steps.includes("upgrade") ? buildRelease(runner, releases.at(-1)!) : undefined,
     pythonWith("confluent_kafka", "confluent-kafka==2.16.1"),
     buildSlowSyncs(),
-    installPacked("examples/shop", shop).then(() => runOk("npm", ["run", "build"], { cwd: shop })),
+    installPacked("examples/shop", shop),
     installPostgres(),
   ])
+  // Applications are upgraded after their brokers. Today's shop needs unique jobs.
+  if (release !== undefined) cpSync(join(release, "examples/shop/src"), join(shop, "src"), { recursive: true })
+  await runOk("npm", ["run", "build"], { cwd: shop })
   const logFile = join(workDirectory, `production-${seed}.log`)
   mkdirSync(workDirectory, { recursive: true })
   rmSync(logFile, { force: true })

@@ -55,7 +55,7 @@ export class History {
   }
 }
 
-class Nodes {
+export class Nodes {
   readonly #processes = new Map<number, BrokerProcess>()
 
   private constructor(
@@ -90,7 +90,12 @@ class Nodes {
   async kill(id: number): Promise<void> {
     const process = this.#processes.get(id)!
     expect(process.isAlive, `node ${id} ended by itself:\n${process.lastLines}`)
+    this.#processes.delete(id)
     await process.kill()
+  }
+
+  pidOf(id: number): number {
+    return this.#processes.get(id)!.pid
   }
 
   async killAll(): Promise<void> {

@@ -54,6 +54,7 @@ export interface Mutant {
     | "translated-mirror"
     | "restore"
     | "waits"
+    | "jobs"
   /** Runs only seeds whose options contain these words, such as a story of the operations workload. */
   readonly story?: string
   /** The test file that finds the fault, from `found-by-tests.ts`. */

@@ -17,9 +17,33 @@ const ofBroker = (name: string, file: string, find: string, replace: string, sto
   edits: [{ file, find, replace }],
 })
 
+const ofJobs = (name: string, file: string, find: string, replace: string): Mutant => ({
+  ...ofBroker(name, file, find, replace, ""),
+  workload: "jobs",
+})
+
 const calm = '"faults":"calm"'
 
 export const queueMutants: readonly Mutant[] = [
+  ofJobs(
+    "a running job gets no successor",
+    "broker/share/unique-jobs.js",
+    "if (this.#isTaken(before)) this.#precedes(key, before)",
+    "if (this.#isTaken(before)) return window.drop(offset)",
+  ),
+  ofJobs(
+    "a new leader reads only new keys",
+    "broker/share/key-scan.js",
+    "this.offset = loaded.window.runs.start",
+    "this.offset = loaded.window.runs.end",
+  ),
+  ofJobs(
+    "a new leader does not wait for the limit",
+    "broker/share/rate-limit.js",
+    "this.unknownUntilMs > sinceMs",
+    "false",
+  ),
+  ofJobs("a tick is sent although another instance was faster", "client/schedule/tick-log.js", "!isFirst || ", ""),
   ofBroker(
     "retention does not wait",
     "broker/storage/deletion/segment-deletion.js",

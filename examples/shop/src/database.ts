@@ -3,7 +3,7 @@ import { PGlite } from "@electric-sql/pglite"
 import type { Client } from "ottla/client"
 import { type PostgresStore, postgres, type Queryable } from "ottla/postgres"
 import pg from "pg"
-import { type Order, orders } from "./topics.js"
+import { type Order, orders, reminders } from "./topics.js"
 
 export type Store = PostgresStore<Queryable>
 
@@ -32,3 +32,7 @@ export const placeOrder = (store: Store, order: Order): Promise<void> =>
     const { rows } = await tx.query(insert, [order.id, order.email, order.item, order.placedAt.toISOString()])
     if (rows.length > 0) await orders.send(store.outbox(tx), { key: order.email, value: order })
   })
+
+/** A record without a value cancels the waiting job of its key. */
+export const cancelReminder = (store: Store, id: string): Promise<unknown> =>
+  store.transaction((tx) => reminders.send(store.outbox(tx), { key: id, value: null }))

@@ -3,7 +3,7 @@ import Fastify, { type FastifyBaseLogger } from "fastify"
 import { readiness, type Status } from "ottla/client"
 import type { Streams } from "ottla/streams"
 import { z } from "zod"
-import { placeOrder, type Store } from "./database.js"
+import { cancelReminder, placeOrder, type Store } from "./database.js"
 import { ordersPerMinute } from "./statistics.js"
 import { Order } from "./topics.js"
 
@@ -23,6 +23,11 @@ export function createServer({ logger, store, parts, streams }: ServerParts) {
     // The response follows only when the order is stored.
     await placeOrder(store, { ...order, placedAt: new Date() })
     return reply.code(202).send({ id: order.id })
+  })
+
+  server.delete<{ Params: { id: string } }>("/reminders/:id", async (request, reply) => {
+    await cancelReminder(store, request.params.id)
+    return reply.code(202).send()
   })
 
   server.get("/orders-per-minute", async () => {

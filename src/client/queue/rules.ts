@@ -1,4 +1,4 @@
-/** Turns the options `unique` and `limit` into settings of the group, and refuses brokers and topics that cannot keep them. */
+/** Turns the options `unique` and `limit` into settings of the group, and refuses unsuitable brokers and topics. */
 import { inspect } from "node:util"
 import { hasLimit, isRetryTopic, limitNeeds, queueRulesOf, ruleSettings } from "../../core/config/queue-rules.js"
 import type { Admin } from "../admin/admin.js"

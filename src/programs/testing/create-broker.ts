@@ -59,6 +59,8 @@ export interface BrokerOptions extends SecurityOptions {
    * themselves. Default: "real"; `clock.advance` works there too.
    */
   readonly clock?: "real" | "manual"
+  /** The time at which the clock starts, for tests with schedules. Default: the real time. */
+  readonly now?: Date
 }
 
 /**
@@ -83,7 +85,7 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
   }
   const openRegistry = options.registry ? await (await import("./registry.js")).loadRegistry() : undefined
   const hasRealWork = storage !== "memory" || port !== false || hasHttp
-  const wallMs = state?.wallMs ?? real.wallMs()
+  const wallMs = state?.wallMs ?? options.now?.getTime() ?? real.wallMs()
   const world = quietWorld(seed, wallMs)
   const store = settings["rsm.config.storage.root"]
   if (store !== undefined) Object.assign(world.objects.bucket(store).faults, instantStore)
@@ -246,6 +248,7 @@ const known = [
   "topics",
   "brokers",
   "seed",
+  "now",
   "clock",
   "users",
   "acls",
@@ -266,6 +269,7 @@ function check(options: BrokerOptions): void {
   if (options.tls && options.port === false) fail("tls: it needs a port; leave port out")
   if (brokers !== 1 && brokers !== 3) fail(`brokers: ${String(brokers)} is not supported; write 1 or 3`)
   if (clock !== "real" && clock !== "manual") fail(`clock: ${String(clock)} is not supported; write "real" or "manual"`)
+  if (options.now !== undefined && !(options.now?.getTime?.() > 0)) fail(`now: ${options.now} is not a Date after 1970`)
   if (storage !== "memory" && typeof storage?.directory !== "string")
     fail(`storage: write "memory", or { directory: "some/path" }`)
 }

@@ -4,16 +4,18 @@ import { json, string, topic } from "../../client/index.js"
 import { listSchedules } from "../../client/schedule/stored-ticks.js"
 import { type Broker, createBroker } from "./index.js"
 
-const start = () => createBroker({ clock: "manual", topics: { jobs: { configs: { "retention.ms": -1 } } } })
+const start = () =>
+  createBroker({
+    clock: "manual",
+    now: new Date("2030-01-01T12:00:30Z"),
+    topics: { jobs: { configs: { "retention.ms": -1 } } },
+  })
 const everyMinute = { name: "s", cron: "* * * * *", topic: "jobs", value: "v" }
 const ticks = async (broker: Broker) => (await broker.records("jobs")).map(({ timestamp }) => timestamp)
 const gaps = (times: number[], unitMs: number) => times.slice(1).map((ms, at) => (ms - times[at]!) / unitMs)
-/** Moves the clock to the middle of a minute. */
-const align = (broker: Broker) => broker.clock.advance(90_000 - (broker.clock.nowMs % 60_000))
 
 test("in 30 days, three instances send one record for each tick, with its planned time", async () => {
   await using broker = await start()
-  await align(broker)
   const jobs = topic("jobs", { key: string, value: json<{ kind: string }>() })
   for (let count = 0; count < 3; count++)
     void broker
@@ -30,7 +32,6 @@ test("in 30 days, three instances send one record for each tick, with its planne
 
 test("one record stands for the ticks that were missed, unless the schedule was removed", async () => {
   await using broker = await start()
-  await align(broker)
   for (const end of ["close", "remove", "close"] as const) {
     const schedule = broker.client().schedule(everyMinute)
     await Promise.all([
@@ -43,7 +44,6 @@ test("one record stands for the ticks that were missed, unless the schedule was 
 
 test("all instances follow the rule of the one that has started last", async () => {
   await using broker = await start()
-  await align(broker)
   void broker.client().schedule(everyMinute).run()
   await broker.clock.advance("1s")
   void broker
@@ -56,7 +56,6 @@ test("all instances follow the rule of the one that has started last", async () 
 
 test("a hundred schedules share a producer and a consumer, and one that is refused stops no other", async () => {
   await using broker = await start()
-  await align(broker)
   const client = broker.client({ allowAutoTopicCreation: false, logger: {} })
   const refused = client.schedule({ ...everyMinute, topic: "missing" })
   void refused.run()

@@ -194,7 +194,7 @@ export class Redrive {
       refusal = error
     }
     retryTopics.set(topic, retryTopic === undefined ? undefined : new EarlierJobs(this.letters, retryTopic))
-    const why = refusal?.message ?? "the group does not read a retry topic"
+    const why = refusal?.message ?? "the group does not read a retry topic, or has a limit"
     const how = writer.refusal === undefined ? "" : ", at least once"
     if (retryTopic === undefined)
       this.#warn(`letters are appended to ${topic}, where all groups get them again${how}: ${why}`)

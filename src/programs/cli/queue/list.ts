@@ -39,8 +39,8 @@ async function rowOf(admin: Admin, name: string, workers: number): Promise<Row> 
       ? jobs.reduce((total, each) => total + (each[of] ?? 0), 0)
       : null
   const topics = jobs?.map(({ topic }) => topic).filter((topic) => !isRetryTopic(topic)) ?? []
-  const counts = Object.fromEntries(countNames.map((of) => [of, sum(of)]))
-  return { name, topics, workers, ...counts, rules: jobs?.[0]?.rules ?? null } as Row
+  const counts = Object.fromEntries(countNames.map((of) => [of, sum(of)])) as Pick<Row, (typeof countNames)[number]>
+  return { name, topics, workers, ...counts, rules: jobs?.[0]?.rules ?? null }
 }
 
 function scheduleListing(rows: readonly ListedSchedule[], nowMs: number): Listing<ListedSchedule> {

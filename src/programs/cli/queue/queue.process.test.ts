@@ -1,5 +1,7 @@
 import assert from "node:assert/strict"
 import { after, before, test } from "node:test"
+import { until } from "../../../../verify/harness/until.js"
+import { Client } from "../../../client/index.js"
 import { RunningBroker } from "../fixtures/command.js"
 import { jsonKeys } from "../json-schema.js"
 
@@ -112,4 +114,22 @@ test("the commands find the dead-letter topic that a worker has named, and say w
   assert.equal((await first("ottla queue redrive n --dry-run")).sent, 1)
   await ok("ottla topic create n.dead-letters -p 1")
   assert.match((await broker.shell("ottla queue peek n")).err, /--dead-letter-topic failed/)
+})
+
+test("list and describe show the rules of a queue, its replaced and cancelled jobs, and its schedule", async () => {
+  await using client = new Client({ bootstrap: broker.bootstrap })
+  await client
+    .queue({ group: "u", topics: ["pages"], from: "earliest", unique: "last", limit: { jobs: 9, per: "1m" } })
+    .ready()
+  await client.producer().sendAll(["1", "2", null, "3"].map((value) => ({ topic: "pages", key: "k", value })))
+  const schedule = client.schedule({ name: "yearly", cron: "@yearly", topic: "pages", value: "" })
+  void schedule.run()
+  await until("the schedule is stored", () => schedule.status.nextTickMs !== null)
+  await ok("ottla queue pause u")
+  for (const line of ["ottla queue list", "ottla queue describe u"])
+    assert.match(await ok(line), / 1 +1 +paused, unique last, 9 per 1m\n.*\nyearly +pages +@yearly +UTC +- +\d+-01-01/s)
+  for (const name of ["queue list", "queue schedules"] as const)
+    assert.deepEqual(Object.keys(await first(`ottla ${name}`)), jsonKeys[name])
+  assert.equal(await ok("ottla queue resume u && ottla queue work u --topic pages -- sh -c 'cat; kill $PPID'"), "3")
+  assert.match((await broker.shell("ottla queue pause typo")).err, /there is no queue typo/)
 })

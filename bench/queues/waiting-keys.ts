@@ -1,0 +1,43 @@
+/** Measures the memory and the fail-over gap of a queue with many waiting unique jobs, in a cluster of three nodes. */
+import { Nodes } from "../../compat/share/kills.js"
+import { succeeded } from "../../compat/upgrade/stage.js"
+import { Client } from "../../src/client/index.js"
+import { residentBytes } from "../../verify/harness/machine.js"
+import { until } from "../../verify/harness/until.js"
+import type { Job } from "./job-clients.js"
+import { add, delayOf } from "./job-loads.js"
+
+const topic = "jobs"
+
+export async function waitingKeys(count: number, directory: string): Promise<{ growthMb: number; gapMs: number }> {
+  const nodes = await Nodes.start(3, directory)
+  try {
+    await using client = new Client({
+      bootstrap: nodes.addresses.map(({ host, port }) => `${host}:${port}`),
+      logger: {},
+    })
+    const [admin, producer, handled] = [client.admin(), client.producer(), new Set<string>()]
+    succeeded(await admin.createTopics([{ name: topic, partitions: 1, replicationFactor: 3 }]))
+    void client
+      .queue({ group: "g", topics: [topic], from: "earliest", unique: "last" })
+      .run(({ key }) => handled.add(`${key}`))
+    const runNow = async (key: string): Promise<void> => {
+      await producer.send({ topic, key, value: "now" })
+      await until(`the job ${key} has run`, () => handled.has(key))
+    }
+    await runNow("first")
+    const { leader } = succeeded(await admin.describeTopics([topic]))[0]!.partitions[0]!
+    const megabytes = (): number => (residentBytes(nodes.pidOf(leader)) ?? Number.NaN) / 1e6
+    const beforeMb = megabytes()
+    const send = (jobs: readonly Job[]) =>
+      producer.sendAll(jobs.map(({ delayMs, ...job }) => ({ topic, ...job, delay: delayMs })))
+    await add({ add: send }, count, (index) => ({ key: `page-${index}`, delayMs: delayOf(index, count) }))
+    await runNow("page-1")
+    const [growthMb, killedMs] = [megabytes() - beforeMb, performance.now()]
+    await nodes.kill(leader)
+    await runNow("page-2")
+    return { growthMb, gapMs: performance.now() - killedMs }
+  } finally {
+    await nodes.killAll()
+  }
+}
