@@ -1,5 +1,5 @@
 /**
- * One instance of the service in `kills.ts`, with relays, a read model and a queue: PACKAGE_ROOT BOOTSTRAP DATABASE_URL.
+ * One instance of the service in `kills.ts`, with relays, a read model and a queue: PACKAGE BOOTSTRAP DATABASE_URL.
  *
  * After SIGUSR2 it freezes as soon as all places of its queue have an open transaction.
  */

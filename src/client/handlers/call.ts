@@ -29,9 +29,9 @@ export const batchMax: unique symbol = Symbol.for("ottla.batchMax")
 
 /**
  * Why a failure uses up no attempt. "outage": all records would fail now. "conflict": only this one has to wait.
- * Undefined: it is the record's own failure.
+ * "deadlock": the same, because of another call. Undefined: it is the record's own failure.
  */
-export type Excuse = "outage" | "conflict" | undefined
+export type Excuse = "outage" | "conflict" | "deadlock" | undefined
 
 /** Pause before a handler is called again after an excused failure. */
 export const excusedPauseMs = 1000
@@ -46,6 +46,7 @@ export interface RunOfCalls {
    * @internal
    */
   readonly partitions?: RunPartitions
+  memberId(): string
   /** False also if the reader may not ask the brokers. Errors: retriable ones of the admin client. */
   readsCommitted(): boolean | Promise<boolean>
   /** Lets the run fail, because no record can be handled. */

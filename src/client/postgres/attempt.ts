@@ -195,7 +195,7 @@ export class Attempt {
     const { env, layouts, transactions, losesConnections } = this.parts
     const state = sqlStateOf(error)
     if (!this.#hasBegun) return this.#state === "locked" || state.startsWith("40") ? "conflict" : "outage"
-    if (passingStates.has(state)) return "conflict"
+    if (passingStates.has(state)) return state.startsWith("40") ? "deadlock" : "conflict"
     if (this.#state === "failed") return undefined
     const write = rowsOf(transactions.driver, `DELETE FROM ${layouts.names?.handled ?? "ottla_handled"} WHERE false`)
     if (!(await this.#succeeds(write))) return "outage"

@@ -4,7 +4,7 @@ import { type Database, rowsOf } from "./database.js"
 import { incarnationSql, type Move, moveSql } from "./position-rows.js"
 import { eventId, recordIds } from "./record-ids.js"
 import { durably, type Names } from "./tables.js"
-import { ownTransactionSql } from "./terminate.js"
+import { memberLock, ownTransactionSql } from "./terminate.js"
 
 export interface Claimed {
   /** For each record of the call. False: the group has handled it before. */
@@ -23,8 +23,9 @@ export interface Claimed {
  */
 const claimSql = (names: Names, moves: boolean): string => `WITH claim AS (
     SELECT pg_try_advisory_xact_lock(hashtextextended($1::text, 0))
-      AND pg_try_advisory_xact_lock(hashtextextended($2::text, 0)) AS is_free),
-  ${moves ? `moved AS (${moveSql(names, 5, "FROM claim WHERE is_free")}),` : ""}
+      AND pg_try_advisory_xact_lock(hashtextextended($2::text, 0)) AS is_free,
+      pg_try_advisory_xact_lock_shared($5::text::integer, $6::text::integer)),
+  ${moves ? `moved AS (${moveSql(names, 7, "FROM claim WHERE is_free")}),` : ""}
   added AS (
     INSERT INTO ${names.handled} (id, expires_at)
     SELECT unnest($3::text::uuid[]), now() + $4::text::float8 * interval '1 millisecond' FROM claim WHERE is_free
@@ -40,9 +41,12 @@ export class Claim {
   readonly ids: readonly string[][]
   /** The lock of the first record, as in release 0.4. */
   readonly lock: string
+  readonly #member: readonly string[]
 
-  constructor({ run: { group }, topicId, record, following = [] }: Call) {
-    const records = [record, ...following].map((each) => ({ group, topicId, record: each }))
+  constructor(call: Call) {
+    const { run, topicId, record, following = [] } = call
+    this.#member = memberLock(call)
+    const records = [record, ...following].map((each) => ({ group: run.group, topicId, record: each }))
     const places = records.map(recordIds)
     this.lock = `{${places[0]}}`
     this.ids = places.map((ids, at) => ids.concat(eventId(records[at]!) ?? []))
@@ -56,7 +60,14 @@ export class Claim {
   ): Promise<Claimed | undefined> {
     const { ids, lock } = this
     // A queue can deliver two copies of an event at the same time.
-    const values = [lock, move?.lock ?? ids[0]!.at(-1)!, `{${ids}}`, `${keepMs}`, ...(move?.values ?? [])]
+    const values = [
+      lock,
+      move?.lock ?? ids[0]!.at(-1)!,
+      `{${ids}}`,
+      `${keepMs}`,
+      ...this.#member,
+      ...(move?.values ?? []),
+    ]
     const [row] = await rowsOf<Record<string, string>>(
       database,
       claimSql(names, move !== undefined),

@@ -38,7 +38,7 @@ export function driverOf(given: AnyDatabase, env: Pick<Env, "log" | "timers">): 
 }
 
 class PoolTransactions {
-  /** A request for a connection cannot be withdrawn. The next transaction takes it over, so that they do not pile up. */
+  /** A request for a connection cannot be withdrawn. The next transaction takes it over, so that none pile up. */
   readonly #abandoned = new Set<Promise<PgClient>>()
 
   constructor(

@@ -4,6 +4,7 @@
  * They would be committed one by one, or with the next transaction on the same connection.
  */
 import { ConfigError } from "../errors.js"
+import type { Queryable } from "./database.js"
 
 export const transactionEnded = (): ConfigError =>
   new ConfigError("tx: the transaction is not open any more. Await each statement and each send before its end")
@@ -21,6 +22,18 @@ function refuse(parts: readonly unknown[]): unknown {
   return typeof callback === "function" ? void refusal.catch(callback as Method) : refusal
 }
 
+async function nested(view: Queryable, work: Method): Promise<unknown> {
+  await view.query("begin")
+  let end = "rollback"
+  try {
+    const result = await work(view)
+    end = "commit"
+    return result
+  } finally {
+    await view.query(end)
+  }
+}
+
 /** Returns a view of a connection for one transaction. `rewrite` can replace the text of a statement. */
 export function guarded(
   connection: object,
@@ -28,10 +41,12 @@ export function guarded(
   rewrite?: (text: string) => string | undefined,
 ): object {
   return new Proxy(connection, {
-    get(target, name): unknown {
+    get(target, name, view: Queryable): unknown {
       const value = Reflect.get(target, name)
       // Kysely releases its connection after each statement.
       if (name === "release") return () => {}
+      // Drizzle takes a transaction of PGlite for the database.
+      if (name === "transaction" && rewrite !== undefined) return (work: Method) => nested(view, work)
       if (!statementMethods.has(name) || typeof value !== "function") return value
       return (...parts: unknown[]): unknown => {
         if (isEnded()) return refuse(parts)

@@ -12,6 +12,7 @@ import {
 import { Attempt, type AttemptParts, type Work } from "./attempt.js"
 import { rowsOf } from "./database.js"
 import { Positions, type PositionsParts } from "./positions.js"
+import { SlowCalls } from "./slow-calls.js"
 import type { Names } from "./tables.js"
 import type { Transactions } from "./transactions.js"
 
@@ -35,6 +36,7 @@ function endRun({ run }: Call, message: string): never {
 
 export class Once {
   readonly #ofAttempts: AttemptParts
+  readonly #slowCalls: SlowCalls
   readonly #losses = new Map<string, number>()
   #newIds: number = expiry.ids
   #expiredMs = 0
@@ -44,6 +46,7 @@ export class Once {
     transactions: Transactions,
     keepMs: number,
   ) {
+    this.#slowCalls = new SlowCalls(parts)
     this.#ofAttempts = {
       ...{ env: parts.client.cluster.env, layouts: parts.layouts, transactions, keepMs },
       expire: (names, ids) => this.#expire(names, ids),
@@ -85,7 +88,12 @@ export class Once {
         endRun(call, `once: give the reader of group ${call.run.group} isolationLevel: "read_committed"`)
       if (call.topicId === undefined) throw new ConnectionError(`the id of topic ${call.record.topic} is not known`)
       const work = workOf(record, context, call)
-      await new Attempt(this.#ofAttempts, call, this.#positionsOf(call.run), work).run()
+      this.#slowCalls.add(call)
+      try {
+        await new Attempt(this.#ofAttempts, call, this.#positionsOf(call.run), work).run()
+      } finally {
+        this.#slowCalls.delete(call)
+      }
     }
     return Object.assign(wrapped, { [needsCommitted]: true, [beginsRun]: (run: RunOfCalls) => this.#positionsOf(run) })
   }

@@ -131,7 +131,10 @@ export class RelayTables {
     const awaited = kind === "poll" ? this.timers.expectPollEnd?.(running) : this.timers.expectEnd?.(running)
     awaited?.catch(() => {})
     const rows = await resultWithin(this.timers, statementMsMax, running)
-    if (rows === undefined) throw new TimeoutError(`the database has not responded within ${statementMsMax} ms`)
+    if (rows === undefined)
+      throw new TimeoutError(
+        `the database has not responded within ${statementMsMax} ms, or the pool has no free connection`,
+      )
     return rows
   }
 

@@ -64,7 +64,9 @@ export class Transactions {
     const known = this.#byTx.get(tx)
     if (known !== undefined) return known
     if (this.driver.givesConnections && !hasMethod(tx, "query"))
-      throw new ConfigError("outbox: give it the tx of store.transaction or once, not a transaction of another library")
+      throw new ConfigError(
+        "outbox: give it the outer tx of this store's transaction or once, not one that another library has begun",
+      )
     const transaction: Transaction = { connection: tx, tx, isEnded: false }
     this.#byTx.set(tx, transaction)
     return transaction

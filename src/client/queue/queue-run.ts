@@ -112,6 +112,7 @@ export class QueueRun implements Taker {
     this.#ofCalls = {
       group: groupId,
       cluster: parts.member.cluster,
+      memberId: () => parts.member.memberId,
       readsCommitted: async () => (this.#readsCommitted ||= await readsCommitted(admin, config, this.#ended.signal)),
       fail: (error) => this.fail(error),
     }
@@ -270,7 +271,7 @@ export class QueueRun implements Taker {
       error: thrownText(error),
     })
     this.#failures.warn(excusedLine, first.record, error, {})
-    if (excuse === "conflict") return this.#stepAside(job)
+    if (excuse !== "outage") return this.#stepAside(job)
     await pause(this.parts.env.timers, excusedPauseMs)
     const { delivery } = job
     if (this.isStopping || delivery.lock.isSettled || delivery.lock.lost !== undefined) return this.#giveBack(job)

@@ -149,6 +149,7 @@ export class RecordWork {
   readonly #running = new Bag<RecordCall>()
   /** Undefined: the handler takes single records. */
   readonly #batchMax: number | undefined
+  #concurrency: number
   #count = 0
   #bytes = 0
   #isStopped = false
@@ -168,6 +169,7 @@ export class RecordWork {
     /** Called when `isDelayed` of a position has changed. */
     private readonly onDelayed: () => void,
   ) {
+    this.#concurrency = options.concurrency
     this.#batchMax = Object(handler)[batchMax]
   }
 
@@ -347,8 +349,8 @@ export class RecordWork {
   }
 
   #pump(): void {
-    const { concurrency, turn } = this.options
-    while (!this.#isStopped && !this.#isPausing && this.#running.size < concurrency && this.#ready.length > 0) {
+    const { turn } = this.options
+    while (!this.#isStopped && !this.#isPausing && this.#running.size < this.#concurrency && this.#ready.length > 0) {
       const nowMs = this.clock.monotonicMs()
       const pause = turn.pause(nowMs)
       if (pause !== undefined) return void this.#pumpAfter(pause)
@@ -413,7 +415,17 @@ export class RecordWork {
         // The run has halted or the partition is dropped, so the next record of the lane does not start.
         if (error === notCalled) return ended(false)
         const { excuseFor, following = [] } = call
-        const waits = excuseFor !== undefined && (await excuseFor(error)) !== undefined
+        const excuse = excuseFor && (await excuseFor(error))
+        const waits = excuse !== undefined
+        if (excuse === "deadlock" && following.length > 0 && this.#concurrency > 1) {
+          failures.warn(
+            "batches change the same rows, so the run continues with one at a time",
+            entry.record,
+            error,
+            {},
+          )
+          this.#concurrency = 1
+        }
         if (!waits && following.length > 0 && !partition.isAborted) {
           failures.warn("a batch has failed, and is tried again in halves", entry.record, error, {})
           partition.batchSize = (following.length + 1) >> 1

@@ -60,6 +60,7 @@ export class ConsumerRun {
       group,
       cluster,
       partitions: new RunPartitions(parts, group),
+      memberId: parts.memberId,
       readsCommitted: () => fetcher.isReadCommitted,
       fail: (error) => {
         this.#work.failure ??= { error }
