@@ -151,7 +151,8 @@ export class Heartbeats {
     if (regex !== undefined) this.changes.onRegexSubscriber(group, client, now)
     const reason = this.#changeOf(draft, member, updated, hasNewRegex, now)
     const hasSubscriptionChanged = reason !== undefined && found.how !== "joins"
-    if (reason !== undefined) this.changes.updateEpoch(draft, reason, now)
+    // The leader of a classic group may not have seen the last change of its topics.
+    if (reason !== undefined || converted !== undefined) this.changes.updateEpoch(draft, reason, now)
     this.changes.updateTarget(draft, now)
     member = updated
     if (!isReconciledTo(member, draft.assignmentEpoch) || hasSubscriptionChanged) {

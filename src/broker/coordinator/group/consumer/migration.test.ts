@@ -231,3 +231,13 @@ test("a static member can change its protocol and keeps its place, in both direc
   s.advance(initialDelayMs)
   assert.equal(s.harness.groups.get(groupId) instanceof ClassicGroup, true)
 })
+
+test("a static member that converts its group gets a partition that the classic leader has not assigned", () => {
+  const group = new MigrationTest({ t: 3 })
+  group.classicJoin("s", { instanceId: "i" })
+  group.advance(initialDelayMs)
+  group.classicSync("s", { s: ["t-0", "t-1"] })
+  group.client("s2").instanceId = "i"
+  assert.equal(group.join("s2", { instanceId: "i" }), "NONE")
+  assert.equal(group.holds("s2"), "t-0 t-1 t-2")
+})
