@@ -445,6 +445,8 @@ export class RaftLog implements LogView {
       const bytes = encodeSnapshot(values, id, this.#lastTimestampMs, controls)
       await this.#checkRoom(bytes.length)
       await this.writing(() => this.#snapshots.write(id, bytes))
+      // The leader's snapshot has arrived meanwhile, and replaces the log.
+      if (this.#snapshots.latest!.endOffset > id.endOffset) return
       this.#bytesSinceSnapshot = Math.max(0, this.#bytesSinceSnapshot - bytesBefore)
       this.log.roll(this.env.clock.wallMs())
       const keptFrom = keepPrevious ? Math.max(before?.endOffset ?? 0, this.log.logStartOffset) : id.endOffset

@@ -704,7 +704,7 @@ export class Node {
     this.#isSnapshotting = true
     this.#snapshotting = this.#writeSnapshot(image)
       .catch((error: unknown) => {
-        if (!(error instanceof DiskError)) return this.#fatal(String(error))
+        if (!(error instanceof DiskError)) return this.#fatal(stackOf(error))
         this.env.log.log("error", "a metadata snapshot could not be written", { error: error.message })
       })
       .finally(() => {

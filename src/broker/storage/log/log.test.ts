@@ -351,6 +351,16 @@ test("truncation inside batches that were replicated together leaves no gap in m
     assert.deepEqual(await t.readAll(), run(0, 2, 4))
   }))
 
+test("a roll at any moment of a truncation does nothing", () =>
+  inLogWorld(async (t) => {
+    for (let i = 0; i < 20; i++) t.append(2)
+    let isOver = false
+    const truncating = t.log.truncateFullyAndStartAt(500, anyReason).then(() => (isOver = true))
+    for (; !isOver; await t.world.sleep(0.05)) t.log.roll(0)
+    await truncating
+    assert.deepEqual([t.log.segmentCount, t.log.logEndOffset], [1, 500])
+  }))
+
 test("a log that is truncated fully continues at the given offset", () =>
   inLogWorld(async (t) => {
     for (let i = 0; i < 20; i++) t.append(2)

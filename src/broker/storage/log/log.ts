@@ -577,8 +577,9 @@ export class Log {
     return true
   }
 
-  /** Starts a new segment at the log's end, unless the active one is empty. */
+  /** Starts a new segment at the log's end, unless the active one is empty or the log is being truncated. */
   roll(nowMs: number): void {
+    if (this.#common.appendsHeld > 0) return
     this.#seals.roll(nowMs)
     this.#writer.writeBacklog()
   }
