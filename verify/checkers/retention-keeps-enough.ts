@@ -26,9 +26,13 @@ export class RetentionKeepsEnough {
     const { partition, logStartOffset, deletedBelow, retentionMs, retentionBytes } = facts
     if (logStartOffset <= deletedBelow) return
     if (retentionBytes >= 0 && facts.remainingBytes >= retentionBytes) return
+    const hasExpired = (timestamp: number): boolean => retentionMs >= 0 && facts.wallMsMax - timestamp > retentionMs
+    // After a clock was set back, the records that have exceeded the size can expire before the earlier ones would.
+    let judgedFrom = deletedBelow
+    for (const [offset, timestamp] of retentionBytes >= 0 ? timestampOf : [])
+      if (offset < logStartOffset && hasExpired(timestamp)) judgedFrom = Math.max(judgedFrom, offset)
     for (const [offset, timestamp] of timestampOf) {
-      if (offset < deletedBelow || offset >= logStartOffset) continue
-      if (retentionMs >= 0 && facts.wallMsMax - timestamp > retentionMs) continue
+      if (offset < judgedFrom || offset >= logStartOffset || hasExpired(timestamp)) continue
       this.report(
         `${partition}: the log starts at ${logStartOffset}, but the deleted record at offset ${offset} had not expired`,
       )
