@@ -58,7 +58,7 @@ async function runLanes(lanes, { minutes, commit, fileOf } = {}) {
   return failed
 }
 
-/** Without numbers, it runs the parts that have not passed since the last release, or all if there is none. */
+/** Without numbers, it runs the parts that have not passed on the candidate, or all if there is none. */
 async function runFull(numbers) {
   const { storedParts } = await import("./full-results.mjs")
   const all = storedParts()
@@ -98,7 +98,7 @@ if (unknown.length > 0) {
 }
 prepare()
 const { Passed } = await import("../build/verify/harness/passed.js")
-const { checkedCommit } = await import("../build/verify/harness/since-release.js")
+const { checkedCommit } = await import("../build/verify/harness/candidate.js")
 const chosen = [...new Set(wanted.length === 0 ? local : wanted.flatMap((name) => groups[name] ?? name))]
 // Commands must not reach the cluster of a developer's profile.
 process.env.OTTLA_PROFILE = ""

@@ -1,15 +1,15 @@
 // Reads the results of the parts of `npm run check -- full`. They are committed, in verify/results.
 import { join } from "node:path"
 import { readPasses, writePasses } from "../build/verify/harness/passed.js"
-import { sinceLastRelease } from "../build/verify/harness/since-release.js"
+import { Candidate } from "../build/verify/harness/candidate.js"
 import { root } from "./prepare.mjs"
 import { fullParts } from "./steps.mjs"
 
-/** `counts(commit)` tells whether a result of that commit counts. */
-export function storedParts(folder = join(root, "verify/results"), counts = sinceLastRelease()) {
+/** `counts(commit, name)` tells whether a result of that commit counts. */
+export function storedParts(folder = join(root, "verify/results"), counts = new Candidate().counts) {
   return Object.entries(fullParts).map(([number, lanes]) => {
     const file = join(folder, `full-${number}.tsv`)
-    const passes = () => readPasses(file).filter(({ commit }) => counts(commit))
+    const passes = () => readPasses(file).filter(({ commit, name }) => counts(commit, name))
     const missing = () => lanes.flat().filter((step) => !passes().some(({ name }) => name === `step ${step}`))
     const hasPassed = () => missing().length === 0
     return {
@@ -22,7 +22,7 @@ export function storedParts(folder = join(root, "verify/results"), counts = sinc
       describe: () =>
         hasPassed()
           ? `full ${number} has passed on ${[...new Set(passes().map(({ commit }) => commit))].join(", ")}`
-          : `full ${number} has NOT PASSED since the last release: ${missing().join(", ")}`,
+          : `full ${number} has NOT PASSED on the candidate: ${missing().join(", ")}`,
     }
   })
 }

@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- regression`: fails if a row needs more CPU per GB than in the first release, or if a request
+ * `npm run bench -- regression`: fails if a row needs more CPU per GB than in the last release, or if a request
  * needs more work than the stored counts say (`counts/`).
  *
  * It compares CPU time and not rates, because other programs on the machine change rates much more. Exit codes: 0 no
@@ -18,19 +18,21 @@ import { UsageError } from "../options.js"
 import { ProcessError, Processes } from "../processes.js"
 import { Samples } from "../report.js"
 import { median } from "../../verify/harness/statistics.js"
+import { releases } from "../../verify/promises/releases.js"
 import { ottla } from "../systems.js"
 import { checkCounts } from "./counts/check.js"
 import { type Costs, measurePair } from "./pair.js"
-import { buildCommit, findCommit, releaseCommit } from "./release.js"
+import { buildCommit, findCommit } from "./release.js"
 import { diskBytesMax, type Row, rows } from "./rows.js"
 import { measureUntilDecided, medianRatio, type Pair, ratioOf, verdictOf } from "./verdict.js"
 
 /** Selected like a row. */
 const countsName = "counts"
+const lastRelease = releases.at(-1)!
 
 const usage = `npm run bench -- regression [rows...] [--against COMMIT] [--build DIR] [--strict] [--store-counts]
 
---against       the commit to compare the CPU time with; default: the first release, ${releaseCommit.slice(0, 7)}
+--against       the commit to compare the CPU time with; default: the last release, ${lastRelease.slice(0, 7)}
 --build         a built checkout to measure; default: this one
 --strict        also compares elapsed time and resident memory, and allows 10 % instead of 15 %; needs a quiet machine
 --store-counts  replaces the stored counts of this version of Node with the measured ones
@@ -67,7 +69,7 @@ function readOptions(): Options {
       options: {
         help: { type: "boolean", default: false },
         strict: { type: "boolean", default: false },
-        against: { type: "string", default: releaseCommit },
+        against: { type: "string", default: lastRelease },
         build: { type: "string", default: "." },
         "store-counts": { type: "boolean", default: false },
       },

@@ -61,7 +61,13 @@ interface Totals {
 
 const say = (text: string) => process.stdout.write(`${text}\n`)
 
+/** `npm run soak` stores a failed seed at once. */
+function tellParent({ workload, seed }: SeedTask, hasFailed: boolean): void {
+  process.send?.({ workload, seed, hasFailed })
+}
+
 function add(totals: Totals, report: SeedReport): void {
+  tellParent(report, report.failure !== undefined)
   totals.seeds += 1
   totals.perWorkload.set(report.workload, (totals.perWorkload.get(report.workload) ?? 0) + 1)
   totals.events += report.events
@@ -92,6 +98,7 @@ function fail(message: string): never {
 
 /** An unhandled rejection in a simulated node is a finding like any other. */
 function uncaught(task: SeedTask, text: string): never {
+  tellParent(task, true)
   say(`${replay(task)}: uncaught: ${text}`)
   process.exit(1)
 }

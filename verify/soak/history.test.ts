@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { type Entry, lineOf, nextTurn, notPassed, openFailures, parseHistory } from "./history.js"
+import { type Entry, lineOf, nextTurn, notPassed, openFailures, parseHistory, searchedIn } from "./history.js"
 
 const entry = (job: string, result: Entry["result"], seed = 1, commit = "old"): Entry => ({
   time: "t",
@@ -8,6 +8,10 @@ const entry = (job: string, result: Entry["result"], seed = 1, commit = "old"): 
   commit,
   seed,
   result,
+})
+const block = (result: Entry["result"], commit = "new"): Entry => ({
+  ...entry("simulation", result, 1, commit),
+  block: { seeds: 10, seconds: 60 },
 })
 const jobs = ["a", "b", "c"]
 
@@ -33,7 +37,7 @@ test("a failure is repeated with its seed once on each later commit", () => {
   assert.equal(nextTurn(jobs, [...history, entry("b", "failed", 7, "new")], "new").job, "a")
 })
 
-test("a job is due until it has passed on a commit after the last release", () => {
+test("a job is due until it has passed on a commit that counts", () => {
   const history = [entry("a", "passed"), entry("b", "unfinished", 1, "new"), entry("c", "passed", 1, "new")]
   assert.deepEqual(
     notPassed(jobs, history, (commit) => commit === "new"),
@@ -42,7 +46,22 @@ test("a job is due until it has passed on a commit after the last release", () =
 })
 
 test("the results are read as they were written, also with the line ends of Windows, and a damaged line is refused", () => {
-  const entries = [entry("compat wire", "passed"), entry("b", "failed", 7)]
+  const entries = [entry("compat wire", "passed"), entry("b", "failed", 7), block("found")]
   assert.deepEqual(parseHistory(`# comment\n${entries.map(lineOf).join("")}`.replaceAll("\n", "\r\n")), entries)
   assert.throws(() => parseHistory("t a old 1 passed"), /separated by tabs/)
+})
+
+test("a failed seed of a block is repeated alone, and only later blocks on the candidate are quiet", () => {
+  const history = [
+    block("passed"),
+    entry("simulation/log", "failed", 7),
+    block("found"),
+    block("passed", "old"),
+    block("unfinished"),
+  ]
+  assert.deepEqual(nextTurn(["simulation"], history, "new"), { job: "simulation/log", seed: 7 })
+  assert.deepEqual(
+    searchedIn(history, (commit) => commit === "new"),
+    { seeds: 40, failedSeeds: 1, seconds: 240, quietSeconds: 60 },
+  )
 })

@@ -6,8 +6,10 @@ export interface Entry {
   readonly job: string
   readonly commit: string
   readonly seed: number
-  /** "unfinished": the time of the call ended first. */
-  readonly result: "passed" | "failed" | "unfinished"
+  /** "unfinished": the time of the call ended first. "found": failed seeds of this block have their own entries. */
+  readonly result: "passed" | "failed" | "unfinished" | "found"
+  /** Only for a block of the simulation. */
+  readonly block?: { readonly seeds: number; readonly seconds: number }
 }
 
 export interface Turn {
@@ -16,16 +18,20 @@ export interface Turn {
   readonly seed: number | undefined
 }
 
-export const lineOf = ({ time, job, commit, seed, result }: Entry): string =>
-  `${[time, job, commit, seed, result].join("\t")}\n`
+/** A failed seed of the simulation is the job `simulation/WORKLOAD`. */
+export const searchOf = ({ job }: Pick<Entry, "job">): string => job.split("/")[0]!
+
+export const lineOf = ({ time, job, commit, seed, result, block }: Entry): string =>
+  `${[time, job, commit, seed, result, ...(block ? [block.seeds, block.seconds] : [])].join("\t")}\n`
 
 export function parseHistory(text: string): Entry[] {
   const lines = text.split(/\r?\n/).filter((line) => line !== "" && !line.startsWith("#"))
   return lines.map((line) => {
-    const [time = "", job = "", commit = "", seed, result] = line.split("\t")
-    if (result !== "passed" && result !== "failed" && result !== "unfinished")
+    const [time = "", job = "", commit = "", seed, result, seeds, seconds] = line.split("\t")
+    if (result !== "passed" && result !== "failed" && result !== "unfinished" && result !== "found")
       throw new Error(`a line of the results must have time, job, commit, seed and result, separated by tabs: ${line}`)
-    return { time, job, commit, seed: Number(seed), result }
+    const block = seeds === undefined ? {} : { block: { seeds: Number(seeds), seconds: Number(seconds) } }
+    return { time, job, commit, seed: Number(seed), result, ...block }
   })
 }
 
@@ -44,17 +50,41 @@ export function openFailures(history: readonly Entry[]): Entry[] {
 export const notPassed = (
   jobs: readonly string[],
   history: readonly Entry[],
-  counts: (commit: string) => boolean,
+  counts: (commit: string, job: string) => boolean,
 ): string[] =>
   jobs.filter(
-    (name) => !history.some(({ job, result, commit }) => job === name && result === "passed" && counts(commit)),
+    (name) => !history.some(({ job, result, commit }) => job === name && result === "passed" && counts(commit, job)),
   )
 
 /** Returns a failure that was not tried on this commit yet, or else the job that has waited longest. */
 export function nextTurn(jobs: readonly string[], history: readonly Entry[], commit: string): Turn {
-  const failure = openFailures(history).find((entry) => entry.commit !== commit && jobs.includes(entry.job))
+  const failure = openFailures(history).find((entry) => entry.commit !== commit && jobs.includes(searchOf(entry)))
   if (failure !== undefined) return { job: failure.job, seed: failure.seed }
   const lastRuns = new Map(history.map(({ job }, index) => [job, index]))
   const lastRun = (job: string): number => lastRuns.get(job) ?? -1
   return { job: jobs.reduce((oldest, job) => (lastRun(job) < lastRun(oldest) ? job : oldest)), seed: undefined }
+}
+
+export interface Searched {
+  readonly seeds: number
+  readonly failedSeeds: number
+  readonly seconds: number
+  /** Of the blocks after the last failure, on commits that count. */
+  readonly quietSeconds: number
+}
+
+export function searchedIn(history: readonly Entry[], counts: (commit: string, job: string) => boolean): Searched {
+  const own = history.filter((entry) => searchOf(entry) === "simulation")
+  const sum = (entries: readonly Entry[], of: "seeds" | "seconds"): number =>
+    entries.reduce((total, { block }) => total + (block?.[of] ?? 0), 0)
+  const quiet = own.slice(own.findLastIndex(({ result }) => result === "failed" || result === "found") + 1)
+  return {
+    seeds: sum(own, "seeds"),
+    failedSeeds: new Set(own.filter(({ result }) => result === "failed").map(({ job, seed }) => `${job} ${seed}`)).size,
+    seconds: sum(own, "seconds"),
+    quietSeconds: sum(
+      quiet.filter(({ commit, job }) => counts(commit, job)),
+      "seconds",
+    ),
+  }
 }

@@ -1,7 +1,7 @@
 /** Lists the jobs of `npm run soak`: the searches that take a new seed each time. */
 
 /** Returns the arguments for Node. */
-export type Job = (seed: string) => readonly string[]
+export type Job = (seed: string, blockSeconds?: string) => readonly string[]
 
 /** Most jobs take about this time, so that a short call runs several. */
 const seconds = "240"
@@ -17,7 +17,7 @@ const loop =
     built("compat", ...args, "--seed", seed)
 
 export const searches: Readonly<Record<string, Job>> = {
-  simulation: (seed) => built("verify/simulate", "--seconds", seconds, "--from", seed),
+  simulation: (seed, own = seconds) => built("verify/simulate", "--seconds", own, "--from", seed, "--failures", "50"),
   fuzz: (seed) => built("verify/fuzz", "--seconds", seconds, "--seed", seed),
   "kill-loop": loop("kill-loop", "--rounds", "40"),
   "cluster-kill-loop": loop("cluster-kill-loop", "--seconds", seconds),
@@ -29,4 +29,11 @@ export const searches: Readonly<Record<string, Job>> = {
   "copier-kill-loop": loop("copier-kill-loop", "--kills", "20"),
   "java-streams-kill-loop": loop("java-streams-kill-loop", "--kills", "10"),
   "tiered-kill-loop": loop("tiered-kill-loop", "--rounds", "10"),
+}
+
+export function jobNamed(name: string): Job {
+  const [, workload] = name.split("/")
+  return workload === undefined
+    ? searches[name]!
+    : (seed) => built("verify/simulate", "--workload", workload, "--seed", seed)
 }

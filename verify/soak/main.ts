@@ -2,49 +2,98 @@
  * `npm run soak -- --minutes N`: runs searches with new seeds for this time, and appends their results to
  * verify/results/soak.tsv. It begins with the job that has waited longest, so a second call continues with others.
  *
- * Words select the jobs whose names contain them. `--report` runs nothing. It fails if a failure is open, or if a job
- * has not passed since the last release.
+ * Words select the jobs whose names contain them. `--report` runs nothing. It fails if a failure is open, if a job
+ * has not passed on the candidate, or if the simulation has not searched long enough.
  */
+import type { StdioOptions } from "node:child_process"
 import { randomInt } from "node:crypto"
 import { once } from "node:events"
 import { appendFileSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { parseArgs } from "node:util"
 import { repository, start } from "../harness/processes.js"
-import { checkedCommit, sinceLastRelease } from "../harness/since-release.js"
-import { type Entry, lineOf, nextTurn, notPassed, openFailures, parseHistory } from "./history.js"
-import { searches } from "./jobs.js"
+import { Candidate, checkedCommit } from "../harness/candidate.js"
+import { type Entry, lineOf, nextTurn, notPassed, openFailures, parseHistory, searchedIn, searchOf } from "./history.js"
+import { jobNamed, searches } from "./jobs.js"
 
 const resultsFile = join(repository, "verify/results/soak.tsv")
 const seedMax = 1_000_000_000
 /** Time for a job to stop its programs and to unmount its disks. */
 const stopMsMax = 30_000
+/** If the simulation is the only job, a block takes the time that is left, within these limits. */
+const blockSeconds = { min: 30, max: 1800, reserve: 15 } as const
+/** A release needs this much simulation, and this much after its last failure. */
+const neededMinutes = { all: 180, quiet: 60 } as const
+
+type OnSeed = (report: { readonly workload: string; readonly seed: number; readonly hasFailed: boolean }) => void
 
 const say = (line: string): void => void process.stdout.write(`soak: ${line}\n`)
 const readHistory = (): Entry[] => parseHistory(readFileSync(resultsFile, "utf8"))
 
 /** The job has its own group of processes, so that `stop` also reaches the programs that it has started. */
-async function runJob(args: readonly string[], stop: AbortSignal): Promise<Entry["result"]> {
-  const child = start(process.execPath, args, { cwd: repository, stdio: "inherit", detached: true })
+async function runJob(args: readonly string[], stop: AbortSignal, onSeed?: OnSeed): Promise<Entry["result"]> {
+  const stdio: StdioOptions = onSeed === undefined ? "inherit" : ["inherit", "inherit", "inherit", "ipc"]
+  const child = start(process.execPath, args, { cwd: repository, stdio, detached: true })
+  if (onSeed !== undefined) child.on("message", onSeed)
   let killing: NodeJS.Timeout | undefined
   const end = (): void => {
     process.kill(-child.pid!, "SIGTERM")
     killing = setTimeout(() => process.kill(-child.pid!, "SIGKILL"), stopMsMax)
   }
   stop.addEventListener("abort", end)
-  const [code] = await once(child, "exit")
+  const [code] = await once(child, "close")
   stop.removeEventListener("abort", end)
   clearTimeout(killing)
   return stop.aborted ? "unfinished" : code === 0 ? "passed" : "failed"
 }
 
-/** Prints the open failures and the jobs that have not passed since the last release, and returns their numbers. */
+/** Runs a job, and stores its result. A failed seed of the simulation is stored at once. */
+async function runAndStore(
+  turn: Omit<Entry, "result">,
+  args: readonly string[],
+  stop: AbortSignal,
+): Promise<Entry["result"]> {
+  const store = (entry: Entry): void => appendFileSync(resultsFile, lineOf(entry))
+  const [isBlock, startedMs] = [turn.job === "simulation", performance.now()]
+  let [seeds, hasFound] = [0, false]
+  const onSeed: OnSeed = ({ workload, seed, hasFailed }) => {
+    seeds++
+    hasFound ||= hasFailed
+    if (hasFailed) store({ ...turn, job: `${turn.job}/${workload}`, seed, result: "failed" })
+  }
+  const ended = await runJob(args, stop, isBlock ? onSeed : undefined)
+  const result = hasFound ? "found" : ended
+  store({
+    ...turn,
+    result,
+    ...(isBlock && { block: { seeds, seconds: Math.round((performance.now() - startedMs) / 1000) } }),
+  })
+  return result
+}
+
+/** Prints how long the simulation has searched since the last release. False: a release needs more. */
+function reportSearch(history: readonly Entry[], { isAfterRelease, counts }: Candidate): boolean {
+  const { seeds, failedSeeds, seconds, quietSeconds } = searchedIn(
+    history.filter(({ commit }) => isAfterRelease(commit)),
+    counts,
+  )
+  const [all, quiet] = [Math.floor(seconds / 60), Math.floor(quietSeconds / 60)]
+  say(
+    `simulation: ${seeds} seeds, ${failedSeeds} failed; ${all} of ${neededMinutes.all} minutes, ${quiet} of ${neededMinutes.quiet} quiet ones on the candidate`,
+  )
+  return all >= neededMinutes.all && quiet >= neededMinutes.quiet
+}
+
+/** Prints the open failures and the jobs that have not passed on the candidate, and returns their numbers. */
 function report(jobs: readonly string[]): { readonly open: number; readonly due: number } {
   const history = readHistory()
-  const failures = openFailures(history).filter(({ job }) => jobs.includes(job))
+  const failures = openFailures(history).filter((entry) => jobs.includes(searchOf(entry)))
   for (const { job, seed, commit } of failures) say(`OPEN FAILURE: ${job} with seed ${seed}, last tried on ${commit}`)
-  const due = notPassed(jobs, history, sinceLastRelease())
-  if (due.length > 0) say(`NOT PASSED since the last release: ${due.join(", ")}`)
+  const candidate = new Candidate()
+  const due = notPassed(jobs, history, candidate.counts)
+  if (jobs.includes("simulation") && !reportSearch(history, candidate) && !due.includes("simulation"))
+    due.push("simulation")
+  if (due.length > 0) say(`NOT PASSED on the candidate: ${due.join(", ")}`)
   say(`${jobs.length - due.length} of ${jobs.length} searches have passed, ${failures.length} failures are open`)
   return { open: failures.length, due: due.length }
 }
@@ -71,11 +120,13 @@ async function main(): Promise<number> {
   const summary: string[] = []
   while (!stop.signal.aborted) {
     const { job, seed = randomInt(1, seedMax) } = nextTurn(names, readHistory(), commit)
-    const args = searches[job]!(String(seed))
+    const leftSeconds = Math.floor(60 * minutes - performance.now() / 1000) - blockSeconds.reserve
+    const isAlone = job === "simulation" && names.length === 1
+    if (isAlone && leftSeconds < blockSeconds.min) break
+    const args = jobNamed(job)(String(seed), isAlone ? `${Math.min(leftSeconds, blockSeconds.max)}` : undefined)
     say(`${job}: node ${args.join(" ")}`)
     const [time, startedMs] = [new Date().toISOString(), performance.now()]
-    const result = await runJob(args, stop.signal)
-    appendFileSync(resultsFile, lineOf({ time, job, commit, seed, result }))
+    const result = await runAndStore({ time, job, commit, seed }, args, stop.signal)
     summary.push(`${result}: ${job}, seed ${seed}, ${Math.round((performance.now() - startedMs) / 1000)} s`)
   }
   for (const line of summary) say(line)
