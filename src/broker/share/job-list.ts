@@ -4,6 +4,7 @@ import { listedRetries } from "../../core/protocol/messages/queue-jobs.js"
 import { Chunk, notBeforeOf } from "./chunk.js"
 import { openOffsets } from "./job-census.js"
 import type { LoadedPartition } from "./loaded-partition.js"
+import { endedMs } from "./stored-runs.js"
 import { heldMs, isRetry } from "./waiting-records.js"
 
 export interface ListedJob {
@@ -31,6 +32,8 @@ const readBytes = 512 << 10
 /** Batches of waiting records in which one call looks for delayed jobs. */
 const waitingBatchesMax = 10_000
 
+const isTime = (ms: number): boolean => ms > endedMs.released && ms !== heldMs
+
 /** After the monotonic time `deadlineMs` it begins no further read, so the list can be short and still continue. */
 export async function listJobs(
   loaded: LoadedPartition,
@@ -49,7 +52,7 @@ export async function listJobs(
       for (let offset = Math.max(first, from); offset <= last; offset++) {
         if (left-- === 0) end = Math.min(end, offset)
         if (offset >= end) return false
-        jobs.push({ offset, deliveryCount, notBeforeMs: notBeforeMs === heldMs ? 0 : notBeforeMs })
+        jobs.push({ offset, deliveryCount, notBeforeMs: isTime(notBeforeMs) ? notBeforeMs : 0 })
       }
       return true
     }

@@ -27,6 +27,11 @@ export class RateLimit {
   /** `unknownUntilMs`: the monotonic time up to which another leader may have handed out jobs. */
   constructor(private readonly unknownUntilMs: number) {}
 
+  /** How much longer the jobs of an earlier leader may count. */
+  unknownForMs(nowMs: number, rate: Rate): number {
+    return this.unknownUntilMs + divided(rate).perMs - nowMs
+  }
+
   /** `waitMs`: the time until there is room, if there is none. */
   roomAt(nowMs: number, rate: Rate): { readonly room: number; readonly waitMs: number } {
     const { jobs, perMs } = divided(rate)

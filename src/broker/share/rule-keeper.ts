@@ -1,4 +1,5 @@
 /** Applies the unique keys, the limit and the pause of a queue to one share partition. */
+import { durationText } from "../../core/base/format.js"
 import type { Offset } from "../../core/base/ids.js"
 import { hasLimit, isRetryTopic, limitNeeds, type QueueRules } from "../../core/config/queue-rules.js"
 import { KeyScan } from "./key-scan.js"
@@ -80,9 +81,11 @@ export class RuleKeeper {
   }
 
   get obstacle(): string | undefined {
-    return this.#isRefused(this.loaded.window.rules().rules)
-      ? `no job is delivered, because ${limitNeeds}`
-      : this.#scan?.obstacle
+    const { rules } = this.loaded.window.rules()
+    if (this.#isRefused(rules)) return `no job is delivered, because ${limitNeeds}`
+    const waitMs = rules?.jobs ? this.#rate.unknownForMs(this.loaded.env.clock.monotonicMs(), rules) : 0
+    if (waitMs <= 0) return this.#scan?.obstacle
+    return `the leader does not know the last jobs of the limit, so it waits for ${durationText(waitMs)} more`
   }
 
   stop(): void {

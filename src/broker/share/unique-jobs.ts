@@ -7,7 +7,7 @@
 import { createHash } from "node:crypto"
 import type { Offset } from "../../core/base/ids.js"
 import type { DeliveryWindow } from "./delivery-window.js"
-import { isFinished } from "./runs.js"
+import { attemptsOf, isFinished } from "./runs.js"
 import { endedMs } from "./stored-runs.js"
 
 /** Shared by all partitions of a broker. */
@@ -134,14 +134,16 @@ export class UniqueJobs {
   }
 
   /**
-   * For the waiting job of a queue with "first". After a crash of its worker it may have no attempt left. A job that
-   * `wasKept` by an earlier leader has come while this one ran.
+   * For the waiting job of a queue with "first". After a delivery, only a delay shows that its handler runs again: its
+   * attempts may be used up, or its worker may have the result. A job that `wasKept` has come while this one ran.
    */
   #getsSuccessor(offset: Offset, wasKept: boolean): boolean {
-    const run = this.window.runs.at(offset)!
-    const { deliveryCount, notBeforeMs } = isFinished(run) ? this.window.waiting.at(offset)! : run
-    const wasInterrupted = isFinished(run) ? notBeforeMs === endedMs.interrupted : run.wasInterrupted
-    return deliveryCount > 0 && (wasKept || wasInterrupted)
+    const { runs, waiting, rules } = this.window
+    const run = runs.at(offset)!
+    if (!isFinished(run)) return run.deliveryCount > 0
+    const batch = waiting.at(offset)!
+    const runsAgain = batch.notBeforeMs > endedMs.released && attemptsOf(batch) < rules().deliveryLimit
+    return batch.deliveryCount > 0 && (wasKept || !runsAgain)
   }
 
   #precedes(key: string, offset: Offset): void {

@@ -5,6 +5,7 @@
  * Invariants: a record is accepted only after its handler has resolved, and rejected only after its dead letter is
  * stored. The run wants as many records as it has free handlers, and those of `fetch-ahead.ts`.
  */
+import { queueRulesOf } from "../../core/config/queue-rules.js"
 import type { Env } from "../../core/env/env.js"
 import { deferred, pause, within } from "../../core/env/waiting.js"
 import { unlessAborted } from "../abort.js"
@@ -124,7 +125,8 @@ export class QueueRun implements Taker {
         ...this.#excused.get(first.lock),
       })),
     )
-    this.#ahead = new FetchAhead(this.#concurrency)
+    // A job that is fetched ahead could not be cancelled any more, and would count for a limit.
+    this.#ahead = new FetchAhead(queueRulesOf((name) => config.settings[name]) === undefined ? this.#concurrency : 0)
     this.#gate = new StartGate({
       member: parts.member,
       attempts: this.#attempts,

@@ -64,7 +64,8 @@ export async function checkRules(
   if (!hasLimit(queueRulesOf((name) => settings[name]))) return
   const [earlier = ""] = Object.values(await readGroupSettings(admin, group, ["ottla.queue.topics"], signal))
   const all = new Set([...earlier.split(","), ...topics].filter((name) => name !== "" && !isRetryTopic(name)))
-  if (all.size > 1)
+  // The brokers serve the first topic, also if another worker has added one.
+  if (topics.some((each) => each !== [...all][0]))
     throw new ConfigError(
       `limit: ${limitNeeds}, but the group ${group} has ${[...all].join(" and ")}. Give each topic its own group`,
     )

@@ -9,7 +9,7 @@ import type { ReadTopic } from "../options/read-topics.js"
 import type { ProducerRecord } from "../producer/producer.js"
 import type { Bytes, Headers } from "../producer/producer-batch.js"
 import { problemOf } from "../producer/record-problems.js"
-import { failed, type Status, starting, stopped, waiting, working } from "../status.js"
+import { failed, type Status, starting, stopped, waiting, waitingForMembers, working } from "../status.js"
 import { thrownText } from "../thrown-text.js"
 import { CodecError, type Topic } from "../typed/topic.js"
 import { CronRule } from "./cron-rule.js"
@@ -29,7 +29,7 @@ export interface ScheduleConfig<T extends ReadTopic = ReadTopic> {
   /** A name, or a typed topic. The `timestamp` of each record is the planned time of its tick. */
   readonly topic: T
   readonly key?: Sent<T, "key">
-  readonly value: Sent<T, "value">
+  readonly value: NonNullable<Sent<T, "value">>
   readonly headers?: Headers | undefined
 }
 
@@ -54,6 +54,7 @@ export interface Schedule extends AsyncDisposable {
 }
 
 const nameLengthMax = 500
+const clockDifferenceMsMax = 60_000
 const retryMs = { min: 1000, max: 30_000 } as const
 
 /** @internal */
@@ -71,6 +72,7 @@ export class RunningSchedule implements Schedule {
   #startedMs = 0
   #state: StoredSchedule | undefined
   #problem: string | undefined
+  #clockProblem: string | undefined
   #failure: CodecError | undefined
 
   /** Errors: ConfigError, CodecError. */
@@ -86,7 +88,7 @@ export class RunningSchedule implements Schedule {
     this.topic = typeof topic === "string" ? topic : topic?.name
     if (typeof this.topic !== "string" || !isValidTopicName(this.topic))
       throw new ConfigError(`topic: ${inspect(topic)} is neither the name of a topic nor a typed topic`)
-    if (value === undefined)
+    if (value === undefined || value === null)
       throw new ConfigError("value: a schedule needs one. A record without it would cancel a job")
     this.#rule = new CronRule(cron, timeZone)
     const content = { key, value, headers }
@@ -108,6 +110,7 @@ export class RunningSchedule implements Schedule {
     if (this.#step !== "starting" && this.#step !== "running") return stopped("the schedule is closed")
     const problem = this.#problem ?? this.scheduler.problem
     if (problem !== undefined) return waiting(problem)
+    if (this.#clockProblem !== undefined) return waitingForMembers(this.#clockProblem)
     return this.#step === "running" ? working : starting("the schedule is not stored yet")
   }
 
@@ -133,38 +136,61 @@ export class RunningSchedule implements Schedule {
     if (isOwn && this.#step === "starting") this.#step = "running"
     if (state !== this.#state && state?.nextMs !== this.#state?.nextMs) this.#succeeded()
     this.#state = state
+    this.#checkClocks(state?.lastMs ?? 0)
     if (state === undefined || this.#step === "starting") return this.retryAtMs
     return Math.max(this.retryAtMs, state.nextMs + (state.writer === this.scheduler.id ? 0 : this.scheduler.standbyMs))
   }
 
-  /** The rule of the instance that has started last counts for all, so that a deployment has one series of ticks. */
+  #checkClocks(lastMs: number): void {
+    const { clock, log } = this.scheduler.env
+    const reason =
+      lastMs - clock.wallMs() <= clockDifferenceMsMax
+        ? undefined
+        : `an instance has already sent the tick of ${new Date(lastMs).toISOString()}. Correct the clocks, and call remove() to start again`
+    if (reason !== undefined && this.#clockProblem === undefined)
+      log.log("warn", "a schedule waits", { name: this.name, reason })
+    this.#clockProblem = reason
+  }
+
+  /** An instance stores its rule at its start and with its ticks. So a deployment has one series of ticks. */
   async change(expected: Change["expected"], nowMs: number): Promise<Change> {
     const { name, topic } = this
+    const { cron, timeZone } = this.#rule
     const writer = this.scheduler.id
+    const stateOf = (lastMs: number | null, nextMs: number): StoredSchedule => ({
+      version: 1,
+      cron,
+      timeZone,
+      topic,
+      lastMs,
+      nextMs,
+      writer,
+    })
     if (this.#step === "removing") return { name, expected, state: null }
     if (expected === "unreadable") throw new Error(`its state in ${schedulesTopic} is damaged, or of a later release`)
     if (expected === undefined || this.#step === "starting") {
-      const { cron, timeZone } = this.#rule
-      const lastMs = (expected ?? this.#state)?.lastMs ?? null
+      const lastMs = expected?.lastMs ?? null
       const sinceMs = Math.max(this.#step === "starting" ? this.#startedMs : nowMs, lastMs ?? 0)
       const nextMs = expected !== undefined && expected.nextMs <= nowMs ? expected.nextMs : this.#rule.after(sinceMs)
-      return { name, expected, state: { version: 1, cron, timeZone, topic, lastMs, nextMs, writer } }
+      return { name, expected, state: stateOf(lastMs, nextMs) }
     }
-    const isOwn = expected.cron === this.#rule.cron && expected.timeZone === this.#rule.timeZone
-    const rule = isOwn ? this.#rule : new CronRule(expected.cron, expected.timeZone)
-    const lastMs = rule.lastUpTo(nowMs, expected.nextMs)
+    const isOwn = expected.cron === cron && expected.timeZone === timeZone
+    const lastMs = (isOwn ? this.#rule : new CronRule(expected.cron, expected.timeZone)).lastUpTo(
+      nowMs,
+      expected.nextMs,
+    )
     const record = { ...(await this.#encode()), timestamp: lastMs }
-    return { name, expected, state: { ...expected, lastMs, nextMs: rule.after(lastMs), writer }, record }
+    return { name, expected, state: stateOf(lastMs, this.#rule.after(nowMs)), record }
   }
 
-  committed({ expected, state, record }: Change): void {
+  committed({ expected, state }: Change): void {
     this.#succeeded()
     if (this.#step === "starting") this.#step = "running"
     if (state === null) void this.close("removed")
-    else if (record === undefined && typeof expected === "object") {
+    else if (typeof expected === "object") {
       const [before, now] = [expected, state].map(({ cron, timeZone, topic }) => `${cron} in ${timeZone} to ${topic}`)
       const line = "a schedule has changed for all instances. If it is another schedule, give it its own name"
-      this.scheduler.env.log.log("warn", line, { name: this.name, before, now })
+      if (before !== now) this.scheduler.env.log.log("warn", line, { name: this.name, before, now })
     }
   }
 

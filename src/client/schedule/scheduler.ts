@@ -1,9 +1,12 @@
 /** Runs all schedules of a client in one loop, with one consumer and one producer. */
+import { zeroUuid } from "../../core/base/ids.js"
 import type { Env } from "../../core/env/env.js"
 import { backoffMs, Pauses, within } from "../../core/env/waiting.js"
+import { Errors } from "../../core/protocol/errors.js"
+import { metadata } from "../../core/protocol/messages/metadata.js"
 import { inBackground } from "../background.js"
 import type { ClientCore } from "../core.js"
-import { ConfigError } from "../errors.js"
+import { BrokerError, ConfigError } from "../errors.js"
 import { thrownText } from "../thrown-text.js"
 import type { RunningSchedule } from "./schedule.js"
 import { type Change, TickLog } from "./tick-log.js"
@@ -118,6 +121,19 @@ export class Scheduler {
     await (this.#committing = this.#commit(log, chosen, nowMs, signal))
   }
 
+  /** Also creates the topics, if that is allowed. A wait inside the transaction would hold up all other clients. */
+  async #topicProblems(names: readonly string[]): Promise<Map<string | null, BrokerError>> {
+    const { cluster } = this.client
+    const { topics } = await cluster.askAny(metadata, {
+      topics: [...new Set(names)].map((name) => ({ topicId: zeroUuid, name })),
+      allowAutoTopicCreation: cluster.options.allowAutoTopicCreation,
+      includeClusterAuthorizedOperations: false,
+      includeTopicAuthorizedOperations: false,
+    })
+    const failed = topics.filter(({ errorCode }) => errorCode !== Errors.NONE)
+    return new Map(failed.map(({ name, errorCode }) => [name, new BrokerError(errorCode, `topic ${name}`)]))
+  }
+
   async #commit(log: TickLog, chosen: readonly RunningSchedule[], nowMs: number, signal: AbortSignal): Promise<void> {
     const changes = new Map<Change, RunningSchedule>()
     await Promise.all(
@@ -128,6 +144,13 @@ export class Scheduler {
         ),
       ),
     )
+    const problems = await this.#topicProblems(
+      [...changes.keys()].flatMap(({ state, record }) => (record ?? state)?.topic ?? []),
+    )
+    for (const [change, schedule] of changes) {
+      const problem = change.record && problems.get(schedule.topic)
+      if (problem !== undefined && changes.delete(change)) schedule.refused(problem)
+    }
     if (changes.size === 0) return
     const isCommitted = await log.commit([...changes.keys()], signal, (change, error) =>
       changes.get(change)!.refused(error),

@@ -155,3 +155,24 @@ test("a redriven job counts for the limit, and replaces no newer job", async () 
   await t.during(t.client.deadLetters({ group: "g" }).redrive(), "2m")
   assert.deepEqual([calls, (await t.broker.records("jobs")).length], [["a1", "a1", "a2"], 3])
 })
+
+test('with "first", a request is dropped for a retry, but not for a job that may not run again', async () => {
+  await using t = await site({ unique: "first" })
+  await t.send("a1 b1")
+  const [a, b] = await t.receive()
+  await t.during(Promise.all([a!.release({ delay: "5s" }), b!.release()]))
+  await t.send("a2 b2")
+  await t.broker.clock.advance("5s")
+  assert.deepEqual([await t.take(), await t.take()], ["a1 b1", "b2"])
+})
+
+test("a quick worker does not start a job that the job before it has cancelled", async () => {
+  await using t = await site({ unique: "last" })
+  const [producer, keys] = [t.client.producer(), Array.from({ length: 200 }, (_, at) => `${at}`)]
+  await producer.sendAll(keys.map((key) => ({ topic: "jobs", key, value: "" })))
+  const started: string[] = []
+  const cancel = () => producer.send({ topic: "jobs", key: "150", value: null })
+  void t.queue.run(({ key }) => started.push(`${key}`) === 150 && cancel(), { concurrency: 1 })
+  await t.broker.clock.advance("5s")
+  assert.deepEqual(started, keys.toSpliced(150, 1))
+})

@@ -42,16 +42,15 @@ test("one record stands for the ticks that were missed, unless the schedule was 
   assert.deepEqual(gaps(await ticks(broker), 60_000), [5, 1, 6])
 })
 
-test("all instances follow the rule of the one that has started last", async () => {
+test("the rule of the instance that has started last counts, until that instance stops", async () => {
   await using broker = await start()
-  void broker.client().schedule(everyMinute).run()
+  void broker.client({ logger: {} }).schedule(everyMinute).run()
   await broker.clock.advance("1s")
-  void broker
-    .client({ logger: {} })
-    .schedule({ ...everyMinute, cron: "*/2 * * * *" })
-    .run()
-  await broker.clock.advance("6m")
-  assert.deepEqual(gaps(await ticks(broker), 60_000), [2, 2])
+  const later = broker.client({ logger: {} }).schedule({ ...everyMinute, cron: "*/2 * * * *" })
+  void later.run()
+  await broker.clock.advance("4m")
+  await Promise.all([later.close(), broker.clock.advance("4m")])
+  assert.deepEqual(gaps(await ticks(broker), 60_000), [2, 2, 1, 1])
 })
 
 test("a hundred schedules share a producer and a consumer, and one that is refused stops no other", async () => {
@@ -78,7 +77,7 @@ test("an invalid schedule fails at the call", async () => {
   ]
   for (const mistake of mistakes)
     assert.throws(
-      () => broker.client().schedule({ ...everyMinute, ...mistake }),
+      () => broker.client().schedule({ ...everyMinute, ...mistake } as never),
       new RegExp(`ConfigError: ${Object.keys(mistake)}:`),
     )
 })

@@ -4,28 +4,14 @@ import { refreshMs, useCall } from "../../kit/api.js"
 import { minor, numberColumn } from "../../kit/columns.js"
 import { Command, useOttla } from "../../kit/command.js"
 import { countText } from "../../kit/format.js"
-import { Badge, Empty, Loaded, Page } from "../../kit/layout.js"
+import { Empty, Loaded, Page } from "../../kit/layout.js"
 import { href } from "../../kit/router.js"
 import { type Column, Table } from "../../kit/table.js"
 import { Gaps } from "../topics/parts.js"
 import { Schedules } from "./schedules.js"
 
 const columns: readonly Column<ListedQueue>[] = [
-  {
-    title: "Queue",
-    value: ({ id }) => id,
-    show: ({ id, jobs }) => (
-      <>
-        <a href={href(["queues", id])}>{id}</a>
-        {jobs?.rules && (
-          <>
-            {" "}
-            <Badge>{jobs.rules}</Badge>
-          </>
-        )}
-      </>
-    ),
-  },
+  { title: "Queue", value: ({ id }) => id, show: ({ id }) => <a href={href(["queues", id])}>{id}</a> },
   numberColumn("Lag", ({ lag }) => lag),
   numberColumn("Ready", ({ jobs }) => jobs?.ready ?? null),
   minor(numberColumn("Delayed", ({ jobs }) => jobs && jobs.delayed - jobs.retrying)),
@@ -47,10 +33,17 @@ const columns: readonly Column<ListedQueue>[] = [
   },
   minor(numberColumn("Workers", ({ members }) => members)),
   { title: "Topics", value: ({ topics }) => topics.join(", "), isMinor: true },
+  { title: "Rules", value: ({ jobs }) => jobs?.rules ?? "", isMinor: true },
 ]
 
 /** The lag is only a substitute for counts that are missing. */
-const withoutLag = columns.filter(({ title }) => title !== "Lag")
+function columnsFor(rows: readonly ListedQueue[]): Column<ListedQueue>[] {
+  const isShown: Record<string, boolean> = {
+    Lag: rows.some(({ jobs }) => jobs === null),
+    Rules: rows.some(({ jobs }) => jobs?.rules !== undefined),
+  }
+  return columns.filter(({ title }) => isShown[title] ?? true)
+}
 
 export function QueuesPage() {
   const queues = useCall("queues.list", {}, refreshMs)
@@ -70,7 +63,7 @@ export function QueuesPage() {
             <Table
               label="Queues"
               rows={rows}
-              columns={rows.every(({ jobs }) => jobs !== null) ? withoutLag : columns}
+              columns={columnsFor(rows)}
               keyOf={({ id }) => id}
               empty={gaps.length > 0 ? null : empty}
             />
