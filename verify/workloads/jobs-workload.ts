@@ -31,7 +31,7 @@ interface JobsOptions extends Rules {
 
 function drawOptions(random: SeededRandom): JobsOptions {
   const faults = random.pick(["calm", "kills", "kills", "all", "all"] as const)
-  const limit = { jobs: random.between(1, 5), per: random.pick([300, 1000]), concurrency: random.between(1, 3) }
+  const limit = { jobs: random.between(1, 5), per: random.pick([300, 1000, 4000]), concurrency: random.between(1, 3) }
   return {
     ...{ faults, isPunctual: faults !== "all", brokers: random.chance(0.3) ? 3 : 1 },
     ...{ unique: random.pick(["first", "last"] as const), limit: random.chance(0.4) && limit },
