@@ -40,6 +40,7 @@ export interface OutboxParts {
   readonly database: Database<unknown>
   readonly layouts: Layouts
   readonly recordBytesMax: number
+  newEventId(): string
 }
 
 const nextId = ({ outboxIds }: Names): string => `nextval('${outboxIds.replaceAll("'", "''")}')`
@@ -126,18 +127,19 @@ export class TransactionOutbox implements Outbox {
   }
 
   /** A handler that runs again after a restore gives the same ids to the same records. */
-  #headersOf({ topic, key, value, headers = [] }: ProducerRecord, timestamp: number): Header[] {
+  #idFor({ topic, key, value }: ProducerRecord): string {
     const { cause } = this.transaction
-    const { random, clock } = this.client.cluster.env
-    // The random numbers of a test broker are the same in each run.
-    let id = idOf([cause ?? `${random.uuid()} ${clock.wallMs()}`, topic, key, value])
-    if (cause !== undefined) {
-      const count = this.#counts.get(id) ?? 0
-      this.#counts.set(id, count + 1)
-      if (count > 0) id = idOf([id, `${count}`])
-    }
+    if (cause === undefined) return this.parts.newEventId()
+    const id = idOf([cause, topic, key, value])
+    const count = this.#counts.get(id) ?? 0
+    this.#counts.set(id, count + 1)
+    return count === 0 ? id : idOf([id, `${count}`])
+  }
+
+  #headersOf(record: ProducerRecord, timestamp: number): Header[] {
+    const { topic, key, value, headers = [] } = record
     const others = withoutEventId(listOf(headers))
-    const all = [...others, eventIdHeaderOf(id, { topic, key, value, timestamp }, others)]
+    const all = [...others, eventIdHeaderOf(this.#idFor(record), { topic, key, value, timestamp }, others)]
     return ProducerBatch.bytesFor(key, value, all) <= this.parts.recordBytesMax ? all : others
   }
 

@@ -36,7 +36,9 @@ export function eventId({ group, record }: ReadRecord): string | undefined {
   return (
     id &&
     createHash("sha256")
-      .update(JSON.stringify([group, id]))
+      .update(JSON.stringify([group, id, record.topic, record.key?.length]))
+      .update(record.key ?? "")
+      .update(record.value ?? "")
       .digest("hex")
       .slice(0, 32)
   )

@@ -6,6 +6,7 @@ import { durationOption } from "../options/released-names.js"
 import { ConfigError } from "../errors.js"
 import type { HandlerContext } from "../handlers/call.js"
 import { limitOption } from "../options/options.js"
+import { eventIds } from "../producer/event-ids.js"
 import { createTables } from "./create-tables.js"
 import {
   type AnyDatabase,
@@ -103,7 +104,7 @@ export function postgres(
   const database = driverOf(given, env)
   const transactions = new Transactions(database, wrap)
   const layouts = new Layouts(env, database, schema)
-  const parts = { client, database, layouts, recordBytesMax: bytesMax }
+  const parts = { client, database, layouts, recordBytesMax: bytesMax, newEventId: eventIds(env) }
   const once = new Once(parts, transactions, keepMs)
   const relayTables = new RelayTables(database, layouts, env.timers)
   // A typed topic keeps the order of its records for each sender, so a transaction always gets the same one.

@@ -4,7 +4,8 @@
  * Its value is the id, a dot, and a checksum of the id, topic, time, key, value and other headers. So it does not count
  * for a new record to which a program has passed the headers.
  */
-import { createHash } from "node:crypto"
+import { hash } from "node:crypto"
+import type { Env } from "../../core/env/env.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import { Base64Value } from "./base64-value.js"
 import type { ProducerRecord } from "./producer.js"
@@ -27,10 +28,22 @@ interface Content {
 
 /** Returns an id that depends only on the parts. */
 export function idOf(parts: readonly Bytes[]): string {
-  const hash = createHash("sha256")
-  hash.update(`${parts.map((part) => (part === null || part === undefined ? -1 : Buffer.byteLength(part)))};`)
-  for (const part of parts) if (part) hash.update(part)
-  return hash.digest("base64url").slice(0, idLength)
+  const all = parts.map((part) => (typeof part === "string" ? Buffer.from(part) : part))
+  const lengths = Buffer.from(`${all.map((part) => part?.length ?? -1)};`)
+  // One call is several times as fast as a Hash object.
+  return hash("sha256", Buffer.concat([lengths, ...all.filter((part) => !!part)]), "base64url").slice(0, idLength)
+}
+
+const digits = (value: number, count: number): string =>
+  Math.floor(value).toString(36).padStart(count, "0").slice(-count)
+
+/** Returns a source of new ids. They have the time too, because a test broker draws the same numbers in each run. */
+export function eventIds({ random, clock }: Env): () => string {
+  let [drawn, count] = ["", 0]
+  return () => {
+    if (count % 36 ** 2 === 0) drawn = random.uuid().slice(0, 14)
+    return `${drawn}${digits(clock.wallMs(), 6)}${digits(count++, 2)}`
+  }
 }
 
 export const withoutEventId = (headers: readonly Header[]): Header[] =>
