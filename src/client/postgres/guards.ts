@@ -19,7 +19,7 @@ function refuse(parts: readonly unknown[]): unknown {
   const callback = parts.at(-1)
   if ("submit" in Object(parts[0])) throw transactionEnded()
   const refusal = Promise.reject(transactionEnded())
-  return typeof callback === "function" ? void refusal.catch(callback as Method) : refusal
+  return typeof callback === "function" ? refusal.catch(callback as Method) : refusal
 }
 
 async function nested(view: Queryable, work: Method): Promise<unknown> {

@@ -3,6 +3,7 @@ import { inspect } from "node:util"
 import { isValidTopicName } from "../../core/base/ids.js"
 import { backoffMs, deferred } from "../../core/env/waiting.js"
 import type { Abortable } from "../abort.js"
+import { inBackground } from "../background.js"
 import { ClosedError, ConfigError } from "../errors.js"
 import { refuseUnknownOptions } from "../options/option-names.js"
 import type { ReadTopic } from "../options/read-topics.js"
@@ -95,8 +96,8 @@ export class RunningSchedule implements Schedule {
     this.#encode = () =>
       typeof topic === "string" ? { ...content, topic } : (topic as Topic<unknown, unknown>).encode(content)
     const first = this.#encode()
-    const problem =
-      first instanceof Promise ? void first.catch((error: unknown) => this.refused(error)) : problemOf(first)
+    if (first instanceof Promise) first.catch((error: unknown) => this.refused(error))
+    const problem = first instanceof Promise ? undefined : problemOf(first)
     if (problem !== undefined) throw new ConfigError(problem)
   }
 
@@ -186,7 +187,7 @@ export class RunningSchedule implements Schedule {
   committed({ expected, state }: Change): void {
     this.#succeeded()
     if (this.#step === "starting") this.#step = "running"
-    if (state === null) void this.close("removed")
+    if (state === null) inBackground(this.scheduler.env, "removing a schedule", this.close("removed"))
     else if (typeof expected === "object") {
       const [before, now] = [expected, state].map(({ cron, timeZone, topic }) => `${cron} in ${timeZone} to ${topic}`)
       const line = "a schedule has changed for all instances. If it is another schedule, give it its own name"

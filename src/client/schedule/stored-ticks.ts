@@ -1,9 +1,8 @@
 /** Writes and reads the records of the topic `ottla-schedules`, which has the state of each schedule by its name. */
-import { isNotFound } from "../admin/routing.js"
+import { readable } from "../admin/diagnosis/inquirer.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import type { ClientCore } from "../core.js"
 import { untraced } from "../options/options.js"
-import { mayRead, permitted } from "../queue/retry-topics.js"
 import type { ListedSchedule } from "./listed-schedule.js"
 
 export const schedulesTopic = "ottla-schedules"
@@ -37,9 +36,9 @@ export function applyRecord(states: States, { key, value }: ConsumerRecord): voi
 
 /** Sorted by name. Empty also if the user may not read them. Errors: ClientError. */
 export async function listSchedules(client: ClientCore): Promise<ListedSchedule[]> {
-  const [described] = await client.admin().describeTopics([schedulesTopic])
-  if (isNotFound(described!.error) || (await permitted(client.cluster, [schedulesTopic], mayRead)).length === 0)
-    return []
+  const { cluster } = client
+  const inquirer = { env: cluster.env, hasSecurity: cluster.options.security !== undefined, lookup: { cluster } }
+  if ((await readable(inquirer, [statePartition])).length === 0) return []
   const states: States = new Map()
   await using consumer = client.consumer(
     untraced({ partitions: [statePartition], until: "latest", isolationLevel: "read_committed" }),

@@ -22,7 +22,7 @@ const topicEntry = (name: string, at = none, overrides = {}) => describeTopic(at
 
 test("the number of listed settings equals Kafka 4.3.1's, plus Ottla's own", () => {
   assert.equal(describeTopic(none, map()).length, 33 + 1)
-  assert.equal(describeBroker(none).length, 340 + 64)
+  assert.equal(describeBroker(none).length, 340 + 65)
   assert.equal(describeGroup(none, map()).length, 17)
   assert.equal(describeClientMetrics(map()).length, 3)
   assert.equal(describeClusterDefault(none).length, 0)
