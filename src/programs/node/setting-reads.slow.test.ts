@@ -23,6 +23,7 @@ const readElsewhere: Readonly<Record<string, string>> = {
   "ottla.query.secret": "programs/server",
   "ottla.query.state.dir": "programs/server",
   "ottla.query.tables.bytes": "programs/server",
+  "ottla.queue.unique.keys.max": "broker/share",
   "ssl.allow.dn.changes": "core/security",
   "ssl.allow.san.changes": "core/security",
   // It has only one valid value, which the start checks.
