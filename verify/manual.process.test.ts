@@ -24,6 +24,7 @@ const pagesWithPrograms = [
   "build/typed-topics",
   "build/admin",
   "build/queues",
+  "build/jobs",
   "build/database",
   "build/kafkajs",
   "build/testing",

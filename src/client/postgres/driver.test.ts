@@ -48,3 +48,14 @@ test("time-outs pile up no requests in a full pool", async () => {
 test("a single connection of pg is refused, because transactions would share it", () => {
   assert.throws(() => driverOf({ connect() {}, query() {} } as never, env), /neither a Pool of pg/)
 })
+
+test("a wrapped tx uses the connection of its transaction, and other statements use the pool", async () => {
+  const { calls, pool } = fakePool()
+  pool.query = async (text) => ({ rows: [calls.push(`pool: ${text}`)] })
+  const [driver, library] = [driverOf(pool as never, env), { wrap: (connection: Queryable) => ({ connection }) }]
+  await driver.rows("A", [])
+  await new Transactions(driver, (connection) => library.wrap(connection)).run(async ({ tx }) => {
+    await (tx as { connection: Queryable }).connection.query("B")
+  })
+  assert.deepEqual(calls, ["pool: A", "BEGIN", "B", "COMMIT", "released"])
+})

@@ -24,7 +24,7 @@ export function namesIn(schema: string | undefined): Names {
 }
 
 export const firstStatements = ({ outbox, relay, handled }: Names): string[] => [
-  `CREATE TABLE IF NOT EXISTS ${outbox} (
+  `CREATE TABLE ${outbox} (
   id bigserial PRIMARY KEY,
   topic text COLLATE "C" NOT NULL,
   partition integer,
@@ -35,8 +35,8 @@ export const firstStatements = ({ outbox, relay, handled }: Names): string[] => 
   not_before_ms bigint,
   created_at timestamptz NOT NULL DEFAULT clock_timestamp()
 )`,
-  `CREATE INDEX IF NOT EXISTS ottla_outbox_topic ON ${outbox} (topic, id)`,
-  `CREATE TABLE IF NOT EXISTS ${relay} (
+  `CREATE INDEX ottla_outbox_topic ON ${outbox} (topic, id)`,
+  `CREATE TABLE ${relay} (
   version integer PRIMARY KEY,
   name text NOT NULL DEFAULT 'ottla-relay-' || gen_random_uuid(),
   epoch bigint NOT NULL DEFAULT 0,
@@ -45,12 +45,12 @@ export const firstStatements = ({ outbox, relay, handled }: Names): string[] => 
   batch_ids bigint[],
   problem text
 )`,
-  `INSERT INTO ${relay} (version) SELECT ${tablesVersion} WHERE NOT EXISTS (SELECT FROM ${relay})`,
-  `CREATE TABLE IF NOT EXISTS ${handled} (
+  `INSERT INTO ${relay} (version) VALUES (${tablesVersion})`,
+  `CREATE TABLE ${handled} (
   id uuid PRIMARY KEY,
   expires_at timestamptz NOT NULL
 )`,
-  `CREATE INDEX IF NOT EXISTS ottla_handled_expiry ON ${handled} (expires_at)`,
+  `CREATE INDEX ottla_handled_expiry ON ${handled} (expires_at)`,
 ]
 
 /** They lock no table that the transactions of a running service use. */
