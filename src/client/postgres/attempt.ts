@@ -96,6 +96,7 @@ export class Attempt {
     const step = layout.hasPositions ? await positions?.stepFor(call, this.#state === "in doubt") : undefined
     this.#step = step
     const givenUp = this.#giveUp.promise.then(() => Promise.reject(call.aborter.signal.reason))
+    // The run reports the time-out, also if no transaction has begun.
     givenUp.catch(() => {})
     try {
       call.aborter.signal.throwIfAborted()
