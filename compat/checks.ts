@@ -55,6 +55,7 @@ import { flink } from "./neighbours/flink.js"
 import { partialSample } from "./partial/command.js"
 import { platformChecks } from "./platforms/checks.js"
 import { postgresDrivers } from "./postgres/drivers.js"
+import { postgresHotRow } from "./postgres/hot-row.js"
 import { postgresKills } from "./postgres/kills.js"
 import { queryServiceChecks } from "./query-service.js"
 import { registryClients } from "./registry/clients.js"
@@ -91,6 +92,7 @@ export const clientChecks: readonly Check[] = [
   shop,
   postgresKills,
   postgresDrivers,
+  postgresHotRow,
   ...platformChecks,
   kcat,
   ottlaClient,
