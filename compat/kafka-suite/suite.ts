@@ -11,6 +11,7 @@ import { positive } from "../options.js"
 import { expect, repository, workDirectory } from "../work.js"
 import { type CaseResult, classPathFor, runClass } from "./class-run.js"
 import { groups } from "./classes.js"
+import { storeCounts } from "./counts.js"
 
 type Options = Readonly<Record<string, string>>
 
@@ -118,8 +119,9 @@ export async function kafkaSuite(options: Options): Promise<boolean> {
       await run(again.map((one) => (one.name === "(class)" ? ".*" : one.name.replace(/#.*/, ""))).join("|"))
     const all = Object.values(results)
     if (all.length === 0) results["(class)"] = { name: "(class)", verdict: "failed", ms: 0, cause: "no case ran" }
-    for (const result of Object.values(results))
-      counts.set(judge(name, result), (counts.get(judge(name, result)) ?? 0) + 1)
+    const verdicts = Object.values(results).map((result) => judge(name, result))
+    for (const verdict of verdicts) counts.set(verdict, (counts.get(verdict) ?? 0) + 1)
+    if (against === "ottla" && options.methods === undefined && !continues) storeCounts(shortName(name), verdicts)
     const passed = all.filter(({ verdict }) => verdict === "passed")
     print(
       `${shortName(name)}: ${passed.length} of ${all.length} passed, ${Math.round((Date.now() - startedMs) / 1000)} s`,
