@@ -28,12 +28,12 @@ export interface Appends {
   readonly starts: readonly (Place & { readonly offset: number })[]
 }
 
-/** A call stores its `Appends` again if it has not begun to send within this time. */
-export const beginMsMax = 5_000
+/** A call stores its `Appends` again if it does not send within this time after it has begun to store them. */
+export const beginMsMax = 10_000
 /** The `deliveryTimeoutMs` of its producer. */
 export const deliveryMsMax = 30_000
-/** With time for the response to the commit, and for the last request. */
-const appendMsMax = beginMsMax + deliveryMsMax + 10_000
+/** With time for the last request. */
+const appendMsMax = beginMsMax + deliveryMsMax + 5_000
 const readPauseMs = 200
 
 export const appendedHeader = `${headerPrefix}letter`

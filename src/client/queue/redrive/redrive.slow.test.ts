@@ -1,9 +1,11 @@
 import assert from "node:assert/strict"
+import { mock } from "node:test"
 import type { SimulatedWorld } from "../../../programs/testing/index.js"
 import { json, string } from "../../typed/codecs.js"
 import { topic } from "../../typed/topic.js"
 import { type QueueWorld, receiveAll, seen, sleep, until } from "../fixtures/scenarios.js"
 import { cutOff, fails, noise, plainStory, story } from "../fixtures/story.js"
+import { ProgressWriter } from "./progress-writer.js"
 
 type Broker = SimulatedWorld["broker"]
 
@@ -400,3 +402,21 @@ story("a redrive warns if it cannot see what an interrupted call has appended", 
   await world.deadLetters.redrive()
   assert.match(warnings.join(), /appended twice: the topic no longer has all records/)
 })
+
+story(
+  "a call that is paused while it stores its progress does not append what another has",
+  async (world, simulated) => {
+    await world.create()
+    await world.send({ key: "a", value: "1" })
+    await failInConsumer(world)
+    const { store } = ProgressWriter.prototype
+    const paused = mock.method(ProgressWriter.prototype, "store", async function (this: ProgressWriter, ...args) {
+      await store.apply(this, args)
+      if (args[0].appends === undefined) return
+      paused.mock.restore()
+      await world.deadLetters.redrive()
+    })
+    await Promise.allSettled([simulated.client().deadLetters({ group: "q" }).redrive()])
+    assert.deepEqual(await stored(simulated.broker), ["a=1", "a=1"])
+  },
+)

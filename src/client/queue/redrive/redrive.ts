@@ -7,7 +7,7 @@
 import { groupBy } from "../../../core/base/group-by.js"
 import { backoffMs, pause } from "../../../core/env/waiting.js"
 import { headerPrefix, isTooLarge } from "../../consumer/group/failed-records.js"
-import { ClientError, TransactionError } from "../../errors.js"
+import { ClientError, TimeoutError, TransactionError } from "../../errors.js"
 import type { Producer, ProducerRecord } from "../../producer/producer.js"
 import { redrivenHeader, redrivenText } from "../retry-topics.js"
 import { appendedHeader, appendedHeaderOf, appendedLetters, appendsOf, beginMsMax, isTrimmed } from "./appends.js"
@@ -27,6 +27,8 @@ import { Progress, progressTopicOf, redriveGroupOf } from "./progress.js"
 import { ProgressWriter } from "./progress-writer.js"
 import { openRetryTopic } from "./retry-route.js"
 import { EarlierJobs, jobHeaderOf, jobIdOf, SentJobs } from "./sent-jobs.js"
+
+const slowStoresMax = 3
 
 /** `repeated`: another letter of its job was sent. */
 type Ending = "sent" | "repeated" | "unreadable" | "outdated" | "dropped"
@@ -236,10 +238,12 @@ export class Redrive {
     // The first letter may be one that was refused before. With only an offset, each call would repeat later ones.
     for (const part of [letters.slice(0, 1), letters.slice(1)].filter(({ length }) => length > 0)) {
       // A caller that cannot store the progress, or is fenced, must fail before it appends records.
-      if (clock.monotonicMs() - storedMs > beginMsMax) {
+      for (let stores = 0; clock.monotonicMs() - storedMs > beginMsMax; stores++) {
+        if (stores === slowStoresMax)
+          throw new TimeoutError(`redrive: the brokers need more than ${beginMsMax} ms to store its progress`)
+        storedMs = clock.monotonicMs()
         progress.appends = { ...appends, timeMs: clock.wallMs() }
         await writer.store(progress, appends.partition)
-        storedMs = clock.monotonicMs()
       }
       const failure = await this.#append(part, endings)
       if (failure === undefined) continue
