@@ -112,6 +112,8 @@ export class Fetcher {
   readonly readAhead: ReadAhead
   /** Partitions that were in no request since they were added. */
   readonly #added = new WeakSet<Position>()
+  /** The id of each topic in its last fetch. */
+  readonly #topicIds = new Map<string, string>()
   /** Shared by all positions. */
   readonly #rules: ReadingRules & { isReadCommitted: boolean }
   #isComing = false
@@ -462,6 +464,7 @@ export class Fetcher {
       isPartial || reserveBytes > 0 ? Math.min(broker.partialWaitMs, this.options.maxWaitMs) : this.options.maxWaitMs
     const terms = positions.map(({ topic, partition, fetchOffset, lastEpoch }): Terms => {
       const view = this.cluster.topic(topic)
+      if (view !== undefined && view.topicId !== noTopicId) this.#warnOfNewId(topic, view.topicId)
       return {
         topic,
         partition,
@@ -539,6 +542,16 @@ export class Fetcher {
       })
     // A response that cannot be processed counts as missing. The request is repeated with growing pauses.
     inBackground(this.env, "handling the response to a fetch request", over, lost)
+  }
+
+  /** Warns if offsets of an earlier topic with this name are used. They stay, because the new one can be a copy. */
+  #warnOfNewId(topic: string, topicId: string): void {
+    const before = this.#topicIds.get(topic)
+    if (before === topicId) return
+    this.#topicIds.set(topic, topicId)
+    if (before === undefined || ![...this.positions].some((each) => each.topic === topic && each.offset > 0)) return
+    const line = `the topic ${topic} was created again. This reader keeps its offsets, so it can skip the first records`
+    this.env.log.log("warn", `${line}. To read them, seek to "earliest"`, { topic })
   }
 
   /** Retrying does not help. */
