@@ -1,7 +1,7 @@
 /**
  * `npm run bench`: compares Ottla with Apache Kafka and with the physical limits of the machine.
  *
- * Prints a table to stdout, and writes bench/results.json and one section of bench/RESULTS.md. They are
+ * Prints a table to stdout, and writes bench/results.json and the pages that show its figures. They are
  * written after every group, every ordinary load and a signal, so an interrupted run keeps its figures. With
  * `--profile`, it records a profile of Ottla instead (see `profile/profiler.ts`).
  */
@@ -9,6 +9,7 @@ import { existsSync, mkdirSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { rdkafkaPerformance, typescriptGenerator } from "./generator.js"
 import { failOver } from "./groups/fail-over.js"
+import { faultyNode } from "./groups/faulty-node.js"
 import { latency } from "./groups/latency.js"
 import { limits } from "./groups/limits.js"
 import { manyReplicas } from "./groups/many-replicas.js"
@@ -30,7 +31,7 @@ import { Processes } from "./processes.js"
 import { Profiler } from "./profile/profiler.js"
 import { plainTable, Samples } from "./report.js"
 import { type GroupName, groupNames, mainName, type Row, rows, rowsWith, selectRows } from "./rows.js"
-import { occasionOn, readResults, storeResults } from "./stored.js"
+import { occasionOn, storeFigures } from "./stored.js"
 import { summaryName, summaryRows } from "./summary.js"
 import { kafka, ottla } from "./systems.js"
 import { compiled, compiledWithRdkafka, kafkaJars, rdkafkaProgram } from "./tools.js"
@@ -49,6 +50,7 @@ const groups: Readonly<Record<GroupName, (context: FullContext, rows: readonly R
   replicated,
   "many-replicas": manyReplicas,
   "fail-over": failOver,
+  "faulty-node": faultyNode,
 }
 const freeDiskBytesMin = 20e9
 
@@ -74,8 +76,7 @@ async function main(): Promise<void> {
   const root = process.cwd()
   const build = resolve(options.build ?? root)
   if (!existsSync(join(build, "dist", "ottla.js"))) throw new UsageError(`--build: ${build} has no dist/ottla.js`)
-  const before = readResults(root)
-  if (options.isPageOnly) return storeResults(root, before)
+  if (options.isPageOnly) return storeFigures(root, {})
   const work = join(root, "bench", ".work")
   mkdirSync(work, { recursive: true })
   const directory = dataDirectory(options.data ?? work)
@@ -139,8 +140,8 @@ async function main(): Promise<void> {
     ...(notes.length > 0 && { note: notes.join(" ") }),
   }
   const report = (asked: readonly Row[]) => {
-    process.stdout.write(`\n${plainTable(samples.results({}, occasion, known), asked)}\n\n`)
-    if (options.writes) storeResults(root, samples.results(before, occasion), samples.skipped)
+    process.stdout.write(`\n${plainTable(samples.results(occasion, known), asked)}\n\n`)
+    if (options.writes) storeFigures(root, samples.results(occasion))
   }
   for (const group of groupNames) {
     const asked = known.filter((row) => row.group === group && context.rows.has(row.row))

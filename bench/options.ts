@@ -44,8 +44,8 @@ export const usage = `npm run bench [-- names...] [--runs N] [--seconds S] [--qu
 --quick      smaller loads and a shorter warm-up
 --peer       the folder with the jars of Apache Kafka; none: Ottla runs alone
 --build      measures the Ottla of another built checkout; the figures are not stored
---no-write   does not store the figures in bench/results.json and bench/RESULTS.md
---page-only  writes bench/RESULTS.md from the stored figures
+--no-write   does not store the figures in bench/results.json and the pages
+--page-only  writes the pages from the stored figures
 --profile    shows where Ottla's time goes`
 
 const switches = ["--quick", "--no-write", "--page-only", "--profile"]

@@ -1,43 +1,84 @@
-/** Returns the README's section on speed. */
+/** Returns the README's section on speed. Where there are several like rows, it has their range or their extremes. */
 import { kafkaVersion } from "../verify/harness/kafka-process.js"
+import { rows as besideRows } from "./beside/rows.js"
 import type { Results } from "./report.js"
+import { faultyNodes } from "./rows.js"
 
-/** A figure without a unit is a rate, so more is better. */
-const lines: readonly (readonly [id: string, label: string, unit?: string])[] = [
-  ["flood/lz4/100/50/rate", "Records per second, sent in small compressed batches"],
-  ["flood/none/100/1/rate", "Records per second, each in its own request"],
-  ["latency/p99", "p99 when idle: one record at a time", "ms"],
-  ["beside/quiet", "p99 when quiet: 500 records per second", "ms"],
-  ["steady/lz4/100/10000/p99", "p99 when busy: 10,000 records per second", "ms"],
-  ["beside/flood", "p99 while other clients send as fast as they can", "ms"],
-  ["start/time", "Time to start", "ms"],
-  ["start/resident", "Memory after the start", "MB"],
+/** A figure without a unit is a rate. */
+type Line = readonly [ids: readonly string[], label: string, unit?: string]
+
+/** The sends per second of one caller that awaits each, with Ottla's client. */
+export const awaitedId = "awaited/rate"
+
+const codecIds = ["lz4", "snappy", "zstd", "gzip"].flatMap((codec) =>
+  [10, 100].map((partitions) => `flood/${codec}/${partitions}/50/rate`),
+)
+const loadLines: readonly Line[] = [
+  [codecIds, "Records per second in small batches, with lz4, snappy, zstd or gzip"],
+  [["flood/none/100/1/rate"], "Records per second, each in its own request"],
+  [["latency/p99"], "p99 when idle: one record at a time", "ms"],
+  [["steady/lz4/100/10000/p99"], "p99 at 10,000 records per second", "ms"],
+  [["beside/quiet"], "p99 at 500 records per second", "ms"],
 ]
+const startLines: readonly Line[] = [
+  [["start/time"], "Time to start", "ms"],
+  [["start/resident"], "Memory after the start", "MB"],
+]
+const otherWork = Object.entries(besideRows)
+  .filter(([name]) => name !== "quiet" && name !== "partitions")
+  .map(([name, { text }]) => ({ id: `beside/${name}`, text }))
+const replicaId = (rate: number): string => `mission/${rate}/p99`
+const gapIds = (kind: keyof typeof faultyNodes): string[] =>
+  Object.keys(faultyNodes[kind]).map((fault) => `faulty-node/${fault}`)
+
+const comparedIds = [...loadLines, ...startLines].flatMap(([ids]) => ids)
+const ownIds = [...[200, 1000, 5000].map(replicaId), awaitedId, ...gapIds("dead"), ...gapIds("slow")]
+export const readmeIds: readonly string[] = [...comparedIds, ...otherWork.map(({ id }) => id), ...ownIds]
 
 /** More digits would only show the noise. */
 const shown = (value: number): string => Number(value.toPrecision(2)).toLocaleString("en-US")
 
-/** Undefined: a figure of one of the systems is missing. */
+const range = (values: readonly number[]): string =>
+  [...new Set([Math.min(...values), Math.max(...values)].map(shown))].join(" to ")
+
+const ratioOf = (results: Results, id: string): number => results[id]!.ottla! / results[id]!.kafka!
+
+/** The best and the worst row beside Apache Kafka, and the one with Ottla's highest latency if that is a third. */
+function besideLines(results: Results): Line[] {
+  const compared = otherWork.filter(({ id }) => results[id]!.kafka !== undefined)
+  const byRatio = compared.toSorted((a, b) => ratioOf(results, a.id) - ratioOf(results, b.id))
+  const highest = compared.toSorted((a, b) => results[a.id]!.ottla! - results[b.id]!.ottla!).at(-1)
+  const ranks = [`best ratio of ${compared.length} kinds of other work`, "worst ratio", "Ottla's highest"]
+  return [...new Set([byRatio[0], byRatio.at(-1), highest])].flatMap((row, rank): Line[] =>
+    row === undefined ? [] : [[[row.id], `The same while ${row.text} (${ranks[rank]})`, "ms"]],
+  )
+}
+
+function tableLine(results: Results, [ids, label, unit]: Line): string {
+  const cell = (system: "ottla" | "kafka"): string =>
+    `${range(ids.map((id) => results[id]![system]!))} ${unit ?? ""}`.trim()
+  return `| ${label} | ${cell("ottla")} | ${cell("kafka")} | ${range(ids.map((id) => ratioOf(results, id)))} |`
+}
+
+/** Undefined: a figure is missing. */
 export function speedText(results: Results): string | undefined {
-  if (lines.some(([id]) => results[id]?.ottla === undefined || results[id].kafka === undefined)) return undefined
-  const table = lines.map(([id, label, unit]) => {
-    const [ottla, kafka] = [results[id]!.ottla!, results[id]!.kafka!]
-    const cell = (value: number, other: number): string => {
-      const text = unit === undefined ? shown(value) : `${shown(value)} ${unit}`
-      return shown(value) !== shown(other) && value > other === (unit === undefined) ? `**${text}**` : text
-    }
-    return `| ${label} | ${cell(ottla, kafka)} | ${cell(kafka, ottla)} |`
-  })
-  const ofThree = (id: string): string => shown(results[`mission/${id}`]!.ottla!)
+  if (readmeIds.some((id) => results[id]?.ottla === undefined)) return undefined
+  if (comparedIds.some((id) => results[id]!.kafka === undefined)) return undefined
+  const table = [...loadLines, ...besideLines(results), ...startLines].map((line) => tableLine(results, line))
+  const own = (id: string): number => results[id]!.ottla!
+  const ofThree = (rate: number): string => shown(own(replicaId(rate)))
+  const gap = (kind: keyof typeof faultyNodes): string => range(gapIds(kind).map((id) => own(id) / 1000))
   return `<!-- Generated by npm run bench. -->
 
-One broker and its clients share two cores, and most loads have records of 1 KB. Both brokers have their default settings: Ottla confirms a record when it is safe on the disk, and Apache Kafka before that. p99 is the time within which 99 of 100 records get from the producer to the consumer. The better figure is bold.
+One broker and its clients share two cores, and most loads have records of 1 KB. Both brokers have their default settings: Ottla confirms a record when it is safe on the disk, and Apache Kafka before that. p99 is the time within which 99 of 100 records get from the producer to the consumer.
 
-| | Ottla | Apache Kafka ${kafkaVersion} |
-|---|---:|---:|
+| | Ottla ${results[awaitedId]!.version} | Apache Kafka ${kafkaVersion} | Ottla ÷ Kafka |
+|---|---:|---:|---:|
 ${table.join("\n")}
 
-Three replicas on the same two cores have a p99 of ${ofThree("200/p99")} ms at 200 records per second, and ${ofThree("1000/p99")} ms at 1,000.
+- **An awaited send** of Ottla's client takes ${shown(1000 / own(awaitedId))} ms on average, with one broker.
+- **Three replicas** on the same two cores have a p99 of ${ofThree(200)} ms at 200 records per second, ${ofThree(1000)} ms at 1,000 and ${ofThree(5000)} ms at 5,000.
+- **If one of three machines dies**, writes wait for ${gap("dead")} s. If its disk or processor only becomes slow, they wait for ${gap("slow")} s.
 
 Figures vary widely between runs. [Performance](docs/reference/performance.md) has more loads, their spread and the method.`
 }

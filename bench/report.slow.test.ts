@@ -1,58 +1,27 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { withSection } from "../verify/harness/page.js"
 import { repository } from "../verify/harness/processes.js"
 import { rows as besideRows } from "./beside/rows.js"
+import { awaitedId } from "./readme.js"
 import { type Occasion, plainTable, resultsText, Samples, verdicts } from "./report.js"
 import { type Figure, figures, rows, selectRows } from "./rows.js"
-import { readResults } from "./stored.js"
+import { readStore } from "./stored.js"
 
-const on = (date: string, machine = "2 cores"): Occasion => ({ date, machine })
-const skipped = new Map([["consume-cold", "needs root"]])
+const on = (date: string, machine = "2 cores"): Occasion => ({ version: "1.0.0", date, machine })
 const figure = (id: string): Figure => figures.find((each) => each.id === id)!
 const met = (...args: Parameters<typeof verdicts>) => verdicts(...args).map((verdict) => verdict.met)
 
-test("a row has the medians of its last run", () => {
-  const first = new Samples()
-  for (const ms of [300, 100, 200]) first.add("start/time", "ottla", ms)
-  const second = new Samples()
-  second.add("start/time", "ottla", 150)
-  second.add("start/time", "kafka", 1500)
-  const before = first.results({}, on("2026-01-01"))
-  assert.deepEqual(before["start/time"], { ...on("2026-01-01"), runs: 3, ottla: 200 })
-  assert.deepEqual(second.results(before, on("2026-01-02"))["start/time"], {
-    ...on("2026-01-02"),
-    runs: 1,
-    ottla: 150,
-    kafka: 1500,
-  })
+test("a row has the medians of its runs", () => {
+  const samples = new Samples()
+  for (const ms of [300, 100, 200]) samples.add("start/time", "ottla", ms)
+  assert.deepEqual(samples.results(on("2026-01-01")), { "start/time": { ...on("2026-01-01"), runs: 3, ottla: 200 } })
 })
 
-test("the note of a run appears with its figures until they are measured again", () => {
-  const text = (results: ReturnType<Samples["results"]>) => resultsText(results, skipped)
+test("the version and the note of a run appear with its figures", () => {
   const samples = new Samples()
   samples.add("start/time", "ottla", 150)
-  const noted = samples.results({}, { ...on("2026-01-01"), note: "The machine was shared." })
-  assert.match(text(noted), /The machine was shared/)
-  assert.doesNotMatch(text(samples.results(noted, on("2026-01-02"))), /machine was shared/)
-})
-
-test("a row that was not run keeps its earlier figures", () => {
-  const samples = new Samples()
-  samples.add("start/time", "ottla", 150)
-  const before = { "latency/p99": { ...on("2026-01-01"), runs: 5, ottla: 1.5 } }
-  assert.deepEqual(samples.results(before, on("2026-01-02"))["latency/p99"], before["latency/p99"])
-})
-
-test("the report names the rows that were not measured, and replaces its section of the page", () => {
-  const samples = new Samples()
-  samples.addLoad("produce-1k", "ottla", 900_000, 1.2, 1e9)
-  samples.addLoad("produce-1k", "kafka", 550_000, 1.6, 1e9)
-  const results = samples.results({}, on("2026-01-02"))
-  const text = resultsText(results, skipped)
-  assert.match(text, /consume-cold: needs root/)
-  const page = withSection(withSection("# Results", "Broker", "old"), "HTTP API", "other")
-  assert.equal(withSection(page, "Broker", text), page.replace("old", text.trim()))
+  const noted = samples.results({ ...on("2026-01-01"), note: "The machine was shared." })
+  assert.match(resultsText(noted), /Ottla 1.0.0, .* The machine was shared/)
 })
 
 test("a target is met, missed, or unknown if the value to compare with was not measured", () => {
@@ -83,7 +52,7 @@ test("the latency of 2 ms is a target only where the p99 of a sync is at most 1 
     const samples = new Samples()
     samples.add("latency/p99", "ottla", 3)
     samples.add("limits/relay/sync-p99", "limit", syncMs)
-    return met(figure("latency/p99"), samples.results({}, on("2026-01-01"))["latency/p99"]!)[0]
+    return met(figure("latency/p99"), samples.results(on("2026-01-01"))["latency/p99"]!)[0]
   }
   assert.deepEqual([absoluteTarget(0.9), absoluteTarget(1.1)], [false, undefined])
 })
@@ -92,8 +61,7 @@ test("the limit of three replicas is a third of the disk's better rate, and need
   const samples = new Samples()
   samples.add("replicated/rate", "ottla", 1)
   samples.add("limits/disk-buffered/rate", "limit", 100)
-  const before = { "limits/disk-direct/rate": { ...on("2026-01-01"), runs: 1, limit: 900 } }
-  const limit = () => samples.results(before, on("2026-01-02"))["replicated/rate"]!.limit
+  const limit = () => samples.results(on("2026-01-02"))["replicated/rate"]!.limit
   assert.equal(limit(), undefined)
   samples.add("limits/disk-direct/rate", "limit", 303)
   assert.equal(limit(), 100_000)
@@ -105,9 +73,12 @@ test("each table names its own machine and date, and has the texts of its rows b
     "start/time": { ...on("2026-01-02", "second machine"), runs: 3, ottla: 1 },
   }
   const explained = rows.map((row) => ({ ...row, text: `About ${row.row}.` }))
-  const [, start, latency] = resultsText(results, skipped, explained).split("### ")
-  assert.match(latency!, /^latency\n\nfirst machine, 2026-01-01, 5 runs\.\n.*\|\n\n- latency: About latency\.\n$/s)
-  assert.match(start!, /^start\n\nsecond machine, 2026-01-02, 3 runs\./)
+  const [, start, latency] = resultsText(results, explained).split("### ")
+  assert.match(
+    latency!,
+    /^latency\n\nOttla 1.0.0, first machine, 2026-01-01, 5 runs\.\n.*\|\n\n- latency: About latency\.\n$/s,
+  )
+  assert.match(start!, /^start\n\nOttla 1.0.0, second machine, 2026-01-02, 3 runs\./)
 })
 
 test("every figure has a unique id, and a name selects its row or its group", () => {
@@ -118,8 +89,8 @@ test("every figure has a unique id, and a name selects its row or its group", ()
 })
 
 test("each row has stored figures, and each stored figure has a row", () => {
-  const ids = [...figures.map(({ id }) => id), ...Object.keys(besideRows).map((row) => `beside/${row}`)]
-  assert.deepEqual(Object.keys(readResults(repository)).sort(), ids.sort())
+  const ids = [...figures.map(({ id }) => id), ...Object.keys(besideRows).map((row) => `beside/${row}`), awaitedId]
+  assert.deepEqual(Object.keys(readStore(repository).figures).sort(), ids.sort())
 })
 
 test("a row selects only the limits that it is compared with", () => {
@@ -134,14 +105,14 @@ test("every limit is calculated from figures that exist", () => {
 test("rounding does not show a missed ratio as its target", () => {
   const samples = new Samples()
   samples.add("start/ratio", "ottla", 1.103)
-  assert.match(plainTable(samples.results({}, on("2026-01-02")), rows), / 1\.1030 .*<= 1\.10 \(missed\)/)
+  assert.match(plainTable(samples.results(on("2026-01-02")), rows), / 1\.1030 .*<= 1\.10 \(missed\)/)
   samples.add("drain-cached/rate", "ottla", 1098)
   samples.add("drain-cached/rate", "kafka", 1000)
-  assert.match(plainTable(samples.results({}, on("2026-01-02")), rows), / 1\.0980 .*>= 1\.1 x \(missed\)/)
+  assert.match(plainTable(samples.results(on("2026-01-02")), rows), / 1\.0980 .*>= 1\.1 x \(missed\)/)
 })
 
 test("the terminal shows the targets, and the page does not", () => {
   const results = { "start/time": { ...on("2026-01-02"), runs: 3, ottla: 100 } }
   assert.match(plainTable(results, rows), /<= 300 ms \(met\)/)
-  assert.doesNotMatch(resultsText(results, skipped), /\| target|\(met\)/)
+  assert.doesNotMatch(resultsText(results), /\| target|\(met\)/)
 })

@@ -1,8 +1,5 @@
 /**
  * Calculates medians and ratios from samples, compares them with the targets, and returns them as tables.
- *
- * Rows that were not measured in a run keep their figures and their date from the earlier results. `broker.ts` reads
- * and writes the files.
  */
 import { kafkaVersion } from "../verify/harness/kafka-process.js"
 import { rdkafkaDescription } from "./generator.js"
@@ -15,6 +12,8 @@ export type Subject = "ottla" | "kafka" | "limit"
 
 /** Where and when figures were measured. */
 export interface Occasion {
+  /** Of Ottla. */
+  readonly version: string
   readonly date: string
   readonly machine: string
   readonly commit?: string
@@ -66,8 +65,8 @@ export class Samples {
     return this.#values.get(`${id} ${subject}`) ?? []
   }
 
-  results(before: Results, occasion: Occasion, all: readonly Row[] = rows): Results {
-    const results: Record<string, Medians> = { ...before }
+  results(occasion: Occasion, all: readonly Row[] = rows): Results {
+    const results: Record<string, Medians> = {}
     const figures = all.flatMap(({ row, figures }) => figures.map((figure) => ({ ...figure, row })))
     for (const { row, id, limit, absoluteIf } of figures) {
       const [own, peer, alone] = [this.of(id, "ottla"), this.of(id, "kafka"), this.of(id, "limit")]
@@ -189,12 +188,6 @@ function tableCells(results: Results, list: readonly Row[], hasTargets: boolean)
   return [names, ...lines].map((line) => line.filter(isUsed))
 }
 
-const round = (_key: string, value: unknown) => (typeof value === "number" ? Number(value.toPrecision(6)) : value)
-
-/** A spread is in one line, as the formatter writes it. */
-export const encodeResults = (results: Results): string =>
-  `${JSON.stringify(results, round, 2).replace(/"spread": \[\s+(\S+,)\s+(\S+)\s+\]/g, '"spread": [$1 $2]')}\n`
-
 const ordinaryText: readonly string[] = [
   `The groups ordinary and cloud send keyed orders in JSON with acks=all. The name of a row is \`${shapeSyntax}\`, and any numbers can be measured. Records have 1,000 bytes by default.`,
   "",
@@ -206,12 +199,8 @@ const ordinaryText: readonly string[] = [
   "- The page cache is written to the disk after each run. This counts as disk operations, but not as time. On a cloud volume it is done only for Apache Kafka, so that Ottla's checkpoints keep their work.",
 ]
 
-/** The section of bench/RESULTS.md. `skipped`: what the last run could not measure, with the reasons. */
-export function resultsText(
-  results: Results,
-  skipped: ReadonlyMap<string, string>,
-  all: readonly Row[] = rows,
-): string {
+/** The section of bench/RESULTS.md. */
+export function resultsText(results: Results, all: readonly Row[] = rows): string {
   const measured = all
     .map((row) => ({ ...row, figures: row.figures.filter(({ id }) => results[id]) }))
     .filter((row) => row.figures.length > 0)
@@ -230,7 +219,6 @@ export function resultsText(
     '- Rows that say "not decoded" use a smaller reader, which looks only at batch headers: in C for old records, otherwise in Node.js',
     "- The group stream writes and reads 0.8 to 2 GB in 4 partitions",
     `- Peer: Apache Kafka ${kafkaVersion}`,
-    ...[...skipped].map(([name, reason]) => `- Not measured: ${name}: ${reason}`),
     "",
     ...groupNames.flatMap((group) => {
       const list = measured.filter((row) => row.group === group)
@@ -260,8 +248,8 @@ function groupLines(results: Results, list: readonly Row[]): string[] {
 function occasionLines(results: Results, list: readonly Row[]): string[] {
   const rowsOf = new Map<string, string[]>()
   for (const { row, figures } of list) {
-    const { machine, date, runs, note } = results[figures[0]!.id]!
-    const text = `${machine}, ${date}, ${runs} ${runs === 1 ? "run" : "runs"}.${note === undefined ? "" : ` ${note}`}`
+    const { version, machine, date, runs, note } = results[figures[0]!.id]!
+    const text = `Ottla ${version}, ${machine}, ${date}, ${runs} ${runs === 1 ? "run" : "runs"}.${note === undefined ? "" : ` ${note}`}`
     rowsOf.set(text, [...(rowsOf.get(text) ?? []), row])
   }
   return [...rowsOf].map(([text, names]) => (rowsOf.size === 1 ? text : `${names.join(", ")}: ${text}`))

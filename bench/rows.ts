@@ -61,6 +61,7 @@ export const groupNames = [
   "replicated",
   "many-replicas",
   "fail-over",
+  "faulty-node",
 ] as const
 export type GroupName = (typeof groupNames)[number]
 
@@ -142,6 +143,17 @@ const failOver = (fault: string, work: string, [p99, max]: readonly [number, num
     ...(!mayFail && { absolute: 0 }),
   },
 ]
+
+/** Rows of `npm run compat -- partial`. */
+export const faultyNodes = {
+  dead: { vanish: "its machine is gone", "vanish@c": "the same, and it is the active controller" },
+  slow: {
+    "disk-100": "each of its syncs takes 100 ms",
+    "disk-1000": "each of its syncs takes 1 s",
+    "disk-1000@c": "the same, and it is the active controller",
+    "slow-cpu": "it has a tenth of a processor",
+  },
+} as const
 
 const declaredRows: readonly Row[] = [
   ...missionRows,
@@ -247,6 +259,13 @@ const declaredRows: readonly Row[] = [
       ...failOver("controller", "active controller killed -9", [1500]),
       ...failOver("planned", "planned restart of one broker after the other", [150]),
     ],
+  },
+  {
+    row: "faulty-node",
+    group: "faulty-node",
+    figures: Object.entries({ ...faultyNodes.dead, ...faultyNodes.slow }).map(([fault, work]) =>
+      time(`faulty-node/${fault}`, work),
+    ),
   },
   {
     row: "tls-stream",

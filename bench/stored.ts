@@ -1,32 +1,39 @@
-/** Reads and writes bench/results.json, and the pages that show its figures. */
+/** Reads and writes bench/results.json. Each write also renews the pages that show its figures. */
 import { spawnSync } from "node:child_process"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { withSection, writeSection } from "../verify/harness/page.js"
-import { besideText } from "./beside/section.js"
-import { writeMissionPage } from "./mission/pages.js"
-import { speedText } from "./readme.js"
-import { encodeResults, type Occasion, type Results, resultsText } from "./report.js"
-import { writeSummary } from "./summary.js"
+import { version } from "../src/services/gateway/version.js"
+import { pagesOf, type Store } from "./pages.js"
+import type { Occasion, Results } from "./report.js"
 
 const fileOf = (root: string): string => join(root, "bench", "results.json")
 
-export const readResults = (root: string): Results => JSON.parse(readFileSync(fileOf(root), "utf8")) as Results
+export const readStore = (root: string): Store => JSON.parse(readFileSync(fileOf(root), "utf8")) as Store
 
 export function occasionOn(machine: string): Occasion {
   const commit = spawnSync("git", ["rev-parse", "--short", "HEAD"], { encoding: "utf8" }).stdout?.trim()
-  return { ...(commit && { commit }), date: new Date().toISOString().slice(0, 10), machine }
+  return { version, ...(commit && { commit }), date: new Date().toISOString().slice(0, 10), machine }
 }
 
-/** `skipped`: what the run could not measure, with the reasons. */
-export function storeResults(root: string, measured: Results, skipped: ReadonlyMap<string, string> = new Map()): void {
-  writeFileSync(fileOf(root), encodeResults(measured))
+const round = (_key: string, value: unknown): unknown =>
+  typeof value === "number" ? Number(value.toPrecision(6)) : value
+
+/** A spread is in one line, as the formatter writes it. */
+const encode = (store: Store): string =>
+  `${JSON.stringify(store, round, 2).replace(/"spread": \[\s+(\S+,)\s+(\S+)\s+\]/g, '"spread": [$1 $2]')}\n`
+
+function add(root: string, { figures, reports }: Store): void {
+  const before = readStore(root)
+  const merged = { figures: { ...before.figures, ...figures }, reports: { ...before.reports, ...reports } }
+  writeFileSync(fileOf(root), encode(merged))
   // From the rounded figures, so that `--page-only` writes the same pages.
-  const results = readResults(root)
-  writeSection(root, "Broker", resultsText(results, skipped))
-  writeSection(root, "Beside other work", besideText(results))
-  writeMissionPage(root, results)
-  writeSummary(root, results)
-  const [readme, speed] = [join(root, "README.md"), speedText(results)]
-  if (speed !== undefined) writeFileSync(readme, withSection(readFileSync(readme, "utf8"), "Speed", speed))
+  const pages = pagesOf(readStore(root), version, (path) => readFileSync(join(root, path), "utf8"))
+  for (const [path, text] of pages.texts) writeFileSync(join(root, path), text)
 }
+
+/** Replaces the figures with these ids. */
+export const storeFigures = (root: string, figures: Results): void => add(root, { figures, reports: {} })
+
+/** Replaces the report with this title. `figures`: those of its numbers that other pages show. */
+export const storeReport = (root: string, title: string, text: string, figures: Results = {}): void =>
+  add(root, { figures, reports: { [title]: { version, lines: text.trim().split("\n") } } })

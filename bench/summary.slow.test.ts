@@ -10,7 +10,7 @@ for (const { id } of rows.filter(({ row }) => summaryRows.includes(row)).flatMap
     samples.add(id, "ottla", value)
     samples.add(id, "kafka", 100)
   }
-const results = samples.results({}, { date: "2026-01-01", machine: "one", commit: "abc" })
+const results = samples.results({ version: "1.0.0", date: "2026-01-01", machine: "one", commit: "abc" })
 
 test("the summary has the spread, and marks a lower rate but not a lower latency as slower", () => {
   assert.match(summaryText(results)!, /records\/s \| 50 \| 100 \| \*\*0.50\*\* \| 0.40 to 0.90/)

@@ -1,8 +1,5 @@
-/** Writes the tables and the chart of docs/reference/performance.md, if all their figures come from one measurement. */
-import { readFileSync, writeFileSync } from "node:fs"
-import { join } from "node:path"
+/** Returns the tables and the chart of docs/reference/performance.md. */
 import { kafkaVersion } from "../verify/harness/kafka-process.js"
-import { withSection } from "../verify/harness/page.js"
 import { ratioChart } from "./chart.js"
 import { ordinaryRows } from "./ordinary/rows.js"
 import { type Shape, shapeOf } from "./ordinary/shape.js"
@@ -80,9 +77,11 @@ function table(results: Results, lines: readonly Line[]): string {
 /** Undefined: a figure is missing, or is from another machine, commit or day than the others. */
 export function summaryText(results: Results): string | undefined {
   const occasions = ids.map((id) => {
-    const { spread, commit, date, machine, note = "" } = results[id] ?? {}
+    const { spread, version, commit, date, machine, note = "" } = results[id] ?? {}
     return (
-      spread && commit && `Commit ${commit} and Apache Kafka ${kafkaVersion}, on ${date}: ${machine}. ${note}`.trim()
+      spread &&
+      commit &&
+      `Ottla ${version} (${commit}) and Apache Kafka ${kafkaVersion}, on ${date}: ${machine}. ${note}`.trim()
     )
   })
   if (occasions[0] === undefined || new Set(occasions).size > 1) return undefined
@@ -107,15 +106,11 @@ ${table(results, latencies)}
 ${table(results, others)}`
 }
 
-export function writeSummary(root: string, results: Results): void {
-  const text = summaryText(results)
-  if (text === undefined) return
-  const page = join(root, "docs", "reference", "performance.md")
-  writeFileSync(page, withSection(readFileSync(page, "utf8"), "Beside Apache Kafka", text))
+export function summaryChart(results: Results): string {
   const bars = floods.map(([id, label]) => {
     const { ottla, kafka, spread } = results[id]!
     return { label, ratio: ottla! / kafka!, spread: spread! }
   })
   const title = "Records per second that Ottla stores, divided by those of Apache Kafka"
-  writeFileSync(join(root, "docs", "images", "performance.svg"), ratioChart(title, bars))
+  return ratioChart(title, bars)
 }

@@ -40,7 +40,7 @@ const page = "docs/reference/sizing.md"
 const read = (path) => readFileSync(join(root, path), "utf8")
 
 function readCosts() {
-  const results = JSON.parse(read(source))
+  const results = JSON.parse(read(source)).figures
   const costs = Object.entries(figures).map(([name, [figure]]) => {
     const value = results[figure]?.ottla
     if (!(value > 0)) throw new Error(`${source} has no figure ${figure}: measure it, or change sizing-reference.mjs`)

@@ -8,7 +8,7 @@ const loop = (...args) => [built("compat", ...args, "--seed", "1")]
 
 /** Each step is a list of commands for Node. */
 const ofRelease = {
-  "stored-results": [["scripts/full-report.mjs"], built("verify/soak", "--report")],
+  "stored-results": [["scripts/full-report.mjs"], built("verify/soak", "--report"), ["scripts/figures-report.mjs"]],
   types: [
     [tools.tsc, "--noEmit"],
     [tools.tsc, "-p", "src/services/console/web"],

@@ -8,7 +8,7 @@ import { mkdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { parseArgs } from "node:util"
 import { machineLine } from "../../verify/harness/machine.js"
-import { writeSection } from "../../verify/harness/page.js"
+import { storeReport } from "../stored.js"
 import { median } from "../../verify/harness/statistics.js"
 import { dataDirectory } from "../data-directory.js"
 import { exitOnSignals } from "../processes.js"
@@ -98,6 +98,6 @@ ${[...new Set(samples.map(({ row }) => row))].map(lineOf).join("\n")}
 
 ${firstStart}`
 if (!values["no-write"] && !values.quick && parts === allParts)
-  writeSection(process.cwd(), "Age", `${method}\n${figures}`)
+  storeReport(process.cwd(), "Age", `${method}\n${figures}`)
 process.stdout.write(figures)
 process.exit(0)

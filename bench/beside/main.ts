@@ -12,7 +12,7 @@ import { kafkaCluster, ottlaCluster } from "../clusters.js"
 import { UsageError } from "../options.js"
 import { Processes } from "../processes.js"
 import { Samples } from "../report.js"
-import { occasionOn, readResults, storeResults } from "../stored.js"
+import { occasionOn, storeFigures } from "../stored.js"
 import { kafka, ottla } from "../systems.js"
 import { compiledWithRdkafka, kafkaJars, nodeProgram, type Tool } from "../tools.js"
 import type { Suite } from "./contract.js"
@@ -75,7 +75,7 @@ function store(name: string, machine: string, systems: readonly (readonly Figure
   const [own, peer] = systems.map((runs) => median(runs.flatMap(({ p99Ms }) => p99Ms ?? [])))
   if (own === undefined) return
   const medians = { ...occasionOn(machine), runs: systems[0]!.length, ottla: own, ...(peer && { kafka: peer }) }
-  storeResults(process.cwd(), { ...readResults(process.cwd()), [`beside/${name}`]: medians })
+  storeFigures(process.cwd(), { [`beside/${name}`]: medians })
 }
 
 async function main(): Promise<void> {

@@ -10,7 +10,11 @@ export function besideText(results: Results): string {
     const medians = results[`beside/${name}`]
     return medians === undefined ? [] : [{ name, text, ...medians }]
   })
-  const occasions = new Set(measured.map(({ machine, date, runs }) => `${machine}, ${date}, medians of ${runs} runs.`))
+  const occasions = new Set(
+    measured.map(
+      ({ version, machine, date, runs }) => `Ottla ${version}, ${machine}, ${date}, medians of ${runs} runs.`,
+    ),
+  )
   const lines = measured.map(
     ({ name, text, ottla, kafka }) =>
       `| ${name} | ${text} | ${formatValue(ottla, "ms")} | ${formatValue(kafka, "ms")} |`,

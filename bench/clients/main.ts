@@ -7,14 +7,16 @@
 import { readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { machineLine, settleDisk } from "../../verify/harness/machine.js"
-import { writeSection } from "../../verify/harness/page.js"
+import { awaitedId } from "../readme.js"
+import type { Medians } from "../report.js"
+import { occasionOn, storeReport } from "../stored.js"
 import { WireClient } from "../../verify/harness/wire-client.js"
 import { Processes } from "../processes.js"
 import { median } from "../../verify/harness/statistics.js"
 import { host, kafka, ottla, type System } from "../systems.js"
 import { kafkaJars } from "../tools.js"
 import { install, type Library, type Result, runWorker, versions } from "./libraries.js"
-import { awaitedText, partitionsText } from "./plain-programs.js"
+import { awaitedSends, partitionsText } from "./plain-programs.js"
 
 const libraries: readonly Library[] = ["ottla", "kafkajs", "@platformatic/kafka", "node-rdkafka"]
 const partitions = 4
@@ -136,15 +138,21 @@ async function main(): Promise<void> {
     const jars = await kafkaJars(processes, work, optionOf("--peer"), say)
     return throughputSection(processes, [ottla(root), ...("path" in jars ? [kafka(jars.path)] : [])], modules)
   }
+  const figures: Record<string, Medians> = {}
+  const awaited = async (): Promise<string> => {
+    const { text, first } = await awaitedSends(setup, install(modules, libraries, say), modules)
+    figures[awaitedId] = { ...occasionOn(machineLine(work)), runs, ottla: first }
+    return dated(text)
+  }
   const parts = [
     ["floods", "Clients", floods],
-    ["awaited", "Awaited sends", () => awaitedText(setup, install(modules, libraries, say), modules).then(dated)],
+    ["awaited", "Awaited sends", awaited],
     ["partitions", "A client with many partitions", () => partitionsText(setup).then(dated)],
   ] as const
   const named = parts.filter(([name]) => process.argv.includes(name))
   for (const [, title, measure] of named.length > 0 ? named : parts) {
     const text = await measure()
-    if (!process.argv.includes("--no-write")) writeSection(root, title, text)
+    if (!process.argv.includes("--no-write")) storeReport(root, title, text, figures)
     process.stdout.write(`\n${text}`)
   }
 }

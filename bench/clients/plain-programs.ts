@@ -19,6 +19,12 @@ export interface Setup {
   readonly runs: number
 }
 
+export interface Table {
+  readonly text: string
+  /** The first figure of the first column. */
+  readonly first: number
+}
+
 const worker = fileURLToPath(new URL("./awaited-worker.js", import.meta.url))
 const shown = (figure: number): string => figure.toLocaleString("en", { maximumSignificantDigits: 3 })
 
@@ -37,7 +43,7 @@ async function withBroker<T>(directory: string, work: (port: number) => Promise<
 }
 
 /** Runs the worker with the arguments of each column in turn. The first column also warms the broker. */
-async function compare({ processes, runs }: Setup, columns: Record<string, readonly unknown[]>): Promise<string> {
+async function compare({ processes, runs }: Setup, columns: Record<string, readonly unknown[]>): Promise<Table> {
   const figuresOf = async (name: string): Promise<Record<string, number>> =>
     JSON.parse(/^\{.*/m.exec(await processes.run(process.execPath, [worker, ...columns[name]!.map(String)]))![0])
   const names = Object.keys(columns)
@@ -48,28 +54,34 @@ async function compare({ processes, runs }: Setup, columns: Record<string, reado
       settleDisk()
       samples[column]!.push(await figuresOf(name))
     }
+  const mediansOf = (row: string): number[] => samples.map((all) => median(all.map((each) => each[row]!))!)
   const lines = rows.map((row) => {
-    const [own, ...others] = samples.map((all) => median(all.map((each) => each[row]!))!)
+    const [own, ...others] = mediansOf(row)
     return `| ${[row, shown(own!), ...others.map((each) => `${shown(each)} (${shown(own! / each)})`)].join(" | ")} |`
   })
-  return [`| | ${names.join(" | ")} |`, `|---|${"---:|".repeat(names.length)}`, ...lines].join("\n")
+  const text = [`| | ${names.join(" | ")} |`, `|---|${"---:|".repeat(names.length)}`, ...lines].join("\n")
+  return { text, first: mediansOf(rows[0]!)[0]! }
 }
 
-export async function awaitedText(setup: Setup, libraries: readonly Library[], modules: string): Promise<string> {
+/** `first` is the rate of one caller with the first library. */
+export async function awaitedSends(setup: Setup, libraries: readonly Library[], modules: string): Promise<Table> {
   const { processes, directory, runs } = setup
   const redisVersion = await installBullMq(processes)
-  const tables = await withBroker(directory, async (port) => {
+  const [ofRecords, ofJobs] = await withBroker(directory, async (port) => {
     const records = await compare(
       setup,
       Object.fromEntries(libraries.map((name) => [name, ["records", name, port, modules]])),
     )
     const redis = await startRedis(processes, join(directory, "redis"))
     const jobs = compare(setup, { ottla: ["jobs", "ottla", port], BullMQ: ["jobs", "bullMq", redis.port] })
-    return `${records}\n\n${await jobs.finally(() => redis.kill())}`
+    return [records, await jobs.finally(() => redis.kill())] as const
   })
-  return `\`npm run bench -- clients awaited\` runs programs that await each send of a keyed record of 1 KB, with default options and one warm Ottla node. The libraries alternate, in the versions of [Clients](#clients). BullMQ ${bullMqVersion} uses Redis ${redisVersion} with a sync for each write. Figures are medians of ${runs} runs of 2 s. The brackets have Ottla's figure divided by that one.
+  const text = `\`npm run bench -- clients awaited\` runs programs that await each send of a keyed record of 1 KB, with default options and one warm Ottla node. The libraries alternate, in the versions of [Clients](#clients). BullMQ ${bullMqVersion} uses Redis ${redisVersion} with a sync for each write. Figures are medians of ${runs} runs of 2 s. The brackets have Ottla's figure divided by that one.
 
-${tables}`
+${ofRecords.text}
+
+${ofJobs.text}`
+  return { text, first: ofRecords.first }
 }
 
 const partitionsPerTopic = 10

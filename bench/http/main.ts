@@ -9,7 +9,7 @@ import { mkdirSync, readFileSync, rmSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { fileURLToPath } from "node:url"
 import { machineLine } from "../../verify/harness/machine.js"
-import { writeSection } from "../../verify/harness/page.js"
+import { storeReport } from "../stored.js"
 import { Processes } from "../processes.js"
 import { median } from "../../verify/harness/statistics.js"
 import { ottla, type OttlaServer, withCpu } from "../systems.js"
@@ -161,6 +161,6 @@ ${machineLine(work)}, ${new Date().toISOString().slice(0, 10)}.
 
 ${table.map((cells) => `| ${cells.join(" | ")} |`).join("\n")}
 `
-if (only === "" && !process.argv.includes("--no-write")) writeSection(root, "HTTP API", text)
+if (only === "" && !process.argv.includes("--no-write")) storeReport(root, "HTTP API", text)
 process.stdout.write(`\n${text}`)
 process.exit(0)

@@ -1,6 +1,4 @@
-/** Writes the table of the group `mission` into docs/reference/performance.md. */
-import { readFileSync, writeFileSync } from "node:fs"
-import { join } from "node:path"
+/** Returns the table of the group `mission` for docs/reference/performance.md. */
 import type { Medians, Results } from "../report.js"
 import { type Load, loads, missionName, missionRows } from "./rows.js"
 
@@ -40,8 +38,8 @@ const firstOf = (results: Results, { row }: Load): Medians => results[`${row}/cp
 export function missionText(results: Results): string | undefined {
   const occasions = missionRows.flatMap(({ figures }) =>
     figures.map(({ id }) => {
-      const { ottla, limit, commit, date } = results[id] ?? {}
-      return ottla === undefined || limit === undefined ? undefined : `Commit ${commit}, on ${date}`
+      const { ottla, limit, version, commit, date } = results[id] ?? {}
+      return ottla === undefined || limit === undefined ? undefined : `Ottla ${version} (${commit}), on ${date}`
     }),
   )
   if (occasions[0] === undefined || new Set(occasions).size > 1) return undefined
@@ -55,9 +53,4 @@ export function withGenerated(page: string, text: string): string {
   const [from, to] = [page.indexOf(begin), page.indexOf(end)]
   if (from < 0 || to < from) throw new Error(`the page lacks the lines ${begin} and ${end}`)
   return `${page.slice(0, from)}${begin}\n\n${text.trim()}\n\n${page.slice(to)}`
-}
-
-export function writeMissionPage(root: string, results: Results): void {
-  const [file, text] = [join(root, "docs", "reference", "performance.md"), missionText(results)]
-  if (text !== undefined) writeFileSync(file, withGenerated(readFileSync(file, "utf8"), text))
 }

@@ -9,7 +9,7 @@ import { PostgresServer } from "../../compat/postgres/server.js"
 import { RestartableBroker } from "../../compat/restartable-broker.js"
 import { npmPackages, repository, runOk } from "../../compat/work.js"
 import { machineLine } from "../../verify/harness/machine.js"
-import { writeSection } from "../../verify/harness/page.js"
+import { storeReport } from "../stored.js"
 import { nodeProgram } from "../tools.js"
 
 const pgBoss = "pg-boss@12.40.0"
@@ -53,6 +53,6 @@ ${machineLine(tmpdir(), (await runOk(node, ["--version"])).trim())}, ${new Date(
 | with \`onceInBatches\` and a statement for each event | ${rebuild[1]} | |
 | with \`onceInBatches\` and a statement for each batch | ${rebuild[2]} | |
 `
-if (!process.argv.includes("--no-write")) writeSection(repository, "PostgreSQL", text)
+if (!process.argv.includes("--no-write")) storeReport(repository, "PostgreSQL", text)
 process.stdout.write(text)
 process.exit(0)

@@ -10,7 +10,7 @@ import { jars } from "../../compat/kafka.js"
 import { killUnderLoad } from "../../compat/share/kills.js"
 import { atEnd, endEverything, expect, repository } from "../../compat/work.js"
 import { machineLine } from "../../verify/harness/machine.js"
-import { writeSection } from "../../verify/harness/page.js"
+import { storeReport } from "../stored.js"
 import { Processes } from "../processes.js"
 import { median } from "../../verify/harness/statistics.js"
 import { deletesSoon, kafka, ottla, type Server, type System } from "../systems.js"
@@ -179,7 +179,7 @@ try {
     if (words.length === 0 || words.includes(name)) paragraphs.push(await measure(folder))
   const section = `${paragraphs.join("\n\n")}\n`
   process.stdout.write(section)
-  if (!options["no-write"] && !options.quick && words.length === 0) writeSection(repository, "Queues", section)
+  if (!options["no-write"] && !options.quick && words.length === 0) storeReport(repository, "Queues", section)
 } catch (error) {
   process.stderr.write(`bench: ${error instanceof Error ? error.stack : error}\n`)
   process.exitCode = 1

@@ -12,7 +12,7 @@ import { freePort } from "../../verify/harness/free-port.js"
 import { Client } from "../../src/client/index.js"
 import { machineLine } from "../../verify/harness/machine.js"
 import { parseOptions, UsageError } from "../options.js"
-import { writeSection } from "../../verify/harness/page.js"
+import { storeReport } from "../stored.js"
 import { Processes } from "../processes.js"
 import { median } from "../../verify/harness/statistics.js"
 import { deletesSoon, host, ottla } from "../systems.js"
@@ -128,7 +128,7 @@ async function main(): Promise<void> {
     const text = section(runs, share, lines)
     process.stdout.write(text)
     const isFull = names.length === 0 && !quick && typeof java !== "string"
-    if (options.writes && isFull) writeSection(root, "Stream processing", text)
+    if (options.writes && isFull) storeReport(root, "Stream processing", text)
   } finally {
     await client.close()
     await server.kill()

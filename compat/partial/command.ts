@@ -39,8 +39,8 @@ async function install(names: readonly string[], options: Options): Promise<Comm
   }
 }
 
-/** Returns the table, and what has missed its target. */
-async function measure(options: Options, say: (line: string) => void): Promise<{ text: string; misses: string[] }> {
+/** Returns the outcomes of each row. Errors: `Skip`. */
+export async function runTrials(options: Options, say: (line: string) => void): Promise<Map<string, Outcome[]>> {
   const unknown = Object.keys(options).find((name) => !optionNames.includes(name))
   expect(unknown === undefined, `there is no option --${unknown}; use --${optionNames.join(" --")}`)
   const names = namedRows(options.rows ?? "faults,controls")
@@ -63,7 +63,13 @@ async function measure(options: Options, say: (line: string) => void): Promise<{
       const { misses } = judge(row, [outcome], slack)
       say(`${Math.round(process.uptime())} s: ${row}, run ${run}: ${misses.join("; ") || "ok"}`)
     }
-  const judged = names.map((name) => judge(name, outcomes.get(name)!, slack))
+  return outcomes
+}
+
+/** Returns the table, and what has missed its target. */
+async function measure(options: Options, say: (line: string) => void): Promise<{ text: string; misses: string[] }> {
+  const outcomes = await runTrials(options, say)
+  const judged = [...outcomes].map(([name, runs]) => judge(name, runs, positive(options, "slack", 1)))
   const acknowledged = [...outcomes.values()]
     .flat()
     .reduce((sum, each) => sum + ("failure" in each ? 0 : each.acknowledged), 0)

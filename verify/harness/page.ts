@@ -1,8 +1,4 @@
-/**
- * Writes the sections of bench/RESULTS.md. Each benchmark has one section and replaces the whole of it.
- */
-import { readFileSync, writeFileSync } from "node:fs"
-import { join } from "node:path"
+/** Replaces a generated section of a page in Markdown. */
 
 /**
  * Returns the page with this section, which replaces the earlier one or is added at the end. `text` has headings of
@@ -18,9 +14,4 @@ export function withSection(page: string, title: string, text: string): string {
     .map((part) => part.trim())
     .join("\n\n")
     .concat("\n")
-}
-
-export function writeSection(root: string, title: string, text: string): void {
-  const file = join(root, "bench", "RESULTS.md")
-  writeFileSync(file, withSection(readFileSync(file, "utf8"), title, text))
 }

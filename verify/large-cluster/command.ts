@@ -5,7 +5,7 @@
  */
 import { type ResourceLimits, Worker } from "node:worker_threads"
 import { machineLine } from "../harness/machine.js"
-import { writeSection } from "../harness/page.js"
+import { storeReport } from "../../bench/stored.js"
 import { configEntry } from "../../src/core/config/config-tables.js"
 import { measureController, type Work } from "./controller-alone.js"
 import { reportText } from "./report.js"
@@ -101,6 +101,6 @@ export async function runLarge(plan: LargePlan, seed: number): Promise<boolean> 
   ].join("\n")
   const text = reportText(results, seed, origin, alone)
   process.stdout.write(`${text}\n`)
-  if (writes) writeSection(process.cwd(), "Large cluster", text)
+  if (writes) storeReport(process.cwd(), "Large cluster", text)
   return results.every(({ lost }) => lost === 0)
 }
