@@ -5,31 +5,31 @@
  */
 export const measuredCosts = {
   /** In CPU-s/GB: write records of 1 KB, one in each request. */
-  writeSingle: { figure: "flood/none/100/1/cpu", value: 23.8 },
+  writeSingle: { figure: "flood/none/100/1/cpu", value: 31 },
   /** In CPU-s/GB: write records of 1 KB in batches of 16. */
-  writeBatch: { figure: "flood/none/10/16/cpu", value: 4.97 },
+  writeBatch: { figure: "flood/none/10/16/cpu", value: 5.48 },
   /** In CPU-s/GB: write batches of 50 records with lz4, per GB before compression. */
-  lz4: { figure: "flood/lz4/10/50/cpu", value: 2.48 },
+  lz4: { figure: "flood/lz4/10/50/cpu", value: 2.5 },
   /** In CPU-s/GB: write batches of 50 records with snappy, per GB before compression. */
-  snappy: { figure: "flood/snappy/10/50/cpu", value: 3.01 },
+  snappy: { figure: "flood/snappy/10/50/cpu", value: 2.59 },
   /** In CPU-s/GB: write batches of 50 records with zstd, per GB before compression. */
-  zstd: { figure: "flood/zstd/10/50/cpu", value: 4.71 },
+  zstd: { figure: "flood/zstd/10/50/cpu", value: 4.59 },
   /** In CPU-s/GB: write batches of 50 records with gzip, per GB before compression. */
-  gzip: { figure: "flood/gzip/10/50/cpu", value: 3.75 },
+  gzip: { figure: "flood/gzip/10/50/cpu", value: 4.25 },
   /** In CPU-s/GB: write records of 1 KB, one replica. */
-  write: { figure: "produce-1k/cpu", value: 1.05 },
+  write: { figure: "produce-1k/cpu", value: 1.4 },
   /** In CPU-s/GB: write records of 100 B, one replica. */
-  writeSmall: { figure: "produce-100/cpu", value: 1.85 },
+  writeSmall: { figure: "produce-100/cpu", value: 2.73 },
   /** In CPU-s/GB: write records of 1 KB, three replicas together. */
-  writeReplicated: { figure: "replicated/cpu", value: 6.2 },
+  writeReplicated: { figure: "replicated/cpu", value: 8.02 },
   /** In CPU-s/GB: write records of 1 KB with TLS, one replica. */
-  writeTls: { figure: "tls-produce/cpu", value: 6.07 },
+  writeTls: { figure: "tls-produce/cpu", value: 7.55 },
   /** In CPU-s/GB: read records from another host. */
-  read: { figure: "remote-cached/cpu", value: 0.325 },
+  read: { figure: "remote-cached/cpu", value: 0.275 },
   /** In CPU-s/GB: read records with TLS. */
-  readTls: { figure: "tls-consume/cpu", value: 1.71 },
+  readTls: { figure: "tls-consume/cpu", value: 2.28 },
   /** In MB: memory of a broker without partitions. */
-  emptyBroker: { figure: "start/resident", value: 91.1 },
+  emptyBroker: { figure: "start/resident", value: 92.1 },
   /** In MB: memory of a broker with 10,000 replicas. */
   fullBroker: { figure: "many-replicas/resident", value: 187 },
 }
