@@ -40,7 +40,7 @@ for (const options of [{}, { group: "g" }, { group: "g", groupProtocol: "consume
       const logger = { warn: (line: string) => void lines.push(line) }
       await using client = new ClientCore(t.clients.env, { bootstrap, logger })
       await fill(2)
-      const consumer = client.consumer({ topics: ["t"], from: "earliest", ...options })
+      const consumer = client.consumer({ topics: ["t"], from: "earliest", ...(options as { group: string }) })
       assert.equal((await consumer.poll({ timeout: "10s" })).length, 2)
       consumer.pause("t")
       await consumer.poll({ timeout: "2s" })

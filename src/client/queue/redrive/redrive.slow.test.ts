@@ -410,12 +410,16 @@ story(
     await world.send({ key: "a", value: "1" })
     await failInConsumer(world)
     const { store } = ProgressWriter.prototype
-    const paused = mock.method(ProgressWriter.prototype, "store", async function (this: ProgressWriter, ...args) {
-      await store.apply(this, args)
-      if (args[0].appends === undefined) return
-      paused.mock.restore()
-      await world.deadLetters.redrive()
-    })
+    const paused = mock.method(
+      ProgressWriter.prototype,
+      "store",
+      async function (this: ProgressWriter, ...args: Parameters<typeof store>) {
+        await store.apply(this, args)
+        if (args[0].appends === undefined) return
+        paused.mock.restore()
+        await world.deadLetters.redrive()
+      },
+    )
     await Promise.allSettled([simulated.client().deadLetters({ group: "q" }).redrive()])
     assert.deepEqual(await stored(simulated.broker), ["a=1", "a=1"])
   },
