@@ -53,7 +53,7 @@ export interface LoopOptions {
 
 export async function tieredKillLoop(options: LoopOptions): Promise<string> {
   const server = await S3Server.start(options.product)
-  const rules = await checkStoreRules(server)
+  const rules = await checkStoreRules(server, options.product)
   const folder = temporaryDirectory("tiered")
   const cluster = new Cluster({
     network: await plainNetwork(),

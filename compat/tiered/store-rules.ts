@@ -1,10 +1,10 @@
 /** Tests Ottla's S3 client with a real server: the rules of `ObjectStore`, and the names of errors. */
 import assert from "node:assert/strict"
 import { hasProblem, listAll, objectStoreRules, sourceOf } from "../../src/core/env/objects.conformance.js"
-import type { S3Server } from "./s3-servers.js"
+import type { S3Product, S3Server } from "./s3-servers.js"
 
 /** Leaves the bucket empty. Resolves with the number of rules. */
-export async function checkStoreRules(server: S3Server): Promise<number> {
+export async function checkStoreRules(server: S3Server, product: S3Product): Promise<number> {
   const rules = Object.entries(objectStoreRules)
   for (const [index, [text, rule]] of rules.entries()) {
     const store = server.open()
@@ -13,6 +13,8 @@ export async function checkStoreRules(server: S3Server): Promise<number> {
       .finally(() => store.close())
   }
   const { accessKeyId } = server.settings().credentials!
+  // versitygw accepts the headers of each upload. It then refuses with a reset, which can overtake its response.
+  const refusedBytes = product === "versitygw" ? 1 : 8 << 20
   for (const [problem, changes] of [
     ["no-bucket", { bucket: "missing" }],
     ["credentials", { credentials: { accessKeyId, secretAccessKey: "wrong" } }],
@@ -23,7 +25,7 @@ export async function checkStoreRules(server: S3Server): Promise<number> {
     await assert.rejects(store.list(""), hasProblem(problem))
     // SeaweedFS creates a missing bucket for the first object of an administrator.
     if (problem !== "no-bucket")
-      await assert.rejects(store.put("k", sourceOf(Buffer.alloc(8 << 20))), hasProblem(problem))
+      await assert.rejects(store.put("k", sourceOf(Buffer.alloc(refusedBytes))), hasProblem(problem))
     store.close()
   }
   // A closed store cannot remove its parts.
