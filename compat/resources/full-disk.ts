@@ -19,6 +19,8 @@ import { type FileSystemKind, SmallFileSystem } from "./small-file-system.js"
 const settings = { "group.initial.rebalance.delay.ms": "0" }
 /** The other program takes the free space so often. */
 const takeAgainMs = 500
+/** A disk that was full twice counts as full for 10 s more. Writes can wait that long for the roles to move. */
+const refillTimeoutMs = 16_000
 
 interface Site {
   readonly bootstrap: string
@@ -92,7 +94,7 @@ async function fillAndFree(site: Site): Promise<string> {
   const records = user.acknowledged.size
   const times: string[] = []
   for (const [way, makeRoom] of Object.entries(user.waysToMakeRoom)) {
-    if (times.length > 0) await user.createTopic(`next-${times.length}`).then(() => user.fill())
+    if (times.length > 0) await user.createTopic(`next-${times.length}`).then(() => user.fill(refillTimeoutMs))
     takeFreeSpace()
     await makeRoom()
     times.push(`${await secondsUntilWrites(user)} after ${way}`)
