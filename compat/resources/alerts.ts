@@ -2,8 +2,9 @@
  * Tests the shipped alert rules with a real Prometheus and three nodes: none fires in a rolling restart under load, and
  * each fires in its fault. Also tests the expressions of the dashboard and of the table of Kafka's metrics.
  */
+import assert from "node:assert/strict"
 import { spawnSync } from "node:child_process"
-import { appendFileSync, readFileSync, rmSync, statfsSync } from "node:fs"
+import { appendFileSync, readFileSync, rmSync, statfsSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { type Admin, Client, ClientError } from "../../src/client/index.js"
@@ -12,7 +13,7 @@ import { ownProgram } from "../../verify/harness/broker-process.js"
 import { RunningTool } from "../../verify/harness/running-tool.js"
 import { until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
-import { Cluster } from "../cluster/cluster.js"
+import { Cluster, type ClusterNode } from "../cluster/cluster.js"
 import { plainNetwork } from "../cluster/open-network.js"
 import {
   atEnd,
@@ -34,6 +35,8 @@ const speed = 10
 const restartsMs = (7 * 60_000) / speed
 const firesWithinMs = 100_000
 const diskMiB = 200
+/** A slow node stands still and runs in turn. */
+const slowMs = { still: 400, running: 30 }
 
 interface Site {
   readonly cluster: Cluster
@@ -50,7 +53,8 @@ interface Fault {
   readonly alerts: readonly string[]
   /** What `ottla cluster health` prints when they fire. */
   readonly health?: RegExp
-  cause(site: Site): Promise<unknown> | undefined
+  /** `over` aborts before `end` is called. */
+  cause(site: Site, over: AbortSignal): Promise<unknown> | undefined
   end?(site: Site): Promise<unknown>
 }
 
@@ -69,6 +73,18 @@ const faults: readonly Fault[] = [
     alerts: ["OttlaProducersRefused"],
     cause: ({ admin }) => setTopic(admin, "load", "max.message.bytes", "100"),
     end: ({ admin }) => setTopic(admin, "load", "max.message.bytes", "1000000"),
+  },
+  {
+    alerts: ["OttlaDamagedRecords"],
+    health: /node 1: .*damaged-0.*not healthy/s,
+    cause: readDamagedRecord,
+    end: ({ admin, cluster }) => admin.deleteTopics(["damaged"]).then(() => untilHealthy(cluster)),
+  },
+  {
+    alerts: ["OttlaSlowBroker"],
+    health: /broker 1 is slow/,
+    cause: ({ cluster }, over) => void slowDown(cluster.node(1), over),
+    end: ({ cluster }) => untilHealthy(cluster),
   },
   {
     alerts: ["OttlaResourceNearItsEnd"],
@@ -131,6 +147,31 @@ function fill(disk: string, freeShare: number): undefined {
   appendFileSync(join(disk, "filler"), Buffer.alloc(Math.floor(bavail - blocks * freeShare) * bsize))
 }
 
+/** Changes a record that has no other replica. The restart removes it from the broker's memory. */
+async function readDamagedRecord({ admin, client, cluster }: Site): Promise<void> {
+  const node = cluster.node(1)
+  await admin.createTopics([{ name: "damaged", assignments: [[node.id]] }])
+  const producer = client.producer({ compression: "none" })
+  for (const value of ["tea", "coffee", "water"]) await producer.send({ topic: "damaged", value })
+  await node.stop()
+  const file = join(node.directory, "damaged-0", `${"0".repeat(20)}.log`)
+  writeFileSync(file, readFileSync(file, "latin1").replace("coffee", "toffee"), "latin1")
+  await node.start()
+  await using consumer = client.consumer({ topics: ["damaged"], from: "earliest", until: "latest" })
+  await assert.rejects(
+    consumer.run(() => {}),
+    /checksum/,
+  )
+}
+
+async function slowDown({ process: { child } }: ClusterNode, over: AbortSignal): Promise<void> {
+  while (!over.aborted && child.kill("SIGSTOP")) {
+    await sleep(slowMs.still)
+    child.kill("SIGCONT")
+    await sleep(slowMs.running)
+  }
+}
+
 const health = ({ bootstrap }: Cluster) => run(process.execPath, [ownProgram, "cluster", "health", "-b", bootstrap])
 
 const untilHealthy = (cluster: Cluster): Promise<boolean> =>
@@ -174,13 +215,15 @@ async function fire(site: Site, fault: Fault): Promise<string> {
   const options = { withinMs: firesWithinMs, everyMs: 500 }
   await until(`${fault.alerts} is quiet before its fault`, async () => (await own()).length === 0, options)
   const beganMs = performance.now()
-  await fault.cause(site)
+  const over = new AbortController()
+  await fault.cause(site, over.signal)
   await until(`${fault.alerts} fires`, async () => (await own()).length === fault.alerts.length, options)
   const seconds = Math.round((performance.now() - beganMs) / 1000)
   if (fault.health !== undefined) {
     const { stdout, stderr } = await health(site.cluster)
     expect(fault.health.test(stdout), `with ${fault.alerts}, health prints: ${stdout}${stderr}`)
   }
+  over.abort()
   await fault.end?.(site)
   return `${fault.alerts.join(", ")} after ${seconds} s`
 }
