@@ -7,7 +7,7 @@ import { spawnSync } from "node:child_process"
 import { appendFileSync, readFileSync, rmSync, statfsSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
-import { type Admin, Client, ClientError } from "../../src/client/index.js"
+import { type Admin, Client, ClientError, UnreadableError } from "../../src/client/index.js"
 import { metrics } from "../../src/core/observe/metrics.js"
 import { ownProgram } from "../../verify/harness/broker-process.js"
 import { RunningTool } from "../../verify/harness/running-tool.js"
@@ -158,10 +158,9 @@ async function readDamagedRecord({ admin, client, cluster }: Site): Promise<void
   writeFileSync(file, readFileSync(file, "latin1").replace("coffee", "toffee"), "latin1")
   await node.start()
   await using consumer = client.consumer({ topics: ["damaged"], from: "earliest", until: "latest" })
-  await assert.rejects(
-    consumer.run(() => {}),
-    /checksum/,
-  )
+  await assert.rejects(async () => {
+    for await (const { value } of consumer) assert.equal(String(value), "tea")
+  }, UnreadableError)
 }
 
 async function slowDown({ process: { child } }: ClusterNode, over: AbortSignal): Promise<void> {
