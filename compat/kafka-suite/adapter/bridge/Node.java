@@ -33,6 +33,7 @@ public final class Node {
     }
 
     private static final int START_AND_STOP_SECONDS = 120;
+    private static final int RECONNECT_SECONDS = 5;
     private static final Map<SharedServer, Node> NODES = new IdentityHashMap<>();
 
     public final KafkaConfig config;
@@ -106,7 +107,19 @@ public final class Node {
         // The kit uses its own threads only to close the whole cluster.
         boolean isEndOfTest = Thread.currentThread().getName().startsWith("kafka-cluster-test-kit-");
         end(!isEndOfTest);
-        if (!remaining.isEmpty() && !isEndOfTest) launch(remaining);
+        if (remaining.isEmpty() || isEndOfTest) return;
+        launch(remaining);
+        if (runs("controller")) awaitBrokers();
+    }
+
+    /** Lets the brokers find this controller again, because Kafka's would not have stopped. They may lack a quorum. */
+    private void awaitBrokers() {
+        long offset = views.image().offset();
+        for (int round = 0; round < RECONNECT_SECONDS * 50 && hasBrokerBefore(offset); round++) LockSupport.parkNanos(20_000_000);
+    }
+
+    private static synchronized boolean hasBrokerBefore(long offset) {
+        return NODES.values().stream().anyMatch(node -> node.runs("broker") && node.views.image().offset() < offset);
     }
 
     private void launch(Set<String> wanted) {

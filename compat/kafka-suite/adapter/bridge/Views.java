@@ -152,9 +152,10 @@ public final class Views {
             })
             .with("deleteAcls", args -> {
                 try (var admin = controllerAdmin()) {
-                    admin.deleteAcls((List<AclBindingFilter>) args[1]).all().get();
+                    // A test waits until the brokers have dropped the ACLs of this result.
+                    var deleted = admin.deleteAcls((List<AclBindingFilter>) args[1]).all().get().stream();
+                    return List.of(completedFuture(new AclDeleteResult(deleted.map(AclDeleteResult.AclBindingDeleteResult::new).toList())));
                 }
-                return List.of(completedFuture(new AclDeleteResult(List.of())));
             });
         return Option.apply(Plugin.wrapInstance(authorizer.get(), null, "authorizer.class.name"));
     }
