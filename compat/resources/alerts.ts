@@ -152,14 +152,16 @@ async function readDamagedRecord({ admin, client, cluster }: Site): Promise<void
   const node = cluster.node(1)
   await admin.createTopics([{ name: "damaged", assignments: [[node.id]] }])
   const producer = client.producer({ compression: "none" })
-  for (const value of ["tea", "coffee", "water"]) await producer.send({ topic: "damaged", value })
+  // A start checks the batches after the last index entry, and damage there would take the whole log offline.
+  const later = Array.from({ length: 3 }, () => "x".repeat(100_000))
+  for (const value of ["tea", "coffee", ...later]) await producer.send({ topic: "damaged", value })
   await node.stop()
   const file = join(node.directory, "damaged-0", `${"0".repeat(20)}.log`)
   writeFileSync(file, readFileSync(file, "latin1").replace("coffee", "toffee"), "latin1")
   await node.start()
-  await using consumer = client.consumer({ topics: ["damaged"], from: "earliest", until: "latest" })
+  await using consumer = client.consumer({ topics: ["damaged"], from: "earliest" })
   await assert.rejects(async () => {
-    for await (const { value } of consumer) assert.equal(String(value), "tea")
+    while ((await consumer.poll({ timeout: "30s" })).length > 0);
   }, UnreadableError)
 }
 
