@@ -57,7 +57,7 @@ print("fine")
 `
 
 /** Returns the path of a Python interpreter that has the package installed. Errors: `Skip`. */
-export const pythonWith = installer(async (module: string, requirement: string): Promise<string> => {
+export const pythonWith = installer(async (module: string, ...wanted: string[]): Promise<string> => {
   if (!onPath("python3")) throw new Skip("python3 is missing")
   const home = join(workDirectory, "python")
   const python = join(home, "bin/python")
@@ -67,8 +67,8 @@ export const pythonWith = installer(async (module: string, requirement: string):
     if (made.code !== 0) throw new Skip(`no virtual environment: ${tail(made.stderr, 1)}`)
   }
   if ((await run(python, ["-c", `import ${module}`])).code !== 0) {
-    const installed = await run(python, ["-m", "pip", "install", "--quiet", requirement], { timeoutMs: 180_000 })
-    if (installed.code !== 0) throw new Skip(`pip could not install ${requirement}: ${tail(installed.stderr, 1)}`)
+    const installed = await run(python, ["-m", "pip", "install", "--quiet", ...wanted], { timeoutMs: 180_000 })
+    if (installed.code !== 0) throw new Skip(`pip could not install ${wanted.join(" ")}: ${tail(installed.stderr, 1)}`)
   }
   return python
 })

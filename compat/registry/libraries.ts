@@ -47,7 +47,7 @@ const inNode =
 /** Returns the interpreter. Errors: `Skip`. */
 export function confluentPython(): Promise<string> {
   const modules = ["avro", "json_schema", "protobuf"].map((name) => `confluent_kafka.schema_registry.${name}`)
-  return pythonWith(modules.join(", "), "confluent-kafka[avro,json,protobuf]==2.16.1")
+  return pythonWith(modules.join(", "), "confluent-kafka[avro,json,protobuf]==2.16.1", "fastavro==1.16.0")
 }
 
 async function python(url: string): Promise<Program> {

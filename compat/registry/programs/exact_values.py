@@ -104,7 +104,7 @@ def logical(name, base, **more):
     return {**(fixed if isinstance(base, int) else {"type": base}), "logicalType": name, **more}
 
 
-# fastavro gives the last four as their base types, so their generators follow the specification.
+# fastavro gives the last three as their base types, so their generators follow the specification.
 scalars = {
     "flag": ("boolean", lambda: same(rng.random() < 0.5)),
     "small_id": ("int", lambda: integer(32)),
@@ -115,6 +115,7 @@ scalars = {
     "price": (logical("decimal", "bytes", precision=10, scale=2), lambda: decimal(10, 2)),
     "balance": (logical("decimal", 16, precision=38, scale=18), lambda: decimal(38, 18)),
     "uuid_text": (logical("uuid", "string"), lambda: converted(UUID(bytes=rng.randbytes(16)), str)),
+    "uuid_bytes": (logical("uuid", 16), lambda: converted(UUID(bytes=rng.randbytes(16)), str)),
     "born": (logical("date", "int"), lambda: iso(moment(0).date())),
     "time_ms": (logical("time-millis", "int"), lambda: iso(moment(3).time())),
     "time_us": (logical("time-micros", "long"), lambda: iso(moment(6).time())),
@@ -125,7 +126,6 @@ scalars = {
     "span": (logical("duration", 12), duration),
     "at_ns": (logical("timestamp-nanos", "long"), lambda: nanos("Z")),
     "local_ns": (logical("local-timestamp-nanos", "long"), lambda: nanos("")),
-    "uuid_bytes": (logical("uuid", 16), lambda: converted(rng.randbytes(16), lambda data: str(UUID(bytes=data)))),
     "any_scale": (logical("big-decimal", "bytes"), big_decimal),
 }
 
@@ -225,11 +225,9 @@ def sql_row_class():
 
 
 def from_sql(value, name=""):
-    """SQL writes a duration as a record, and each UUID as a text."""
+    """SQL writes a duration as a record."""
     if name == "span" and value is not None:
         return timedelta(days=value["months"] * DAYS_PER_MONTH + value["days"], milliseconds=value["milliseconds"])
-    if name == "uuid_bytes" and value is not None:
-        return value.bytes
     if isinstance(value, dict):
         return {key: from_sql(each, key) for key, each in value.items()}
     return [from_sql(each) for each in value] if isinstance(value, list) else value
