@@ -72,6 +72,8 @@ const brokerSettings = {
   "group.share.min.record.lock.duration.ms": "1000",
 }
 
+const roundsMax = 50
+
 const usage = `npm run compat [-- names... | --tier ci|release|clients|operations] [--list] [--jobs N] [--cluster | --against kafka | --bootstrap HOST:PORT [--data-directory DIR]]
 npm run compat -- kill-loop [--rounds N] [--seed N] [--nodes 1|3] [--partitions N] [--load-ms MS] [--settings NAME=VALUE,...] [--data-directory DIR]
 npm run compat -- copier-kill-loop [--kills N] [--seed N] [--against kafka]
@@ -206,7 +208,16 @@ async function runChecks(): Promise<boolean> {
         isAboutGroups: /group|consumer|streams|connect/.test(check.name),
         kills: check.needsAllBrokers !== true,
       })
-      note = await check.run(context).finally(() => moving?.calm())
+      try {
+        note = await check.run(context)
+        // A short check can end before the first move.
+        for (let round = 2; moving?.moves === movesBefore; round++) {
+          if (round > roundsMax) throw new Error(`no leader moved in ${roundsMax} runs of the check`)
+          note = await check.run({ ...context, topic: (purpose) => `${context.topic(purpose)}-${round}` })
+        }
+      } finally {
+        await moving?.calm()
+      }
       if (moving !== undefined) note = `${moving.moves - movesBefore} leaders moved  ${note ?? ""}`
     } catch (error) {
       verdict = error instanceof Skip ? "SKIP" : "FAIL"

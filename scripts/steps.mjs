@@ -55,7 +55,7 @@ const ofFull = {
   aged: [built("bench", "aged", "--quick")],
   deletions: [built("compat", "deletions")],
   "all-clients": [built("compat", "--tier", "clients", "--jobs", "3")],
-  "moving-leaders": [built("compat", "--cluster", "kcat", "ottla-client", "kafkajs", "group-java")],
+  "moving-leaders": [built("compat", "kcat", "ottla-client", "kafkajs", "group-java", "--cluster")],
   "cluster-tools": [built("compat", "cluster-tools")],
   "all-operations": [built("compat", "--tier", "operations")],
   "network-faults": loop("cluster-kill-loop", "--rounds", "8", "--faults", "silent,planned,isolated,deaf"),

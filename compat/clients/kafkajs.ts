@@ -4,6 +4,7 @@
  */
 import { createRequire } from "node:module"
 import { join } from "node:path"
+import { eventually } from "../../verify/harness/until.js"
 import { exactPromises, type Check } from "../check.js"
 import { expect, expectEqual, npmPackages } from "../work.js"
 
@@ -165,7 +166,10 @@ export const kafkajs: Check = {
       )
       const byTime = await admin.fetchTopicOffsetsByTimestamp(name, 1)
       expectEqual(byTime.find(({ partition }) => partition === 0)?.offset, "0", "offset by time")
-      await admin.deleteTopicRecords({ topic: name, partitions: [{ partition: 0, offset: "100" }] })
+      const deleteRecords = () =>
+        admin.deleteTopicRecords({ topic: name, partitions: [{ partition: 0, offset: "100" }] })
+      // kafkajs looks up the leader once for each call, and sends its retries to the same broker.
+      await (context.leadersMove ? eventually("the records are deleted", deleteRecords) : deleteRecords())
       expectEqual(
         (await admin.fetchTopicOffsets(name)).find(({ partition }) => partition === 0)?.low,
         "100",
