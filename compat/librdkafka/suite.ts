@@ -361,10 +361,15 @@ export async function librdkafkaSuite(options: Readonly<Record<string, string>>)
     await (secured ?? broker)?.stop()
   }
   // Each group has its own broker, and its tests mostly wait.
-  const waiting = everyGroup.filter(({ name }) => only?.includes(name) ?? name !== options.except)
+  const named = everyGroup.filter(({ name }) => only?.includes(name) ?? name !== options.except)
+  // The clusters run one after the other, because a process has only one network of namespaces.
+  const waiting = [
+    ...named.filter(({ place }) => place !== "cluster").map((group) => [group]),
+    named.filter(({ place }) => place === "cluster"),
+  ]
   await Promise.all(
     Array.from({ length: positive(options, "jobs", options.bootstrap === undefined ? 3 : 1) }, async () => {
-      while (waiting.length > 0) await runGroup(waiting.shift()!)
+      while (waiting.length > 0) for (const group of waiting.shift()!) await runGroup(group)
     }),
   )
   if (fresh.length > 0) {
