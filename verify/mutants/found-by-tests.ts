@@ -40,6 +40,7 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
     "keeps its state when records were lost",
   ],
   "src/programs/node/lasting-faults.slow.test.ts": [
+    "lasting: a full follower stays in sync",
     "lasting: a broker without metadata keeps its clients",
     "lasting: health ignores the nodes",
   ],
@@ -127,4 +128,6 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
     "clock: what a wall clock says counts at once",
     "clock: a start believes the wall clock",
   ],
+  "src/programs/node/broken-links.test.ts": ["lasting: broken links are not reported"],
+  "src/broker/raft/simulation.slow.test.ts": ["quorum: what is cut from the log stays decided"],
 }
