@@ -40,26 +40,15 @@ async function metricsOf(url: string): Promise<string> {
   return response.text()
 }
 
-const knownSeries = new WeakMap<RunningTool, Set<string>>()
-
-/** Prints the series that the last sample of a process lacked, so that a growth has a name. */
-function printNewSeries(tool: RunningTool, metrics: string): void {
-  const series = new Set(metrics.match(/^\w.*(?= )/gm))
-  const known = knownSeries.get(tool) ?? series
-  const added = [...series].filter((name) => !known.has(name) && !name.includes("_bucket{"))
-  if (series.size > known.size) print(`new series of process ${tool.pid}: ${added.join(" ")}`)
-  knownSeries.set(tool, series)
-}
-
 async function sampleOf(tool: RunningTool, metrics: string): Promise<Sample> {
-  printNewSeries(tool, metrics)
   const { heapBytes, externalBytes, timers } = await ask<Usage>(tool, "probe", () => tool.child.kill("SIGUSR2"))
   return {
     "heap KiB": Math.round(heapBytes / 1024),
     "external KiB": Math.round(externalBytes / 1024),
     descriptors: readdirSync(`/proc/${tool.pid}/fd`).length,
     timers,
-    series: metrics.match(/^\w/gm)?.length ?? 0,
+    // Without buckets, because the first request of a rare API would add 21 series with them.
+    series: metrics.match(/^(?!\w+_bucket\{)\w/gm)?.length ?? 0,
   }
 }
 
