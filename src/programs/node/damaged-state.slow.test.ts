@@ -60,6 +60,15 @@ story("a start after a kill does not take a changed abort marker for a commit", 
   assert.deepEqual(await site.read(), committed)
 })
 
+story("a start after a kill does not miss an abort behind a changed base offset", transactions, async (site, t) => {
+  const committed = await abortOne(site)
+  t.crash(1)
+  flip(site, count - 1, bytesAt.baseOffset)
+  await t.start(1, site.settings)
+  await leadsAgain(site)
+  assert.deepEqual(await site.read(), committed)
+})
+
 const checkpointsOften = { more: { "log.flush.offset.checkpoint.interval.ms": "5000" } }
 
 story(

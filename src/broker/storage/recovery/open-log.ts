@@ -21,6 +21,7 @@ import {
 } from "../files/checkpoint-files.js"
 import { finishReplacement } from "../compaction/interrupted-replacement.js"
 import { ComparedReads } from "./compared-reads.js"
+import { damagedHeaders } from "./damaged-headers.js"
 import type { Journal } from "../journal/journal.js"
 import { LeaderEpochCache } from "../log/leader-epoch-cache.js"
 import { Log, type LogHome, type UnsyncedSegment } from "../log/log.js"
@@ -211,6 +212,8 @@ class LogOpening {
       (segment, use) => this.#withFile(segment, use),
       (segment, position, offset) => this.#checkReplayed(segment, position, offset),
     )
+    // The open log must find the damage itself, to report it and to seek a repair.
+    for (const { checks } of this.#segments) checks.truncatedTo(0)
     for (const segment of this.#segments.slice(0, -1)) await this.#persistAborted(segment)
     const epochBefore = this.#epochs.latestEpoch
     if (isTiered) this.#takeInRemoteEpochs(localStart)
@@ -240,15 +243,26 @@ class LogOpening {
   /** Checks the batches that the producers' state is built from. A repair of their bytes would not correct it. */
   async #checkReplayed(segment: Segment, from: number, producersOffset: number): Promise<void> {
     const { path, recoveryPoint, hasOtherReplicas } = this.options
-    if (hasOtherReplicas !== true || producersOffset >= recoveryPoint || this.#hasDamagedProducers) return
-    const range = { from, end: segment.writtenBytes, fromOffset: segment.baseOffset, checkCrc: true }
-    const isUnchecked = (header: Buffer, at: number): boolean => batchLastOffset(header, at) < recoveryPoint
-    const { problem, nextOffset } = await this.#withFile(segment, (file) =>
-      scanPastRepairable(file, range, { offset: recoveryPoint, producersOffset }, isUnchecked),
-    )
-    if (problem === undefined) return
+    if (producersOffset >= recoveryPoint) return
+    const { env } = this.home
+    const { baseOffset, writtenBytes: end, offsetIndex: index = new OffsetIndex(baseOffset) } = segment
+    const endOffset = this.#segments[floorSegment(this.#segments, baseOffset) + 1]?.baseOffset ?? this.#logEndOffset
+    const problem = await this.#withFile(segment, async (file) => {
+      const view = { env, file, index, baseOffset, end, endOffset, isGapless: this.#isGapless }
+      segment.checks.damages = await damagedHeaders(view, from)
+      const [first] = segment.checks.damages
+      if (first !== undefined) return `offset ${first.offset}: ${first.problem}`
+      if (hasOtherReplicas !== true) return undefined
+      const range = { from, end, fromOffset: baseOffset, checkCrc: true }
+      const isUnchecked = (header: Buffer, at: number): boolean => batchLastOffset(header, at) < recoveryPoint
+      const scan = await scanPastRepairable(file, range, { offset: recoveryPoint, producersOffset }, isUnchecked)
+      return scan.problem && `offset ${scan.nextOffset}: ${scan.problem}`
+    })
+    if (problem === undefined || this.#hasDamagedProducers) return
+    if (hasOtherReplicas !== true)
+      return env.log.log("error", "the state of the producers lacks a damaged batch", { path, problem })
     this.#hasDamagedProducers = true
-    await markIncomplete(this.home.env, path, "a damaged batch of a producer", `offset ${nextOffset}: ${problem}`)
+    await markIncomplete(env, path, "a damaged batch of a producer", problem)
   }
 
   /** A crash has interrupted the removal of segments that are in the object store. */
