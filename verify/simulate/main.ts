@@ -61,13 +61,12 @@ interface Totals {
 
 const say = (text: string) => process.stdout.write(`${text}\n`)
 
-/** `npm run soak` stores a failed seed at once. */
+/** `npm run soak` stores a failed seed at once, also while an earlier one still runs. */
 function tellParent({ workload, seed }: SeedTask, hasFailed: boolean): void {
   process.send?.({ workload, seed, hasFailed })
 }
 
 function add(totals: Totals, report: SeedReport): void {
-  tellParent(report, report.failure !== undefined)
   totals.seeds += 1
   totals.perWorkload.set(report.workload, (totals.perWorkload.get(report.workload) ?? 0) + 1)
   totals.events += report.events
@@ -136,8 +135,13 @@ async function runAll(
   const workers = jobs === 1 ? [await runsHere()] : processes.map((each) => (task: SeedTask) => each.run(task))
   await inOrder(
     next,
-    workers.map((worker) => async (task: SeedTask) => ({ task, answer: await worker(task) })),
-    ({ task, answer }) => ("uncaught" in answer ? uncaught(task, answer.uncaught) : take(answer.report)),
+    workers.map((worker) => async (task: SeedTask) => {
+      const answer = await worker(task)
+      if ("uncaught" in answer) return uncaught(task, answer.uncaught)
+      tellParent(answer.report, answer.report.failure !== undefined)
+      return answer.report
+    }),
+    take,
   )
   for (const each of processes) each.close()
 }

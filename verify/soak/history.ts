@@ -69,7 +69,7 @@ export interface Searched {
   readonly seeds: number
   readonly failedSeeds: number
   readonly seconds: number
-  /** Of the blocks after the last failure, on commits that count. */
+  /** Of the blocks after the last failure, on commits that count. An unfinished block may have a seed that hangs. */
   readonly quietSeconds: number
 }
 
@@ -83,7 +83,7 @@ export function searchedIn(history: readonly Entry[], counts: (commit: string, j
     failedSeeds: new Set(own.filter(({ result }) => result === "failed").map(({ job, seed }) => `${job} ${seed}`)).size,
     seconds: sum(own, "seconds"),
     quietSeconds: sum(
-      quiet.filter(({ commit, job }) => counts(commit, job)),
+      quiet.filter(({ commit, job, result }) => result === "passed" && counts(commit, job)),
       "seconds",
     ),
   }
