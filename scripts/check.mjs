@@ -38,11 +38,11 @@ async function runLanes(lanes, { minutes, commit, fileOf } = {}) {
   const [times, failed, beganMs] = [[], [], performance.now()]
   const run = async (name) => {
     const file = commit && fileOf(name)
-    const passed = new Passed(file, commit)
+    const passed = new Passed(file, commit, name)
     if (passed.has(`step ${name}`)) return say(`${name} has passed already`)
     const startedMs = performance.now()
     process.stderr.write(`\ncheck: ${name}\n`)
-    const isOk = await runStep(name, { OTTLA_PASSED: file, OTTLA_COMMIT: commit })
+    const isOk = await runStep(name, { OTTLA_PASSED: file, OTTLA_COMMIT: commit, OTTLA_STEP: name })
     const ms = performance.now() - startedMs
     times.push({ name, ms })
     say(`${name} ${isOk ? "ok" : "FAILED"} (${seconds(ms)})`)

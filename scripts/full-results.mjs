@@ -5,11 +5,17 @@ import { Candidate } from "../build/verify/harness/candidate.js"
 import { root } from "./prepare.mjs"
 import { fullParts } from "./steps.mjs"
 
+/** A fix that names a step repeats all of its checks. One that names a check repeats it, and so opens its step. */
+function validPasses(all, counts) {
+  const covered = (pass) => (pass.name === `step ${pass.step}` ? all.filter(({ step }) => step === pass.step) : [pass])
+  return all.filter((pass) => covered(pass).every(({ step, name }) => counts(pass.commit, `${step} ${name}`)))
+}
+
 /** `counts(commit, name)` tells whether a result of that commit counts. */
 export function storedParts(folder = join(root, "verify/results"), counts = new Candidate().counts) {
   return Object.entries(fullParts).map(([number, lanes]) => {
     const file = join(folder, `full-${number}.tsv`)
-    const passes = () => readPasses(file).filter(({ commit, name }) => counts(commit, name))
+    const passes = () => validPasses(readPasses(file), counts)
     const missing = () => lanes.flat().filter((step) => !passes().some(({ name }) => name === `step ${step}`))
     const hasPassed = () => missing().length === 0
     return {

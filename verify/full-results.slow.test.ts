@@ -27,7 +27,8 @@ function afterRelease(t: TestContext, repeated = "other") {
   })
   const candidate = new Candidate(folder, release, `# comment\r\n${later}\r\n${fix} ${repeated}`)
   const part = storedParts(folder, candidate.counts)[2]
-  const pass = (name: string, commit = later) => new Passed(part.file, commit).add(name, 1)
+  const pass = (name: string, commit = later, step = name.replace("step ", "")) =>
+    new Passed(part.file, commit, step).add(name, 1)
   return { part, pass, release, early, fix, candidate }
 }
 
@@ -60,4 +61,24 @@ test("a fix after the candidate must name checks, and these must pass again", (t
   assert.deepEqual([candidate.problems, part.describe()], [[], "full 3 has NOT PASSED on the candidate: churn"])
   pass("step churn", fix)
   assert.ok(part.hasPassed())
+})
+
+for (const [word, kept] of [
+  ["mutants", []],
+  ["first", ["second"]],
+] as const)
+  test(`a fix that names "${word}" repeats the step, and keeps ${kept.length} of its two checks`, (t) => {
+    const { part, pass } = afterRelease(t, word)
+    for (const name of ["first", "second", "step mutants"]) pass(name, undefined, "mutants")
+    pass("step churn")
+    assert.equal(part.describe(), "full 3 has NOT PASSED on the candidate: mutants")
+    part.begin()
+    assert.deepEqual(
+      ["first", "second"].filter((name) => new Passed(part.file).has(name)),
+      kept,
+    )
+  })
+
+test("a word of a fix must be in the name of a check", (t) => {
+  assert.deepEqual(afterRelease(t, "mutnats churn").candidate.unknownWords(["mutants", "step churn"]), ["mutnats"])
 })

@@ -11,6 +11,7 @@ import { checkout, releases } from "../promises/releases.js"
 
 const hashLengthMin = 7
 const candidateFile = "verify/results/candidate.txt"
+const product = ["src", "bin", "kafkajs", "deploy", "dashboards", "examples", "package.json", "package-lock.json"]
 /** A change of these paths needs no check to be repeated. */
 const besideProduct = [":!*.md", ":!*.test.ts", ":!*/fixtures/*"]
 
@@ -31,7 +32,7 @@ export class Candidate {
         encoding: "utf8",
       }).match(/\w+/g) ?? []
     this.#hashes = list()
-    this.#ofProduct = list("src", "package.json", "package-lock.json", ...besideProduct)
+    this.#ofProduct = list(...product, ...besideProduct)
     this.#lines = (text.match(/^\w.*/gm) ?? []).map((line) => {
       const [commit = "", ...words] = line.trim().split(/\s+/)
       return { commit, at: this.#indexOf(commit), words }
@@ -55,6 +56,11 @@ export class Candidate {
     return this.#ofProduct
       .filter((hash) => !isListed(this.#indexOf(hash)))
       .map((hash) => `${candidateFile} names no checks for the fix ${hash.slice(0, 8)}`)
+  }
+
+  /** The words of fixes that are in none of the names, and so would repeat nothing. */
+  unknownWords(names: readonly string[]): string[] {
+    return this.#lines.flatMap(({ words }) => words).filter((word) => !names.some((name) => name.includes(word)))
   }
 
   readonly isAfterRelease = (commit: string): boolean => this.#indexOf(commit) >= 0

@@ -1,8 +1,8 @@
 /**
  * Remembers which tests and checks have passed, so that the next run repeats only the others.
  *
- * `npm run check` names the file in the variable `OTTLA_PASSED`, and the commit in `OTTLA_COMMIT`. Each line of the
- * file has a name, the commit and the seconds, separated by tabs.
+ * `npm run check` names the file in the variable `OTTLA_PASSED`, the commit in `OTTLA_COMMIT` and the step in
+ * `OTTLA_STEP`. Each line of the file has a name, the commit, the seconds and the step, separated by tabs.
  */
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs"
 
@@ -10,17 +10,18 @@ export interface Pass {
   readonly name: string
   readonly commit: string
   readonly seconds: number
+  readonly step: string
 }
 
-const lineOf = ({ name, commit, seconds }: Pass): string => `${name}\t${commit}\t${seconds}\n`
+const lineOf = ({ name, commit, seconds, step }: Pass): string => `${name}\t${commit}\t${seconds}\t${step}\n`
 
 export function readPasses(file: string): Pass[] {
   const lines = existsSync(file) ? readFileSync(file, "utf8").split(/\r?\n/) : []
   return lines
     .filter((line) => line !== "")
     .map((line) => {
-      const [name = "", commit = "", seconds] = line.split("\t")
-      return { name, commit, seconds: Number(seconds) }
+      const [name = "", commit = "", seconds, step = ""] = line.split("\t")
+      return { name, commit, seconds: Number(seconds), step }
     })
 }
 
@@ -34,6 +35,7 @@ export class Passed {
   constructor(
     private readonly file: string | undefined,
     private readonly commit = "",
+    private readonly step = "",
   ) {
     this.#names = new Set(file === undefined ? [] : readPasses(file).map(({ name }) => name))
   }
@@ -42,7 +44,7 @@ export class Passed {
   static ofThisStep(): Passed {
     const file = process.env.OTTLA_PASSED
     delete process.env.OTTLA_PASSED
-    return new Passed(file, process.env.OTTLA_COMMIT)
+    return new Passed(file, process.env.OTTLA_COMMIT, process.env.OTTLA_STEP)
   }
 
   has(name: string): boolean {
@@ -50,7 +52,7 @@ export class Passed {
   }
 
   add(name: string, ms: number): void {
-    const line = lineOf({ name, commit: this.commit, seconds: Math.round(ms / 1000) })
+    const line = lineOf({ name, commit: this.commit, seconds: Math.round(ms / 1000), step: this.step })
     if (this.file !== undefined) appendFileSync(this.file, line)
   }
 }
