@@ -15,10 +15,11 @@ const codecIds = ["lz4", "snappy", "zstd", "gzip"].flatMap((codec) =>
 )
 const loadLines: readonly Line[] = [
   [codecIds, "Records per second in small batches, with lz4, snappy, zstd or gzip"],
+  [["flood/lz4/1000/150/100/rate"], "The same with records of 100 B in 1,000 partitions, with lz4"],
   [["flood/none/100/1/rate"], "Records per second, each in its own request"],
   [["latency/p99"], "p99 when idle: one record at a time", "ms"],
   [["steady/lz4/100/10000/p99"], "p99 at 10,000 records per second", "ms"],
-  [["beside/quiet"], "p99 at 500 records per second", "ms"],
+  [["beside/quiet"], "p99 at 500 records per second, in the worst 3 s", "ms"],
 ]
 const startLines: readonly Line[] = [
   [["start/time"], "Time to start", "ms"],
@@ -80,5 +81,5 @@ ${table.join("\n")}
 - **Three replicas** on the same two cores have a p99 of ${ofThree(200)} ms at 200 records per second, ${ofThree(1000)} ms at 1,000 and ${ofThree(5000)} ms at 5,000.
 - **If one of three machines dies**, writes wait for ${gap("dead")} s. If its disk or processor only becomes slow, they wait for ${gap("slow")} s.
 
-Figures vary widely between runs. [Performance](docs/reference/performance.md) has more loads, their spread and the method.`
+Figures vary widely between runs. [Performance](docs/reference/performance.md) has more loads, their spread and the method. [All results](bench/RESULTS.md) name their machine and their version of Node, which differ between rows.`
 }
