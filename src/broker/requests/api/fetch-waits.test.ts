@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { Errors } from "../../../core/protocol/errors.js"
+import { fetch } from "../../../core/protocol/messages/fetch.js"
 import { findCoordinator } from "../../../core/protocol/messages/find-coordinator.js"
 import type { World } from "../../../core/sim/world.js"
 import { type BrokerWorld, inBrokerWorld } from "../../../programs/node/fixtures/broker-world.js"
@@ -116,3 +117,18 @@ test("a follower does not wait if a large batch does not fit behind the records 
     },
     { cluster: { minBytes: 400, fetchMaxBytes: 300, waitMaxMs: 5000 } },
   ))
+
+test("a fetch does not wait if its session has ended while it read a file", () =>
+  inBrokerWorld(async (t) => {
+    const topicId = await t.createTopic()
+    await t.produce("small")
+    await t.restart()
+    const topics = [{ topic: "t", topicId, partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }] }]
+    const request = { maxWaitMs: 0, minBytes: 1000, topics, forgottenTopicsData: [] }
+    const { sessionId } = await t.client.send(fetch, 12, { ...request, sessionEpoch: 0 })
+    t.disk.hang(100)
+    const waiting = t.client.send(fetch, 12, { ...request, maxWaitMs, sessionId, sessionEpoch: 1 })
+    await t.passTime(10)
+    await (await t.connect()).send(fetch, 12, { ...request, topics: [], sessionId, sessionEpoch: -1 })
+    assert.equal((await within(1000, t, waiting))?.errorCode, Errors.NONE)
+  }))

@@ -117,8 +117,8 @@ class FetchRound extends Expiring implements Deferred {
     list.waiting = this
     this.#waiting = connection.waiting.add(this)
     services.deadlines.add(this, this.context.beganMs + this.request.maxWaitMs)
-    // Records may have become visible while files were read.
-    if (list.hasAdvanced || connection.isClosed) this.wake()
+    // Records may have become visible, or the session may have ended, while files were read.
+    if (list.hasAdvanced || list.hasEnded || connection.isClosed) this.wake()
   }
 
   get #hasEnough(): boolean {

@@ -156,6 +156,7 @@ export class WatchList {
   #dirty: WatchedPartition[] = []
   /** A change since the last check would have ended a wait. */
   hasAdvanced = false
+  hasEnded = false
   /** The request that waits for a change. */
   waiting: { addBytes(bytes: number): void; wake(): void } | undefined = undefined
   /** The number of the last request. */
@@ -342,6 +343,7 @@ export class WatchList {
   }
 
   end(): void {
+    this.hasEnded = true
     for (const watched of this.#all()) watched.forget()
     this.waiting?.wake()
   }
