@@ -80,14 +80,19 @@ export class Site {
     return found.sort()
   }
 
-  /** The log start offset, and the stored bytes from there on. */
-  async log(topic: string, partition: number): Promise<{ start: number; bytes: Buffer }> {
+  async startOffset(topic: string, partition: number): Promise<number> {
     const [first] = await this.admin.listOffsets([{ topic, partition, at: "earliest" }])
     if (first!.error !== undefined) throw first!.error
+    return Number(first!.offset)
+  }
+
+  /** The log start offset, and the stored bytes from there on. It fails if the start moves meanwhile. */
+  async log(topic: string, partition: number): Promise<{ start: number; bytes: Buffer }> {
+    const startOffset = await this.startOffset(topic, partition)
     const client = await WireClient.connect(parseAddress(this.bootstrap))
     const batches: Buffer[] = []
     try {
-      for (let fetchOffset = Number(first!.offset); ; ) {
+      for (let fetchOffset = startOffset; ; ) {
         const partitions = [{ partition, fetchOffset, partitionMaxBytes: 8 << 20 }]
         const topics = [{ topic, topicId: zeroUuid, partitions }]
         const { responses } = await client.request(fetch, 10, {
@@ -98,7 +103,7 @@ export class Site {
         })
         const { errorCode, records } = responses[0]!.partitions[0]!
         expectEqual(errorCode, 0, `the error of ${topic}-${partition} at offset ${fetchOffset}`)
-        if (!records?.length) return { start: Number(first!.offset), bytes: Buffer.concat(batches) }
+        if (!records?.length) return { start: startOffset, bytes: Buffer.concat(batches) }
         for (const { start, end } of batchesIn(records)) {
           batches.push(records.subarray(start, end))
           fetchOffset = batchLastOffset(records, start) + 1
@@ -121,10 +126,11 @@ export async function expectSameLogs(source: Site, copy: Site, topics: Record<st
       const what = `${topic}-${partition}`
       const original = await source.log(topic, partition)
       // The copy follows the start after it has committed the records, which `catchUp` does not wait for.
-      const copied = await until(`${what} starts at offset ${original.start}`, async () => {
-        const log = await copy.log(topic, partition)
-        return log.start >= original.start && log
-      })
+      await until(
+        `${what} starts at offset ${original.start}`,
+        async () => (await copy.startOffset(topic, partition)) >= original.start,
+      )
+      const copied = await copy.log(topic, partition)
       expectEqual(
         [copied.start, copied.bytes.length],
         [original.start, original.bytes.length],
