@@ -35,6 +35,15 @@ const schemas: DataKind = async (old) => {
   }
 }
 
+/** Repeats the command while its broker has lost the controller, which happens when all kinds of data begin at once. */
+const startMirror = (old: Stage, name: string, topic: string): Promise<unknown> =>
+  waitFor(`the mirror ${name} starts`, () =>
+    old.command("mirror", "start", name, "--topic", topic).then(
+      () => true,
+      (error: Error) => (error.message.includes("no contact with the controller") ? false : Promise.reject(error)),
+    ),
+  )
+
 const mirrorOf =
   (mode: "exact" | "translated"): DataKind =>
   async (old) => {
@@ -46,7 +55,7 @@ const mirrorOf =
       await source.producer().sendAll(values.map((value) => ({ topic, value })))
       sent.push(...values)
       const copied = async (): Promise<void> => {
-        if (stage === old) await stage.command("mirror", "start", mode, "--topic", topic)
+        if (stage === old) await startMirror(old, mode, topic)
         await waitFor(`${topic} exists`, async () =>
           (await stage.admin.listTopics()).some(({ name }) => name === topic),
         )
