@@ -70,6 +70,37 @@ rule(
   },
 )
 
+rule(
+  "a subscription that is described beside a worker with an id can still poll plainly, and gets each record once",
+  { partitions: 2, workers: 0 },
+  async (worker, g) => {
+    const byId = `consumer_id=${(await worker.subscribe()).consumer_id}`
+    const seen = [...(await worker.poll())]
+    await worker.call("offsets", commitOf(seen))
+    const second = String((await worker.subscribe()).consumer_id)
+    const members = async () => ((await g.get("/groups/g")).json.members as unknown[]).length
+    const take = async (query?: string) => {
+      const records = await worker.poll(query)
+      if (records.length > 0) await worker.call("offsets", commitOf(records))
+      seen.push(...records)
+    }
+    await worker.call(second)
+    assert.equal(await members(), 1, "no poll has had an id")
+    seen.push(...(await worker.poll(`${byId}&timeout_ms=0`)))
+    await worker.call(second)
+    assert.equal(await members(), 2)
+    await worker.call("offsets", commitOf(seen))
+    for (let round = 0; round < 6; round++) {
+      await take()
+      await take(byId)
+      await worker.call(second)
+      assert.equal(await members(), 1, "its worker polls plainly")
+    }
+    assert.equal(new Set(placesOf(seen)).size, 20)
+    assert.equal(seen.length, 20)
+  },
+)
+
 rule("a commit of some records starts the lease again", {}, async (worker, g) => {
   for (const offset of await worker.offsets()) {
     await g.t.passTime(leaseMs / 2)

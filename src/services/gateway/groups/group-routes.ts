@@ -459,7 +459,7 @@ export function groupRoutes(services: Services): Route[] {
       },
       problems: { 404: consumerProblems[404], 409: replacedProblem },
       handle: ({ context, params: { group, consumerId } }) =>
-        withConsumer(callOf(context, group), "other", { consumer_id: consumerId }, async (session) => {
+        withConsumer(callOf(context, group), "describe", { consumer_id: consumerId }, async (session) => {
           const { leaseMs, consumer } = session
           const { name, topics } = session.subscriptions.get(consumerId) ?? session.subscription
           if (session.usesPositions) await consumer.renew()
@@ -484,7 +484,7 @@ export function groupRoutes(services: Services): Route[] {
       answers: { 204: { description: "The consumer is deleted." } },
       problems: { 404: consumerProblems[404], 409: replacedProblem },
       handle: ({ context, params: { group, consumerId } }) =>
-        withConsumer(callOf(context, group), "other", { consumer_id: consumerId }, async (session) => {
+        withConsumer(callOf(context, group), "delete", { consumer_id: consumerId }, async (session) => {
           if (session.usesPositions) await session.consumer.renew()
           await unsubscribe(groups, session, consumerId)
           return new Response(null, { status: 204 })

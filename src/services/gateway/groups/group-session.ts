@@ -53,6 +53,9 @@ export class GroupSession implements Sharing {
   /** By id: the member's own subscription, and those of further workers with plain requests. */
   readonly subscriptions = new Map<string, Subscription>()
   hasUnknownSubscriptions: boolean
+  /** Since the last plain request: the further subscriptions that have begun, and whether a poll has had an id. */
+  unused: WeakSet<Subscription> = new WeakSet()
+  isPolledById = false
   /** While the group has subscriptions to other topics: since when its workers are asked to subscribe again. */
   rollCall: { readonly sinceMs: number; isAnswered: boolean } | undefined
   use: Exclude<Use, "many">

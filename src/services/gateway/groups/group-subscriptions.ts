@@ -11,7 +11,7 @@ import type { GroupCall, GroupSessions } from "./group-sessions.js"
 import { isForPlainRequests } from "../../../core/protocol/member-mark.js"
 
 export interface GroupRequest extends GroupCall {
-  readonly kind: "poll" | "commit" | "seek" | "other"
+  readonly kind: "poll" | "commit" | "seek" | "describe" | "delete"
   readonly consumerId: string | undefined
   readonly hasPosition: boolean
 }
@@ -45,6 +45,7 @@ export async function subscribe(sessions: GroupSessions, call: GroupCall, subscr
     .some(({ subscriptions }) => name !== undefined && [...subscriptions.values()].some((each) => each.name === name))
   if (shared === undefined || replacesMember) return void (await sessions.join(call, subscription, use))
   shared.addSubscription(subscription)
+  if (hold === undefined) shared.unused.add(subscription)
   try {
     await sessions.use(call, shared, () => {})
   } catch (error) {
@@ -63,7 +64,7 @@ export async function unsubscribe(sessions: GroupSessions, session: GroupSession
 /** Undefined: the caller has no such consumer. Errors: Problem 400, 404, 409, 429; errors of the client. */
 export async function sessionFor(sessions: GroupSessions, request: GroupRequest): Promise<GroupSession | undefined> {
   const { kind, consumerId, hasPosition } = request
-  const needsMemory = !hasPosition && kind !== "other"
+  const needsMemory = !hasPosition && kind !== "describe" && kind !== "delete"
   if (consumerId === undefined) await takeOver(sessions, request, true)
   else if (sessions.find(request, consumerId) === undefined) await sessions.adopt(request, consumerId, needsMemory)
   if (consumerId === undefined && !hasPosition) {
@@ -78,6 +79,7 @@ export async function sessionFor(sessions: GroupSessions, request: GroupRequest)
     if (session.isAdopted && !request.isHome) return undefined
     throw missingPosition()
   }
+  if (kind === "describe") return describedSession(sessions, request, session, id!)
   const isClaimed = hasPosition || kind === "poll" || kind === "seek"
   return isClaimed ? ownSession(sessions, request, session, id!) : session
 }
@@ -124,6 +126,8 @@ async function sharedSession(sessions: GroupSessions, request: GroupRequest): Pr
     return sharedSession(sessions, request)
   }
   shared.use = "plain"
+  shared.unused = new WeakSet()
+  shared.isPolledById = false
   for (const other of same) {
     const left = sessions.end(other)
     for (const each of other.subscriptions.values()) shared.addSubscription(each, left)
@@ -178,6 +182,7 @@ async function ownSession(
   const isOnly = session.subscriptions.size === 1 && !session.hasUnknownSubscriptions
   if (isOnly && (hasPosition || request.kind === "poll")) ledger.on("byId")
   if (hasPosition ? isMember && !ledger.holds : isMember || (isOnly && ledger.isAlone)) {
+    session.isPolledById ||= request.kind === "poll"
     if (hasPosition || session.use === "new") session.use = hasPosition ? "position" : "id"
     return session
   }
@@ -185,4 +190,20 @@ async function ownSession(
   // Other workers use the member that has this id.
   if (isMember) throw unknownConsumer(group, id)
   return sessions.join(request, subscription, hasPosition ? "position" : "id")
+}
+
+/**
+ * Returns the member whose partitions a subscription would get. Beside a worker that polls with its id, an unused one
+ * gets its own member, because its caller may wait for a share of the partitions before the first poll.
+ */
+async function describedSession(
+  sessions: GroupSessions,
+  request: GroupRequest,
+  session: GroupSession,
+  id: string,
+): Promise<GroupSession> {
+  const subscription = session.subscriptions.get(id)
+  if (subscription === undefined || !session.isPolledById || !session.unused.has(subscription)) return session
+  await unsubscribe(sessions, session, id)
+  return sessions.join(request, subscription, "new")
 }

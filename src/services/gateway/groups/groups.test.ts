@@ -130,7 +130,6 @@ test("without offsets, a commit contains what was polled since the last one, wit
     const first = await subscribe(g)
     assert.deepEqual(await poll(g, "value=text"), ["a", "a"])
     const second = await subscribe(g)
-    await poll(g, `timeout_ms=0&consumer_id=${second}`)
     const partitionsOf = async (id: string) =>
       ((await g.get(`/consumers/g/${id}`)).json.assignment as { partition: number }[]).map(({ partition }) => partition)
     const untilAssigned = async (id: string, count: number) => {
