@@ -1,6 +1,6 @@
 /** Reads `differences.txt`, which describes its own format, and compares it with the results of a run. */
 
-const kinds = ["corrected", "internal", "reworded", "open"] as const
+const kinds = ["corrected", "internal", "reworded", "disputed", "open"] as const
 
 export interface Difference {
   readonly kind: (typeof kinds)[number]

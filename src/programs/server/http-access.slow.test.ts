@@ -379,6 +379,8 @@ test("a caller gets neither the consumers nor the remembered responses of anothe
     for (const [route, body] of memberSteps.slice(1))
       assert.equal((await call(bob, route, body, String(json.consumer_id))).status, route.endsWith("seek") ? 403 : 404)
     assert.equal((await bob.get(`/consumers/g/poll?position=${json.position}`)).status, 404)
+    const seek = { topic: "t", partition: 0, offset: 0, consumer_id: json.consumer_id }
+    assert.equal((await bob.post("/consumers/g/seek", seek)).status, 404)
   }))
 
 test("each user has its own idempotency keys, and needs only Write on the topic for them", () =>
