@@ -1,47 +1,6 @@
 import assert from "node:assert/strict"
-import { test } from "node:test"
 import { commitOf, placesOf } from "../fixtures/balanced-nodes.js"
-import { type GatewayWorld, inGatewayWorld } from "../fixtures/gateway-world.js"
-
-const leaseMs = 10_000
-
-function workerAt(g: GatewayWorld, host = "localhost") {
-  const options = { headers: { host } }
-  const call = async (path: string, body?: object) => {
-    const { status, text, json } = await g.ask(body ? "POST" : "GET", `/consumers/g/${path}`, body, options)
-    assert.equal(status, 200, text)
-    return json
-  }
-  return {
-    call,
-    subscribe: (more = {}) => call("subscribe", { topics: ["t"], lease_ms: leaseMs, ...more }),
-    poll: async (query = "") => (await call(`poll?max_records=4&${query}`)).messages,
-    commit: (offset: number) => call("offsets", { offsets: { t: { 0: offset } } }),
-    seek: (offset: number) => call("seek", { topic: "t", partition: 0, offset }),
-    async offsets(query?: string) {
-      return (await this.poll(query)).map(({ offset }) => offset)
-    },
-  }
-}
-
-/** Each partition has ten records. */
-const rule = (
-  name: string,
-  { partitions = 1, workers = 2 },
-  story: (worker: ReturnType<typeof workerAt>, g: GatewayWorld) => Promise<void>,
-) =>
-  test(name, () =>
-    inGatewayWorld(
-      async (g) => {
-        await g.t.createTopic("t", partitions)
-        const messages = Array.from({ length: 10 * partitions }, (_, n) => ({ partition: n % partitions, value: "" }))
-        await g.post("/topics/t/messages/batch", { messages })
-        for (let count = 0; count < workers; count++) await workerAt(g).subscribe()
-        await story(workerAt(g), g)
-      },
-      { settings: { "offsets.topic.num.partitions": "1" }, virtualMsMax: 600_000 },
-    ),
-  )
+import { leaseMs, rule, workerAt } from "../fixtures/plain-worker.js"
 
 rule("a poll holds its partition until its last record is committed", {}, async (worker) => {
   assert.deepEqual(await worker.offsets(), [0, 1, 2, 3])
@@ -67,37 +26,6 @@ rule(
     await g.t.passTime(2 * leaseMs)
     const ended = await g.refused(g.post("/consumers/g/offsets"), 404, "consumer_id")
     for (const { json } of [late, ended]) assert.match(String(json.remedy), /max_records.*lease_ms/)
-  },
-)
-
-rule(
-  "a subscription that is described beside a worker with an id can still poll plainly, and gets each record once",
-  { partitions: 2, workers: 0 },
-  async (worker, g) => {
-    const byId = `consumer_id=${(await worker.subscribe()).consumer_id}`
-    const seen = [...(await worker.poll())]
-    await worker.call("offsets", commitOf(seen))
-    const second = String((await worker.subscribe()).consumer_id)
-    const members = async () => ((await g.get("/groups/g")).json.members as unknown[]).length
-    const take = async (query?: string) => {
-      const records = await worker.poll(query)
-      if (records.length > 0) await worker.call("offsets", commitOf(records))
-      seen.push(...records)
-    }
-    await worker.call(second)
-    assert.equal(await members(), 1, "no poll has had an id")
-    seen.push(...(await worker.poll(`${byId}&timeout_ms=0`)))
-    await worker.call(second)
-    assert.equal(await members(), 2)
-    await worker.call("offsets", commitOf(seen))
-    for (let round = 0; round < 6; round++) {
-      await take()
-      await take(byId)
-      await worker.call(second)
-      assert.equal(await members(), 1, "its worker polls plainly")
-    }
-    assert.equal(new Set(placesOf(seen)).size, 20)
-    assert.equal(seen.length, 20)
   },
 )
 

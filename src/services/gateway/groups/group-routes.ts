@@ -135,7 +135,8 @@ export function groupRoutes(services: Services): Route[] {
   }
 
   /** Returns those to commit. They must be of assigned partitions, up to their ends. */
-  const checkOffsets = async ({ ledger, consumer }: GroupSession, wanted: Offset[]): Promise<Offset[]> => {
+  const checkOffsets = async (session: GroupSession, wanted: Offset[], releases: boolean): Promise<Offset[]> => {
+    const { ledger, consumer } = session
     // A polled offset exists, and its commit need not wait for the leader of its partition.
     const polled = new Map(ledger.uncommitted.map((each) => [nameOf(each), each.end]))
     const unknown = wanted.filter((each) => each.offset > (polled.get(nameOf(each)) ?? -1))
@@ -147,7 +148,9 @@ export function groupRoutes(services: Services): Route[] {
       const first = await lookup.offsetAt(topic, partition, earliestTimestamp)
       throw offsetOutOfRange(`offsets.${topic}.${partition}`, offset, first, end)
     }
-    if (ledger.holds && unknown.length < wanted.length) return wanted.filter((each) => isAssigned(consumer, each))
+    // If a moved partition refused a release, the next poll would pass the records of the others.
+    if ((ledger.holds || releases) && unknown.length < wanted.length)
+      return wanted.filter((each) => isAssigned(consumer, each))
     for (const each of unknown) await mustBeAssigned(env, consumer, each, `offsets.${each.topic}.${each.partition}`)
     return wanted
   }
@@ -351,7 +354,7 @@ export function groupRoutes(services: Services): Route[] {
       tag: "Consume",
       summary: "Commit offsets",
       description:
-        "Each offset is that of the next record to read. It may be at most one more than that of the last record that this consumer has received, or the position of a seek. Without `offsets`, everything before `position` is committed, or without that everything that was polled, except for partitions that other consumers have taken over. Several workers without `consumer_id` and `position` must send `offsets`. With holds, each partition is judged by itself. Otherwise, if one offset is invalid, none is committed.",
+        "Each offset is that of the next record to read. It may be at most one more than that of the last record that this consumer has received, or the position of a seek. Without `offsets`, everything before `position` is committed, or without that everything that was polled, except for partitions that other consumers have taken over. Several workers without `consumer_id` and `position` must send `offsets`. With holds, each partition is judged by itself. Otherwise, if one offset is invalid, none is committed, but `release` leaves out the partitions that have moved.",
       params,
       isBodyOptional: true,
       body: strictObject({
@@ -383,7 +386,7 @@ export function groupRoutes(services: Services): Route[] {
           // Other topics have taken over while this worker was slow, so it must not poll on.
           if (given?.some((each) => isForeign(each) && session.ledger.slow.has(each, -1))) throw otherTopics(group, 404)
           const places = position === undefined ? undefined : await placesAt(session, position)
-          const wanted = given && (await checkOffsets(session, given))
+          const wanted = given && (await checkOffsets(session, given, body.release === true))
           if (places !== undefined) return offsetsAnswer(await commitAt(session, places, wanted))
           return offsetsAnswer(await session.polls.commit(wanted, hostOf(context), body.release === true))
         }

@@ -42,6 +42,8 @@ interface Entry {
 const keyOf = ({ identity }: GroupUser, group: string): string => JSON.stringify([identity, group])
 
 export class GroupSessions {
+  /** By id: the subscriptions that are getting their own member. The promises never reject. */
+  readonly moves: Map<string, Promise<unknown>> = new Map()
   /** Of members for plain requests whose lease has ended, by `keyOf`. Oldest first. */
   readonly #slow = new Map<string, SlowPolls>()
   /** By the id of the member's own subscription. */

@@ -8,7 +8,7 @@ import { Problem } from "../../../core/http/problem.js"
 import { missingPosition, otherTopics, unknownConsumer, whichConsumer } from "./group-problems.js"
 import type { GroupSession, Subscription } from "./group-session.js"
 import type { GroupCall, GroupSessions } from "./group-sessions.js"
-import { isForPlainRequests } from "../../../core/protocol/member-mark.js"
+import { isForPlainRequests, type Use } from "../../../core/protocol/member-mark.js"
 
 export interface GroupRequest extends GroupCall {
   readonly kind: "poll" | "commit" | "seek" | "describe" | "delete"
@@ -65,6 +65,7 @@ export async function unsubscribe(sessions: GroupSessions, session: GroupSession
 export async function sessionFor(sessions: GroupSessions, request: GroupRequest): Promise<GroupSession | undefined> {
   const { kind, consumerId, hasPosition } = request
   const needsMemory = !hasPosition && kind !== "describe" && kind !== "delete"
+  while (consumerId !== undefined && sessions.moves.has(consumerId)) await sessions.moves.get(consumerId)
   if (consumerId === undefined) await takeOver(sessions, request, true)
   else if (sessions.find(request, consumerId) === undefined) await sessions.adopt(request, consumerId, needsMemory)
   if (consumerId === undefined && !hasPosition) {
@@ -75,13 +76,19 @@ export async function sessionFor(sessions: GroupSessions, request: GroupRequest)
   const session = id === undefined ? undefined : sessions.find(request, id)
   if (session === undefined) return undefined
   await checkRights(request, session)
+  if (sessions.moves.has(id!) || sessions.find(request, id!) !== session)
+    return sessionFor(sessions, { ...request, consumerId: id })
   if (needsMemory && session.usesPositions) {
     if (session.isAdopted && !request.isHome) return undefined
     throw missingPosition()
   }
-  if (kind === "describe") return describedSession(sessions, request, session, id!)
+  const subscription = session.subscriptions.get(id!)!
+  // Its caller may wait for a share of the partitions before the first poll.
+  if (kind === "describe" && session.isPolledById && session.unused.has(subscription))
+    return moveOut(sessions, request, session, subscription, "new")
+  if (kind === "delete") session.unused.delete(subscription)
   const isClaimed = hasPosition || kind === "poll" || kind === "seek"
-  return isClaimed ? ownSession(sessions, request, session, id!) : session
+  return isClaimed ? ownSession(sessions, request, session, subscription) : session
 }
 
 const checkRights = async ({ user }: GroupCall, session: GroupSession | undefined): Promise<void> =>
@@ -172,11 +179,9 @@ async function ownSession(
   sessions: GroupSessions,
   request: GroupRequest,
   session: GroupSession,
-  id: string,
+  subscription: Subscription,
 ): Promise<GroupSession> {
   const { hasPosition, group } = request
-  const subscription = session.subscriptions.get(id)
-  if (subscription === undefined) throw unknownConsumer(group, id)
   const isMember = subscription === session.subscription
   const { ledger } = session
   const isOnly = session.subscriptions.size === 1 && !session.hasUnknownSubscriptions
@@ -186,24 +191,29 @@ async function ownSession(
     if (hasPosition || session.use === "new") session.use = hasPosition ? "position" : "id"
     return session
   }
-  await unsubscribe(sessions, session, id)
+  if (!isMember) return moveOut(sessions, request, session, subscription, hasPosition ? "position" : "id")
   // Other workers use the member that has this id.
-  if (isMember) throw unknownConsumer(group, id)
-  return sessions.join(request, subscription, hasPosition ? "position" : "id")
+  await unsubscribe(sessions, session, subscription.consumerId)
+  throw unknownConsumer(group, subscription.consumerId)
 }
 
-/**
- * Returns the member whose partitions a subscription would get. Beside a worker that polls with its id, an unused one
- * gets its own member, because its caller may wait for a share of the partitions before the first poll.
- */
-async function describedSession(
+/** Gives a subscription of a shared member its own. Further requests with its id wait for that. */
+function moveOut(
   sessions: GroupSessions,
-  request: GroupRequest,
-  session: GroupSession,
-  id: string,
+  call: GroupCall,
+  shared: GroupSession,
+  subscription: Subscription,
+  use: Use,
 ): Promise<GroupSession> {
-  const subscription = session.subscriptions.get(id)
-  if (subscription === undefined || !session.isPolledById || !session.unused.has(subscription)) return session
-  await unsubscribe(sessions, session, id)
-  return sessions.join(request, subscription, "new")
+  const { consumerId } = subscription
+  const move = async (): Promise<GroupSession> => {
+    if (shared.subscription.from === "latest") await sessions.use(call, shared, () => shared.polls.commitStarts())
+    const present = sessions.find(call, consumerId)
+    if (present === undefined) throw unknownConsumer(call.group, consumerId)
+    await unsubscribe(sessions, present, consumerId)
+    return sessions.join(call, subscription, use)
+  }
+  const moved = move().finally(() => sessions.moves.delete(consumerId))
+  sessions.moves.set(consumerId, Promise.allSettled([moved]))
+  return moved
 }
