@@ -2,10 +2,14 @@
  * Lists the checks that CI runs, those that the release check adds, and those that must have the machine for
  * themselves. `npm run check -- full` runs all others, as the tiers `clients` and `operations`.
  */
+import { releases, shortName } from "../verify/promises/releases.js"
 import type { Check } from "./check.js"
 import { checks, clientChecks, operationChecks } from "./checks.js"
 
-/** The main clients, the package on another Node, the newest upgrade, the tests of the newest release, two faults. */
+const upgrades = releases.map((release) => `upgrade-${shortName(release)}`)
+const releasedTests = releases.map((release) => `released-tests-${shortName(release)}`)
+
+/** The main clients, the package on the oldest Node, and the tests of the last release. */
 const ciChecks: readonly string[] = [
   "wire",
   "kcat",
@@ -14,10 +18,8 @@ const ciChecks: readonly string[] = [
   "kafkajs-facade",
   "answers",
   "smoke-node-20",
-  "upgrade-b8909f4",
-  "released-tests-b8909f4",
+  releasedTests.at(-1)!,
   "released-tests-programs",
-  "partial-sample",
 ]
 
 /** One check for each other client and feature. */
@@ -49,6 +51,7 @@ const releaseChecks: readonly string[] = [
   "tiered-storage-minio",
   "postgres-kills",
   "postgres-drivers",
+  "partial-sample",
   // The package and its promises.
   "examples",
   "examples-of-releases",
@@ -60,20 +63,14 @@ const releaseChecks: readonly string[] = [
   "deploy-variables",
   "deploy-chart-install",
   "deploy-chart-refusals",
-  "upgrade-ebdbab7",
-  "upgrade-67cfb06",
-  "upgrade-59bd54e",
-  "upgrade-2e13f11",
-  "released-tests-59bd54e",
-  "released-tests-2e13f11",
+  ...upgrades,
+  ...releasedTests.slice(0, -1),
 ]
 
 /** They measure times or rates, keep all cores busy, or use the one set of network namespaces that a process has. */
 export const timedChecks: readonly string[] = [
   "alerts",
-  "released-tests-59bd54e",
-  "released-tests-2e13f11",
-  "released-tests-b8909f4",
+  ...releasedTests,
   "mirror-rate",
   "security-quotas",
   "share-answers",

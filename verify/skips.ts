@@ -24,11 +24,6 @@ const allowedSkips: readonly AllowedSkip[] = [
     because: "most containers cannot create namespaces",
   },
   {
-    name: /^partial-sample$/,
-    says: /^no network namespaces/,
-    because: "CI may lack root or namespaces; a part of `full` runs all rows, and cannot skip them",
-  },
-  {
     name: /^src\/services\/console\/browser\/(overview|operations|queues|sql)\./,
     says: /other tests have created topics|it starts (its own|a second) broker|has no (exact mirrors|query service)|does not count jobs/,
     because: "these tests do not apply when the check console-kafka runs them with Apache Kafka",

@@ -69,17 +69,25 @@ const mirrorOf =
     return (now) => copy(now, numbered(5, "after"))
   }
 
-const streamState: DataKind = async (old) => {
+type CountOneMore = (stage: Stage, signal: NodeJS.Signals, nodeFlags?: readonly string[]) => Promise<void>
+
+/** Creates the topics of a stream application. The result sends a word, runs it until the next count, and ends it. */
+export async function wordCounter(old: Stage, prefix: string): Promise<CountOneMore> {
   const program = fileURLToPath(new URL("./counting-app.js", import.meta.url))
-  const results = ["counts-memory", "counts-disk"]
+  const [words, ...results] = [`${prefix}words`, `${prefix}counts-memory`, `${prefix}counts-disk`]
   const counts: string[] = []
-  async function countOneMore(stage: Stage, signal: NodeJS.Signals): Promise<void> {
-    await stage.send("words", ["word"])
+  for (const topic of [words, ...results]) await old.createTopic(topic)
+  return async (stage, signal, nodeFlags = []) => {
+    await stage.send(words, ["word"])
     counts.push(String(counts.length + 1))
-    const args = [program, stage.root, stage.cluster.bootstrap, join(stage.cluster.folder, "state")]
+    const { bootstrap, folder } = stage.cluster
+    const args = [...nodeFlags, program, stage.root, bootstrap, join(folder, "state"), prefix]
     await stage.whileRunning(args, signal, () => Promise.all(results.map((topic) => stage.expectValues(topic, counts))))
   }
-  for (const topic of ["words", ...results]) await old.createTopic(topic)
+}
+
+const streamState: DataKind = async (old) => {
+  const countOneMore = await wordCounter(old, "")
   // A stop writes the snapshots. After the kill, the changelogs are ahead of them.
   await countOneMore(old, "SIGTERM")
   await countOneMore(old, "SIGKILL")

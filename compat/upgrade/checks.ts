@@ -14,7 +14,9 @@ import { balancerData } from "./balancer-data.js"
 import { brokerData } from "./broker-data.js"
 import { nodeIds, UpgradedCluster } from "./cluster.js"
 import { firstData } from "./first-data.js"
+import { jobData } from "./job-data.js"
 import { Load } from "./load.js"
+import { progressData } from "./progress-data.js"
 import { serviceData } from "./service-data.js"
 import { type DataKind, rootLogin, Stage, waitFor } from "./stage.js"
 import { workerData } from "./worker-data.js"
@@ -22,7 +24,14 @@ import { workerData } from "./worker-data.js"
 const buildTimeoutMs = 600_000
 
 /** The kinds of data that each release has added, in the order of `releases`. */
-const newKinds = [firstData, { ...brokerData, ...applicationData }, serviceData, balancerData, workerData]
+const newKinds = [
+  firstData,
+  { ...brokerData, ...applicationData },
+  serviceData,
+  balancerData,
+  workerData,
+  { ...jobData, ...progressData },
+]
 
 export const runner: Parameters<typeof buildRelease>[0] = {
   run: (command, args, options) =>

@@ -13,6 +13,7 @@ export const releases: readonly string[] = [
   "59bd54ef720dab007a9cac4df322c382648710da",
   "2e13f115e1fa7e15c38ea099c2dada1a05d4b6ad",
   "b8909f4d4ab38ff19517602d3488543aefc6031c",
+  "8227850d5fbb4ffef06b004c5b71a3476cb6924e",
 ]
 
 export const checkout: string = fileURLToPath(new URL("../../..", import.meta.url))
