@@ -26,7 +26,10 @@ export const sourceRoots = ["src", "verify", "bench", "compat", "examples"]
 
 /** The scripts of the development tools, for Node. Windows cannot start those in node_modules/.bin. */
 export const tools = {
+  /** It writes the declarations of the package. Other scripts use the API of this version. */
   tsc: join(root, "node_modules/typescript/bin/tsc"),
+  /** It checks the types, in a fifth of the time. */
+  nativeTsc: join(root, "node_modules/typescript-native/bin/tsc"),
   biome: join(root, "node_modules/@biomejs/biome/bin/biome"),
 }
 
