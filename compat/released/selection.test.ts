@@ -31,3 +31,19 @@ test("a test is unchanged if only its imports differ, and changed if an assertio
     [true, false, false],
   )
 })
+
+test("a test is unchanged if it only leaves seeds, rows or tests to the long series, and changed if that has fewer", () => {
+  const tree = (code: string) => new Map([["src/client/a.test.js", code]])
+  const old = tree('for (const row of rows)\n  test("a", () => run(row, 8));')
+  const current = [
+    'for (const row of everyNth(2, rows))\n  test("a", () => run(row, byTier(1, 8)));',
+    'for (const row of rows)\n  if (isLong)\n    test("a", () => run(row, 8));',
+    'const isSampled = sampler(5);\nfor (const row of rows)\n  if (isSampled()) test("a", () => run(row, 8));',
+    'for (const row of rows)\n  test("a", () => run(row, byTier(1, 7)));',
+    'for (const row of rows)\n  if (isOver) test("a", () => run(row, 8));',
+  ]
+  assert.deepEqual(
+    current.map((code) => unchangedIn(tree(code))("src/client/a.test.js", old)),
+    [true, true, true, false, false],
+  )
+})

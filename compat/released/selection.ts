@@ -44,11 +44,21 @@ export function publicTests(modules: Modules): string[] {
   return [...modules.keys()].filter((path) => isTestFile(path) && isPublic(path))
 }
 
-/** The result tells whether `current` has the same test file and fixtures, apart from imports and paths. */
+const importsAndPaths = /^import [^;]*;\n|"\.\.?\/[^"]+\.js"|^\/\/# sourceMappingURL=.*/gm
+/** The forms of `verify/harness/series.ts`, without the arguments that the long series has. */
+const seriesForms = /if \((isLong|isSampled\(\))\)|const isSampled = sampler\(\d+\);|\b(byTier|everyNth)\(\s*\d+,/g
+
+/** Returns the code as the long series runs it. The forms add parentheses and indentation, so these are left out. */
+const asLongSeries = (code: string): string => code.replace(seriesForms, "").replace(/[\s()]/g, "")
+
+/**
+ * The result tells whether `current` has the same test file and fixtures, apart from imports, paths, and the choice of
+ * what runs only in the long series.
+ */
 export function unchangedIn(current: Modules): (file: string, modules: Modules) => boolean {
   const textOf = (file: string, modules: Modules): string =>
     withFixtures(file, modules)
-      .map((path) => modules.get(path)!.replace(/^import [^;]*;\n|"\.\.?\/[^"]+\.js"|^\/\/# sourceMappingURL=.*/gm, ""))
+      .map((path) => asLongSeries(modules.get(path)!.replace(importsAndPaths, "")))
       .sort()
       .join("")
   const texts = new Set([...current.keys()].filter(isTestFile).map((file) => textOf(file, current)))

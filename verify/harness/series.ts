@@ -1,4 +1,19 @@
-/** Chooses the length of a series of seeds or cases in a test. */
+/**
+ * Chooses how many seeds, rows and tests of a file run. `npm test -- --long`, a step of `npm run check -- full`, runs
+ * all of them. `compat/released/selection.ts` knows these forms, so a file that only adds them counts as unchanged.
+ */
 
-/** `npm test` uses the first value. `npm test -- --long`, a part of `npm run check -- full`, uses the second. */
-export const byTier = <T>(usual: T, long: T): T => (process.env.OTTLA_TEST_LONG === "1" ? long : usual)
+/** `if (isLong) test(...)` leaves a test to the long series. */
+export const isLong: boolean = process.env.OTTLA_TEST_LONG === "1"
+
+export const byTier = <T>(usual: T, long: T): T => (isLong ? long : usual)
+
+/** The usual run has the first row, and then each `step`-th. */
+export const everyNth = <Row>(step: number, rows: readonly Row[]): Row[] =>
+  rows.filter((_, index) => isLong || index % step === 0)
+
+/** For nested loops: `const isSampled = sampler(5)`, and `if (isSampled()) test(...)` in the innermost one. */
+export function sampler(step: number): () => boolean {
+  let index = 0
+  return () => isLong || index++ % step === 0
+}

@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { spawnSync } from "node:child_process"
 import { test } from "node:test"
 import { fileURLToPath } from "node:url"
+import { isLong } from "../harness/series.js"
 import { inOrder } from "./jobs.js"
 
 /** Tasks that end on request of the test. */
@@ -70,15 +71,16 @@ test("an error of a worker ends the run", async () => {
   assert.equal(left, 2)
 })
 
-test("two processes print the same as one, except for times", () => {
-  const program = fileURLToPath(new URL("./main.js", import.meta.url))
-  const reported = (jobs: number) => {
-    const args = [program, "--workload", "log", "--seeds", "1-6", "--jobs", String(jobs)]
-    const { stdout, status } = spawnSync(process.execPath, args, { encoding: "utf8" })
-    assert.equal(status, 0, stdout)
-    return stdout.replaceAll(/ in [^;]*;|\([^)]*\)/g, "")
-  }
-  const one = reported(1)
-  assert.match(one, /^6 seeds, 0 failed;/)
-  assert.equal(reported(2), one)
-})
+if (isLong)
+  test("two processes print the same as one, except for times", () => {
+    const program = fileURLToPath(new URL("./main.js", import.meta.url))
+    const reported = (jobs: number) => {
+      const args = [program, "--workload", "log", "--seeds", "1-6", "--jobs", String(jobs)]
+      const { stdout, status } = spawnSync(process.execPath, args, { encoding: "utf8" })
+      assert.equal(status, 0, stdout)
+      return stdout.replaceAll(/ in [^;]*;|\([^)]*\)/g, "")
+    }
+    const one = reported(1)
+    assert.match(one, /^6 seeds, 0 failed;/)
+    assert.equal(reported(2), one)
+  })

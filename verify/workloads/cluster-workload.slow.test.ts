@@ -1,5 +1,6 @@
+import { isLong } from "../harness/series.js"
 import { clusterWorkload, lastingWorkload } from "./cluster-workload.js"
 import { workloadConformance } from "./workload.conformance.js"
 
 workloadConformance("cluster", clusterWorkload, { good: 4, lying: 8 })
-workloadConformance("lasting", lastingWorkload, { good: 10 })
+if (isLong) workloadConformance("lasting", lastingWorkload, { good: 10 })

@@ -1,4 +1,5 @@
+import { isLong } from "../harness/series.js"
 import { restoreWorkload } from "./restore-workload.js"
 import { workloadConformance } from "./workload.conformance.js"
 
-workloadConformance("restore", restoreWorkload, { good: 2 })
+if (isLong) workloadConformance("restore", restoreWorkload, { good: 2 })

@@ -103,7 +103,7 @@ test("a move that is interrupted by a crash loses no records, and ends after the
     { settings },
   )
   assert.ok(last - first > 15)
-  for (let at = first + 1; at <= last; at++) {
+  for (let at = first + 1; at <= last; at += byTier(3, 1)) {
     const how = at % 2 === 0 ? "kill" : "power"
     await inBrokerWorld(
       async (t) => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { isLong } from "../../../verify/harness/series.js"
 import { zeroUuid } from "../../core/base/ids.js"
 import { batchOf, produceRequest } from "../../programs/node/fixtures/broker-world.js"
 import { Errors } from "../../core/protocol/errors.js"
@@ -441,32 +442,33 @@ test("a follower that catches up fetches small parts, so that it does not delay 
   )
 })
 
-test("a record that waits for a follower that has just caught up does not wait for other partitions of this follower", async () => {
-  const syncMs = 100
-  let metadataDelayMs = 0
-  await inReplicationWorld(
-    async (t) => {
-      await t.createTopic("t", { partitions: 2 })
-      await t.produceAll(2)
-      await t.converged()
-      t.crash(2)
-      const value = "x".repeat(128 << 10)
-      for (let sent = 0; sent < 480; sent++) await t.produce(value, { partition: 1 })
-      await t.start(2)
-      metadataDelayMs = 3000
-      t.nodes[2]!.disk.options.syncLatencyNs = { least: syncMs * 1e6, spread: 0 }
-      const leader = () => t.replica(t.controller.partition("t").leader)
-      await t.until("it is about to join", () => leader().leadership?.proposedIsr?.includes(2) === true)
-      for (let sent = 0; sent < 5; sent++) {
-        const beganMs = t.world.nowMs
-        assert.equal((await t.produce("v")).errorCode, Errors.NONE)
-        assert.ok(t.world.nowMs - beganMs < 1.5 * syncMs, `${t.world.nowMs - beganMs} ms`)
-      }
-      assert.ok(t.log(2, "t", 1).logEndOffset < 480, "it has caught up too early for this test")
-    },
-    { config: { segmentBytes: 10 << 20 }, metadataDelayMs: () => metadataDelayMs },
-  )
-})
+if (isLong)
+  test("a record that waits for a follower that has just caught up does not wait for other partitions of this follower", async () => {
+    const syncMs = 100
+    let metadataDelayMs = 0
+    await inReplicationWorld(
+      async (t) => {
+        await t.createTopic("t", { partitions: 2 })
+        await t.produceAll(2)
+        await t.converged()
+        t.crash(2)
+        const value = "x".repeat(128 << 10)
+        for (let sent = 0; sent < 480; sent++) await t.produce(value, { partition: 1 })
+        await t.start(2)
+        metadataDelayMs = 3000
+        t.nodes[2]!.disk.options.syncLatencyNs = { least: syncMs * 1e6, spread: 0 }
+        const leader = () => t.replica(t.controller.partition("t").leader)
+        await t.until("it is about to join", () => leader().leadership?.proposedIsr?.includes(2) === true)
+        for (let sent = 0; sent < 5; sent++) {
+          const beganMs = t.world.nowMs
+          assert.equal((await t.produce("v")).errorCode, Errors.NONE)
+          assert.ok(t.world.nowMs - beganMs < 1.5 * syncMs, `${t.world.nowMs - beganMs} ms`)
+        }
+        assert.ok(t.log(2, "t", 1).logEndOffset < 480, "it has caught up too early for this test")
+      },
+      { config: { segmentBytes: 10 << 20 }, metadataDelayMs: () => metadataDelayMs },
+    )
+  })
 
 test("a follower whose log ends before the leader's log start offset continues there", async () => {
   await inReplicationWorld(async (t) => {

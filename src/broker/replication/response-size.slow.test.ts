@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { byTier } from "../../../verify/harness/series.js"
+import { byTier, everyNth } from "../../../verify/harness/series.js"
 import { inReplicationWorld, type ReplicationTest } from "./fixtures/replication-test.js"
 import { inSyncPace, ReadAhead, responseBytesPerMs } from "./read-ahead.js"
 
@@ -75,7 +75,7 @@ test("the leader's reads for each batch of a catch-up do not grow with the numbe
   )
 })
 
-for (const small of [0, 1, 2])
+for (const small of everyNth(3, [0, 1, 2]))
   test(`partition ${small} with small batches gets its share beside two whose batches almost fill a response`, () =>
     inReplicationWorld(
       async (t) => {
@@ -100,7 +100,7 @@ for (const small of [0, 1, 2])
       { config, brokers: 2 },
     ))
 
-for (const [partitions, batchBytes] of [
+for (const [partitions, batchBytes] of everyNth(4, [
   [1, 1e6],
   [2, 1e6],
   [3, 400e3],
@@ -108,7 +108,7 @@ for (const [partitions, batchBytes] of [
   [4, 600e3],
   [6, 600e3],
   [12, 400e3],
-] as const)
+] as const))
   test(`a catch-up of ${partitions} partitions with batches of ${batchBytes} bytes sends each batch once, in turns`, () =>
     inReplicationWorld(
       async (t) => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { everyNth } from "../../../verify/harness/series.js"
 import { createTopics } from "../../core/protocol/messages/create-topics.js"
 import { inBrokerWorld, brokerPort } from "../../programs/node/fixtures/broker-world.js"
 import { type ClusterWorld, clientPort, inClusterWorld } from "../../programs/node/fixtures/cluster-world.js"
@@ -106,7 +107,7 @@ const faults: readonly (readonly [string, boolean, number, (t: ClusterWorld, id:
   ["a process stands still", false, 4500, (t, id) => t.of(id).machine.pause(60_000)],
 ]
 
-for (const [name, isController, withinMs, fault] of faults)
+for (const [name, isController, withinMs, fault] of everyNth(4, faults))
   test(`if ${name}, all calls go on within ${withinMs} ms, and records stay in order`, () =>
     inClusterWorld(ids, async (t) => {
       const longest = await longestCalls(t, (id) => fault(t, id), isController)

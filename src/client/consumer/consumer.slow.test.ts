@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { isLong } from "../../../verify/harness/series.js"
 import { journalLimits } from "../../broker/storage/journal/contract.js"
 import { type BrokerWorld, type BrokerWorldOptions, inBrokerWorld } from "../../programs/node/fixtures/broker-world.js"
 import { buildBatch } from "../../core/protocol/record-batch.js"
@@ -292,28 +293,29 @@ test("groups work if records are acknowledged when they are in memory", () =>
     assert.equal((await member.committed())[0]!.offset, 2n)
   }))
 
-test("a slow run holds only some megabytes of records, also if they were much smaller when compressed", () =>
-  inWorld({}, async (t, client) => {
-    await t.createTopic()
-    const value = Buffer.from("idle ".repeat(200_000))
-    const batch = buildBatch({ records: Array.from({ length: 50 }, () => ({ value })), compression: "gzip" })
-    for (let times = 0; times < 4; times++) assert.equal((await t.produce(batch)).errorCode, 0)
-    const member = client.consumer({ groupId: "g", topics: ["t"], from: "earliest" })
-    let handled = 0
-    let handOn = () => {}
-    const blocked = new Promise<void>((resolve) => (handOn = resolve))
-    const stop = new AbortController()
-    const run = member.run(
-      async () => {
-        await blocked
-        if (++handled === 200) stop.abort()
-      },
-      { signal: stop.signal },
-    )
-    await t.passTime(20_000)
-    const position = Number(member.position("t", 0))
-    assert.ok(position >= 30 && position <= 110, `${position} records of a megabyte each`)
-    handOn()
-    await run
-    assert.equal(handled, 200)
-  }))
+if (isLong)
+  test("a slow run holds only some megabytes of records, also if they were much smaller when compressed", () =>
+    inWorld({}, async (t, client) => {
+      await t.createTopic()
+      const value = Buffer.from("idle ".repeat(200_000))
+      const batch = buildBatch({ records: Array.from({ length: 50 }, () => ({ value })), compression: "gzip" })
+      for (let times = 0; times < 4; times++) assert.equal((await t.produce(batch)).errorCode, 0)
+      const member = client.consumer({ groupId: "g", topics: ["t"], from: "earliest" })
+      let handled = 0
+      let handOn = () => {}
+      const blocked = new Promise<void>((resolve) => (handOn = resolve))
+      const stop = new AbortController()
+      const run = member.run(
+        async () => {
+          await blocked
+          if (++handled === 200) stop.abort()
+        },
+        { signal: stop.signal },
+      )
+      await t.passTime(20_000)
+      const position = Number(member.position("t", 0))
+      assert.ok(position >= 30 && position <= 110, `${position} records of a megabyte each`)
+      handOn()
+      await run
+      assert.equal(handled, 200)
+    }))

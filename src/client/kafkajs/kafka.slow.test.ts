@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { isLong } from "../../../verify/harness/series.js"
 import { inBrokerWorld } from "../../programs/node/fixtures/broker-world.js"
 import { AssignerProtocol } from "./assigner-protocol.js"
 import { CompressionTypes, ConfigResourceTypes, logLevel } from "./constants.js"
@@ -155,32 +156,33 @@ for (const lost of ["3", "9"])
       { disk: { syncLatencyNs: { least: 300_000_000, spread: 1 }, writeBackChance: 0 } },
     ))
 
-test("a message may be processed for any time while the program calls heartbeat", () =>
-  inWorld(async ({ t, kafka }) => {
-    await t.createTopic()
-    await produce(kafka, ["long", ...Array.from({ length: 400 }, (_, index) => `${index}`)])
-    const seen: string[] = []
-    const consumer = await begin(kafka, {
-      eachMessage: async ({ message, heartbeat }) => {
-        seen.push(String(message.value))
-        for (let minutes = 0; message.offset === "0" && minutes < 20; minutes++) {
-          await t.passTime(60_000)
-          await heartbeat()
-        }
-        // 400 of them take longer than the limit for a program without progress.
-        await t.passTime(1000)
-      },
-    })
-    for (let waited = 0; seen.length < 401 && waited < 3000; waited++) await t.passTime(1000)
-    await t.passTime(2000)
-    assert.equal(new Set(seen).size, 401)
-    assert.equal(seen.length, 401)
-    await consumer.disconnect()
-    const admin = kafka.admin()
-    await admin.connect()
-    assert.equal((await admin.fetchOffsets({ groupId: "g" }))[0]?.partitions[0]?.offset, "401")
-    await admin.disconnect()
-  }))
+if (isLong)
+  test("a message may be processed for any time while the program calls heartbeat", () =>
+    inWorld(async ({ t, kafka }) => {
+      await t.createTopic()
+      await produce(kafka, ["long", ...Array.from({ length: 400 }, (_, index) => `${index}`)])
+      const seen: string[] = []
+      const consumer = await begin(kafka, {
+        eachMessage: async ({ message, heartbeat }) => {
+          seen.push(String(message.value))
+          for (let minutes = 0; message.offset === "0" && minutes < 20; minutes++) {
+            await t.passTime(60_000)
+            await heartbeat()
+          }
+          // 400 of them take longer than the limit for a program without progress.
+          await t.passTime(1000)
+        },
+      })
+      for (let waited = 0; seen.length < 401 && waited < 3000; waited++) await t.passTime(1000)
+      await t.passTime(2000)
+      assert.equal(new Set(seen).size, 401)
+      assert.equal(seen.length, 401)
+      await consumer.disconnect()
+      const admin = kafka.admin()
+      await admin.connect()
+      assert.equal((await admin.fetchOffsets({ groupId: "g" }))[0]?.partitions[0]?.offset, "401")
+      await admin.disconnect()
+    }))
 
 test("members that join while messages are processed take over partitions, and no consumer crashes", () =>
   inWorld(async ({ t, kafka }) => {

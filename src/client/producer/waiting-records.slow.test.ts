@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { isLong } from "../../../verify/harness/series.js"
 import { type BrokerWorld, inBrokerWorld } from "../../programs/node/fixtures/broker-world.js"
 import { ClientCore } from "../core.js"
 import type { ProducerConfig } from "../options/options.js"
@@ -28,20 +29,21 @@ test("a new producer accepts 150,000 small records, in one call or in single cal
     await client.close()
   }))
 
-test("a refused call has stored nothing", () =>
-  inWorld({ maxBlockMs: 1_000, bufferBytes: 1 << 20 }, async (t, producer) => {
-    for (const [bad, code] of [
-      [{ topic: "t", value: 7 }, "INVALID_CONFIG"],
-      [{ topic: "t", value: "x".repeat(2 << 20) }, "RECORD_TOO_LARGE"],
-    ] as const)
-      await assert.rejects(producer.sendAll([...numbered(3), bad as ProducerRecord]), { code })
-    const waiting = producer.sendAll(numbered(150_000).map((record) => ({ ...record, topic: "missing" })))
-    waiting.catch(() => {})
-    await assert.rejects(producer.sendAll(numbered(3)), { code: "BUFFER_FULL" })
-    await assert.rejects(waiting, { code: "TIMED_OUT" })
-    await producer.send({ topic: "t", value: "only this" })
-    assert.deepEqual(await t.readAll(), ["only this"])
-  }))
+if (isLong)
+  test("a refused call has stored nothing", () =>
+    inWorld({ maxBlockMs: 1_000, bufferBytes: 1 << 20 }, async (t, producer) => {
+      for (const [bad, code] of [
+        [{ topic: "t", value: 7 }, "INVALID_CONFIG"],
+        [{ topic: "t", value: "x".repeat(2 << 20) }, "RECORD_TOO_LARGE"],
+      ] as const)
+        await assert.rejects(producer.sendAll([...numbered(3), bad as ProducerRecord]), { code })
+      const waiting = producer.sendAll(numbered(150_000).map((record) => ({ ...record, topic: "missing" })))
+      waiting.catch(() => {})
+      await assert.rejects(producer.sendAll(numbered(3)), { code: "BUFFER_FULL" })
+      await assert.rejects(waiting, { code: "TIMED_OUT" })
+      await producer.send({ topic: "t", value: "only this" })
+      assert.deepEqual(await t.readAll(), ["only this"])
+    }))
 
 test("records that wait for their topic do not delay other topics", () =>
   inWorld({ maxBlockMs: 1_000 }, async (t, producer) => {

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict"
+import { everyNth } from "../../../verify/harness/series.js"
 import type { Peer } from "../../core/net/peer.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
 import { shareFetch } from "../../core/protocol/messages/share-fetch.js"
@@ -107,7 +108,7 @@ for (const tell of [story, plainStory])
       assert.deepEqual([signals.map(({ aborted }) => aborted), await dead(world)], [[tell === plainStory], []])
     })
 
-for (const how of ["stops", "crashes", "loses power"])
+for (const how of everyNth(3, ["stops", "crashes", "loses power"]))
   story(
     `busy workers keep their jobs when the leader ${how}`,
     async (world, { broker }) => {

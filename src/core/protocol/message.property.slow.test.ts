@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../../verify/harness/series.js"
 import { MalformedError, Reader } from "../base/reader.js"
 import { randomMessage } from "./generate.js"
 import type { Message } from "./message.js"
@@ -48,7 +49,7 @@ function elements(value: unknown): number {
 }
 
 test("an encoded value is decoded to the same value in every version", () => {
-  forAll(20, (message, version, encoded, _randomInt, value) => {
+  forAll(byTier(5, 20), (message, version, encoded, _randomInt, value) => {
     assert.deepStrictEqual(
       message.decode(new Reader(encoded), version),
       value,
@@ -87,7 +88,7 @@ test("decoding in steps gives the same value or error, with one step for each ar
 })
 
 test("a message that ends too early is malformed", () => {
-  forAll(4, (message, version, encoded) => {
+  forAll(byTier(1, 4), (message, version, encoded) => {
     for (let length = 0; length < encoded.length; length++) {
       const truncated = encoded.subarray(0, length)
       assert.ok(

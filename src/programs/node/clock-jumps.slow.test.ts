@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { isLong } from "../../../verify/harness/series.js"
 import { zeroUuid } from "../../core/base/ids.js"
 import { createTopics } from "../../core/protocol/messages/create-topics.js"
 import { findCoordinator } from "../../core/protocol/messages/find-coordinator.js"
@@ -44,22 +45,23 @@ test("a clock that jumps for minutes deletes nothing", () =>
     }
   }))
 
-test("a machine whose clock is set some minutes after its start loses nothing", () =>
-  inWorld(async (t) => {
-    await t.createTopic()
-    await produceNow(t, "kept")
-    for (const [index, wrongMs] of [8 * dayMs, 30 * dayMs].entries()) {
-      // The second time there is no record of the clock.
-      if (index === 0) await t.broker.stop()
-      t.node.crash(index === 0 ? "kill" : "power")
-      t.node.clock.jump(wrongMs)
-      t.node.restart()
-      await t.start()
-      assert.deepEqual(await valuesAfter(t, 2 * retentionCheckMs), ["kept"])
-      t.node.clock.jump(-wrongMs)
-      assert.deepEqual(await valuesAfter(t, hourMs), ["kept"])
-    }
-  }))
+if (isLong)
+  test("a machine whose clock is set some minutes after its start loses nothing", () =>
+    inWorld(async (t) => {
+      await t.createTopic()
+      await produceNow(t, "kept")
+      for (const [index, wrongMs] of [8 * dayMs, 30 * dayMs].entries()) {
+        // The second time there is no record of the clock.
+        if (index === 0) await t.broker.stop()
+        t.node.crash(index === 0 ? "kill" : "power")
+        t.node.clock.jump(wrongMs)
+        t.node.restart()
+        await t.start()
+        assert.deepEqual(await valuesAfter(t, 2 * retentionCheckMs), ["kept"])
+        t.node.clock.jump(-wrongMs)
+        assert.deepEqual(await valuesAfter(t, hourMs), ["kept"])
+      }
+    }))
 
 test("a clock that jumps in the first minutes of a new node, which is then killed, deletes nothing", () =>
   inWorld(
@@ -74,18 +76,19 @@ test("a clock that jumps in the first minutes of a new node, which is then kille
     { "log.retention.check.interval.ms": "1000" },
   ))
 
-test("a machine that was off for ten days deletes expired records within an hour", () =>
-  inWorld(async (t) => {
-    await t.createTopic()
-    await produceNow(t, "old")
-    await t.broker.stop()
-    t.node.crash("kill")
-    await t.passTime(10 * dayMs)
-    t.node.restart()
-    await t.start()
-    assert.deepEqual(await valuesAfter(t, retentionCheckMs), ["old"])
-    assert.deepEqual(await valuesAfter(t, hourMs - retentionCheckMs), [])
-  }))
+if (isLong)
+  test("a machine that was off for ten days deletes expired records within an hour", () =>
+    inWorld(async (t) => {
+      await t.createTopic()
+      await produceNow(t, "old")
+      await t.broker.stop()
+      t.node.crash("kill")
+      await t.passTime(10 * dayMs)
+      t.node.restart()
+      await t.start()
+      assert.deepEqual(await valuesAfter(t, retentionCheckMs), ["old"])
+      assert.deepEqual(await valuesAfter(t, hourMs - retentionCheckMs), [])
+    }))
 
 test("a retention of a second also applies directly after a start", () =>
   inWorld(
@@ -143,23 +146,24 @@ async function startOffset(t: ClusterWorld): Promise<number> {
   return answer.topics[0]!.partitions[0]!.offset
 }
 
-test("a broker whose clock is days ahead deletes no earlier than the others, and the controller reports it", () =>
-  inClusterWorld([1, 2, 3], async (t) => {
-    const settings = { "controller.quorum.voters": t.voters([1, 2, 3]), "log.retention.check.interval.ms": "60000" }
-    await t.startAll(settings)
-    const assignments = [{ partitionIndex: 0, brokerIds: [1, 2, 3] }]
-    await t.ask(1, createTopics, {
-      topics: [{ name: "t", numPartitions: -1, replicationFactor: -1, assignments, configs: [] }],
-      timeoutMs: 5000,
-    })
-    const timestamp = t.of(2).machine.clock.wallMs()
-    const request = produceRequest(batchOf(["x"], { timestamp }))
-    await t.until("the record is stored", async () => {
-      const answer = await t.ask(1, produce, request, { version: 12 })
-      return answer.responses[0]!.partitionResponses[0]!.errorCode === 0 ? true : undefined
-    })
-    t.of(1).machine.clock.jump(8 * dayMs)
-    await t.passTime(believedAfterMs + 3 * minuteMs)
-    assert.equal(await startOffset(t), 0)
-    assert.ok(t.hasLogged(/warn the clock of a broker differs from most others.*"brokerId":1/))
-  }))
+if (isLong)
+  test("a broker whose clock is days ahead deletes no earlier than the others, and the controller reports it", () =>
+    inClusterWorld([1, 2, 3], async (t) => {
+      const settings = { "controller.quorum.voters": t.voters([1, 2, 3]), "log.retention.check.interval.ms": "60000" }
+      await t.startAll(settings)
+      const assignments = [{ partitionIndex: 0, brokerIds: [1, 2, 3] }]
+      await t.ask(1, createTopics, {
+        topics: [{ name: "t", numPartitions: -1, replicationFactor: -1, assignments, configs: [] }],
+        timeoutMs: 5000,
+      })
+      const timestamp = t.of(2).machine.clock.wallMs()
+      const request = produceRequest(batchOf(["x"], { timestamp }))
+      await t.until("the record is stored", async () => {
+        const answer = await t.ask(1, produce, request, { version: 12 })
+        return answer.responses[0]!.partitionResponses[0]!.errorCode === 0 ? true : undefined
+      })
+      t.of(1).machine.clock.jump(8 * dayMs)
+      await t.passTime(believedAfterMs + 3 * minuteMs)
+      assert.equal(await startOffset(t), 0)
+      assert.ok(t.hasLogged(/warn the clock of a broker differs from most others.*"brokerId":1/))
+    }))

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { isLong } from "../../../verify/harness/series.js"
 import { SeededRandom } from "../../core/sim/random.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { decodeResponseHeader, encodeRequest } from "../../core/protocol/request-header.js"
@@ -189,28 +190,29 @@ const everything = {
   includeTopicAuthorizedOperations: false,
 }
 
-test("the resources of disconnected clients are released", async () => {
-  await inBrokerWorld(async (t) => {
-    await t.createTopic()
-    const random = new SeededRandom("deaths")
-    for (let round = 0; round < 60; round++) {
-      const client = await t.connect()
-      for (let request = 0; request < 5; request++) {
-        t.produce("x".repeat(100_000), { client }).catch(() => {})
-        client.send(metadata, 1, everything).catch(() => {})
+if (isLong)
+  test("the resources of disconnected clients are released", async () => {
+    await inBrokerWorld(async (t) => {
+      await t.createTopic()
+      const random = new SeededRandom("deaths")
+      for (let round = 0; round < 60; round++) {
+        const client = await t.connect()
+        for (let request = 0; request < 5; request++) {
+          t.produce("x".repeat(100_000), { client }).catch(() => {})
+          client.send(metadata, 1, everything).catch(() => {})
+        }
+        await t.passTime(random.int(40) / 10)
+        client.close()
       }
-      await t.passTime(random.int(40) / 10)
-      client.close()
-    }
-    // More data than the limit for all connections has passed, so a leak would stop all reading.
-    for (let round = 0; round < 30; round++) {
-      const client = await t.connect()
-      for (let request = 0; request < 10; request++) t.produce("x".repeat(1_000_000), { client }).catch(() => {})
-      await t.passTime(random.int(10))
-      client.close()
-    }
-    await t.passTime(1000)
-    assert.equal((await t.produce("alive")).errorCode, Errors.NONE)
-    await isAlive(t)
+      // More data than the limit for all connections has passed, so a leak would stop all reading.
+      for (let round = 0; round < 30; round++) {
+        const client = await t.connect()
+        for (let request = 0; request < 10; request++) t.produce("x".repeat(1_000_000), { client }).catch(() => {})
+        await t.passTime(random.int(10))
+        client.close()
+      }
+      await t.passTime(1000)
+      assert.equal((await t.produce("alive")).errorCode, Errors.NONE)
+      await isAlive(t)
+    })
   })
-})

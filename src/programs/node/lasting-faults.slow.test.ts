@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { everyNth, isLong } from "../../../verify/harness/series.js"
 import { readHealth } from "../../client/admin/placement/read-state.js"
 import { ClientCore } from "../../client/core.js"
 import { WireClient } from "../../core/net/wire-client.js"
@@ -39,8 +40,8 @@ async function send(t: ClusterWorld, to: number, partition: number, topic = "t")
   return responses[0]!.partitionResponses[0]!.errorCode
 }
 
-for (const [round, role] of ["the active controller", "another node"].entries())
-  for (const isGreedy of [false, true])
+for (const [round, role] of everyNth(2, [...["the active controller", "another node"].entries()]))
+  for (const isGreedy of everyNth(2, [false, true]))
     test(`with a full disk of ${role}${isGreedy ? " and no reserve left" : ""}, writes continue within 2 s`, () =>
       underLoad(1, async (t, pulses) => {
         await t.passTime(2000)
@@ -102,32 +103,33 @@ test("a broker without a controller and without other brokers refuses only what 
     assert.ok(t.world.nowMs - fromMs < 7000)
   }))
 
-test("a broker that sends heartbeats but that its followers cannot reach gives up its roles, once", () =>
-  underLoad(1, async (t, pulses) => {
-    const id = otherThan((await quorum(t)).leaderId)
-    const block = () => {
-      for (const other of ids) t.world.network.blockConnections(`node-${other}`, `node-${id}`)
-    }
-    assert.ok((await gap(t, pulses, block, 9000)) < 8000)
-    for (const pulse of pulses) pulse.stop()
-    assert.ok(await hasNoRole(t, id))
-    const other = t.of(otherThan(id)).node!
-    assert.deepEqual(
-      t
-        .of((await quorum(t)).leaderId)
-        .node!.conditions()
-        .map(({ text }) => text),
-      [
-        `cannot reach broker ${id}`,
-        `broker ${id} has had to give up its leaderships: its link to another broker is broken`,
-      ],
-    )
-    const { offset } = other.image
-    await t.passTime(40_000)
-    assert.equal(other.image.offset, offset)
-    t.world.network.heal()
-    await t.until("it is in sync again", isWhole(t, id))
-  }))
+if (isLong)
+  test("a broker that sends heartbeats but that its followers cannot reach gives up its roles, once", () =>
+    underLoad(1, async (t, pulses) => {
+      const id = otherThan((await quorum(t)).leaderId)
+      const block = () => {
+        for (const other of ids) t.world.network.blockConnections(`node-${other}`, `node-${id}`)
+      }
+      assert.ok((await gap(t, pulses, block, 9000)) < 8000)
+      for (const pulse of pulses) pulse.stop()
+      assert.ok(await hasNoRole(t, id))
+      const other = t.of(otherThan(id)).node!
+      assert.deepEqual(
+        t
+          .of((await quorum(t)).leaderId)
+          .node!.conditions()
+          .map(({ text }) => text),
+        [
+          `cannot reach broker ${id}`,
+          `broker ${id} has had to give up its leaderships: its link to another broker is broken`,
+        ],
+      )
+      const { offset } = other.image
+      await t.passTime(40_000)
+      assert.equal(other.image.offset, offset)
+      t.world.network.heal()
+      await t.until("it is in sync again", isWhole(t, id))
+    }))
 
 const connect = (t: ClusterWorld, id: number) =>
   WireClient.connect(t.clients.env.network, { host: t.addressOf(id), port: clientPort })

@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { test } from "node:test"
+import { byTier } from "../../../verify/harness/series.js"
 import { createTopics } from "../../core/protocol/messages/create-topics.js"
 import { deleteTopics } from "../../core/protocol/messages/delete-topics.js"
 import { initProducerId } from "../../core/protocol/messages/init-producer-id.js"
@@ -54,7 +55,7 @@ test("a start that was interrupted at any disk operation can be repeated, and th
     { notStarted: true },
   )
   assert.ok(operations > 20)
-  for (let at = 1; at <= operations; at++) {
+  for (let at = 1; at <= operations; at += byTier(5, 1)) {
     for (const how of ["kill", "power"] as const) {
       await inBrokerWorld(
         async (t) => {

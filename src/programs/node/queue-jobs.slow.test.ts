@@ -1,4 +1,5 @@
 import assert from "node:assert/strict"
+import { isLong } from "../../../verify/harness/series.js"
 import { BatchParts } from "../../broker/share/batch-parts.js"
 import { deadRecordsMax } from "../../broker/share/delivery-window.js"
 import { describeJobs, jobActions, jobOutcomes, settleJobs } from "../../core/protocol/messages/queue-jobs.js"
@@ -59,28 +60,29 @@ queueRule("the delay of a retry needs no worker and survives a crash", async (q,
   assert.deepEqual(outcomes, [lost, done, finished])
 })
 
-queueRule("a ready job passes many delayed ones, and each of them comes once at its time", async (q, t) => {
-  const random = new SeededRandom("delays")
-  const delays = Array.from({ length: 12_000 }, () => 20_000 + random.int(2000))
-  const beganMs = t.world.nowMs
-  await q.produceDelayed([...delays, hour, undefined])
-  assert.deepEqual(await counts(q), { ready: 1, delayed: 12_001, running: 0 })
-  assert.equal(await next(await q.member()), "12001:1")
-  await settle(q, 12_001, 1, accept)
-  await t.crash("kill")
-  const a = await q.member()
-  const seen = new Set<number>()
-  while (seen.size < delays.length) {
-    const ranges = (await a.fetch({ maxWaitMs: 30_000 })).responses[0]!.partitions[0]!.acquiredRecords
-    for (const { firstOffset, lastOffset } of ranges)
-      for (let offset = firstOffset; offset <= lastOffset; offset++) {
-        assert.ok(!seen.has(offset) && t.world.nowMs - beganMs >= delays[offset]! - 1)
-        seen.add(offset)
-      }
-    await a.acknowledge(...ranges.map((each) => range(each.firstOffset, each.lastOffset, accept)))
-  }
-  assert.deepEqual([await counts(q), await q.storedBatches()], [{ ready: 0, delayed: 1, running: 0 }, 2])
-})
+if (isLong)
+  queueRule("a ready job passes many delayed ones, and each of them comes once at its time", async (q, t) => {
+    const random = new SeededRandom("delays")
+    const delays = Array.from({ length: 12_000 }, () => 20_000 + random.int(2000))
+    const beganMs = t.world.nowMs
+    await q.produceDelayed([...delays, hour, undefined])
+    assert.deepEqual(await counts(q), { ready: 1, delayed: 12_001, running: 0 })
+    assert.equal(await next(await q.member()), "12001:1")
+    await settle(q, 12_001, 1, accept)
+    await t.crash("kill")
+    const a = await q.member()
+    const seen = new Set<number>()
+    while (seen.size < delays.length) {
+      const ranges = (await a.fetch({ maxWaitMs: 30_000 })).responses[0]!.partitions[0]!.acquiredRecords
+      for (const { firstOffset, lastOffset } of ranges)
+        for (let offset = firstOffset; offset <= lastOffset; offset++) {
+          assert.ok(!seen.has(offset) && t.world.nowMs - beganMs >= delays[offset]! - 1)
+          seen.add(offset)
+        }
+      await a.acknowledge(...ranges.map((each) => range(each.firstOffset, each.lastOffset, accept)))
+    }
+    assert.deepEqual([await counts(q), await q.storedBatches()], [{ ready: 0, delayed: 1, running: 0 }, 2])
+  })
 
 queueRule("a worker keeps the jobs that it claims after a lost connection; the others cost an attempt", async (q) => {
   await q.produce(2)

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { byTier } from "../../../verify/harness/series.js"
+import { everyNth, isLong } from "../../../verify/harness/series.js"
 import { probationMs } from "../../broker/controller/rules/slow-brokers.js"
 import { readHealth } from "../../client/admin/placement/read-state.js"
 import { exposition } from "../../core/observe/exposition.js"
@@ -46,12 +46,9 @@ const faults: Record<string, (t: ClusterWorld, id: number) => End> = {
 const victimOf = ({ controller }: WatchedCluster, isController: boolean) =>
   isController ? controller : otherThan(controller)
 
-/** The usual run has each third case. The workload `slow` of the simulator has more. */
-const some = <T>(cases: readonly T[]): T[] => cases.filter((_, index) => index % byTier(3, 1) === 0)
-
 const onEachRole = Object.entries(faults).flatMap((fault) => [false, true].map((is) => [...fault, is] as const))
 
-for (const [name, begin, isController] of some(onEachRole.reverse()))
+for (const [name, begin, isController] of everyNth(9, onEachRole.reverse()))
   test(`${isController ? "the active controller" : "a node"} with ${name} gives up its roles, and returns`, (context) =>
     inWatchedCluster(async (cluster, t) => {
       const healthy = await cluster.watch(1000)
@@ -70,7 +67,7 @@ for (const [name, begin, isController] of some(onEachRole.reverse()))
       await cluster.until(() => cluster.isWhole, 30_000)
     }))
 
-for (const name of some(["a tenth of its processor", "syncs of 100 ms", "no link to the other nodes"]))
+for (const name of everyNth(3, ["a tenth of its processor", "syncs of 100 ms", "no link to the other nodes"]))
   test(`the leader of the only partition gives it up with ${name}`, () =>
     inWatchedCluster(
       async (cluster, t) => {
@@ -80,7 +77,7 @@ for (const name of some(["a tenth of its processor", "syncs of 100 ms", "no link
       { assignments: [[1, 2, 3]] },
     ))
 
-for (const roundTripMs of some([480, 700, 1400]))
+for (const roundTripMs of everyNth(3, [480, 700, 1400]))
   test(`the active controller leaves the in-sync sets although heartbeats take ${roundTripMs} ms to it and back`, () =>
     inWatchedCluster(
       async (cluster, t) => {
@@ -96,18 +93,19 @@ for (const roundTripMs of some([480, 700, 1400]))
       },
     ))
 
-test("the probation doubles with a relapse", () =>
-  inWatchedCluster(async (cluster, t) => {
-    const id = victimOf(cluster, false)
-    const outMs = async (): Promise<number> => {
-      const end = slowDisk(t, id, 1000)
-      await cluster.until(() => cluster.isOut(id), 2000)
-      end()
-      return cluster.until(() => cluster.isWhole, 60_000)
-    }
-    const [first, second] = [await outMs(), await outMs()]
-    assert.ok(first > probationMs && first < 2 * probationMs && second > 2 * probationMs, `${first}, ${second}`)
-  }))
+if (isLong)
+  test("the probation doubles with a relapse", () =>
+    inWatchedCluster(async (cluster, t) => {
+      const id = victimOf(cluster, false)
+      const outMs = async (): Promise<number> => {
+        const end = slowDisk(t, id, 1000)
+        await cluster.until(() => cluster.isOut(id), 2000)
+        end()
+        return cluster.until(() => cluster.isWhole, 60_000)
+      }
+      const [first, second] = [await outMs(), await outMs()]
+      assert.ok(first > probationMs && first < 2 * probationMs && second > 2 * probationMs, `${first}, ${second}`)
+    }))
 
 test("a node on probation returns at once when another one dies", () =>
   inWatchedCluster(async (cluster, t) => {
@@ -144,7 +142,7 @@ const harmless: Record<string, (t: ClusterWorld, id: number) => unknown> = {
   "pauses of all nodes together": (t) => repeated(t, 600, () => ids.map((id) => t.of(id).machine.pause(400))),
 }
 
-for (const [name, begin] of some(Object.entries(harmless)))
+for (const [name, begin] of everyNth(3, Object.entries(harmless)))
   test(`no node is removed for ${name}`, () =>
     inWatchedCluster(async (cluster, t) => {
       const { changes } = cluster

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { isLong } from "../../../verify/harness/series.js"
 import { metadataPartitionOf } from "../../broker/coordinator/tiered/segment-records.js"
 import { exposition } from "../../core/observe/exposition.js"
 import { metrics } from "../../core/observe/metrics.js"
@@ -27,22 +28,23 @@ tiered(
   { segmentBytes: 30_000_000 },
 )
 
-tiered(
-  "records that are read once are not written to the disk, and no chunk is downloaded more than twice",
-  async (t) => {
-    await t.write(130, 500_000)
-    await t.allRemote()
-    await t.expectAllRecords()
-    assert.equal(await t.disk.stat("/data/remote-log-index-cache"), undefined)
-    await t.expectAllRecords()
-    await t.expectAllRecords()
-    const before = t.bucket.counts.getBytes
-    await t.expectAllRecords()
-    assert.equal(t.bucket.counts.getBytes, before)
-    assert.ok(before < 2.1 * 130 * 500_000)
-  },
-  { segmentBytes: 100_000_000 },
-)
+if (isLong)
+  tiered(
+    "records that are read once are not written to the disk, and no chunk is downloaded more than twice",
+    async (t) => {
+      await t.write(130, 500_000)
+      await t.allRemote()
+      await t.expectAllRecords()
+      assert.equal(await t.disk.stat("/data/remote-log-index-cache"), undefined)
+      await t.expectAllRecords()
+      await t.expectAllRecords()
+      const before = t.bucket.counts.getBytes
+      await t.expectAllRecords()
+      assert.equal(t.bucket.counts.getBytes, before)
+      assert.ok(before < 2.1 * 130 * 500_000)
+    },
+    { segmentBytes: 100_000_000 },
+  )
 
 tiered(
   "one fetch reads all its remote partitions at the same time",

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier, everyNth } from "../../../verify/harness/series.js"
 import { configTables } from "../../core/config/config-tables.js"
 import { loadServerConfig } from "../../core/config/server-config.js"
 import { Errors, errorByCode } from "../../core/protocol/errors.js"
@@ -57,7 +58,8 @@ async function outcomeOf(world: World, settings: Record<string, string>): Promis
 
 test("with 0 or -1 in any setting, a cluster keeps a record and becomes idle, unless the value forbids it", async () => {
   const found: Record<string, string> = {}
-  for (const { name, type, effect, default: usual } of configTables.broker) {
+  const settings = everyNth(4, configTables.broker)
+  for (const { name, type, effect, default: usual } of settings) {
     if (effect === "none" || !/int|short|long|double/.test(type) || /^(node|broker)\.id$/.test(name)) continue
     for (const value of ["0", "-1"]) {
       const overrides = { [name]: value }
@@ -67,5 +69,6 @@ test("with 0 or -1 in any setting, a cluster keeps a record and becomes idle, un
       if (outcome !== "kept") found[`${name}=${value}`] = outcome
     }
   }
-  assert.deepEqual(found, outcomes)
+  const tried = Object.entries(outcomes).filter(([key]) => settings.some(({ name }) => key.startsWith(`${name}=`)))
+  assert.deepEqual(found, byTier(Object.fromEntries(tried), outcomes))
 })

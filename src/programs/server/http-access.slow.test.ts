@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { readFileSync } from "node:fs"
 import { test } from "node:test"
+import { isLong } from "../../../verify/harness/series.js"
 import type { NewAcl } from "../../client/admin/acls.js"
 import type { Admin } from "../../client/admin/admin.js"
 import { ClientCore } from "../../client/core.js"
@@ -423,22 +424,23 @@ test("a caller without permissions gets all metrics that the alert rules need", 
     )
   }))
 
-test("idle callers are replaced and expire, and a caller with a consumer stays", () =>
-  inSecuredNode(
-    async ({ t, as }) => {
-      const root = as(basic("admin"))
-      const gauge = async (name: string) =>
-        Number(new RegExp(`^${name}\\S* (\\d+)`, "m").exec((await root.get("/metrics")).text)![1])
-      await root.post("/consumers/g/subscribe", { topics: ["t"], lease_ms: 600_000 })
-      for (let index = 0; index < callersMax + 10; index++)
-        assert.equal((await as(undefined, `127.0.${index >> 8}.${index & 255}`).get("/cluster")).status, 200)
-      assert.equal(await gauge("ottla_http_callers"), callersMax)
-      await t.passTime(2 * callerIdleMs)
-      assert.equal((await root.get("/consumers/g/poll")).json.messages.length, 1)
-      assert.ok((await gauge("ottla_connections")) < 20)
-    },
-    { hasOpenListener: true },
-  ))
+if (isLong)
+  test("idle callers are replaced and expire, and a caller with a consumer stays", () =>
+    inSecuredNode(
+      async ({ t, as }) => {
+        const root = as(basic("admin"))
+        const gauge = async (name: string) =>
+          Number(new RegExp(`^${name}\\S* (\\d+)`, "m").exec((await root.get("/metrics")).text)![1])
+        await root.post("/consumers/g/subscribe", { topics: ["t"], lease_ms: 600_000 })
+        for (let index = 0; index < callersMax + 10; index++)
+          assert.equal((await as(undefined, `127.0.${index >> 8}.${index & 255}`).get("/cluster")).status, 200)
+        assert.equal(await gauge("ottla_http_callers"), callersMax)
+        await t.passTime(2 * callerIdleMs)
+        assert.equal((await root.get("/consumers/g/poll")).json.messages.length, 1)
+        assert.ok((await gauge("ottla_connections")) < 20)
+      },
+      { hasOpenListener: true },
+    ))
 
 test("the quota of a user applies to its HTTP requests, and a throttled page is not empty", () =>
   inSecuredNode(async ({ t, admin, as }) => {

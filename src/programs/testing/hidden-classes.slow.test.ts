@@ -4,8 +4,9 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { test } from "node:test"
+import { byTier } from "../../../verify/harness/series.js"
 
-const rounds = 400
+const rounds = byTier(100, 400)
 
 test("replicated transactions and their reader do not create new hidden classes in each round", (t) => {
   const cwd = mkdtempSync(join(tmpdir(), "ottla-classes-"))

@@ -6,6 +6,7 @@
  */
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { sampler } from "../../../verify/harness/series.js"
 import { untilSimulated } from "../../../verify/harness/simulated-until.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { ClientCore } from "../../client/core.js"
@@ -338,13 +339,16 @@ async function row(d: Deployment, reader: Reader, how: string, steps: readonly S
 const isPartOfAnother = (how: string, { stops }: Reader): boolean =>
   how === "stop" || (how === "close" && stops.length > 1)
 
+const isSampled = sampler(5)
+
 for (const reader of readers) {
   test(`each record is handled once: ${reader.name}: a second member joins`, () =>
     deploy((d) => row(d, reader, reader.stops[0]!, ["join", "release"])))
   for (const how of reader.stops)
     for (const [when, steps] of Object.entries(orders).slice(0, isPartOfAnother(how, reader) ? 1 : undefined))
-      test(`each record is handled once: ${reader.name}: ${how}${when}`, () =>
-        deploy((d) => row(d, reader, how, steps)))
+      if (isSampled())
+        test(`each record is handled once: ${reader.name}: ${how}${when}`, () =>
+          deploy((d) => row(d, reader, how, steps)))
 }
 
 // Handlers that close, and handlers that do not end

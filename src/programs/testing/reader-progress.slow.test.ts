@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { sampler } from "../../../verify/harness/series.js"
 import * as changes from "./fixtures/reader-changes.js"
 import { credentialsChange, registryIsAway } from "./fixtures/reader-dependencies.js"
 import { inScene, never, type Scene } from "./fixtures/reader-scene.js"
@@ -88,6 +89,8 @@ const conditions: Record<string, (s: Scene) => Promise<void>> = {
 const applies = (rule: string, { cannotPause, hasNoCodecs }: Reader): boolean =>
   !(cannotPause && rule.includes("paused")) && !(hasNoCodecs && rule.includes("schema registry"))
 
+const isSampled = sampler(5)
+
 for (const [name, reader] of Object.entries(readers))
   for (const [rule, story] of Object.entries(conditions))
-    if (applies(rule, reader)) test(`${name}: ${rule}`, () => inScene(reader, story))
+    if (applies(rule, reader)) if (isSampled()) test(`${name}: ${rule}`, () => inScene(reader, story))

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { gunzipSync } from "node:zlib"
+import { isLong } from "../../../verify/harness/series.js"
 import { GatewayWorld } from "../gateway/fixtures/gateway-world.js"
 import { ConsoleCaller, inConsoleWorld } from "./fixtures/console-world.js"
 import { handlers } from "./handlers.js"
@@ -114,19 +115,23 @@ test("a password is needed on this machine too; a login replaces the session, an
     { console: password },
   ))
 
-test("a session ends after 30 minutes with only polls, and after 12 hours in any case", () =>
-  inConsoleWorld(
-    async (c) => {
-      const [active, idle] = [await loggedIn(c), await loggedIn(c)]
-      const polling = new ConsoleCaller(c.g, { ...idle.headers, [pollHeader]: "1" })
-      const stepMs = sessionIdleMs - 60_000
-      for (let passedMs = stepMs; passedMs < sessionMsMax + stepMs; passedMs += stepMs) {
-        await c.g.t.passTime(stepMs)
-        assert.deepEqual([await isIn(active), await isIn(polling)], [passedMs < sessionMsMax, passedMs < sessionIdleMs])
-      }
-    },
-    { console: password, virtualMsMax: 2 * sessionMsMax },
-  ))
+if (isLong)
+  test("a session ends after 30 minutes with only polls, and after 12 hours in any case", () =>
+    inConsoleWorld(
+      async (c) => {
+        const [active, idle] = [await loggedIn(c), await loggedIn(c)]
+        const polling = new ConsoleCaller(c.g, { ...idle.headers, [pollHeader]: "1" })
+        const stepMs = sessionIdleMs - 60_000
+        for (let passedMs = stepMs; passedMs < sessionMsMax + stepMs; passedMs += stepMs) {
+          await c.g.t.passTime(stepMs)
+          assert.deepEqual(
+            [await isIn(active), await isIn(polling)],
+            [passedMs < sessionMsMax, passedMs < sessionIdleMs],
+          )
+        }
+      },
+      { console: password, virtualMsMax: 2 * sessionMsMax },
+    ))
 
 test("an address that guesses the password waits, and other addresses do not", () =>
   inConsoleWorld(

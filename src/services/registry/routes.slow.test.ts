@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { isLong } from "../../../verify/harness/series.js"
 import { avro, inRegistryWorld, newClient } from "./fixtures/registry-world.js"
 
 const a = avro("R", "a")
@@ -255,16 +256,17 @@ test("a lookup ignores contexts in which its references are missing", () =>
     await r.fails(40403, "POST /subjects/u", { schema: user, ...toR(1) })
   }))
 
-test("the work of one request has a limit in a subject with large versions", () =>
-  inRegistryWorld(async (r) => {
-    const large = (number: number) => JSON.stringify({ type: "int", number, note: "x".repeat(900_000) })
-    for (let number = 0; number < 40; number++) await r.register("s", large(number))
-    assert.equal((await r.ok("POST /subjects/s", { schema: large(0) })).version, 1)
-    assert.match(await r.fails(422, "GET /schemas"), /limit/)
-    assert.equal((await r.ok("GET /schemas?limit=2")).length, 2)
-    await r.ok("PUT /config/s", { compatibility: "FULL_TRANSITIVE" })
-    assert.match(await r.fails(42201, "POST /subjects/s/versions", { schema: '"int"' }), /not transitive/)
-  }))
+if (isLong)
+  test("the work of one request has a limit in a subject with large versions", () =>
+    inRegistryWorld(async (r) => {
+      const large = (number: number) => JSON.stringify({ type: "int", number, note: "x".repeat(900_000) })
+      for (let number = 0; number < 40; number++) await r.register("s", large(number))
+      assert.equal((await r.ok("POST /subjects/s", { schema: large(0) })).version, 1)
+      assert.match(await r.fails(422, "GET /schemas"), /limit/)
+      assert.equal((await r.ok("GET /schemas?limit=2")).length, 2)
+      await r.ok("PUT /config/s", { compatibility: "FULL_TRANSITIVE" })
+      assert.match(await r.fails(42201, "POST /subjects/s/versions", { schema: '"int"' }), /not transitive/)
+    }))
 
 test("an address with a slash at its end works", () =>
   inRegistryWorld(async (r) => assert.deepEqual(await r.ok("GET //subjects"), [])))

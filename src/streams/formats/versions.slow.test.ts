@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { byTier } from "../../../verify/harness/series.js"
+import { byTier, sampler } from "../../../verify/harness/series.js"
 import * as v from "valibot"
 import { type Codec, json, string } from "../../client/typed/codecs.js"
 import { double, long } from "../codecs.js"
@@ -170,29 +170,32 @@ const pairs: [string, Build, Build, object | RegExp, "unrecorded"?][] = [
   ["longs of Kafka Streams", sum(() => long, 100), sum(() => long, 5, { maps: true }), /another codec/, "unrecorded"],
 ]
 
+const isSampled = sampler(3)
+
 for (const [index, [name, before, after, expected, unrecorded]] of pairs.entries())
-  test(`a new version ${expected instanceof RegExp ? "is refused" : "continues"}: ${name}`, async () => {
-    // The second machine has no state folder yet.
-    for (const machine of byTier([name.includes("global") || index % 2 === 0 ? "one" : "two"], ["one", "two"]))
-      await inVersionsWorld(async (w) => {
-        const [first, second] = [before(w), after(w)]
-        const options = { stateDir: "/state" }
-        const { app } = await w.t.start("one", first.app, options)
-        await first.feed()
-        await w.results()
-        await app.close()
-        if (unrecorded) await w.t.admin.deleteTopics(["app-ottla-codecs"])
-        const starting = w.t.start(machine, second.app, options)
-        if (expected instanceof RegExp) {
-          await assert.rejects(starting, expected)
-          await w.t.start(machine, before(w).app, options)
-          return
-        }
-        await starting
-        await second.feed()
-        assert.deepEqual(await w.results(), expected)
-      })
-  })
+  if (isSampled())
+    test(`a new version ${expected instanceof RegExp ? "is refused" : "continues"}: ${name}`, async () => {
+      // The second machine has no state folder yet.
+      for (const machine of byTier([name.includes("global") || index % 2 === 0 ? "one" : "two"], ["one", "two"]))
+        await inVersionsWorld(async (w) => {
+          const [first, second] = [before(w), after(w)]
+          const options = { stateDir: "/state" }
+          const { app } = await w.t.start("one", first.app, options)
+          await first.feed()
+          await w.results()
+          await app.close()
+          if (unrecorded) await w.t.admin.deleteTopics(["app-ottla-codecs"])
+          const starting = w.t.start(machine, second.app, options)
+          if (expected instanceof RegExp) {
+            await assert.rejects(starting, expected)
+            await w.t.start(machine, before(w).app, options)
+            return
+          }
+          await starting
+          await second.feed()
+          assert.deepEqual(await w.results(), expected)
+        })
+    })
 
 for (const [name, before, after] of [
   ["a new mapValues", sum(plain, five), sum(plain, five, { maps: true })],

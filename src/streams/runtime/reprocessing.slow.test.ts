@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { byTier } from "../../../verify/harness/series.js"
+import { byTier, isLong } from "../../../verify/harness/series.js"
 import { string } from "../../client/typed/codecs.js"
 import { topic } from "../../client/typed/topic.js"
 import type { Windowed } from "../codecs.js"
@@ -89,7 +89,7 @@ function recomputed(visits: readonly Visit[]): string[] {
   return [...counts].flatMap(([key, count]) => (count > 0 ? `${key}=${count}` : [])).sort()
 }
 
-for (let seed = 1; seed <= 3; seed++)
+for (let seed = 1; seed <= byTier(1, 3); seed++)
   test(`seed ${seed}: old records give the windows of a recomputation, with a slow process and a killed one`, () =>
     inAppWorld({ seed, topics, settings, options: { standbyReplicas: seed % 2 } }, async (t) => {
       const visits = visitsOf(t, byTier(300, 600))
@@ -219,38 +219,40 @@ test("results that a slow task still holds are not late behind the next repartit
     await t.until("all are counted", async () => (await total(t)) === 200)
   }))
 
-test("a restore keeps the windows that wait for a slow task", () =>
-  inAppWorld({ topics, settings }, async (t) => {
-    const app = topology()
-    const hours = byTier(300, 600)
-    const visits = await unevenVisits(t, app, hours)
-    write(
-      "hour",
-      visits
-        .groupBy(() => "all")
-        .windowedBy(tumbling("1h"))
-        .count()
-        .toStream(),
-    )
-    const first = await t.start("a", app)
-    await t.until("one partition is counted", async () => (await total(t)) > hours + 100)
-    await first.app.close()
-    await t.start("b", app)
-    await t.until("all are counted", async () => (await total(t)) === 2 * hours)
-  }))
+if (isLong)
+  test("a restore keeps the windows that wait for a slow task", () =>
+    inAppWorld({ topics, settings }, async (t) => {
+      const app = topology()
+      const hours = byTier(300, 600)
+      const visits = await unevenVisits(t, app, hours)
+      write(
+        "hour",
+        visits
+          .groupBy(() => "all")
+          .windowedBy(tumbling("1h"))
+          .count()
+          .toStream(),
+      )
+      const first = await t.start("a", app)
+      await t.until("one partition is counted", async () => (await total(t)) > hours + 100)
+      await first.app.close()
+      await t.start("b", app)
+      await t.until("all are counted", async () => (await total(t)) === 2 * hours)
+    }))
 
-test("a busy partition whose time stands still keeps no window open", () =>
-  inAppWorld({ topics, settings }, async (t) => {
-    const nowMs = Math.floor(t.broker.clients.env.clock.wallMs())
-    await t.start("a", hourly(final), { commitIntervalMs: 1_000 })
-    const visits = [2, 0].map((hours) => ({ topic: "visits", value: "a", timestamp: nowMs - hours * hourMs }))
-    for (let count = 0; count < byTier(1_500, 3_000); count++) {
-      await t.send({ topic: "visits", partition: 2, value: null, timestamp: nowMs - 9 * hourMs })
-      if (count === 100) await t.send(...visits.map((visit) => ({ ...visit, partition: 0 })))
-      await t.broker.passTime(5)
-    }
-    assert.equal(await total(t), 1)
-  }))
+if (isLong)
+  test("a busy partition whose time stands still keeps no window open", () =>
+    inAppWorld({ topics, settings }, async (t) => {
+      const nowMs = Math.floor(t.broker.clients.env.clock.wallMs())
+      await t.start("a", hourly(final), { commitIntervalMs: 1_000 })
+      const visits = [2, 0].map((hours) => ({ topic: "visits", value: "a", timestamp: nowMs - hours * hourMs }))
+      for (let count = 0; count < byTier(1_500, 3_000); count++) {
+        await t.send({ topic: "visits", partition: 2, value: null, timestamp: nowMs - 9 * hourMs })
+        if (count === 100) await t.send(...visits.map((visit) => ({ ...visit, partition: 0 })))
+        await t.broker.passTime(5)
+      }
+      assert.equal(await total(t), 1)
+    }))
 
 test("maxRecords of suppress does not count windows that only wait for other tasks", () =>
   inAppWorld({ topics, settings }, async (t) => {

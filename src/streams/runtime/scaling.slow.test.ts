@@ -1,12 +1,13 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { everyNth } from "../../../verify/harness/series.js"
 import { inAppWorld, protocols, running, sessionTimeoutMs } from "./fixtures/app-world.js"
 import { copy, wordCount } from "./fixtures/topologies.js"
 import type { RestoreEvent } from "./options.js"
 
 const topics = { lines: 3, counts: 2 }
 
-for (const groupProtocol of protocols) {
+for (const groupProtocol of everyNth(2, protocols)) {
   const options = { groupProtocol }
 
   for (const processingGuarantee of ["exactly_once", "at_least_once"] as const)

@@ -7,7 +7,7 @@ import { join } from "node:path"
 import { type TestContext, test } from "node:test"
 import { fileURLToPath } from "node:url"
 import fc from "fast-check"
-import { byTier } from "../../../verify/harness/series.js"
+import { byTier, isLong } from "../../../verify/harness/series.js"
 import { hangMs } from "../../../verify/harness/until.js"
 import { createNodeEnv } from "../../core/env/node/index.js"
 import { loadLmdb } from "../../core/env/node/lmdb.js"
@@ -61,30 +61,31 @@ test("a store on the disk behaves like a sorted map through commits, rollbacks a
   await fc.assert(check, { seed: 1, numRuns: byTier(15, 60) })
 })
 
-test("an iteration continues while its entries move to the file, and a queue is emptied in linear time", async (t) => {
-  const { store, buffers, commit } = await openDiskStore(newFolder(t))
-  const count = 30_000
-  for (let index = 0; index < count; index++) store.bytes.put(int32(index), "v")
-  let seen = 0
-  for (const [key] of store.bytes.range("", undefined)) {
-    assert.equal(key, int32(seen++))
-    if (seen === 10) commit(1)
-    if (seen === 20) await buffers.written
-  }
-  assert.equal(seen, count)
-  const front = () => store.bytes.range("", undefined)[Symbol.iterator]().next().value?.[0]
-  // With quadratic time this loop would need minutes.
-  for (let index = 0; index < count; index++) {
-    assert.equal(front(), int32(index))
-    store.bytes.delete(int32(index))
-  }
-  assert.equal(front(), undefined)
-  store.bytes.put(int32(7), "v")
-  assert.equal(front(), int32(7))
-  store.rollBack()
-  assert.equal(front(), int32(0))
-  await store.close(false)
-})
+if (isLong)
+  test("an iteration continues while its entries move to the file, and a queue is emptied in linear time", async (t) => {
+    const { store, buffers, commit } = await openDiskStore(newFolder(t))
+    const count = 30_000
+    for (let index = 0; index < count; index++) store.bytes.put(int32(index), "v")
+    let seen = 0
+    for (const [key] of store.bytes.range("", undefined)) {
+      assert.equal(key, int32(seen++))
+      if (seen === 10) commit(1)
+      if (seen === 20) await buffers.written
+    }
+    assert.equal(seen, count)
+    const front = () => store.bytes.range("", undefined)[Symbol.iterator]().next().value?.[0]
+    // With quadratic time this loop would need minutes.
+    for (let index = 0; index < count; index++) {
+      assert.equal(front(), int32(index))
+      store.bytes.delete(int32(index))
+    }
+    assert.equal(front(), undefined)
+    store.bytes.put(int32(7), "v")
+    assert.equal(front(), int32(7))
+    store.rollBack()
+    assert.equal(front(), int32(0))
+    await store.close(false)
+  })
 
 test("full write buffers ask for a commit, and then for a pause until the disk has caught up", async (t) => {
   const { store, buffers, commit } = await openDiskStore(newFolder(t), 100_000)
@@ -158,27 +159,28 @@ async function committedOffset(folder: string): Promise<number> {
   return offset!
 }
 
-test("after kill -9 at any moment, a store has the entries and the offset of one commit", async (t) => {
-  const folder = newFolder(t)
-  let previous = 0
-  let journals = 0
-  for (const delayMs of [undefined, 0, 20, 50, undefined, 100]) {
-    const child = spawn(process.execPath, [writer, folder], { stdio: ["ignore", "pipe", "inherit"] })
-    const exited = once(child, "exit")
-    // The second commit starts after the first one was written.
-    for (let lines = ""; lines.split("\n").length < 3; ) lines += await once(child.stdout, "data")
-    const kill = () => child.kill("SIGKILL")
-    const watcher = watch(folder, (_, name) => delayMs === undefined && name === "s.journal" && kill())
-    if (delayMs !== undefined) setTimeout(kill, delayMs)
-    assert.deepEqual(await exited, [null, "SIGKILL"])
-    watcher.close()
-    if (existsSync(join(folder, "s.journal"))) journals++
-    const offset = await committedOffset(folder)
-    assert.ok(offset > previous)
-    previous = offset
-  }
-  assert.ok(journals > 0, "no kill has interrupted a journal")
-})
+if (isLong)
+  test("after kill -9 at any moment, a store has the entries and the offset of one commit", async (t) => {
+    const folder = newFolder(t)
+    let previous = 0
+    let journals = 0
+    for (const delayMs of [undefined, 0, 20, 50, undefined, 100]) {
+      const child = spawn(process.execPath, [writer, folder], { stdio: ["ignore", "pipe", "inherit"] })
+      const exited = once(child, "exit")
+      // The second commit starts after the first one was written.
+      for (let lines = ""; lines.split("\n").length < 3; ) lines += await once(child.stdout, "data")
+      const kill = () => child.kill("SIGKILL")
+      const watcher = watch(folder, (_, name) => delayMs === undefined && name === "s.journal" && kill())
+      if (delayMs !== undefined) setTimeout(kill, delayMs)
+      assert.deepEqual(await exited, [null, "SIGKILL"])
+      watcher.close()
+      if (existsSync(join(folder, "s.journal"))) journals++
+      const offset = await committedOffset(folder)
+      assert.ok(offset > previous)
+      previous = offset
+    }
+    assert.ok(journals > 0, "no kill has interrupted a journal")
+  })
 
 test("a full disk is reported with the folder, and the store keeps a commit", {
   skip: process.platform === "win32",

@@ -59,8 +59,8 @@ async function crashAt(point: number, how: "kill" | "power", when: "before" | "a
 const everyPoint = byTier(false, true)
 
 for (const [how, stride] of [
-  ["kill", 13],
-  ["power", 7],
+  ["kill", byTier(29, 13)],
+  ["power", byTier(17, 7)],
 ] as const)
   test(`a compaction survives a crash (${how}) at any of its disk operations`, async () => {
     const operations = await crashAt(-1, how, "before")

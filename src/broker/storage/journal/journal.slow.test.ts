@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { isLong } from "../../../../verify/harness/series.js"
 import { mediumBlockBytes } from "../../../core/env/env.js"
 import { anyReason } from "../fixtures/any-reason.js"
 import { inLogWorld, type LogWorld, type LogWorldOptions, records, startMs, topicId } from "../fixtures/log-world.js"
@@ -372,24 +373,25 @@ test("a replay writes records to a new file if the disk has refused their blocks
     assert.equal(t.log.logEndOffset, 200)
   }, largeSegments))
 
-test("a power cut at any step of a replay loses no record and restores no truncated one", async () => {
-  for (let step = 1, isComplete = false; !isComplete; step++)
-    await withJournal(async (t) => {
-      // The entries and their cancellation are in different files.
-      for (let count = 0; count < 4; count++) await acknowledged(t, 1000)
-      await t.log.truncateTo(1000, anyReason)
-      await acknowledged(t, 1, await t.manager.create("u", 0, { topicId, config: t.config }))
-      t.node.crash("power", nothingKept)
-      t.node.restart()
-      const last = t.disk.operationCount + step
-      isComplete = await new Promise<boolean>((resolve) => {
-        t.disk.intercept = ({ number }) => void (number === last && resolve(false))
-        void replayJournal(t.node.env, "/data", () => assert.fail()).then(() => resolve(true))
-      })
-      await t.crash("power", nothingKept)
-      assert.deepEqual([t.log.logEndOffset, t.manager.get("u", 0)!.logEndOffset], [1000, 1])
-    }, largeSegments)
-})
+if (isLong)
+  test("a power cut at any step of a replay loses no record and restores no truncated one", async () => {
+    for (let step = 1, isComplete = false; !isComplete; step++)
+      await withJournal(async (t) => {
+        // The entries and their cancellation are in different files.
+        for (let count = 0; count < 4; count++) await acknowledged(t, 1000)
+        await t.log.truncateTo(1000, anyReason)
+        await acknowledged(t, 1, await t.manager.create("u", 0, { topicId, config: t.config }))
+        t.node.crash("power", nothingKept)
+        t.node.restart()
+        const last = t.disk.operationCount + step
+        isComplete = await new Promise<boolean>((resolve) => {
+          t.disk.intercept = ({ number }) => void (number === last && resolve(false))
+          void replayJournal(t.node.env, "/data", () => assert.fail()).then(() => resolve(true))
+        })
+        await t.crash("power", nothingKept)
+        assert.deepEqual([t.log.logEndOffset, t.manager.get("u", 0)!.logEndOffset], [1000, 1])
+      }, largeSegments)
+  })
 
 test("a deleted log whose folder cannot be renamed does not keep the journal", () =>
   withJournal(async (t) => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { everyNth, isLong } from "../../../../verify/harness/series.js"
 import { mediumBlockBytes } from "../../../core/env/env.js"
 import { replaceFile } from "../files/checkpoint-files.js"
 import { anyReason } from "../fixtures/any-reason.js"
@@ -137,7 +138,7 @@ const changes: Record<string, (t: LogWorld) => Promise<unknown>> = {
     await t.manager.replaceWithFuture("t", 0)
   },
 }
-for (const [what, change] of Object.entries(changes))
+for (const [what, change] of everyNth(2, Object.entries(changes)))
   for (const how of ["kill", "power"] as const)
     test(`a crash at any step of ${what} does not prevent the start: ${how}`, async () => {
       for (let step = 1, isComplete = false; !isComplete; step++)
@@ -179,25 +180,26 @@ test("a replay has one file of the journal in memory at a time, and syncs a segm
     assert.equal(t.log.logEndOffset, 12_040)
   }))
 
-test("on a full disk the replayed files make room for the next one, also with a power cut at any step", async () => {
-  for (let step = 1, isComplete = false; !isComplete; step += 3)
-    await withJournaledRecords(async (t) => {
-      const { length } = await withSeveralFiles(t)
-      const last = t.disk.operationCount + step
-      let writes = 0
-      isComplete = await new Promise<boolean>((resolve) => {
-        t.disk.intercept = ({ number, kind, path }) => {
-          if (number === last) resolve(false)
-          const isFull = kind === "write" && path.endsWith(".log") && ++writes > 2 && journalFiles(t).length >= length
-          return isFull ? { error: "ENOSPC" } : undefined
-        }
-        void replayJournal(t.node.env, "/a", () => assert.fail()).then(() => resolve(true))
+if (isLong)
+  test("on a full disk the replayed files make room for the next one, also with a power cut at any step", async () => {
+    for (let step = 1, isComplete = false; !isComplete; step += 3)
+      await withJournaledRecords(async (t) => {
+        const { length } = await withSeveralFiles(t)
+        const last = t.disk.operationCount + step
+        let writes = 0
+        isComplete = await new Promise<boolean>((resolve) => {
+          t.disk.intercept = ({ number, kind, path }) => {
+            if (number === last) resolve(false)
+            const isFull = kind === "write" && path.endsWith(".log") && ++writes > 2 && journalFiles(t).length >= length
+            return isFull ? { error: "ENOSPC" } : undefined
+          }
+          void replayJournal(t.node.env, "/a", () => assert.fail()).then(() => resolve(true))
+        })
+        t.disk.intercept = undefined
+        await t.crash("power", nothingKept)
+        assert.deepEqual([t.log.logEndOffset, t.manager.directories[0]!.lifeRecord.lostMore], [12_040, false])
       })
-      t.disk.intercept = undefined
-      await t.crash("power", nothingKept)
-      assert.deepEqual([t.log.logEndOffset, t.manager.directories[0]!.lifeRecord.lostMore], [12_040, false])
-    })
-})
+  })
 
 test("a replay keeps the journal if a segment loses written bytes without an error", () =>
   withJournaledRecords(async (t) => {

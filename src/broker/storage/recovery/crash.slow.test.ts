@@ -232,8 +232,8 @@ async function crashAt(
 const everyPoint = byTier(false, true)
 
 const variants: [string, number, LogWorldOptions][] = [
-  ["read from memory", 13, {}],
-  ["read from files", 23, { manager: { hotCacheBytes: 0, openFilesMax: 2, indexCacheBytes: 0 } }],
+  ["read from memory", 37, {}],
+  ["read from files", 59, { manager: { hotCacheBytes: 0, openFilesMax: 2, indexCacheBytes: 0 } }],
 ]
 
 for (const [name, stride, options] of variants)

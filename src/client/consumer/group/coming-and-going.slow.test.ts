@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { byTier } from "../../../../verify/harness/series.js"
+import { byTier, everyNth } from "../../../../verify/harness/series.js"
 import { seededInt } from "../../../core/protocol/testdata/random.js"
 import { type GroupConfig, type GroupWorld, inGroupWorld, type Member } from "./fixtures/group-world.js"
 
@@ -31,7 +31,7 @@ async function run(t: GroupWorld, member: Member, int: (below: number) => number
   }
 }
 
-for (const { name, configs } of protocols)
+for (const { name, configs } of everyNth(2, protocols))
   for (const seed of byTier([1], [1, 2]))
     test(`${name}, seed ${seed}: while members join, leave, die and pause, every record is processed in the order of its partition`, () =>
       inGroupWorld({ partitions: 5, seed, virtualMsMax: 7_200_000 }, async (t) => {

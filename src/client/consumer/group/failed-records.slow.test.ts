@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { byTier } from "../../../../verify/harness/series.js"
+import { byTier, everyNth, isLong } from "../../../../verify/harness/series.js"
 import { simulate, type SimulatedWorld } from "../../../programs/testing/index.js"
 import type { ConsumerRecord } from "../record.js"
 import type { RunOptions } from "./run-options.js"
@@ -140,36 +140,40 @@ test("invalid options of retries are refused by their names", () =>
       await assert.rejects(consumer.run(fail, options as RunOptions), { code: "INVALID_CONFIG", message })
   }))
 
-test("while brokers fail, every record is processed or is a dead letter", async () => {
-  await simulate({ seeds: byTier(1, 2), brokers: 3, topics: { t: 3, dead: 2 } }, async ({ broker, client, faults }) => {
-    const values = Array.from({ length: 200 }, (_, index) => index)
-    await broker.produce("t", ...values.map((value) => ({ key: `k${value % 20}`, value: `${value}` })))
-    const done = new Set<number>()
-    const handler = async ({ value }: ConsumerRecord, { attempt }: { attempt: number }) => {
-      await pause(Math.random() * 300)
-      if (Number(String(value)) % 10 === 0 || (attempt === 1 && Math.random() < 0.3)) fail()
-      done.add(Number(String(value)))
-    }
-    faults.begin()
-    for (const _ of ["a", "b"])
-      void client()
-        .consumer({ groupId: "g", topics: ["t"], from: "earliest" })
-        .run(handler, { order: "key", retry: { attempts: 3 }, deadLetterTopic: "dead" })
-    await pause(30_000)
-    await faults.end()
-    await broker.until.groupLag("g", 0, { timeoutMs: 600_000 })
-    const dead = new Set((await broker.records("dead")).map(({ value }) => Number(String(value))))
-    assert.deepEqual(
-      values.filter((value) => !(value % 10 === 0 ? dead : done).has(value)),
-      [],
+if (isLong)
+  test("while brokers fail, every record is processed or is a dead letter", async () => {
+    await simulate(
+      { seeds: byTier(1, 2), brokers: 3, topics: { t: 3, dead: 2 } },
+      async ({ broker, client, faults }) => {
+        const values = Array.from({ length: 200 }, (_, index) => index)
+        await broker.produce("t", ...values.map((value) => ({ key: `k${value % 20}`, value: `${value}` })))
+        const done = new Set<number>()
+        const handler = async ({ value }: ConsumerRecord, { attempt }: { attempt: number }) => {
+          await pause(Math.random() * 300)
+          if (Number(String(value)) % 10 === 0 || (attempt === 1 && Math.random() < 0.3)) fail()
+          done.add(Number(String(value)))
+        }
+        faults.begin()
+        for (const _ of ["a", "b"])
+          void client()
+            .consumer({ groupId: "g", topics: ["t"], from: "earliest" })
+            .run(handler, { order: "key", retry: { attempts: 3 }, deadLetterTopic: "dead" })
+        await pause(30_000)
+        await faults.end()
+        await broker.until.groupLag("g", 0, { timeoutMs: 600_000 })
+        const dead = new Set((await broker.records("dead")).map(({ value }) => Number(String(value))))
+        assert.deepEqual(
+          values.filter((value) => !(value % 10 === 0 ? dead : done).has(value)),
+          [],
+        )
+      },
     )
   })
-})
 
-for (const [failing, count, bytes] of [
+for (const [failing, count, bytes] of everyNth(2, [
   [1, 700, 100_000],
   [12, 3_000, 1_000],
-] as const)
+] as const))
   test(`${failing} partitions with ${count} records of ${bytes} bytes behind a failed one leave memory for others`, () =>
     inWorld(async ({ broker, client }) => {
       const value = Buffer.alloc(bytes)

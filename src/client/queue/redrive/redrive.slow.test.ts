@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { mock } from "node:test"
+import { everyNth, isLong } from "../../../../verify/harness/series.js"
 import type { SimulatedWorld } from "../../../programs/testing/index.js"
 import { json, string } from "../../typed/codecs.js"
 import { topic } from "../../typed/topic.js"
@@ -200,24 +201,25 @@ for (const [resourceType, resourceName, operation] of [
     { settings: openAcls },
   )
 
-story("a job with two letters is sent back once, and again after its next failure", async (world, simulated) => {
-  await world.create()
-  await world.send("a", "a")
-  const crashing = simulated.client({ clientId: "crashing" })
-  simulated.broker.faults.on({ api: "Produce", clientId: "crashing" }, { drop: "answer" })
-  crashing
-    .queue({ group: "q", topics: ["q"], from: "earliest" })
-    .run(fails, { concurrency: 1, retry: { attempts: 1 } })
-    .catch(() => {})
-  await until(() => world.deadLetters.count())
-  cutOff(crashing)
-  void world.queue().run(fails, { retry: { attempts: 1 } })
-  for (const letters of [3, 2]) {
-    await until(async () => (await world.deadLetters.count()) === letters)
-    assert.equal((await world.deadLetters.redrive()).sent, 2)
-  }
-  assert.equal((await simulated.broker.records("q.redriven.q")).length, 4)
-})
+if (isLong)
+  story("a job with two letters is sent back once, and again after its next failure", async (world, simulated) => {
+    await world.create()
+    await world.send("a", "a")
+    const crashing = simulated.client({ clientId: "crashing" })
+    simulated.broker.faults.on({ api: "Produce", clientId: "crashing" }, { drop: "answer" })
+    crashing
+      .queue({ group: "q", topics: ["q"], from: "earliest" })
+      .run(fails, { concurrency: 1, retry: { attempts: 1 } })
+      .catch(() => {})
+    await until(() => world.deadLetters.count())
+    cutOff(crashing)
+    void world.queue().run(fails, { retry: { attempts: 1 } })
+    for (const letters of [3, 2]) {
+      await until(async () => (await world.deadLetters.count()) === letters)
+      assert.equal((await world.deadLetters.redrive()).sent, 2)
+    }
+    assert.equal((await simulated.broker.records("q.redriven.q")).length, 4)
+  })
 
 /** Stores the first letter again, as after a crash. */
 async function repeatLetter({ client, deadLetters }: QueueWorld): Promise<void> {
@@ -225,11 +227,11 @@ async function repeatLetter({ client, deadLetters }: QueueWorld): Promise<void> 
   await client.producer().send({ topic, key, value, headers })
 }
 
-for (const [first, id] of [
+for (const [first, id] of everyNth(3, [
   ["redrive", "0:0"],
   ["redrive", "0:1"],
   ["drop", "0:0"],
-] as const)
+] as const))
   story(
     `a job with two letters is sent back once if a separate ${first} has closed ${id}`,
     async (world, { broker }) => {
@@ -264,10 +266,10 @@ story("a consumer's record with two letters is appended once", async (world, { b
   assert.deepEqual([(await stored(broker)).length, await open(world)], [4, ""])
 })
 
-for (const [clock, skewMs] of [
+for (const [clock, skewMs] of everyNth(2, [
   ["behind", -60_000],
   ["ahead", 60_000],
-] as const)
+] as const))
   story(`a second letter and a new failure are told apart if the worker's clock is ${clock}`, async (world) => {
     await world.create()
     await world.fail(["a"])
@@ -305,7 +307,7 @@ story("a letter that was sent back is not sent again from a copy with other offs
   assert.deepEqual([await open(world), (await world.deadLetters.redrive()).sent], ["a", 0])
 })
 
-for (const api of ["Produce", "EndTxn"])
+for (const api of everyNth(2, ["Produce", "EndTxn"]))
   for (const drop of ["request", "answer"] as const)
     story(
       `a consumer gets each letter once if a redrive crashes at any ${drop} of ${api}`,

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { test } from "node:test"
+import { isLong } from "../../../../verify/harness/series.js"
 import { type ClusterWorld, inClusterWorld } from "../../node/fixtures/cluster-world.js"
 import { ClientCore } from "../../../client/core.js"
 import { ClientError } from "../../../client/errors.js"
@@ -97,50 +98,53 @@ async function filled(t: ClusterWorld, { admin }: Session): Promise<() => Promis
   }
 }
 
-test("a throttled move that outlasts the time limit goes on, reports its bytes, and removes its throttle", async () => {
-  await operating(async (t, session) => {
-    const throttles = await filled(t, session)
-    const beganMs = t.world.nowMs
-    const flags = { ...noWay, topic: "t", replicationFactor: 4, throttle: 100_000, timeout: 25 }
-    assert.deepEqual((await reassign(session, flags)).data, { moved: 8 })
-    // Each broker gets two replicas of 3 MB.
-    assert.ok(t.world.nowMs - beganMs > 40_000, `${t.world.nowMs - beganMs} ms`)
-    assert.match(session.lines.join("\n"), /[1-9]\d %, [\d.]+ MB of 24 MB, [\d.]+ kB\/s, .* left; 0 of 8 partitions/)
-    assert.deepEqual(await throttles(), [])
-    assert.ok((await readState(session.admin)).partitions.every(({ isr }) => isr.length === 4))
+if (isLong)
+  test("a throttled move that outlasts the time limit goes on, reports its bytes, and removes its throttle", async () => {
+    await operating(async (t, session) => {
+      const throttles = await filled(t, session)
+      const beganMs = t.world.nowMs
+      const flags = { ...noWay, topic: "t", replicationFactor: 4, throttle: 100_000, timeout: 25 }
+      assert.deepEqual((await reassign(session, flags)).data, { moved: 8 })
+      // Each broker gets two replicas of 3 MB.
+      assert.ok(t.world.nowMs - beganMs > 40_000, `${t.world.nowMs - beganMs} ms`)
+      assert.match(session.lines.join("\n"), /[1-9]\d %, [\d.]+ MB of 24 MB, [\d.]+ kB\/s, .* left; 0 of 8 partitions/)
+      assert.deepEqual(await throttles(), [])
+      assert.ok((await readState(session.admin)).partitions.every(({ isr }) => isr.length === 4))
+    })
   })
-})
 
-test("an interrupted drain removes its throttle, and a second call completes it", async () => {
-  await operating(async (t, session) => {
-    const throttles = await filled(t, session)
-    const flags = { ...moving, concurrency: 2, throttle: 50_000 }
-    const interrupted = new AbortController()
-    const first = drain({ ...session, interruption: () => interrupted.signal }, flags, 4)
-    await t.passTime(3000)
-    assert.notDeepEqual(await throttles(), [])
-    interrupted.abort()
-    await refusedWith(first, /interrupted after 0 of 6 partitions; in progress: t-\d, t-\d\. .*Run the command again/)
-    assert.deepEqual(await throttles(), [])
-    await drain(session, moving, 4)
-    assert.ok((await readState(session.admin)).partitions.every(({ replicas }) => !replicas.includes(4)))
+if (isLong)
+  test("an interrupted drain removes its throttle, and a second call completes it", async () => {
+    await operating(async (t, session) => {
+      const throttles = await filled(t, session)
+      const flags = { ...moving, concurrency: 2, throttle: 50_000 }
+      const interrupted = new AbortController()
+      const first = drain({ ...session, interruption: () => interrupted.signal }, flags, 4)
+      await t.passTime(3000)
+      assert.notDeepEqual(await throttles(), [])
+      interrupted.abort()
+      await refusedWith(first, /interrupted after 0 of 6 partitions; in progress: t-\d, t-\d\. .*Run the command again/)
+      assert.deepEqual(await throttles(), [])
+      await drain(session, moving, 4)
+      assert.ok((await readState(session.admin)).partitions.every(({ replicas }) => !replicas.includes(4)))
+    })
   })
-})
 
-test("a second call waits for the moves of a killed one, and removes the throttle that it has left", async () => {
-  await operating(async (t, session) => {
-    const throttles = await filled(t, session)
-    const from = (await readState(session.admin)).partitions[0]!.replicas
-    const move = { topic: "t", partition: 0, from, replicas: [...new Set([...from, 1, 2, 3, 4])] }
-    await setThrottles(session.admin, [move], 50_000)
-    await session.admin.alterPartitionReassignments([move])
-    await t.passTime(1000)
-    await balance(session, { ...moving, leadersOnly: false, throttle: 1_000_000 })
-    assert.match(session.lines[0]!, /of which 1 had begun before/)
-    assert.deepEqual(await session.admin.listPartitionReassignments(), [])
-    assert.deepEqual(await throttles(), [])
+if (isLong)
+  test("a second call waits for the moves of a killed one, and removes the throttle that it has left", async () => {
+    await operating(async (t, session) => {
+      const throttles = await filled(t, session)
+      const from = (await readState(session.admin)).partitions[0]!.replicas
+      const move = { topic: "t", partition: 0, from, replicas: [...new Set([...from, 1, 2, 3, 4])] }
+      await setThrottles(session.admin, [move], 50_000)
+      await session.admin.alterPartitionReassignments([move])
+      await t.passTime(1000)
+      await balance(session, { ...moving, leadersOnly: false, throttle: 1_000_000 })
+      assert.match(session.lines[0]!, /of which 1 had begun before/)
+      assert.deepEqual(await session.admin.listPartitionReassignments(), [])
+      assert.deepEqual(await throttles(), [])
+    })
   })
-})
 
 test("a move that copies nothing ends after the time limit", async () => {
   await operating(async (t, session) => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { everyNth, isLong } from "../../../../verify/harness/series.js"
 import { decodeManifest } from "../../../broker/backup/manifest.js"
 import { backUpLogs, restoreLogs } from "../../node/restore/logs-copy.js"
 import { writeBackup } from "../../node/restore/metadata-copy.js"
@@ -206,29 +207,31 @@ story("a missing pack is written again, and a damaged manifest is replaced by th
   assert.deepEqual(await values(await t.restored()), numbers(0, 30))
 })
 
-story("chunks and objects do not grow with the number of backups, and deleted records leave the store", async (t) => {
-  const site = await t.filled()
-  for (const number of numbers(30, 230)) {
-    await send(site, number, number + 1, "t", 3000)
-    await site.passTime(backupIntervalMs / 2)
-  }
-  assert.ok(t.manifest.logs.every(({ chunks }) => chunks.length < 25))
-  assert.ok(t.keys("/backups/").length < 110)
-  assert.deepEqual(await values(await t.restored()), numbers(0, 230))
-  await site.admin.deleteTopics(["t"])
-  await site.passTime(60_000)
-  assert.deepEqual(t.keys("/packs/"), [])
-})
+if (isLong)
+  story("chunks and objects do not grow with the number of backups, and deleted records leave the store", async (t) => {
+    const site = await t.filled()
+    for (const number of numbers(30, 230)) {
+      await send(site, number, number + 1, "t", 3000)
+      await site.passTime(backupIntervalMs / 2)
+    }
+    assert.ok(t.manifest.logs.every(({ chunks }) => chunks.length < 25))
+    assert.ok(t.keys("/backups/").length < 110)
+    assert.deepEqual(await values(await t.restored()), numbers(0, 230))
+    await site.admin.deleteTopics(["t"])
+    await site.passTime(60_000)
+    assert.deepEqual(t.keys("/packs/"), [])
+  })
 
-story("a log that is larger than a request is saved in packs of its own", async (t) => {
-  const site = await t.site(noBackups).up()
-  await site.create("t")
-  await send(site, 0, 22, "t", 900_000)
-  await site.set(interval, "2000")
-  await site.passTime(5000)
-  assert.equal(t.keys("/packs/").length, 3)
-  assert.deepEqual(await values(await t.restored()), numbers(0, 22))
-})
+if (isLong)
+  story("a log that is larger than a request is saved in packs of its own", async (t) => {
+    const site = await t.site(noBackups).up()
+    await site.create("t")
+    await send(site, 0, 22, "t", 900_000)
+    await site.set(interval, "2000")
+    await site.passTime(5000)
+    assert.equal(t.keys("/packs/").length, 3)
+    assert.deepEqual(await values(await t.restored()), numbers(0, 22))
+  })
 
 story("a backup has no password, and the restore names those to set again", async (t) => {
   const site = await t.filled()
@@ -239,7 +242,7 @@ story("a backup has no password, and the restore names those to set again", asyn
   assert.match(await t.site().restore({ dryRun: true }), /set again: ssl.key.password of the mirror east/)
 })
 
-for (const settings of [{}, noBackups])
+for (const settings of everyNth(2, [{}, noBackups]))
   story(`the metric has the age of the oldest record that the store lacks: ${JSON.stringify(settings)}`, async (t) => {
     const site = await t.filled(tieredTopic, settings)
     const age = async () =>
@@ -453,21 +456,22 @@ story("a copy that takes over the store neither deletes nor hides later backups 
   await assert.rejects(t.site().restore(), /Choose one with --backup/)
 })
 
-story("a partition that a restored cluster adds gets no records from that of the original", async (t) => {
-  const original = await t.filled(tieredTopic)
-  const copy = await t.restored()
-  for (const [site, count] of [
-    [original, 5],
-    [copy, 1],
-  ] as const) {
-    await site.set("ottla.remote.delete.enable", "true")
-    await site.admin.createPartitions([{ name: "t", count: 2 }])
-    await site.client.producer().sendAll(numbers(0, count).map(() => ({ topic: "t", partition: 1, value: "-1" })))
-    await site.passTime(6000)
-    site.destroy()
-  }
-  assert.equal((await values(await t.restored())).length, 31)
-})
+if (isLong)
+  story("a partition that a restored cluster adds gets no records from that of the original", async (t) => {
+    const original = await t.filled(tieredTopic)
+    const copy = await t.restored()
+    for (const [site, count] of [
+      [original, 5],
+      [copy, 1],
+    ] as const) {
+      await site.set("ottla.remote.delete.enable", "true")
+      await site.admin.createPartitions([{ name: "t", count: 2 }])
+      await site.client.producer().sendAll(numbers(0, count).map(() => ({ topic: "t", partition: 1, value: "-1" })))
+      await site.passTime(6000)
+      site.destroy()
+    }
+    assert.equal((await values(await t.restored())).length, 31)
+  })
 
 story("recover waits for a choice if it would leave out more than the interval", async (t) => {
   const first = await t.filled(tieredTopic)

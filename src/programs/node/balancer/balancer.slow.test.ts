@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { isLong } from "../../../../verify/harness/series.js"
 import type { Admin } from "../../../client/admin/admin.js"
 import { readState } from "../../../client/admin/placement/read-state.js"
 import { ClientCore } from "../../../client/core.js"
@@ -121,89 +122,95 @@ test("no move starts during a rolling restart", async () => {
   })
 })
 
-test("no move starts during an operator's reassignment, and its replication factor stays", async () => {
-  await inSite(async (site, t) => {
-    await site.fill()
-    await site.start(4)
-    const wanted = [0, 1, 2].map((partition) => ({ topic: "t", partition, replicas: [1, 2, 3, 4] }))
-    await site.admin.alterPartitionReassignments(wanted)
-    await site.start(5)
-    await t.passTime(2 * delayMs)
-    // The three moves share one rate, and not evenly, so one of them can be complete.
-    assert.match(await site.health(), /[23] being reassigned.*the balancer waits for the reassignments in progress/s)
-    assert.ok(!t.hasLogged(/the balancer moves/))
-    await site.says(/the balancer has nothing to move/)
-    assert.deepEqual(await site.counts(), [3, 3, 3, 3])
+if (isLong)
+  test("no move starts during an operator's reassignment, and its replication factor stays", async () => {
+    await inSite(async (site, t) => {
+      await site.fill()
+      await site.start(4)
+      const wanted = [0, 1, 2].map((partition) => ({ topic: "t", partition, replicas: [1, 2, 3, 4] }))
+      await site.admin.alterPartitionReassignments(wanted)
+      await site.start(5)
+      await t.passTime(2 * delayMs)
+      // The three moves share one rate, and not evenly, so one of them can be complete.
+      assert.match(await site.health(), /[23] being reassigned.*the balancer waits for the reassignments in progress/s)
+      assert.ok(!t.hasLogged(/the balancer moves/))
+      await site.says(/the balancer has nothing to move/)
+      assert.deepEqual(await site.counts(), [3, 3, 3, 3])
+    })
   })
-})
 
-test("a plan ends when an operator changes a partition that has not moved yet", async () => {
-  await inSite(async (site) => {
-    await site.admin.createTopics([{ name: "u", partitions: 200, replicationFactor: 3 }])
-    await site.start(4)
-    await site.says(/the balancer moves/)
-    const wanted = Array.from({ length: 50 }, (_, index) => ({ topic: "u", partition: 150 + index, replicas: [1] }))
-    await site.admin.alterPartitionReassignments(wanted)
-    await site.says(/the balancer has nothing to move/)
-    const { partitions } = await readState(site.admin)
-    assert.ok(partitions.slice(-50).every(({ replicas }) => replicas.length === 1))
+if (isLong)
+  test("a plan ends when an operator changes a partition that has not moved yet", async () => {
+    await inSite(async (site) => {
+      await site.admin.createTopics([{ name: "u", partitions: 200, replicationFactor: 3 }])
+      await site.start(4)
+      await site.says(/the balancer moves/)
+      const wanted = Array.from({ length: 50 }, (_, index) => ({ topic: "u", partition: 150 + index, replicas: [1] }))
+      await site.admin.alterPartitionReassignments(wanted)
+      await site.says(/the balancer has nothing to move/)
+      const { partitions } = await readState(site.admin)
+      assert.ok(partitions.slice(-50).every(({ replicas }) => replicas.length === 1))
+    })
   })
-})
 
-test("moves of others that never catch up cause a warning, which ends with a higher throttle", async () => {
-  await inSite(async (site, t) => {
-    await site.start(4)
-    await site.fill()
-    await site.set("ottla.balancer.throttle.bytes.per.second", "1")
-    await site.admin.alterPartitionReassignments([{ topic: "t", partition: 0, replicas: [1, 2, 4] }])
-    await t.passTime(620_000)
-    await site.says(/warning: .*have come no closer to their end.*raise ottla.balancer.throttle/)
-    await site.set("ottla.balancer.throttle.bytes.per.second", "10000000")
-    assert.doesNotMatch(await site.says(/the balancer has nothing to move/), /no closer/)
+if (isLong)
+  test("moves of others that never catch up cause a warning, which ends with a higher throttle", async () => {
+    await inSite(async (site, t) => {
+      await site.start(4)
+      await site.fill()
+      await site.set("ottla.balancer.throttle.bytes.per.second", "1")
+      await site.admin.alterPartitionReassignments([{ topic: "t", partition: 0, replicas: [1, 2, 4] }])
+      await t.passTime(620_000)
+      await site.says(/warning: .*have come no closer to their end.*raise ottla.balancer.throttle/)
+      await site.set("ottla.balancer.throttle.bytes.per.second", "10000000")
+      assert.doesNotMatch(await site.says(/the balancer has nothing to move/), /no closer/)
+    })
   })
-})
 
-test("replicas leave a nearly full disk even if it is cordoned, and the next plan waits for their deletion", async () => {
-  await inSite(async (site, t) => {
-    await site.start(4)
-    await site.says(/the balancer has nothing to move/)
-    await site.fill()
-    await site.set("cordoned.log.dirs", "*", "2")
-    const { disk } = t.of(2).machine
-    disk.options.capacityBytes = Math.ceil(disk.usedBytes / 0.86)
-    await site.says(/the balancer moves 3 partitions, because the disk of broker 2 is nearly full/)
-    await site.says(/the balancer waits until the files of moved replicas are deleted/)
-    assert.deepEqual(await site.counts(), [4, 0, 4, 4])
+if (isLong)
+  test("replicas leave a nearly full disk even if it is cordoned, and the next plan waits for their deletion", async () => {
+    await inSite(async (site, t) => {
+      await site.start(4)
+      await site.says(/the balancer has nothing to move/)
+      await site.fill()
+      await site.set("cordoned.log.dirs", "*", "2")
+      const { disk } = t.of(2).machine
+      disk.options.capacityBytes = Math.ceil(disk.usedBytes / 0.86)
+      await site.says(/the balancer moves 3 partitions, because the disk of broker 2 is nearly full/)
+      await site.says(/the balancer waits until the files of moved replicas are deleted/)
+      assert.deepEqual(await site.counts(), [4, 0, 4, 4])
+    })
   })
-})
 
-test("the balancer cancels a move whose target has lost its room, and does not start it again", async () => {
-  await inSite(async (site, t) => {
-    await site.fill()
-    await site.start(4)
-    await site.says(/the balancer moves/)
-    const { disk } = t.of(4).machine
-    disk.options.capacityBytes = disk.usedBytes + partitionBytes / 2
-    await site.says(/the balancer has nothing to move/)
-    assert.ok(t.hasLogged(/warn the balancer cancels \d moves? .*disk space is missing: .* on broker 4/))
-    assert.match(await site.health(), /ago it cancelled \d moves? .*disk space is missing: .* on broker 4/)
-    assert.deepEqual(await site.counts(), [4, 4, 4, 0])
+if (isLong)
+  test("the balancer cancels a move whose target has lost its room, and does not start it again", async () => {
+    await inSite(async (site, t) => {
+      await site.fill()
+      await site.start(4)
+      await site.says(/the balancer moves/)
+      const { disk } = t.of(4).machine
+      disk.options.capacityBytes = disk.usedBytes + partitionBytes / 2
+      await site.says(/the balancer has nothing to move/)
+      assert.ok(t.hasLogged(/warn the balancer cancels \d moves? .*disk space is missing: .* on broker 4/))
+      assert.match(await site.health(), /ago it cancelled \d moves? .*disk space is missing: .* on broker 4/)
+      assert.deepEqual(await site.counts(), [4, 4, 4, 0])
+    })
   })
-})
 
-test("a command does not report a move as done that someone else has cancelled", async () => {
-  await inSite(async (site, t) => {
-    await site.fill()
-    await site.start(4)
-    const session = { admin: site.admin, env: t.clients.env, say() {} }
-    const flags = { dryRun: false, concurrency: 4, timeout: 60, cancel: false, list: false }
-    const moving = reassign(session, { ...flags, topic: "t", replicationFactor: 4 })
-    const refused = assert.rejects(moving, /has undone the move of t-/)
-    await t.passTime(8000)
-    await reassign(session, { ...flags, cancel: true })
-    await refused
+if (isLong)
+  test("a command does not report a move as done that someone else has cancelled", async () => {
+    await inSite(async (site, t) => {
+      await site.fill()
+      await site.start(4)
+      const session = { admin: site.admin, env: t.clients.env, say() {} }
+      const flags = { dryRun: false, concurrency: 4, timeout: 60, cancel: false, list: false }
+      const moving = reassign(session, { ...flags, topic: "t", replicationFactor: 4 })
+      const refused = assert.rejects(moving, /has undone the move of t-/)
+      await t.passTime(8000)
+      await reassign(session, { ...flags, cancel: true })
+      await refused
+    })
   })
-})
 
 test("a drained broker stays empty", async () => {
   await inSite(async (site, t) => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { everyNth, isLong } from "../../../../verify/harness/series.js"
 import { aclOf } from "../../../broker/requests/access/fixtures/acl-text.js"
 import { inThreeNodes } from "../../../client/admin/fixtures/admin-world.js"
 import { ClientCore } from "../../../client/core.js"
@@ -104,25 +105,26 @@ test("a known load gives its rates, latency and lag for the topic, the broker, t
     assert.ok((await c.call("load.brokers", {}))[0]!.software!.some(({ name }) => name.startsWith("ottla")))
   }, recording))
 
-test("the history has one hour without a call, and samples are frequent only while a page shows the live range", () =>
-  inConsoleWorld(
-    async (c) => {
-      await c.g.t.passTime(4_000_000)
-      const { times, nowMs } = await chartsOf(c, "cluster", "")
-      assertNear(times.length, 360)
-      assertNear(nowMs - times[0]!, 3_600_000)
-      const lastStepMs = async (afterMs: number) => {
-        await c.g.t.passTime(afterMs)
-        const { times } = await chartsOf(c, "cluster", "", "live")
-        assert.ok(times.at(-1)! - times[0]! <= 300_000)
-        return times.at(-1)! - times.at(-2)!
-      }
-      assertNear(await lastStepMs(0), 10_000)
-      assertNear(await lastStepMs(7000), 2000)
-      assertNear(await lastStepMs(60_000), 10_000)
-    },
-    { ...recording, virtualMsMax: 5_000_000 },
-  ))
+if (isLong)
+  test("the history has one hour without a call, and samples are frequent only while a page shows the live range", () =>
+    inConsoleWorld(
+      async (c) => {
+        await c.g.t.passTime(4_000_000)
+        const { times, nowMs } = await chartsOf(c, "cluster", "")
+        assertNear(times.length, 360)
+        assertNear(nowMs - times[0]!, 3_600_000)
+        const lastStepMs = async (afterMs: number) => {
+          await c.g.t.passTime(afterMs)
+          const { times } = await chartsOf(c, "cluster", "", "live")
+          assert.ok(times.at(-1)! - times[0]! <= 300_000)
+          return times.at(-1)! - times.at(-2)!
+        }
+        assertNear(await lastStepMs(0), 10_000)
+        assertNear(await lastStepMs(7000), 2000)
+        assertNear(await lastStepMs(60_000), 10_000)
+      },
+      { ...recording, virtualMsMax: 5_000_000 },
+    ))
 
 test("the interval grows with the size of a sample", () =>
   inConsoleWorld(async (c) => {
@@ -211,7 +213,7 @@ test("while no broker responds, the charts have gaps and the reason", () =>
     assert.match(charts.notes[0]!, /^The last sample has failed: no broker responds/)
   }, recording))
 
-for (const source of ["Ottla", "Kafka"])
+for (const source of everyNth(2, ["Ottla", "Kafka"]))
   test(`with the APIs of ${source}, a moved leader and a stopped broker give no false rate`, () =>
     inThreeNodes(async (t, admin) => {
       const env = source === "Ottla" ? t.clients.env : likeKafka(t.clients.env)

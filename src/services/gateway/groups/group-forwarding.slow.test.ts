@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { byTier } from "../../../../verify/harness/series.js"
+import { byTier, everyNth } from "../../../../verify/harness/series.js"
 import {
   type BalancedNodes,
   commitOf,
@@ -21,7 +21,7 @@ async function pollAll(nodes: BalancedNodes, query = ""): Promise<string[]> {
   }
 }
 
-for (const how of ["kill", "stop"] as const) {
+for (const how of everyNth(2, ["kill", "stop"] as const)) {
   test(`subscriptions and holds survive a ${how} of the group's node`, () =>
     withBalancedNodes(async (nodes) => {
       await nodes.store(4)
@@ -101,7 +101,7 @@ test("a response that a hanging node has not passed on comes again, also before 
     assert.equal(new Set(await pollAll(nodes)).size, partitionCount)
   }))
 
-for (const polls of [1, 2])
+for (const polls of everyNth(2, [1, 2]))
   test(`what a first commit of ${polls} polls has decided survives the loss of the group's node`, () =>
     withBalancedNodes(async (nodes) => {
       await nodes.call("/topics/t/messages/batch", { messages: new Array(9).fill({ partition: 0, value: "" }) })
@@ -180,8 +180,8 @@ async function runWorkers(nodes: BalancedNodes, hasFaults: boolean): Promise<voi
 }
 
 for (const [rule, hasFaults, seeds] of [
-  ["and once", false, byTier(2, 40)],
-  ["through crashes and lost responses", true, byTier(6, 150)],
+  ["and once", false, byTier(1, 40)],
+  ["through crashes and lost responses", true, byTier(2, 150)],
 ] as const)
   test(`plain workers handle each record in order, ${rule} (${seeds} seeds)`, async () => {
     for (let seed = 1; seed <= seeds; seed++)

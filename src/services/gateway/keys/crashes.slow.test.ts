@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { byTier } from "../../../../verify/harness/series.js"
+import { byTier, everyNth } from "../../../../verify/harness/series.js"
 import { ClientCore } from "../../../client/core.js"
 import { type ClusterWorld, clientPort, inClusterWorld } from "../../../programs/node/fixtures/cluster-world.js"
 import { withoutSyncKey } from "../fixtures/tapped-env.js"
@@ -118,7 +118,7 @@ async function story(t: ClusterWorld, hasSyncKey: boolean): Promise<void> {
   await client.close()
 }
 
-for (const hasSyncKey of [true, false])
+for (const hasSyncKey of everyNth(2, [true, false]))
   test(`${hasSyncKey ? "with" : "without"} SyncKey, a key stores its records once at any node, through crashes, concurrent calls and added partitions`, async () => {
     for (let seed = 1; seed <= byTier(1, 8); seed++) await inClusterWorld(ids, (t) => story(t, hasSyncKey), { seed })
   })

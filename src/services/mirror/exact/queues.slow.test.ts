@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { everyNth, isLong } from "../../../../verify/harness/series.js"
 import { Place, withTwoClusters } from "../translated/fixtures/two-clusters.js"
 import { all } from "../translated/side.js"
 import { loadMirrorLinks } from "./links.js"
@@ -47,7 +48,7 @@ const ends: Record<string, (a: Place, b: Place) => Promise<unknown>> = {
   },
 }
 
-for (const [policy, configs] of Object.entries(policies))
+for (const [policy, configs] of everyNth(2, Object.entries(policies)))
   for (const [index, [name, end]] of Object.entries(ends).entries())
     test(`${policy} in a copy waits for jobs until ${name}`, async () => {
       await loadMirrorLinks()
@@ -87,25 +88,26 @@ test("the copy of a copy waits for jobs until the first source has finished them
   )
 })
 
-test("a copy waits for the jobs of a queue whose coordinator is down when the mirror starts", async () => {
-  await loadMirrorLinks()
-  await withTwoClusters(
-    async (a, b, world) => {
-      await a.create("t", 1, policies.retention)
-      await addJobs(a)
-      const leaderOf = async (name: string) => all(await a.admin.describeTopics([name]))[0]!.partitions[0]!.leader
-      const [coordinator, leader] = [await leaderOf("__consumer_offsets"), await leaderOf("t")]
-      assert.notEqual(coordinator, leader)
-      await a.cluster.stop(coordinator)
-      await startMirror(a, b)
-      await world.sleep(60_000)
-      assert.deepEqual(await b.values("t"), jobs.slice(0, -1))
-    },
-    { settings, sourceBrokers: 3, sourceSettings: { "offsets.topic.replication.factor": "1" } },
-  )
-})
+if (isLong)
+  test("a copy waits for the jobs of a queue whose coordinator is down when the mirror starts", async () => {
+    await loadMirrorLinks()
+    await withTwoClusters(
+      async (a, b, world) => {
+        await a.create("t", 1, policies.retention)
+        await addJobs(a)
+        const leaderOf = async (name: string) => all(await a.admin.describeTopics([name]))[0]!.partitions[0]!.leader
+        const [coordinator, leader] = [await leaderOf("__consumer_offsets"), await leaderOf("t")]
+        assert.notEqual(coordinator, leader)
+        await a.cluster.stop(coordinator)
+        await startMirror(a, b)
+        await world.sleep(60_000)
+        assert.deepEqual(await b.values("t"), jobs.slice(0, -1))
+      },
+      { settings, sourceBrokers: 3, sourceSettings: { "offsets.topic.replication.factor": "1" } },
+    )
+  })
 
-for (const hasOther of [false, true])
+for (const hasOther of everyNth(2, [false, true]))
   test(`after a fail-over, a further copy keeps jobs until their queue is deleted, ${hasOther ? "beside" : "without"} another queue`, async () => {
     await loadMirrorLinks()
     await withTwoClusters(
