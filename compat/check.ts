@@ -5,6 +5,8 @@
  * `main.ts` runs the checks. A check passes if `run` returns, fails if it throws, and is skipped if it throws `Skip`
  * (`work.ts`). `exactPromises` chooses producer settings for checks that run while leaders move.
  */
+import type { Failures } from "../verify/harness/failures.js"
+
 export interface CheckContext {
   readonly bootstrap: string
   readonly host: string
@@ -19,6 +21,8 @@ export interface CheckContext {
   readonly leadersMove: boolean
   /** The check runs as a part of a tier. */
   readonly isInTier: boolean
+  /** For a check that has parts of its own, or repeats some. */
+  readonly failures: Failures
   /** Returns a topic name that no other check uses. */
   topic(purpose: string): string
 }

@@ -14,6 +14,7 @@ import { inspect } from "node:util"
 import { unlistedSkip } from "../verify/skips.js"
 import type { Check, CheckContext } from "./check.js"
 import { BrokerProcess } from "../verify/harness/broker-process.js"
+import { Failures } from "../verify/harness/failures.js"
 import { Passed } from "../verify/harness/passed.js"
 import { parseAddress } from "../verify/harness/wire-client.js"
 import { startKafka } from "./kafka.js"
@@ -168,7 +169,7 @@ async function runChecks(): Promise<boolean> {
     for (const { name } of chosen) process.stdout.write(`${name}\n`)
     return true
   }
-  const passed = Passed.ofThisStep()
+  const [passed, failures] = [Passed.ofThisStep(), Failures.ofThisStep()]
   const wanted = chosen.filter(({ name }) => !passed.has(name))
   let broker: AnyBroker | undefined
   let { bootstrap, "data-directory": dataDirectory } = options
@@ -192,6 +193,7 @@ async function runChecks(): Promise<boolean> {
     brokerSettings,
     leadersMove: broker instanceof MovingCluster,
     isInTier: options.tier !== undefined,
+    failures,
     topic: (purpose) => `${purpose}-${run}`,
   }
   const counts = { PASS: 0, FAIL: 0, SKIP: 0 }
@@ -233,6 +235,7 @@ async function runChecks(): Promise<boolean> {
     }
     counts[verdict] += 1
     if (verdict === "PASS") passed.add(check.name, Date.now() - startedMs)
+    if (verdict === "FAIL") failures.add("failed", check.name)
     const seconds = ((Date.now() - startedMs) / 1000).toFixed(1)
     const suffix = note === undefined ? "" : `  ${note.replaceAll("\n", "\n      ")}`
     process.stdout.write(`${verdict} ${check.name} (${check.about}) ${seconds} s${suffix}\n`)

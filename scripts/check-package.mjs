@@ -180,25 +180,6 @@ function checkBundles() {
   }
 }
 
-/** Tests the installation from a git URL (`npm install git+file://...`): npm builds and packs the last commit. */
-function checkInstalledFromGit() {
-  if (!existsSync(join(root, ".git"))) return
-  const project = join(folder, "from-git")
-  mkdirSync(project)
-  writeFileSync(join(project, "package.json"), '{ "type": "module" }\n')
-  run("npm", ["install", "--loglevel=error", "--no-audit", "--no-fund", `git+file://${root}`], project)
-  const program = `
-import { createBroker } from "ottla/testing"
-const broker = await createBroker({ topics: { t: 1 } })
-const { offset } = await broker.client().producer().send({ topic: "t", value: "v" })
-if (offset !== 0n) throw new Error("it is not stored")
-await broker.close()
-`
-  writeFileSync(join(project, "program.js"), program)
-  run(process.execPath, ["program.js"], project)
-  run(join(project, "node_modules", ".bin", "ottla"), ["--version"], project)
-}
-
 /** The packages that may be copied into the package. None of them reads input from the network or handles keys. */
 const builtInPackages = ["@stricli/core", "preact", "uplot"]
 
@@ -287,7 +268,6 @@ try {
     run(process.execPath, ["jest.cjs"], folder)
     const output = run(process.execPath, [join(modules, name, "dist", "ottla.js"), "--version"], folder)
     checkBundles()
-    checkInstalledFromGit()
     if (!output.includes(version)) problems.push(`ottla --version says ${output.trim()}, not ${version}`)
   }
   process.stdout.write(

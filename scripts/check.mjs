@@ -1,8 +1,8 @@
 // `npm run check [-- names]`: runs steps, or groups of steps. Without names: those that need only Node.
-// `ci` has what a change must pass beside `npm test`. `release` is the gate before a release: it has fixed seeds, and
-// a second run on the same commit repeats only what has not passed. `full [N...]` runs parts of all other checks. In
-// all three, a skip is a failure unless verify/skips.ts lists it. `golden FILE` runs cases with the answers of Kafka
-// Streams.
+// `static` has the checks of types, texts and lists, and `ci` what else a change must pass beside `npm test`.
+// `release` is the gate before a release: it has fixed seeds, and a second run on the same commit repeats only what
+// has not passed. `full [N...]` runs parts of all other checks. In all four, a skip is a failure unless
+// verify/skips.ts lists it. `golden FILE` runs cases with the answers of Kafka Streams.
 import { spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import { existsSync, mkdirSync, readFileSync } from "node:fs"
@@ -10,6 +10,8 @@ import { delimiter, dirname, join } from "node:path"
 import { budgetMinutes, seconds, timeReport } from "./budget.mjs"
 import { prepare, root } from "./prepare.mjs"
 import { built, fullParts, groups, local, steps } from "./steps.mjs"
+
+const failuresFile = join(root, "verify/results/failures.tsv")
 
 const say = (line) => process.stderr.write(`check: ${line}\n`)
 
@@ -42,12 +44,15 @@ async function runLanes(lanes, { minutes, commit, fileOf } = {}) {
     if (passed.has(`step ${name}`)) return say(`${name} has passed already`)
     const startedMs = performance.now()
     process.stderr.write(`\ncheck: ${name}\n`)
-    const isOk = await runStep(name, { OTTLA_PASSED: file, OTTLA_COMMIT: commit, OTTLA_STEP: name })
+    const failures = file && failuresFile
+    const variables = { OTTLA_PASSED: file, OTTLA_FAILURES: failures, OTTLA_COMMIT: commit, OTTLA_STEP: name }
+    const isOk = await runStep(name, variables)
     const ms = performance.now() - startedMs
     times.push({ name, ms })
     say(`${name} ${isOk ? "ok" : "FAILED"} (${seconds(ms)})`)
-    passed.add(`${isOk ? "step" : "FAILED step"} ${name}`, ms)
-    if (!isOk) failed.push(name)
+    if (isOk) return passed.add(`step ${name}`, ms)
+    new Failures(failures, commit, name).add("failed", "the step")
+    failed.push(name)
   }
   await Promise.all(
     lanes.map(async (lane) => {
@@ -58,15 +63,15 @@ async function runLanes(lanes, { minutes, commit, fileOf } = {}) {
   return failed
 }
 
-/** Without numbers, it runs the parts that have not passed on the candidate, or all if there is none. */
+/** Without numbers, it runs the parts that are due. */
 async function runFull(numbers) {
   const { storedParts } = await import("./full-results.mjs")
   const all = storedParts()
-  const open = all.filter((part) => !part.hasPassed())
-  const named = all.filter(({ number }) => numbers.includes(number))
+  const chosen = all.filter((part) => (numbers.length > 0 ? numbers.includes(part.number) : !part.hasPassed()))
+  if (chosen.length === 0) say("no part of full is due")
   const commit = checkedCommit()
   const failed = []
-  for (const part of [named, open, all].find((parts) => parts.length > 0)) {
+  for (const part of chosen) {
     if (commit !== undefined) part.begin()
     failed.push(...(await runLanes(part.lanes, { minutes: budgetMinutes.part, commit, fileOf: () => part.file })))
     if (commit !== undefined) say(part.describe())
@@ -81,6 +86,14 @@ function runRelease(lane) {
   // The stored results can change without a new commit.
   const fileOf = (step) => (step === "stored-results" ? undefined : join(folder, `${step}.tsv`))
   return runLanes([lane], { minutes: budgetMinutes.release, commit, fileOf })
+}
+
+/** The lanes of a group run side by side only if it is called alone. */
+function runWanted() {
+  if (isFull) return runFull(wanted.slice(1))
+  if (wanted.includes("release")) return runRelease(chosen)
+  const lanes = wanted.length === 1 ? groups[wanted[0]] : undefined
+  return runLanes(lanes ?? [chosen], { minutes: wanted.join() === "static" ? budgetMinutes.static : undefined })
 }
 
 const wanted = process.argv.slice(2)
@@ -98,12 +111,13 @@ if (unknown.length > 0) {
 }
 prepare()
 const { Passed } = await import("../build/verify/harness/passed.js")
+const { Failures } = await import("../build/verify/harness/failures.js")
 const { checkedCommit } = await import("../build/verify/harness/candidate.js")
-const chosen = [...new Set(wanted.length === 0 ? local : wanted.flatMap((name) => groups[name] ?? name))]
+const chosen = [...new Set(wanted.length === 0 ? local : wanted.flatMap((name) => groups[name]?.flat() ?? name))]
 // Commands must not reach the cluster of a developer's profile.
 process.env.OTTLA_PROFILE = ""
 if (chosen.some((name) => !local.includes(name))) process.env.OTTLA_SKIPS = "fail"
-if (chosen.some((name) => ![...groups.ci, ...groups.release].includes(name))) process.env.OTTLA_COMPAT_FULL = "1"
-const failed = await (isFull ? runFull(wanted) : wanted.includes("release") ? runRelease(chosen) : runLanes([chosen]))
+if (chosen.some((name) => !Object.values(groups).flat(2).includes(name))) process.env.OTTLA_COMPAT_FULL = "1"
+const failed = await runWanted()
 if (failed.length > 0) say(`FAILED ${failed.join(", ")}`)
 process.exit(failed.length === 0 ? 0 : 1)

@@ -3,32 +3,38 @@ import { join } from "node:path"
 import { readPasses, writePasses } from "../build/verify/harness/passed.js"
 import { Candidate } from "../build/verify/harness/candidate.js"
 import { root } from "./prepare.mjs"
-import { fullParts } from "./steps.mjs"
+import { areas, fullParts } from "./steps.mjs"
 
-/** A fix that names a step repeats all of its checks. One that names a check repeats it, and so opens its step. */
-function validPasses(all, counts) {
-  const covered = (pass) => (pass.name === `step ${pass.step}` ? all.filter(({ step }) => step === pass.step) : [pass])
-  return all.filter((pass) => covered(pass).every(({ step, name }) => counts(pass.commit, `${step} ${name}`)))
-}
-
-/** `counts(commit, name)` tells whether a result of that commit counts. */
-export function storedParts(folder = join(root, "verify/results"), counts = new Candidate().counts) {
+/** `areaOf` has the paths that each step is about. */
+export function storedParts(folder = join(root, "verify/results"), candidate = new Candidate(), areaOf = areas) {
+  const whyOutdated = ({ commit, step, name }) => candidate.whyOutdated(commit, `${step} ${name}`, areaOf[step])
   return Object.entries(fullParts).map(([number, lanes]) => {
     const file = join(folder, `full-${number}.tsv`)
-    const passes = () => validPasses(readPasses(file), counts)
-    const missing = () => lanes.flat().filter((step) => !passes().some(({ name }) => name === `step ${step}`))
+    /** A step counts only with all of its checks. So a fix that names one check repeats it, and opens its step. */
+    const judged = () =>
+      readPasses(file).map((pass, _, all) => {
+        const covered = pass.name === `step ${pass.step}` ? all.filter(({ step }) => step === pass.step) : [pass]
+        return { ...pass, reason: covered.map(whyOutdated).find((reason) => reason !== undefined) }
+      })
+    const passes = () => judged().filter(({ reason }) => reason === undefined)
+    const missing = () =>
+      lanes.flat().flatMap((step) => {
+        const own = judged().filter(({ name }) => name === `step ${step}`)
+        if (own.some(({ reason }) => reason === undefined)) return []
+        return own.length === 0 ? step : `${step} (${own.at(-1).reason})`
+      })
     const hasPassed = () => missing().length === 0
     return {
       number,
       lanes,
       file,
       hasPassed,
-      /** A part that has passed begins again. Another one continues, so that a fix does not cost its whole time. */
+      /** A part that has passed begins again. Another one keeps the results that count, and runs only the rest. */
       begin: () => writePasses(file, hasPassed() ? [] : passes()),
       describe: () =>
         hasPassed()
           ? `full ${number} has passed on ${[...new Set(passes().map(({ commit }) => commit))].join(", ")}`
-          : `full ${number} has NOT PASSED on the candidate: ${missing().join(", ")}`,
+          : `full ${number} is DUE: ${missing().join(", ")}`,
     }
   })
 }

@@ -10,18 +10,21 @@ const loop = (...args) => [built("compat", ...args, "--seed", "1")]
 const ofRelease = {
   "stored-results": [["scripts/full-report.mjs"], built("verify/soak", "--report"), ["scripts/figures-report.mjs"]],
   types: [
-    [tools.tsc, "--noEmit"],
-    [tools.tsc, "-p", "src/services/console/web"],
+    [tools.nativeTsc, "--noEmit"],
+    [tools.nativeTsc, "-p", "src/services/console/web"],
   ],
   lint: [[tools.biome, "lint", "--error-on-warnings", ...checked, "scripts"]],
   format: [[tools.biome, "format", ...checked]],
   comments: [["scripts/comment-width.mjs"]],
   docs: [["scripts/reference.mjs", "--check"], ["scripts/file-names.mjs"]],
   package: [["scripts/check-package.mjs"]],
+  lists: [tests("--static")],
+  "released-types": [["build/verify/promises/last-types.js"]],
+  "package-from-git": [["scripts/check-git-install.mjs"]],
   tests: [tests()],
   "tests-new-node": [tests()],
   "slow-tests": [tests("--slow", "--process")],
-  "slow-tests-new-node": [tests("--slow", "--process", "--browser")],
+  "slow-tests-new-node": [tests("--static", "--slow", "--process", "--browser")],
   "main-pages": [tests("--browser", "/every-page."), tests("--browser", "/login.")],
   "browser-tests": [tests("--browser")],
   simulation: [built("verify/simulate", "--seeds", "1-32")],
@@ -79,9 +82,39 @@ export const fullParts = {
   6: [["partial-faults"]],
 }
 
-const quickest = ["types", "lint", "format", "comments", "docs"]
-export const local = [...quickest, "package", "tests", "simulation", "fuzz"]
+const within = (folder, names) => names.split(" ").map((name) => `${folder}/${name}`)
+const product = (...paths) => [...paths.flat(), ":!*.test.ts", ":!*/fixtures/*"]
+const responses = [within("src/broker", "requests coordinator share"), within("src/core", "protocol security")].flat()
+const replication = within("src/broker", "replication controller raft rsm metadata")
+const memory = within("src/broker", "coordinator metadata queues share storage")
+
+/**
+ * The paths that each step of `full` is about, with its own code. It runs for a release if they have changed since it
+ * last passed, and otherwise for each second release. That run finds what a change elsewhere has broken.
+ */
+export const areas = {
+  "all-kafka-suite": product(responses, within("src/broker", "controller"), "src/core/config", "compat/kafka-suite"),
+  "all-librdkafka": product(responses, "compat/librdkafka"),
+  "long-series": ["src", "verify", "compat", "bench", ":!verify/results"],
+  mutants: ["src", ...within("verify", "mutants workloads checkers simulate")],
+  churn: product(memory, "src/client", "src/services", "src/streams", "src/core/net", "compat/churn"),
+  aged: product(within("src/broker", "coordinator metadata raft rsm storage"), "src/streams/state", "bench/aged"),
+  deletions: product(memory, "src/core/observe", "src/services/gateway", "compat/resources"),
+  "all-clients": product(responses, within("src", "client services streams programs"), "kafkajs", "bin", "compat"),
+  "moving-leaders": product(replication, responses, "src/client", within("compat", "clients cluster groups")),
+  "cluster-tools": product(replication, "src/broker/requests", "compat/cluster"),
+  "all-operations": product(within("src", "broker programs services"), "deploy", "dashboards", "compat"),
+  "network-faults": product(replication, "src/core/net", "src/programs/node", "compat/cluster"),
+  "partial-faults": product(replication, "src/broker/storage/damage", "src/programs/node", "compat/partial"),
+  "bank-kills": product(replication, "src/broker/coordinator", "src/client/producer", "compat/cluster"),
+  "disk-faults": product(replication, "src/broker/storage", "src/core/env", within("compat", "cluster power-cut")),
+}
+
+export const local = ["types", "lint", "format", "comments", "docs", "package", "tests", "simulation", "fuzz"]
+
+/** Each group is a list of lanes, as a part of `full` is. The upgrade checks of `release` compare the types too. */
 export const groups = {
-  ci: [...quickest, "tests-new-node", "slow-tests", "main-pages", "package", "simulation", "clients", "cluster-kills"],
-  release: Object.keys(ofRelease).filter((name) => name !== "main-pages"),
+  static: [["package"], ["comments", "types", "docs", "format", "lint"], ["lists", "released-types"]],
+  ci: [["slow-tests", "simulation"], ["clients", "main-pages"]],
+  release: [Object.keys(ofRelease).filter((name) => !["main-pages", "released-types"].includes(name))],
 }

@@ -1,7 +1,7 @@
 // `npm test [-- words]`: builds, then runs the quick tests, or the test files whose path contains all the words.
-// `--quick`, `--slow`, `--process` and `--browser` select kinds of files, and `--all` every kind. `--long` runs the
-// long series of seeds, and alone it selects the files that have one. With an option of Node, such as
-// --test-name-pattern, Node's own runner starts a process for each file.
+// `--static`, `--quick`, `--slow`, `--process` and `--browser` select kinds of files, and `--all` every kind. `--long`
+// runs all seeds, rows and tests, and alone it selects the files that have further ones. With an option of Node, such
+// as --test-name-pattern, Node's own runner starts a process for each file.
 import { spawnSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
@@ -9,7 +9,7 @@ import { join, relative } from "node:path"
 import { budgetMinutes, seconds, timeReport } from "./budget.mjs"
 import { buildBundles, buildModules, install, root, sourceFiles } from "./prepare.mjs"
 import { needsBundles } from "./testing/bundle-use.mjs"
-import { groupsOf, kindOf, kinds, readArguments, select } from "./testing/plan.mjs"
+import { groupsOf, kindOf, kinds, limitFailure, readArguments, select } from "./testing/plan.mjs"
 import { builtFile, runGroup } from "./testing/run.mjs"
 
 const processesMax = 8
@@ -17,13 +17,15 @@ const processesMax = 8
 // Commands must not reach the cluster of a developer's profile.
 process.env.OTTLA_PROFILE = ""
 const { words, options } = readArguments(process.argv.slice(2), root)
-const ownOptions = [...Object.keys(kinds), "all", "long"].map((name) => `--${name}`)
-const wantedKinds = Object.keys(kinds).filter((kind) => options.includes(`--${kind}`) || options.includes("--all"))
+const allKinds = ["static", ...Object.keys(kinds)]
+const ownOptions = [...allKinds, "all", "long"].map((name) => `--${name}`)
+const wantedKinds = allKinds.filter((kind) => options.includes(`--${kind}`) || options.includes("--all"))
 // These examples need other packages. `npm run compat -- examples` installs them, checks the types and runs the tests.
 const { exclude } = JSON.parse(readFileSync(join(root, "tsconfig.json"), "utf8"))
 const needsPackages = (file) => exclude.includes(file.replace(/test\.ts$/, "*")) || file.startsWith("examples/shop/")
 const all = sourceFiles(".test.ts").map((file) => relative(root, file).replaceAll("\\", "/"))
-const hasSeries = (file) => /byTier\(|workload\.conformance\.js/.test(readFileSync(join(root, file), "utf8"))
+const hasSeries = (file) => /\/(series|workload\.conformance)\.js"/.test(readFileSync(join(root, file), "utf8"))
+const isLong = options.includes("--long")
 const wanted = process.argv.slice(2).join() === "--long" ? all.filter(hasSeries) : select(all, words, wantedKinds)
 const selected = wanted.filter((file) => !needsPackages(file))
 if (selected.length === 0) {
@@ -34,8 +36,9 @@ install()
 buildModules()
 if (needsBundles(selected, builtFile)) buildBundles()
 const passed = (await import("../build/verify/harness/passed.js")).Passed.ofThisStep()
+const stored = (await import("../build/verify/harness/failures.js")).Failures.ofThisStep()
 const files = selected.filter((file) => !passed.has(file))
-if (options.includes("--long")) process.env.OTTLA_TEST_LONG = "1"
+if (isLong) process.env.OTTLA_TEST_LONG = "1"
 // Real nodes then overwrite each buffer that returns to their pool, as simulated ones do.
 process.env.OTTLA_TEST_OVERWRITE = "1"
 const nodeOptions = options.filter((option) => !ownOptions.includes(option))
@@ -53,30 +56,33 @@ const failures = []
 const skips = []
 
 function fileEnded(result) {
-  const { file, tests, output, ms } = result
-  if (tests.length === 0) tests.push({ name: "the file", failure: "it has no test" })
+  const { file, tests, output, ms, cpuMs } = result
+  if (tests.length === 0 && (isLong || !hasSeries(file))) tests.push({ name: "the file", failure: "it has no test" })
+  const overLimit = isLong ? undefined : limitFailure(file, cpuMs)
+  if (overLimit !== undefined) tests.push({ name: "the time limit", failure: overLimit })
   const failuresBefore = failures.length
   for (const { name, skip, failure } of tests) {
     const reason = skip === true ? "no reason is given" : skip
     const problem = failure ?? (skip !== undefined && isStrict ? unlistedSkip(`${file}: ${name}`, reason) : undefined)
     if (problem !== undefined) {
       failures.push(`not ok: ${file}: ${name}`)
+      stored.add("failed", `${file}: ${name}`)
       say(`\n${failures.at(-1)}\n  ${problem}\n${output}`)
     } else if (skip !== undefined) skips.push(`skipped: ${file}: ${name} (${reason})`)
   }
   const verdict = failures.length > failuresBefore ? "FAILED" : "ok"
   if (verdict === "ok") passed.add(file, ms)
-  say(`[${results.push(result)}/${files.length}] ${verdict} ${file} (${tests.length} tests, ${seconds(ms)})`)
+  say(`[${results.push(result)}/${files.length}] ${verdict} ${file} (${tests.length} tests, ${seconds(ms)}, ${seconds(cpuMs)} of CPU)`)
 }
 
-const groups = options.includes("--long") ? files.map((file) => [file]) : groupsOf(files)
+const groups = isLong ? files.map((file) => [file]) : groupsOf(files)
 await Promise.all(
   Array.from({ length: Math.min(processesMax, availableParallelism() + 1) }, async () => {
     while (groups.length > 0) await runGroup(groups.shift(), fileEnded)
   }),
 )
-const tooSlow = results.filter(({ file, ms }) => ms > kinds[kindOf(file)].msMax)
-if (tooSlow.length > 0 && !options.includes("--long"))
+const tooSlow = results.filter(({ file, cpuMs }) => cpuMs > kinds[kindOf(file)].msMax)
+if (tooSlow.length > 0 && !isLong)
   say(`\nabove the time limit of their kind: ${tooSlow.map(({ file }) => file).join(" ")}`)
 const parts = results.map(({ file, ms }) => ({ name: file, ms }))
 say(`\n${timeReport(parts, process.argv.length === 2 ? budgetMinutes.test : undefined)}`)

@@ -168,7 +168,7 @@ const exceptions: readonly { path: string; names: readonly string[]; reason: str
   { path: "../verify/simulate/jobs.ts", names: ["node: modules"], reason: "it starts the worker processes" },
   {
     path: "../verify/simulate/mutants.ts",
-    names: ["node: modules", "performance.now"],
+    names: ["node: modules", "performance.now", "process"],
     reason: "it builds and runs changed programs, and stores how long they took",
   },
   { path: "../verify/mutants/mutated-code.ts", names: ["node: modules"], reason: "it reads the built program" },

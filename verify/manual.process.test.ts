@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { execFile } from "node:child_process"
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { after, before, test } from "node:test"
 import { promisify } from "node:util"
@@ -8,44 +8,18 @@ import { transformSync } from "esbuild"
 import { start, temporaryDirectory } from "./harness/processes.js"
 import { RunningTool } from "./harness/running-tool.js"
 import { hangMs } from "./harness/until.js"
+import { blocksOf, page, pagesWithPrograms, readme } from "./harness/manual-pages.js"
 
 /**
  * Tests the manual: runs its programs and commands against a broker that is started like `npm start`, on free ports.
  */
 const run = promisify(execFile)
-const page = (name: string): string => readFileSync(`docs/${name}.md`, "utf8")
-const readme = "../README"
-/** The order matters: later programs read records that earlier ones have stored. */
-const pagesWithPrograms = [
-  "getting-started",
-  "build/produce",
-  "build/consume",
-  "build/transactions",
-  "build/typed-topics",
-  "build/admin",
-  "build/queues",
-  "build/jobs",
-  "build/database",
-  "build/kafkajs",
-  "build/testing",
-  "build/schema-registry",
-  "build/streams",
-  "build/streams-monitoring",
-  "build/streams-sql",
-  "reference/queues",
-  "reference/streams",
-  "reference/testing",
-]
-/** These programs are only compiled here. A service does not end, and `npm run compat -- debezium` runs the others. */
-const pagesThatAreCompiled = ["build/service", "build/postgresql"]
 const data = temporaryDirectory("manual")
 /** Inside the checkout, where the package can be imported by its own name. */
 const programs = join("build", "manual")
 let broker: RunningTool
 let ports: readonly [kafka: string, http: string]
 
-const blocksOf = (language: string, text: string): string[] =>
-  [...text.matchAll(new RegExp(`\`\`\`${language}\n([\\s\\S]*?)\`\`\``, "g"))].map((match) => match[1]!)
 const withPorts = (text: string): string => text.replaceAll(":9092", `:${ports[0]}`).replaceAll(":8082", `:${ports[1]}`)
 
 before(async () => {
@@ -74,26 +48,9 @@ test("the first commands of the README store a record and print it", async () =>
   assert.equal(stdout.trim().split("\n").at(-1), "hello world")
 })
 
-test("every program of the manual compiles, runs, and prints the lines in its comments", async () => {
+test("every program of the manual runs, and prints the lines in its comments", async () => {
   const texts = [readme, ...pagesWithPrograms].flatMap((name) => blocksOf("ts", page(name)))
   assert.ok(texts.length >= 12)
-  const compiled = [...texts, ...pagesThatAreCompiled.flatMap((name) => blocksOf("ts", page(name)))]
-  for (const [index, text] of compiled.entries()) writeFileSync(join(programs, `${index}.ts`), text)
-  const config = join(programs, "tsconfig.json")
-  const paths = Object.fromEntries(
-    Object.entries({
-      client: "client",
-      postgres: "client/postgres",
-      streams: "streams",
-      testing: "programs/testing",
-      "compat/kafkajs": "client/kafkajs",
-    }).map(([entry, folder]) => [`ottla/${entry}`, [`../../src/${folder}/index.ts`]]),
-  )
-  const compilerOptions = { rootDir: "../..", incremental: false, tsBuildInfoFile: null, paths }
-  writeFileSync(config, JSON.stringify({ extends: "../../tsconfig.json", compilerOptions, include: ["*.ts"] }))
-  await run(process.execPath, ["node_modules/typescript/bin/tsc", "-p", config]).catch(({ stdout }) =>
-    assert.fail(stdout),
-  )
   for (const [index, text] of texts.entries()) {
     const file = join(programs, `${index}.js`)
     writeFileSync(file, transformSync(withPorts(text), { loader: "ts", target: "node20.19" }).code)
@@ -102,25 +59,6 @@ test("every program of the manual compiles, runs, and prints the lines in its co
     for (const [, promised] of text.matchAll(/\/\/ prints: (.*)$/gm))
       assert.ok(lines.includes(promised!), `this program does not print ${promised}, but\n${stdout}\n${text}`)
   }
-})
-
-test("every page that contains a program is tested", () => {
-  const names = readdirSync("docs", { recursive: true, encoding: "utf8" })
-    .filter((name) => name.endsWith(".md"))
-    .map((name) => name.replace(/\.md$/, ""))
-  const withPrograms = names.filter((name) => blocksOf("ts", page(name)).length > 0)
-  // `npm run compat -- shop postgres-drivers` runs the programs of the last two.
-  assert.deepEqual(
-    withPrograms.sort(),
-    [...pagesWithPrograms, ...pagesThatAreCompiled, "tutorial", "reference/postgres"].sort(),
-  )
-})
-
-test("the client's page describes every option", () => {
-  const declared = readFileSync("src/client/options/options.ts", "utf8").split("const defaultPort")[0]!
-  const text = page("reference/client")
-  for (const [, name] of declared.matchAll(/(?<!@deprecated.*\n)^ {2}readonly (\w+)\??:/gm))
-    assert.ok(text.includes(`\`${name}`), `${name} is missing in docs/reference/client.md`)
 })
 
 test("the curl commands store a record, read it as a group, and commit it", async () => {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict"
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
 import { type TestContext, test } from "node:test"
 
 const { builtFile, runGroup } = await import(new URL("../../scripts/testing/run.mjs", import.meta.url).href)
 
-const { groupsOf, kindOf, readArguments, select } = await import(
+const { groupsOf, kindOf, limitFailure, readArguments, select, staticFiles } = await import(
   new URL("../../scripts/testing/plan.mjs", import.meta.url).href
 )
 const { needsBundles } = await import(new URL("../../scripts/testing/bundle-use.mjs", import.meta.url).href)
@@ -17,6 +17,12 @@ test("without words only quick files run, and words select all that need no brow
   assert.deepEqual(select(named, ["a/"], []), named.slice(0, 4))
   assert.deepEqual(select(named, ["a/b/"], []), ["a/b/x.browser.test.ts"])
   assert.deepEqual(select(named, ["x."], ["slow", "browser"]), ["a/x.slow.test.ts", "a/b/x.browser.test.ts"])
+})
+
+test("the static files exist, and the other kinds leave them out", () => {
+  assert.deepEqual(staticFiles.filter(existsSync), staticFiles)
+  assert.deepEqual(select([...named, ...staticFiles], [], ["static"]), staticFiles)
+  assert.deepEqual(select([...named, ...staticFiles], [], ["slow"]), ["a/x.slow.test.ts"])
 })
 
 test("a word can be a path, and the value of an option of Node is not a word", () => {
@@ -58,20 +64,47 @@ test("no quick file uses the bundles, which are not built for it, and no shared 
   assert.deepEqual(wrong, [])
 })
 
-/** Runs the texts as files of one process. Returns the outcomes of each file. */
-async function outcomes(t: TestContext, ...texts: string[]): Promise<string[]> {
+interface Result {
+  tests: { failure?: string; skip?: string }[]
+  cpuMs: number
+}
+
+/** Runs the texts as files of one process. */
+async function resultsOf(t: TestContext, ...texts: string[]): Promise<Result[]> {
   const folder = mkdtempSync(join("build", "runner-"))
   t.after(() => rmSync(folder, { recursive: true }))
   const files = texts.map((text, index) => {
     writeFileSync(join(folder, `${index}.js`), `import { after, describe, test } from "node:test"\n${text}`)
     return join(basename(folder), `${index}.ts`)
   })
-  const found: string[] = []
-  await runGroup(files, ({ tests }: { tests: { failure?: string; skip?: string }[] }) =>
-    found.push(tests.map(({ failure, skip }) => (failure ? "failed" : skip ? "skipped" : "ok")).join()),
-  )
+  const found: Result[] = []
+  await runGroup(files, (result: Result) => found.push(result))
   return found
 }
+
+const outcomes = async (t: TestContext, ...texts: string[]): Promise<string[]> =>
+  (await resultsOf(t, ...texts)).map(({ tests }) =>
+    tests.map(({ failure, skip }) => (failure ? "failed" : skip ? "skipped" : "ok")).join(),
+  )
+
+test("the time of a file is the CPU that it and its programs use, and not the time in which it does not run", async (t) => {
+  const work =
+    "for (const start = process.cpuUsage(); process.cpuUsage(start).user + process.cpuUsage(start).system < 4e5; );"
+  const program = `(await import("node:child_process")).spawnSync(process.execPath, ["-e", "${work}"])`
+  const standstill = "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 400)"
+  const bodies = [work, standstill, ...(process.platform === "linux" ? [program] : [])]
+  const results = await resultsOf(t, ...bodies.map((body) => `test("a", async () => { ${body} })`))
+  assert.deepEqual(
+    results.map(({ cpuMs }) => cpuMs > 200),
+    bodies.map((body) => body !== standstill),
+  )
+})
+
+test("a slow file fails above 10 s, and a file of another kind does not", () => {
+  assert.match(limitFailure("a/x.slow.test.ts", 10_100), /used 10\.1 s of CPU, and 10\.0 s are allowed/)
+  assert.equal(limitFailure("a/x.slow.test.ts", 10_000), undefined)
+  assert.equal(limitFailure("a/x.test.ts", 10_100), undefined)
+})
 
 const good = 'test("good", () => {})'
 

@@ -28,7 +28,7 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: ${{ matrix.node }}
-      - run: npm run check -- types lint format comments docs
+      - run: npm run check -- static
       - run: npm test
       - run: npm test -- --slow --process --browser
       - run: npm audit --omit=dev --audit-level=high

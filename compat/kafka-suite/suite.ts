@@ -6,6 +6,7 @@
  */
 import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { Failures } from "../../verify/harness/failures.js"
 import { Passed } from "../../verify/harness/passed.js"
 import { positive } from "../options.js"
 import { expect, repository, workDirectory } from "../work.js"
@@ -72,7 +73,7 @@ export async function kafkaSuite(options: Options): Promise<boolean> {
   }
   const { against = "ottla" } = options
   expect(against === "ottla" || against === "kafka", `--against ${against}: use ottla or kafka`)
-  const earlier = Passed.ofThisStep()
+  const [earlier, failures] = [Passed.ofThisStep(), Failures.ofThisStep()]
   const waiting = chosenClasses(options).filter((name) => !earlier.has(shortName(name)))
   const explained = against === "ottla" ? readExplained() : new Map<string, Explanation>()
   const classPath = await classPathFor(against === "ottla")
@@ -127,6 +128,8 @@ export async function kafkaSuite(options: Options): Promise<boolean> {
       `${shortName(name)}: ${passed.length} of ${all.length} passed, ${Math.round((Date.now() - startedMs) / 1000)} s`,
     )
     if (failed().length === 0) earlier.add(shortName(name), Date.now() - startedMs)
+    for (const one of again) failures.add("repeated", `${shortName(name)}.${one.name}`)
+    for (const one of failed()) failures.add("failed", `${shortName(name)}.${one.name}`)
     for (const one of again) if (results[one.name]?.verdict === "passed") print(`  ${one.name} passed when repeated`)
     for (const one of passed)
       if (reasonOf(name, one) !== undefined) print(`  ${one.name} passed, although explained.txt lists it`)

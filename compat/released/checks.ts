@@ -1,11 +1,12 @@
 /**
- * Runs the tests of each release since 0.2, and small programs of a release, against the current code.
+ * Runs the tests of each release, and small programs of a release, against the current code.
  *
  * A tier also runs the current tests, so there the files that have not changed are left out.
  * `OTTLA_RELEASED_FILES` is a regular expression that selects test files by their paths.
  */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
+import type { Failures } from "../../verify/harness/failures.js"
 import { checkout, releases, shortName } from "../../verify/promises/releases.js"
 import { unlistedSkip } from "../../verify/skips.js"
 import type { Check, CheckContext } from "../check.js"
@@ -14,8 +15,6 @@ import { type Difference, type Differences, judge, parseDifferences, type TestRe
 import { type FileResult, runFiles, type TestFile } from "./run-files.js"
 import { buildFolder, unpackTests } from "./unpack.js"
 
-/** The two releases with the version 0.1 are left out. */
-const testedReleases = releases.slice(2)
 /** The programs were written for 0.3. */
 const releaseOfPrograms = "2e13f11"
 const programsFile = "compat/released/programs.ts"
@@ -26,7 +25,7 @@ function readDifferences(): Differences {
   const differences = parseDifferences(readFileSync(join(checkout, "compat/released/differences.txt"), "utf8"))
   for (const { id } of differences.tests)
     expect(
-      testedReleases.some((release) => id.startsWith(shortName(release))),
+      releases.some((release) => id.startsWith(shortName(release))),
       `differences.txt names a release whose tests do not run: ${id}`,
     )
   return differences
@@ -47,6 +46,7 @@ async function judgeFiles(
   folder: string,
   files: readonly TestFile[],
   listed: readonly Difference[],
+  failures: Failures,
 ): Promise<string> {
   const isUnexpected = (result: FileResult): boolean => {
     const own = listed.filter(({ id }) => id.startsWith(testId(release, result.file, "")))
@@ -61,6 +61,8 @@ async function judgeFiles(
     1,
   )
   const counted = [...first.filter(({ file }) => !repeated.includes(file)), ...second]
+  for (const file of repeated) failures.add("repeated", `${release} ${file}`)
+  for (const { file } of counted.filter(isUnexpected)) failures.add("failed", `${release} ${file}`)
   const results = counted.flatMap((result) => resultsOf(release, result))
   const { summary, problems } = judge(results, listed)
   const report = [summary, ...repeated.map((file) => `it ran twice: ${file}`), ...problems].join("\n")
@@ -68,7 +70,7 @@ async function judgeFiles(
   return report
 }
 
-async function testRelease(release: string, isInTier: boolean): Promise<string> {
+async function testRelease(release: string, { isInTier, failures }: CheckContext): Promise<string> {
   const { tests, renamed } = readDifferences()
   const name = shortName(release)
   const selection = new RegExp(process.env.OTTLA_RELEASED_FILES ?? "")
@@ -84,20 +86,20 @@ async function testRelease(release: string, isInTier: boolean): Promise<string> 
     return ofRelease === name && file !== programsFile && selection.test(file!)
   })
   const scope = `${files.length} of ${all.length} files${isInTier ? ", which differ from the current tests" : ""}`
-  return `${scope}: ${await judgeFiles(name, folder, files, listed).finally(remove)}`
+  return `${scope}: ${await judgeFiles(name, folder, files, listed, failures).finally(remove)}`
 }
 
-function testPrograms(): Promise<string> {
+function testPrograms({ failures }: CheckContext): Promise<string> {
   const listed = readDifferences().tests.filter(({ id }) => id.startsWith(testId(releaseOfPrograms, programsFile, "")))
-  return judgeFiles(releaseOfPrograms, buildFolder, [{ path: programsFile, needsOwnProcess: true }], listed)
+  return judgeFiles(releaseOfPrograms, buildFolder, [{ path: programsFile, needsOwnProcess: true }], listed, failures)
 }
 
 export const releasedTestChecks: readonly Check[] = [
-  ...testedReleases.map((release) => ({
+  ...releases.map((release) => ({
     name: `released-tests-${shortName(release)}`,
     about: "the tests of a release, with the current code",
     needsBroker: false,
-    run: ({ isInTier }: CheckContext) => testRelease(release, isInTier),
+    run: (context: CheckContext) => testRelease(release, context),
   })),
   { name: "released-tests-programs", about: "programs of 0.3", needsBroker: false, run: testPrograms },
 ]

@@ -1,7 +1,11 @@
 // Reads the kind of a test file from its name, selects files, and decides which of them share a process.
 import { isAbsolute, relative } from "node:path"
+import { seconds } from "../budget.mjs"
 
-/** `msMax` is the time that a file of the kind should need on a quiet machine. */
+/**
+ * `msMax` is the CPU time that a file of the kind may need: that of its main thread and of the programs that it starts.
+ * It is near the time that the file needs on a quiet machine, and other work on the machine does not add to it.
+ */
 export const kinds = {
   quick: { sharesProcess: true, msMax: 3000 },
   slow: { sharesProcess: true, msMax: 10_000 },
@@ -12,12 +16,37 @@ export const kinds = {
 /** The part of `npm test` that has a real server and a real client. */
 export const firstRun = "verify/first-run.process.test.ts"
 
+/** They compare lists, names and texts with the code. CI runs them first, with `--static`. */
+export const staticFiles = [
+  "bench/pages.slow.test.ts",
+  "src/broker/storage/deletion/deletion-reasons.test.ts",
+  "src/core/config/config-tables.test.ts",
+  "src/core/config/describe.test.ts",
+  "src/core/observe/exposition.test.ts",
+  "src/core/protocol/kafka-definitions.test.ts",
+  "src/layers.test.ts",
+  "src/programs/cli/cluster/alert-rules.test.ts",
+  "src/programs/node/setting-reads.slow.test.ts",
+  "src/streams/observe/metrics.test.ts",
+  "verify/manual-lists.test.ts",
+  "verify/manual-types.process.test.ts",
+  "verify/mutants/mutants.slow.test.ts",
+  "verify/promises/public-names.process.test.ts",
+]
+
 /** Loading and compiling a node takes seconds, so groups are large. Several groups are needed to use all cores. */
 const filesPerGroupMax = 60
 
 /** `*.test.ts` is quick, and other kinds are named, as in `*.slow.test.ts`. The examples use the built package. */
 export const kindOf = (file) =>
   /\.(slow|process|browser)\.test\.ts$/.exec(file)?.[1] ?? (file.startsWith("examples/") ? "slow" : "quick")
+
+/** Only a slow file fails above its limit. Undefined: it does not. */
+export function limitFailure(file, cpuMs) {
+  if (kindOf(file) !== "slow" || cpuMs <= kinds.slow.msMax) return undefined
+  const [used, limit] = [cpuMs, kinds.slow.msMax].map(seconds)
+  return `it has used ${used} of CPU, and ${limit} are allowed. Move seeds or rows to --long: verify/harness/series.ts`
+}
 
 /** Separates words and options. A word can be a path as a shell completes it or an editor copies it. */
 export function readArguments(args, root) {
@@ -36,11 +65,13 @@ export function readArguments(args, root) {
 
 /**
  * Returns the files of these kinds whose paths contain all words. Without kinds, words select all that need no browser,
- * unless they match no others. Without either, the result is the content of `npm test`.
+ * unless they match no others. Without either, the result is the content of `npm test`. "static" counts as a kind, and
+ * its files are left out of the others, so that CI runs them once.
  */
 export function select(files, words, wantedKinds) {
   const matching = files.filter((file) => words.every((word) => file.includes(word)))
-  if (wantedKinds.length > 0) return matching.filter((file) => wantedKinds.includes(kindOf(file)))
+  const isWanted = (file) => wantedKinds.includes(staticFiles.includes(file) ? "static" : kindOf(file))
+  if (wantedKinds.length > 0) return matching.filter(isWanted)
   if (words.length === 0) return matching.filter((file) => kindOf(file) === "quick" || file === firstRun)
   const withoutBrowser = matching.filter((file) => kindOf(file) !== "browser")
   return withoutBrowser.length > 0 ? withoutBrowser : matching

@@ -5,6 +5,8 @@ import { inspect } from "node:util"
 export const resultMark = "\x1eresult "
 /** The name of an empty test that follows the tests of each file. */
 export const fileEnd = "end of the file"
+/** The CPU times of the files whose end is not reported yet. */
+export const cpuTimes = []
 
 export default async function* report(events) {
   for await (const { type, data } of events) {
@@ -12,6 +14,7 @@ export default async function* report(events) {
     if (type !== "test:pass" && type !== "test:fail") continue
     const { error } = data.details
     const failure = type === "test:fail" ? inspect(error.cause ?? error) : undefined
-    yield `${resultMark}${JSON.stringify({ name: data.name, skip: data.skip ?? data.todo, failure })}\n`
+    const cpuMs = data.name === fileEnd ? cpuTimes.shift() : undefined
+    yield `${resultMark}${JSON.stringify({ name: data.name, skip: data.skip ?? data.todo, failure, cpuMs })}\n`
   }
 }

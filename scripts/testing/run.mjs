@@ -17,16 +17,16 @@ const nodeFlags = ["--enable-source-maps", "--min-semi-space-size=16"]
 
 export const builtFile = (file) => join("build", file.replace(/\.ts$/, ".js"))
 
-/** Calls `ended` with `{ file, tests, ms, output }` for each file. After a crash, a new process runs the rest. */
+/** Calls `ended` with `{ file, tests, ms, cpuMs, output }` for each file. After a crash, a new process goes on. */
 export async function runGroup(files, ended) {
   const reporter = `--test-reporter=${new URL("./reporter.mjs", import.meta.url)}`
   const args = [...nodeFlags, reporter, join("scripts", "testing", "group.mjs"), ...files.map(builtFile)]
   const child = spawn(process.execPath, args, { cwd: root, stdio: ["ignore", "pipe", "pipe"] })
   const left = [...files]
-  let [tests, output, sinceMs, isComplete] = [[], "", performance.now(), false]
+  let [tests, output, sinceMs, cpuMs, isComplete] = [[], "", performance.now(), 0, false]
   const endFile = () => {
-    ended({ file: left.shift(), tests, output, ms: performance.now() - sinceMs })
-    ;[tests, output, sinceMs] = [[], "", performance.now()]
+    ended({ file: left.shift(), tests, output, ms: performance.now() - sinceMs, cpuMs })
+    ;[tests, output, sinceMs, cpuMs] = [[], "", performance.now(), 0]
   }
   const keep = (text) => (output = (output + text).slice(-outputCharactersMax))
   const silence = setTimeout(() => {
@@ -42,6 +42,7 @@ export async function runGroup(files, ended) {
     silence.refresh()
     const result = JSON.parse(json)
     hasFailure ||= result.failure !== undefined
+    cpuMs = result.cpuMs ?? 0
     if (result.name !== fileEnd) tests.push(result)
     else if (left.length > 1 && result.failure === undefined) endFile()
     else isComplete = result.failure === undefined

@@ -1,5 +1,5 @@
 /** Reads the CPU time of the process and of the current thread. */
-import { existsSync, openSync, readSync } from "node:fs"
+import { existsSync, openSync, readFileSync, readSync } from "node:fs"
 
 /** Its first number is the CPU time of the thread in nanoseconds, or 0 if the kernel does not count it. */
 const threadFile = "/proc/thread-self/schedstat"
@@ -19,4 +19,16 @@ export function threadCpuMs(): number {
   if (threadFd === undefined) return ofProcessMs
   const length = readSync(threadFd, text, 0, text.length, 0)
   return Number.parseInt(text.toString("latin1", 0, length), 10) / 1e6 || ofProcessMs
+}
+
+/** The unit of the times in /proc. */
+const tickMs = 10
+
+/** Returns the time of the current thread, and on Linux that of all programs that this process has waited for. */
+export function cpuMsWithChildren(): number {
+  if (threadFd === undefined) return threadCpuMs()
+  const stat = readFileSync("/proc/self/stat", "latin1")
+  // The fields after the name of the program, which may contain spaces.
+  const [user, system] = stat.slice(stat.lastIndexOf(")")).split(" ").slice(14)
+  return threadCpuMs() + (Number(user) + Number(system)) * tickMs
 }

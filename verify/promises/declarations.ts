@@ -22,10 +22,10 @@ export function entriesOf(root: string): Entry[] {
 }
 
 /** The compiler computes only the types that it is asked for, so this is much faster than a check of the sources. */
-export function programOf(files: readonly string[]): ts.Program {
+export function programOf(files: readonly string[], further: ts.CompilerOptions = {}): ts.Program {
   const { compilerOptions } = JSON.parse(readFileSync(join(checkout, "tsconfig.json"), "utf8"))
   const { options } = ts.convertCompilerOptionsFromJson(compilerOptions, checkout)
-  return ts.createProgram(files, { ...options, typeRoots: [join(checkout, "node_modules/@types")] })
+  return ts.createProgram(files, { ...options, ...further, typeRoots: [join(checkout, "node_modules/@types")] })
 }
 
 export interface Export {

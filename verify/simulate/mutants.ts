@@ -10,6 +10,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
+import { Failures } from "../harness/failures.js"
 import { Passed } from "../harness/passed.js"
 import type { Mutant } from "../mutants/mutants.js"
 import { type Sources, withFault, withSwitches } from "../mutants/mutated-code.js"
@@ -60,6 +61,7 @@ function firstFailure(file: string, flags: readonly string[]): Promise<{ name: s
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, [...worldFlags, ...flags, "--test-reporter=tap", built], {
       stdio: ["ignore", "pipe", "inherit"],
+      env: { ...process.env, OTTLA_TEST_LONG: "1" },
       timeout: testMsMax,
     })
     let output = ""
@@ -122,7 +124,7 @@ export async function runMutants(
     const own = seedRunner(flagsFor(index, withFault(mutant)))
     return simulate(mutant, seconds, own.run, shared).finally(own.close)
   }
-  const earlier = Passed.ofThisStep()
+  const [earlier, failures] = [Passed.ofThisStep(), Failures.ofThisStep()]
   const left = [...mutants.keys()].filter((index) => !earlier.has(mutants[index]!.name))
   let found = mutants.length - left.length
   try {
@@ -132,6 +134,7 @@ export async function runMutants(
         const [{ name }, startedMs] = [mutants[index]!, performance.now()]
         const result = await attempt(index, run)
         if (result.isFound) earlier.add(name, performance.now() - startedMs)
+        else failures.add("failed", name)
         return { name, ...result }
       }),
       ({ name, isFound, where, by }) => {

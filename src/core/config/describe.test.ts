@@ -1,4 +1,5 @@
 import assert from "node:assert/strict"
+import { readFileSync } from "node:fs"
 import { test } from "node:test"
 import { type BrokerLayers, configSources } from "./config-layers.js"
 import {
@@ -20,10 +21,15 @@ const layers = (change: Partial<Record<keyof BrokerLayers, Record<string, string
 const none = layers()
 const topicEntry = (name: string, at = none, overrides = {}) => describeTopic(at, map(overrides), [name])[0]!
 
-test("the number of listed settings equals Kafka 4.3.1's, plus Ottla's own", () => {
-  assert.equal(describeTopic(none, map()).length, 33 + 1)
-  assert.equal(describeBroker(none).length, 340 + 65)
-  assert.equal(describeGroup(none, map()).length, 17)
+test("as many of Kafka's settings are listed as in Kafka 4.3.1, and Ottla's own beside them", () => {
+  const kafka: { name: string }[] = JSON.parse(readFileSync("src/core/config/testdata/configs.json", "utf8"))
+  const ofKafka = (listed: readonly { name: string }[]) =>
+    listed.filter(({ name }) => kafka.some((entry) => entry.name === name)).length
+  assert.equal(ofKafka(describeTopic(none, map())), 33)
+  assert.equal(ofKafka(describeBroker(none)), 340)
+  assert.equal(ofKafka(describeGroup(none, map())), 17)
+  assert.ok(describeTopic(none, map()).some(({ name }) => name === "ottla.flush.policy"))
+  assert.ok(describeBroker(none).some(({ name }) => name === "ottla.node.brokers"))
   assert.equal(describeClientMetrics(map()).length, 3)
   assert.equal(describeClusterDefault(none).length, 0)
 })
