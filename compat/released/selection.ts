@@ -7,19 +7,21 @@
  */
 import { exportsOf, importsOf, type Modules, nearest, wholeModule } from "./modules.js"
 
-/** Release 0.2 has no folders for areas. */
+/** The releases up to 0.2 have no folders for areas. In the first one, folders of fixtures have the name testing. */
 const publicPath =
   /^src\/(programs\/|services\/|core\/)?(client|kafkajs|streams|testing|gateway|registry|cli|command|server|env\/node\/close-on-signal)[/.]/
 const entry = /^src\/(programs\/|client\/)?(client|kafkajs|postgres|streams|testing)\/index\.js$/
 /** The helpers that start a simulated broker or a process, and the module that runs a command line. */
-const starter = /\/(node\/fixtures\/[\w-]+|harness\/(broker-process|processes)|testing\/index|cli\/run)\.js$/
+const starter =
+  /\/((node\/fixtures|broker\/testing)\/[\w-]+|harness\/(broker-process|processes)|testing\/index|cli\/run)\.js$/
 
 export const isPublicPath = (path: string): boolean => publicPath.test(path)
 
 const isTestFile = (path: string): boolean => isPublicPath(path) && path.endsWith(".test.js")
 
 /** These files come from the release. The simulator and the harness are the current ones, as is the product. */
-const isOfTests = (path: string): boolean => isPublicPath(path) && /\.test\.js$|\/fixtures\//.test(path)
+const isOfTests = (path: string): boolean =>
+  isPublicPath(path) && /\.test\.js$|\/fixtures\/|^src\/(client|gateway|cli)\/(.+\/)?testing\//.test(path)
 
 /** Returns a test file and the fixtures that it uses. */
 export function withFixtures(file: string, modules: Modules): string[] {

@@ -69,19 +69,21 @@ const mirrorOf =
     return (now) => copy(now, numbered(5, "after"))
   }
 
-type CountOneMore = (stage: Stage, signal: NodeJS.Signals, nodeFlags?: readonly string[]) => Promise<void>
+/** `agoMs`: the word and the clock of the application are this far in the past. */
+type CountOneMore = (stage: Stage, signal: NodeJS.Signals, agoMs?: number) => Promise<void>
 
 /** Creates the topics of a stream application. The result sends a word, runs it until the next count, and ends it. */
 export async function wordCounter(old: Stage, prefix: string): Promise<CountOneMore> {
   const program = fileURLToPath(new URL("./counting-app.js", import.meta.url))
   const [words, ...results] = [`${prefix}words`, `${prefix}counts-memory`, `${prefix}counts-disk`]
   const counts: string[] = []
-  for (const topic of [words, ...results]) await old.createTopic(topic)
-  return async (stage, signal, nodeFlags = []) => {
-    await stage.send(words, ["word"])
+  for (const topic of [words, ...results]) await old.createTopic(topic, { "retention.ms": "-1" })
+  return async (stage, signal, agoMs = 0) => {
+    await stage.producer.send({ topic: words, key: "k", value: "word", timestamp: Date.now() - agoMs })
     counts.push(String(counts.length + 1))
     const { bootstrap, folder } = stage.cluster
-    const args = [...nodeFlags, program, stage.root, bootstrap, join(folder, "state"), prefix]
+    const clock = `--import=data:text/javascript,const{now}=Date;Date.now=()=>now()-${agoMs}`
+    const args = [clock, program, stage.root, bootstrap, join(folder, "state"), prefix]
     await stage.whileRunning(args, signal, () => Promise.all(results.map((topic) => stage.expectValues(topic, counts))))
   }
 }

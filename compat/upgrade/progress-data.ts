@@ -12,7 +12,7 @@ const pauseMs = 8 * 86_400_000
 const offsetCopies: DataKind = async (old) => {
   const countOneMore = await wordCounter(old, "paused-")
   // Copies are used only if the offsets were old enough to expire.
-  await countOneMore(old, "SIGTERM", [`--import=data:text/javascript,const{now}=Date;Date.now=()=>now()-${pauseMs}`])
+  await countOneMore(old, "SIGTERM", pauseMs)
   await waitFor("the group is deleted", async () => !(await old.admin.deleteGroups(["paused-counting"]))[0]!.error)
   return (now) => countOneMore(now, "SIGKILL")
 }
