@@ -118,8 +118,9 @@ function checkGroups({ before, second, after, saved }: Outcome): void {
   for (const at of before.offsets.filter(({ topic }) => before.topics.has(topic))) {
     const now = offsetIn(after, at)
     const isSaved = saved.offsets.some((each) => placeOf(each) === placeOf(at) && each.offset === at.offset)
+    // A topic that the second cluster lacks is not changed.
     expect(
-      now !== undefined && (now === at.offset || isSaved),
+      now !== undefined && (second.topics.has(at.topic) ? isSaved : now === at.offset),
       `the offset ${at.offset} of ${placeOf(at)} is now ${now}, and is not saved`,
     )
     if (offsetIn(second, at) !== undefined) continue

@@ -1,5 +1,5 @@
 /**
- * Corrects the offsets that groups have committed before a fail-back, because they may refer to removed records.
+ * Saves the offsets that groups have before a fail-back, and corrects them, because they may refer to removed records.
  *
  * The mark of a topic says that this holds for all groups. A group that cannot be changed yet, such as one with
  * members, gets a mark of its own before that of the topic is removed.
@@ -67,6 +67,33 @@ async function listAllGroups(run: LinkRun): Promise<Groups> {
   return groups
 }
 
+const savedForm = (groupId: string, { topic, partition, offset, metadata }: CommittedOffset) => ({
+  groupId,
+  topic,
+  partition,
+  offset: Number(offset),
+  metadata,
+})
+
+/**
+ * Saves the offsets of all groups in these topics. It must run before a log changes, because offsets follow the log: a
+ * queue moves to its new start, and a member commits what it reads after a reset.
+ */
+export async function saveOffsets(run: LinkRun, topics: readonly string[]): Promise<void> {
+  if (topics.length === 0) return
+  const names = new Set(topics)
+  const groups = await listAllGroups(run)
+  for (const part of chunks([...groups.keys()].sort(), groupsPerRequestMax)) {
+    const errors: ClientError[] = []
+    const found = await readOffsets(run.destination, groups, part, errors)
+    if (errors.length > 0) throw errors[0]
+    const former = [...found].flatMap(([groupId, all]) =>
+      all.filter(({ topic }) => names.has(topic)).map((each) => savedForm(groupId, each)),
+    )
+    await saveValues(run, "offsetsBefore", former, ({ groupId }) => groupId)
+  }
+}
+
 /** `topics`: see `markedTopics`. Returns the groups that must wait. While `errors` has an entry, all marks stay. */
 export async function correctGroups(
   run: LinkRun,
@@ -93,15 +120,8 @@ export async function correctGroups(
         changes: isActive ? [] : changesOf(run, groupId, isShare, offsets, facts),
       }
     })
-    const former = plans.flatMap(({ groupId, changes }) =>
-      changes.map(([{ topic, partition, offset, metadata }]) => ({
-        groupId,
-        topic,
-        partition,
-        offset: Number(offset),
-        metadata,
-      })),
-    )
+    // Members can have committed since `saveOffsets`.
+    const former = plans.flatMap(({ groupId, changes }) => changes.map(([here]) => savedForm(groupId, here)))
     await saveValues(run, "offsets", former, ({ groupId }) => groupId)
     const carryOut = async ({
       groupId,

@@ -1,7 +1,8 @@
-/** Prepares a fail-back, before the controller changes a topic: saves the settings, and marks offsets and ACLs. */
+/** Prepares a fail-back, before the controller changes a topic: saves settings and offsets, marks offsets and ACLs. */
 import type { TopicChange } from "../../../client/admin/mirror-requests.js"
 import { configOverrides, resourceTypes } from "../../../broker/metadata/image.js"
 import { adoptAcls } from "./acls.js"
+import { saveOffsets } from "./fail-back-groups.js"
 import { failBackKey, type LinkRun, remember } from "./link-run.js"
 import { saveValues } from "./saved-values.js"
 
@@ -12,6 +13,7 @@ export async function prepareFailBack(run: LinkRun, topics: readonly TopicChange
   const names = topics.map(({ name }) => name)
   const existing = names.filter((name) => run.image().topics.has(name))
   await saveSettings(run, existing)
+  await saveOffsets(run, existing)
   await adoptAcls(run, names)
   await remember(
     run,

@@ -31,23 +31,27 @@ async function store(run: LinkRun, id: string, note: string | null): Promise<voi
 export const noteNames = (run: LinkRun, id: string, title: string, names: readonly string[]): Promise<void> =>
   store(run, id, names.length === 0 ? null : sentenceOf(title, names.toSorted()))
 
-const titles = {
-  settings: "The source's settings can replace those of",
-  offsets: "The offsets of these groups are corrected",
-  acls: "These ACLs are removed, because the source lacks them",
+/** `list` is the key of the values in the file. */
+const kinds = {
+  settings: { list: "settings", title: "The source's settings can replace those of" },
+  offsetsBefore: { list: "offsets", title: "These groups had offsets before the fail-back" },
+  offsets: { list: "offsets", title: "The offsets of these groups are corrected" },
+  acls: { list: "acls", title: "These ACLs are removed, because the source lacks them" },
 } as const
 
 /** Resolves when the file and its note are durable. */
 export async function saveValues<T>(
   run: LinkRun,
-  kind: keyof typeof titles,
+  kind: keyof typeof kinds,
   values: readonly T[],
   nameOf: (value: T) => string,
 ): Promise<void> {
   if (values.length === 0) return
-  const text = `${JSON.stringify({ version: formatVersion, [kind]: values }, null, 1)}\n`
-  const id = `${kind}.${hashOf(text)}`
-  const path = await run.saveFile(`${run.name.slice(0, mirrorLengthMax)}.${id}.fail-back.json`, Buffer.from(text))
-  const sentence = sentenceOf(titles[kind], [...new Set(values.map(nameOf))])
-  await store(run, id, `${sentence} The broker ${run.nodeId} has saved the former ones in ${path}.`)
+  const { list, title } = kinds[kind]
+  const text = `${JSON.stringify({ version: formatVersion, [list]: values }, null, 1)}\n`
+  const hash = hashOf(text)
+  const name = `${run.name.slice(0, mirrorLengthMax)}.${list}.${hash}.fail-back.json`
+  const path = await run.saveFile(name, Buffer.from(text))
+  const sentence = sentenceOf(title, [...new Set(values.map(nameOf))])
+  await store(run, `${kind}.${hash}`, `${sentence} The broker ${run.nodeId} has saved the former ones in ${path}.`)
 }
