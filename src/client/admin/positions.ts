@@ -53,11 +53,12 @@ export async function locate(
   readCommitted = false,
 ): Promise<LocatedPartition[]> {
   const of = <At>(at: At) => partitions.map(({ topic, partition }) => ({ topic, partition, at }))
-  const [starts, ends, times] = await Promise.all([
+  const [starts, ends] = await Promise.all([
     offsets(admin, of("earliest" as const)),
     offsets(admin, of("latest" as const), readCommitted),
-    position.kind === "time" ? offsets(admin, of({ timestamp: position.timestamp })) : undefined,
   ])
+  // After the ends, because an end that is read later can be after a record that is newer than the time.
+  const times = position.kind === "time" ? await offsets(admin, of({ timestamp: position.timestamp })) : undefined
   return partitions.map(({ topic, partition }, index) => {
     const bounds = { start: starts[index]!, end: ends[index]! }
     const found = times?.[index] ?? -1n
@@ -66,6 +67,13 @@ export async function locate(
     return { topic, partition, ...bounds, offset }
   })
 }
+
+/**
+ * The records that a group skips if it moves from `before` to `after`. Negative: it reads them again. Offsets outside
+ * the partition do not count.
+ */
+export const skippedRecords = (bounds: Bounds, before: bigint, after: bigint): bigint =>
+  after - offsetOf({ kind: "offset", count: before }, bounds)!
 
 async function offsets(
   admin: Admin,

@@ -158,6 +158,16 @@ export class Lookup {
     timestamp: number,
     isolation: Isolation = "read_uncommitted",
   ): Promise<number> {
+    const found = await this.#listedOffset(topic, partition, timestamp, isolation)
+    if (found >= 0) return found
+    const end = await this.offsetAt(topic, partition, latestTimestamp, isolation)
+    // The end can be after a record that has arrived since the search.
+    const arrived = await this.#listedOffset(topic, partition, timestamp, isolation)
+    return arrived >= 0 ? arrived : end
+  }
+
+  /** -1: no record is that new. */
+  async #listedOffset(topic: string, partition: number, timestamp: number, isolation: Isolation): Promise<number> {
     const answer = await this.askLeader(
       topic,
       partition,
@@ -170,8 +180,7 @@ export class Lookup {
       },
       ({ topics }) => topics[0]!.partitions[0]!.errorCode,
     )
-    const { offset } = answer.topics[0]!.partitions[0]!
-    return offset >= 0 ? Number(offset) : this.offsetAt(topic, partition, latestTimestamp, isolation)
+    return Number(answer.topics[0]!.partitions[0]!.offset)
   }
 
   /**
