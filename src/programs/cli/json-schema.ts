@@ -145,7 +145,8 @@ export const jsonKeys = {
     "clientId",
     "clientHost",
   ],
-  "group seek": ["name", "topic", "partition", "before", "after", "dryRun", "error", "message"],
+  /** `skipped` is negative for records that the group reads again. */
+  "group seek": ["name", "topic", "partition", "before", "after", "skipped", "dryRun", "error", "message"],
   "group delete": ["name", "dryRun", "error", "message"],
   /** One object. Only Ottla's brokers support it. */
   "group explain": [
@@ -182,7 +183,7 @@ export const jsonKeys = {
   /** Rows of `members` in `streams describe`. */
   "streams describe member": ["memberId", "clientId", "clientHost", "endpoint", "activeTasks", "standbyTasks"],
   /** `action` is "seek" for a partition, or "delete" for a topic. */
-  "streams reset": ["name", "action", "topic", "partition", "before", "after", "dryRun", "error", "message"],
+  "streams reset": ["name", "action", "topic", "partition", "before", "after", "skipped", "dryRun", "error", "message"],
   /** One object. */
   bench: ["records", "bytes", "tookMs", "recordsPerSecond", "bytesPerSecond", "p50Ms", "p99Ms"],
   "config get": ["resource", "name", "value", "source", "isDefault", "isSensitive", "isReadOnly", "type"],

@@ -3,9 +3,9 @@ import { UsageError } from "../../command/errors.js"
 import type { OutputForm } from "../forms.js"
 import type { Io } from "../../command/io.js"
 import { type Change, printChanges } from "../output.js"
-import { locate } from "../../../client/admin/positions.js"
 import { parsePosition } from "../position.js"
 import { runSession, type SessionFlags } from "../../command/session.js"
+import { effectText, locateTarget, movesOf } from "../target.js"
 import { partitionsOf } from "../topic/change.js"
 
 export interface SeekFlags extends SessionFlags {
@@ -17,7 +17,7 @@ export interface SeekFlags extends SessionFlags {
 }
 
 export const seek = (io: Io, flags: SeekFlags, groupId: string): Promise<number> =>
-  runSession(io, flags, async ({ admin, env }) => {
+  runSession(io, flags, async ({ admin, env, say }) => {
     const { topic, partition, dryRun } = flags
     if (partition !== undefined && topic === undefined) throw new UsageError("--partition needs --topic")
     const position = parsePosition(io, flags.to, env.clock.wallMs())
@@ -29,21 +29,22 @@ export const seek = (io: Io, flags: SeekFlags, groupId: string): Promise<number>
       throw new UsageError(`group ${groupId} has no committed offsets: name the topic with --topic`)
     }
     const partitions = topic === undefined ? committed : await partitionsOf({ admin }, topic, partition)
-    const located = await locate(admin, partitions, position)
+    const located = await locateTarget({ admin, env }, partitions, position)
     const results = dryRun
       ? undefined
       : await (isShare ? admin.alterShareGroupOffsets : admin.alterGroupOffsets)(groupId, located)
-    const changes = located.map((each, index): Change => {
-      const before = committed.find(
-        (old) => old.topic === each.topic && old.partition === each.partition && old.offset >= 0n,
-      )?.offset
+    const moves = movesOf(located, committed)
+    const changes = moves.map(({ before, skipped, ...each }, index): Change => {
       const name = `${each.topic}-${each.partition}`
       return {
         name,
         done: `${name}: ${before ?? "(none)"} -> ${each.offset}${dryRun ? " (not done)" : ""}`,
-        data: { topic: each.topic, partition: each.partition, before: before ?? null, after: each.offset, dryRun },
+        data: { topic: each.topic, partition: each.partition, before, after: each.offset, skipped, dryRun },
         error: results?.[index]?.error,
       }
     })
-    return printChanges(io, changes, flags.output)
+    const exitCode = printChanges(io, changes, flags.output)
+    const done = moves.filter((_, index) => changes[index]!.error === undefined)
+    if (done.length > 0) say(effectText(groupId, done, dryRun))
+    return exitCode
   })

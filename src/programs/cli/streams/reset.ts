@@ -1,5 +1,6 @@
 /** `ottla streams reset`: sets the offsets of an application's source topics, and deletes its internal topics. */
-import { locate } from "../../../client/admin/positions.js"
+import { isDeepStrictEqual } from "node:util"
+import type { ListedTopic } from "../../../client/admin/topics.js"
 import { encodeCommitMetadata, withoutWritten } from "../../../streams/engine/commit-metadata.js"
 import { offsetCopiesTopic } from "../../../streams/plan/own-topics.js"
 import { confirm } from "../confirm.js"
@@ -8,6 +9,7 @@ import type { Io } from "../../command/io.js"
 import { type Change, printChanges } from "../output.js"
 import { parsePosition } from "../position.js"
 import { runSession } from "../../command/session.js"
+import { effectText, locateTarget, movesOf } from "../target.js"
 import { partitionsOf } from "../topic/change.js"
 import { describeGroups, topicsOf } from "../../../streams/inspect/applications.js"
 import { noApplication, type ShowFlags } from "./show.js"
@@ -36,7 +38,8 @@ export const reset = (io: Io, flags: ResetFlags, applicationId: string): Promise
     const [group] = await describeGroups(admin, [applicationId])
     const topics = await topicsOf(admin, applicationId, group)
     const copies = offsetCopiesTopic(applicationId)
-    const hasCopies = (await admin.listTopics()).some(({ name }) => name === copies)
+    const listed = await admin.listTopics()
+    const hasCopies = listed.some(({ name }) => name === copies)
     const isKnown = group?.isApplication === true || topics.internal.length > 0 || hasCopies
     if (!isKnown && further.length === 0) throw noApplication(applicationId)
     if (group !== undefined && group.members.length > 0) throw isRunning(applicationId)
@@ -53,11 +56,18 @@ export const reset = (io: Io, flags: ResetFlags, applicationId: string): Promise
       say(`${unknown}. The application starts at its option from, unless you name them with --topic`)
     }
     const partitions = (await Promise.all(sources.map((topic) => partitionsOf({ admin }, topic, undefined)))).flat()
-    const located = await locate(admin, partitions, position)
+    const located = await locateTarget({ admin, env }, partitions, position)
     const committed = await admin.listGroupOffsets(applicationId)
+    const moves = movesOf(located, committed)
     const moving = `move ${sources.join(", ") || "no topic"} to ${flags.to}`
-    if (!dryRun)
-      await confirm(io, `Reset ${applicationId}: ${moving}, and delete ${deleted.join(", ") || "no topic"}?`, flags.yes)
+    const effect = moves.length === 0 ? "" : `${effectText(applicationId, moves, true)}. `
+    const question = `${effect}Reset ${applicationId}: ${moving}, and delete ${deleted.join(", ") || "no topic"}?`
+    const idsIn = (all: readonly ListedTopic[]) =>
+      [...sources, ...deleted].map((topic) => all.find(({ name }) => name === topic)?.topicId)
+    const isCurrent = async (): Promise<boolean> =>
+      isDeepStrictEqual(idsIn(await admin.listTopics()), idsIn(listed)) &&
+      isDeepStrictEqual(new Set(await admin.listGroupOffsets(applicationId)), new Set(committed))
+    if (!dryRun) await confirm(io, question, flags.yes, isCurrent)
 
     // A streams group keeps its topology until it is deleted. The coordinator refuses if a member has joined by now.
     const [removed] = dryRun || group === undefined ? [] : await admin.deleteGroups([applicationId])
@@ -79,23 +89,25 @@ export const reset = (io: Io, flags: ResetFlags, applicationId: string): Promise
       if (dropped?.error !== undefined)
         say(`the topic ${copies} still has copies of the former offsets. Delete it: ${dropped.error.message}`)
       isComplete = [...moved, ...deletions].every(({ error }) => error === undefined)
-      const before = new Map(committed.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]))
       const changes: Change[] = [
-        ...located.map(({ topic, partition, offset: after }, index) => {
+        ...moves.map(({ topic, partition, before, offset: after, skipped }, index) => {
           const name = `${topic}-${partition}`
           return {
-            ...{ name, done: `${name}: ${before.get(name) ?? "(none)"} -> ${after}${note}` },
-            data: { action: "seek", topic, partition, before: before.get(name) ?? null, after, dryRun },
+            ...{ name, done: `${name}: ${before ?? "(none)"} -> ${after}${note}` },
+            data: { action: "seek", topic, partition, before, after, skipped, dryRun },
             error: moved[index]?.error,
           }
         }),
         ...deleted.map((topic, index) => ({
           ...{ name: topic, done: `topic ${topic} ${dryRun ? "would be" : "was"} deleted` },
-          data: { action: "delete", topic, partition: null, before: null, after: null, dryRun },
+          data: { action: "delete", topic, partition: null, before: null, after: null, skipped: null, dryRun },
           error: deletions[index]?.error,
         })),
       ]
-      return printChanges(io, changes, flags.output)
+      const exitCode = printChanges(io, changes, flags.output)
+      const done = moves.filter((_, index) => moved[index]?.error === undefined)
+      if (done.length > 0) say(effectText(applicationId, done, dryRun))
+      return exitCode
     } finally {
       if (!isComplete)
         say(`the reset is incomplete. Before you start the application, repeat it: ${again} --to=${flags.to}`)

@@ -10,9 +10,9 @@ import { confirm } from "../confirm.js"
 import { CommandError, NotFoundError, UsageError } from "../../command/errors.js"
 import type { Io } from "../../command/io.js"
 import { type Change, printChanges } from "../output.js"
-import { locate } from "../../../client/admin/positions.js"
 import { parsePosition } from "../position.js"
 import { runSession, type Session } from "../../command/session.js"
+import { locateTarget } from "../target.js"
 import { confirmTieringOff, mirrorsOfTopics, sayHowToTier, sayOverwritten, switchesTieringOff } from "./consequences.js"
 import type { AlterFlags, DeleteFlags, TrimFlags } from "./topics.js"
 
@@ -88,12 +88,18 @@ export const trim = (io: Io, flags: TrimFlags, topic: string): Promise<number> =
     const { admin, env } = session
     const { dryRun } = flags
     const position = parsePosition(io, flags.before, env.clock.wallMs())
-    const located = await locate(admin, await partitionsOf(session, topic, flags.partition), position)
+    const idOfTopic = async (): Promise<string | undefined> => {
+      const [found] = await admin.describeTopics([topic])
+      return found!.error === undefined ? found!.topicId : undefined
+    }
+    const topicId = await idOfTopic()
+    const located = await locateTarget(session, await partitionsOf(session, topic, flags.partition), position)
     const mirror = (await mirrorsOfTopics(admin, [topic])).get(topic)
     if (mirror !== undefined)
       throw new CommandError(`${topic} is read-only, because the mirror ${mirror} copies it. Trim it in the source`)
     const records = located.reduce((sum, { offset, start }) => sum + (offset - start), 0n)
-    if (!dryRun) await confirm(io, `Delete ${records} records of ${topic}?`, flags.yes)
+    const isSameTopic = async (): Promise<boolean> => (await idOfTopic()) === topicId
+    if (!dryRun) await confirm(io, `Delete ${records} records of ${topic}?`, flags.yes, isSameTopic)
     const results = dryRun
       ? undefined
       : await admin.deleteRecords(located.map((each) => ({ ...each, before: each.offset })))

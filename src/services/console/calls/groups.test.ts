@@ -172,6 +172,18 @@ test("a plan has the new offset of each partition inside its log, and changes no
     assert.equal((await describe(c)).lag, 6)
   }))
 
+test("a plan is refused for an offset after the end that is also a time, and for a time in microseconds", () =>
+  inWorld(async (c) => {
+    const nowMs = Math.floor(c.g.t.clients.env.clock.wallMs())
+    for (const to of [
+      { kind: "offset", value: nowMs },
+      { kind: "time", value: nowMs * 1000 },
+    ] as const) {
+      const { status, text } = await c.send("groups.planOffsets", { group: "g", to })
+      assert.deepEqual([status, /A time.*The end/.test(text)], [400, true], text)
+    }
+  }))
+
 test("offsets are set and the group is deleted only without members", () =>
   inWorld(async (c, client) => {
     const consumer = await join(client)

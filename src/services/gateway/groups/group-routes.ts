@@ -7,6 +7,7 @@
 import type { Context } from "hono"
 import * as v from "valibot"
 import { isValidTopicName } from "../../../core/base/ids.js"
+import { ambiguityOf } from "../../../client/admin/ambiguous-position.js"
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import type { Env } from "../../../core/env/env.js"
 import { within } from "../../../core/env/waiting.js"
@@ -177,12 +178,21 @@ export function groupRoutes(services: Services): Route[] {
         'write {"offset": 0}, {"offset": "earliest"} or {"timestamp": 0}',
       )
     await lookup.findPartition(topic, partition)
+    if (timestamp !== undefined) {
+      const ambiguity = ambiguityOf({ kind: "time", timestamp }, [], env.clock.wallMs())
+      if (ambiguity !== undefined)
+        throw badField(
+          "timestamp",
+          ambiguity.problem,
+          `write {"timestamp": ${ambiguity.timeMs}} or {"offset": "latest"}`,
+        )
+      return { topic, partition, offset: await lookup.offsetAt(topic, partition, timestamp) }
+    }
     const [earliest, latest] = await Promise.all([
       lookup.offsetAt(topic, partition, earliestTimestamp),
       lookup.offsetAt(topic, partition, latestTimestamp),
     ])
-    const named = typeof offset === "string" ? { earliest, latest }[offset] : offset
-    const target = named ?? (await lookup.offsetAt(topic, partition, timestamp!))
+    const target = typeof offset === "string" ? { earliest, latest }[offset] : offset!
     if (target < earliest || target > latest) throw offsetOutOfRange("offset", target, earliest, latest)
     return { topic, partition, offset: target }
   }

@@ -1,7 +1,8 @@
 /** Plans, sets and deletes the committed offsets of a group. */
 import { partitionLag } from "../../../../core/base/lag.js"
+import { ambiguityOf } from "../../../../client/admin/ambiguous-position.js"
 import { quickAdmin } from "../../../../client/admin/diagnosis/inquirer.js"
-import { locate, offsetOf, type Position } from "../../../../client/admin/positions.js"
+import { locate, offsetOf, type Position, skippedRecords } from "../../../../client/admin/positions.js"
 import { nameOf, type Result } from "../../../../client/admin/routing.js"
 import type { UserClients } from "../../handler.js"
 import type { OffsetMove, OffsetTarget, Place, PlannedOffset } from "../../shared/groups.js"
@@ -28,19 +29,23 @@ export async function planOffsets(clients: UserClients, move: OffsetMove): Promi
     places = [...new Set(move.partitions ?? all)].map((partition) => ({ topic: chosen, partition }))
   }
   const committed = new Map(commits.map((each) => [nameOf(each), each.offset]))
-  return (await locate(admin, places, positionOf(to))).map((each) => {
+  const position = positionOf(to)
+  const located = await locate(admin, places, position)
+  const ambiguity = ambiguityOf(position, located, clients.env.clock.wallMs())
+  if (ambiguity !== undefined) throw refused(400, ambiguity.problem, 'choose "A time" and write a date, or "The end"')
+  return located.map((each) => {
     const { topic, partition, end } = each
     const before = committed.get(nameOf(each))
     if (to.kind === "shift" && before === undefined)
       throw refused(400, `${nameOf(each)} has no committed offset to shift`, "choose other partitions or an offset")
-    const within = (count: bigint) => offsetOf({ kind: "offset", count }, each)!
-    const after = to.kind === "shift" ? within(before! + BigInt(to.value)) : each.offset
+    const after =
+      to.kind === "shift" ? offsetOf({ kind: "offset", count: before! + BigInt(to.value) }, each)! : each.offset
     return {
       topic,
       partition,
       before: before === undefined ? null : Number(before),
       after: Number(after),
-      skipped: before === undefined ? null : Number(after - within(before)),
+      skipped: before === undefined ? null : Number(skippedRecords(each, before, after)),
       lag: partitionLag({ start: Number(each.start), end: Number(end) }, Number(after)),
     }
   })

@@ -1,0 +1,101 @@
+import assert from "node:assert/strict"
+import { EventEmitter, once } from "node:events"
+import { PassThrough } from "node:stream"
+import { after, before, test } from "node:test"
+import { Client } from "../../client/index.js"
+import { RunningBroker } from "./fixtures/command.js"
+import { run } from "./run.js"
+
+const broker = new RunningBroker()
+let client: Client
+before(async () => {
+  await broker.start("offsets.topic.num.partitions=1")
+  client = new Client({ bootstrap: broker.bootstrap })
+})
+after(async () => {
+  await client.close()
+  await broker.stop()
+})
+
+const ottla = (line: string) => broker.run(line.split(" "))
+
+/** Creates a topic with ten records. The stream application with the same name is at offset 4. */
+async function create(name: string): Promise<void> {
+  await client.admin().createTopics([name, `${name}-ottla-offsets`].map((each) => ({ name: each, partitions: 1 })))
+  assert.equal((await broker.run(["produce", name], "v\n".repeat(10))).code, 0)
+  await commit(name, 4n)
+}
+
+const commit = (name: string, offset: bigint) =>
+  client.admin().alterGroupOffsets(name, [{ topic: name, partition: 0, offset }])
+
+/** The start of the topic, and the offset of its group. */
+async function stateOf(name: string): Promise<unknown[]> {
+  const [start] = await client.admin().listOffsets([{ topic: name, partition: 0, at: "earliest" }])
+  return [start!.error ?? start!.offset, (await client.admin().listGroupOffsets(name))[0]?.offset]
+}
+
+/** Runs a command on a terminal, and agrees to its question after `meanwhile`. Returns the exit code. */
+async function agreeAfter(line: string, meanwhile: () => Promise<unknown>): Promise<number> {
+  const terminal = () => Object.assign(new PassThrough(), { isTTY: true })
+  const [stdin, stderr] = [terminal(), terminal()]
+  const env = { ...process.env, OTTLA_BOOTSTRAP: broker.bootstrap }
+  const ended = run(line.split(" "), Object.assign(new EventEmitter(), { stdin, stderr, stdout: terminal(), env }))
+  await once(stderr, "data")
+  await meanwhile()
+  stdin.write("y\n")
+  return ended
+}
+
+test("a command that changes something refuses a number after the end that is also a time", async () => {
+  await create("a")
+  const nowMs = Date.now()
+  for (const command of [
+    "topic trim a --yes --before",
+    "topic trim a --dry-run --before",
+    "group seek a --to",
+    "group reset a --execute --to",
+    "streams reset a --topic a --yes --to",
+  ])
+    for (const position of [nowMs, 20241231, `@${nowMs}000`]) {
+      const { code, err } = await ottla(`${command} ${position}`)
+      assert.deepEqual([code, /@20\d\d-.*latest/.test(err)], [2, true], `${command} ${position}: ${err}`)
+    }
+  assert.deepEqual(await stateOf("a"), [0n, 4n])
+})
+
+test("another large number is the end, and a command that only reads accepts any", async () => {
+  await create("b")
+  assert.equal((await ottla("consume b -o 20241231 --end")).code, 0)
+  await ottla("group seek b --to 1000000")
+  await ottla("topic trim b --before 9999999999 --yes")
+  assert.deepEqual(await stateOf("b"), [10n, 10n])
+})
+
+test("a move of a group says how many records it skips and reads again, also before it acts", async () => {
+  await create("c")
+  assert.match((await ottla("group reset c --to latest")).err, /would skip 6 records and read 0 again/)
+  assert.match((await ottla("streams reset c --topic c --to 1")).err, /would skip 0 records and read 3 again.*\?/)
+  const moved = await ottla("group seek c --to 5")
+  assert.deepEqual([moved.out, moved.err], ["c-0: 4 -> 5\n", "ottla: c will skip 1 record and read 0 again\n"])
+  assert.match((await ottla("group seek new --topic c --to 7")).err, /no offset in 1 partition, .* after 7 records/)
+  for (const line of ["group reset c --to 2", "streams reset c --topic c --to 2 --dry-run"])
+    assert.equal(JSON.parse((await ottla(`${line} -o json`)).out)[0].skipped, -3)
+})
+
+test("a trim deletes nothing of a topic that was created again during its question", async () => {
+  await create("d")
+  const code = await agreeAfter("topic trim d --before 5", async () => {
+    await client.admin().deleteTopics(["d"])
+    await create("d")
+  })
+  assert.deepEqual([code, await stateOf("d")], [1, [0n, 4n]])
+  assert.deepEqual([await agreeAfter("topic trim d --before 5", async () => {}), await stateOf("d")], [0, [5n, 4n]])
+})
+
+test("a reset changes nothing if the application has committed during its question", async () => {
+  await create("e")
+  const line = "streams reset e --topic e --to 6"
+  assert.deepEqual([await agreeAfter(line, () => commit("e", 5n)), await stateOf("e")], [1, [0n, 5n]])
+  assert.deepEqual([await agreeAfter(line, async () => {}), await stateOf("e")], [0, [0n, 6n]])
+})
