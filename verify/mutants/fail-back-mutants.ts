@@ -39,6 +39,7 @@ export const failBackMutants: readonly Mutant[] = [
     "await moveMarks(run, topics, left)",
     "await moveMarks(run, topics, [])",
   ),
+  mutant("does not save offsets", "commit", groups, '"offsets", former', '"offsets", []'),
   mutant(
     "saves offsets only when it corrects them",
     "commit",

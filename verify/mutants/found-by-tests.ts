@@ -32,6 +32,7 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
     "restore: the old leaders and in-sync sets count",
     "restore: the quorum continues in the old epochs",
   ],
+  "src/programs/node/fail-back-offsets.test.ts": ["fail-back: does not save offsets"],
   "src/services/mirror/translated/copying.slow.test.ts": ["translated mirror: gives up a task after an error"],
   "src/core/net/lateness.test.ts": ["quorum: a node that is late itself judges the silence of others as usual"],
   "src/programs/node/directory-lives.test.ts": ["disks: a life of the broker is not written down"],
