@@ -37,7 +37,7 @@ async function coordinatorState({ admin }: Site): Promise<string> {
 /** Writes the first records of each log. Returns the state of the coordinators. */
 async function begin(site: Site, client: Client, firstMs: number): Promise<string> {
   await site.createTopic(name, 1)
-  await site.createTopic(changelog, 1, { "cleanup.policy": "compact" })
+  await site.createTopic(changelog, 1, { "cleanup.policy": "compact", "segment.bytes": String(MiB) })
   await client.producer().send({ ...place, value: placedValue(0, 0, valueBytes), timestamp: firstMs })
   await client
     .producer({ transactionalId: name })
@@ -80,6 +80,9 @@ export const history: Work = {
     writeHistory(directories, firstMs)
     await Promise.all(site.machines.map((machine) => site.start(machine)))
     await eventually("the preferred replicas lead", async () => succeeded(await site.admin.electLeaders()), patience)
+    // This record ends the segment with the history, so that it can be compacted.
+    await using later = await site.connect(login)
+    await later.producer().send({ topic: changelog, key: "later", value: "0" })
     return {
       progress: () => ({}),
       async stop() {},
@@ -94,7 +97,7 @@ export const history: Work = {
         const at = { timestamp: firstMs + middle * recordEveryMs }
         const { offset } = succeeded(await site.admin.listOffsets([{ ...place, at }]))[0]!
         const stateNow = await coordinatorState(site)
-        const lastCounts = keys.map((key) => `${key} ${lastCount}`)
+        const lastCounts = [...keys.map((key) => `${key} ${lastCount}`), "later 0"]
         const violations = [
           intact !== recordCount && `${intact} of ${recordCount} old records are intact`,
           Number(offset) !== middle && `a search by time gives offset ${offset}, not ${middle}`,

@@ -50,7 +50,7 @@ export interface CleaningRules {
   /** Exclusive. `keys` has all keys from the first dirty offset up to here. Later records stay. */
   readonly mappedEnd: number
   readonly transactions: TransactionWalk
-  /** Only for state logs. */
+  /** Only for logs with transactions. */
   readonly commits?: CommitSeries | undefined
   readonly lastBatches: ReadonlyMap<number, LastBatch>
   /** Wall time. */

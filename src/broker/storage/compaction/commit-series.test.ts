@@ -40,7 +40,7 @@ async function markersLeft(t: LogWorld, story: string, topic: string, replicated
 }
 
 const cases: readonly (readonly [rule: string, story: string, left: string, topic?: string, replicated?: number])[] = [
-  ["a state log keeps the last marker of a series of commits", "1a+ 1a+ 1a+", "... ... 1a+"],
+  ["a log keeps the last marker of a series of commits", "1a+ 1a+ 1a+", "... ... 1a+"],
   ["a marker stays while its transaction has a record", "1a+ 1b+ 1a+ 1a+", "... 1b+ ... 1a+"],
   ["an abort and the commit before it stay", "1a+ 1a+ 1a- 1a- 1a+ 1a+", "... 1a+ 1a- 1a- ... 1a+"],
   ["the commit of another producer replaces no marker", "1a+ 2a+ 1a+ 2a+ 2a+", "... ... 1a+ ... 2a+"],
@@ -48,10 +48,9 @@ const cases: readonly (readonly [rule: string, story: string, left: string, topi
   ["an abort of an earlier run ends a series", "1a+ 1b- | 1a+", "1a+ 1b- | 1a+"],
   ["a marker whose retention has begun replaces none", "1a+ 1b+ 2b+ | 2c+ | 2a+", "1a+ 1b+ 2b+ | 2c+ | 2a+"],
   ["markers that a replica may lack stay", "1a+ 1a+ 1a+", "... 1a+ 1a+", "__consumer_offsets", 3],
-  ["other topics keep all markers", "1a+ 1a+ 1a+", "1a+ 1a+ 1a+", "users"],
 ]
 
-for (const [rule, story, left, topic = "shop-counts-changelog", replicated = Number.POSITIVE_INFINITY] of cases)
+for (const [rule, story, left, topic = "users", replicated = Number.POSITIVE_INFINITY] of cases)
   test(rule, () =>
     inLogWorld(async (t) => assert.equal(await markersLeft(t, story, topic, replicated), left), compactedWorld),
   )

@@ -1,5 +1,5 @@
 /**
- * Finds the commit markers of a state log that a later marker replaces, so that compaction can remove them at once.
+ * Finds the commit markers of a log that a later marker replaces, so that compaction can remove them at once.
  *
  * Ten commits a second leave 67 MB of markers within the default `delete.retention.ms`, which each load would read.
  * That time is for a reader who has the records of a transaction, but not yet its marker. Without the marker, it ends

@@ -28,7 +28,6 @@ import { CommitSeries } from "./commit-series.js"
 import { KeyMap } from "./key-map.js"
 import { keysOf } from "./keys-of-batch.js"
 import { CleanedSegment, CleaningStopped, removeCleanedFiles, replaceSegments } from "./segment-replacement.js"
-import { isStateTopic } from "./state-logs.js"
 import { TransactionWalk } from "./transaction-walk.js"
 
 /**
@@ -189,7 +188,9 @@ class CleaningRun {
   ) {
     this.#env = parts.common.home.env
     this.#throttle = new ByteThrottle(this.#env, () => settings.bytesPerSecond)
-    if (isStateTopic(parts.common.topic) && parts.common.producers.size > 0) this.#commits = new CommitSeries()
+    // The search for series also reads the clean segments, so a log without transactions is spared it.
+    const hasMarkers = [...parts.common.producers.entries()].some(({ coordinatorEpoch }) => coordinatorEpoch >= 0)
+    if (hasMarkers) this.#commits = new CommitSeries()
   }
 
   async run(): Promise<CleaningResult> {
@@ -227,7 +228,7 @@ class CleaningRun {
     }
   }
 
-  /** Reads the keys of the dirty part, and all markers of a state log. Returns the offset up to which the keys fit. */
+  /** Reads the keys of the dirty part, and all markers of the log. Returns the offset up to which the keys fit. */
   async #mapKeys(keys: KeyMap): Promise<number> {
     const { common } = this.parts
     const { firstDirtyOffset, endOffset } = this.plan

@@ -1,7 +1,8 @@
 /**
- * Ends the active segment of a state log early, so that the log is compacted at a few times its live size.
+ * Ends the active segment of a coordinator's log early, so that the log is compacted at a few times its live size.
  *
- * A coordinator or a stream task reads its whole log before it works, and the active segment is never compacted.
+ * A coordinator reads its whole log before it works, and the active segment is never compacted. The segments of users'
+ * topics end only by their settings, because a reader may need each record until then.
  */
 import type { Clock } from "../../../core/env/env.js"
 import type { Log } from "../log/log.js"
@@ -15,13 +16,10 @@ const outgrownFactor = 2
 /** The size at which the active segment ends. */
 export const outgrownBytes = (closedBytes: number): number => Math.max(outgrownBytesMin, outgrownFactor * closedBytes)
 
-export const isStateTopic = (topic: string): boolean =>
-  rankOfTopic(topic) === ranks.coordinator || topic.endsWith("-changelog")
-
 /** For the log of a compacted topic. Rejects with DiskError. */
 export async function rollIfOutgrown(log: Log, clock: Clock): Promise<void> {
-  if (log.activeBytes < outgrownBytesMin || !isStateTopic(log.topic)) return
-  // The changelog of a versioned table has a lag, because its earlier values are state too.
+  if (log.activeBytes < outgrownBytesMin || rankOfTopic(log.topic) !== ranks.coordinator) return
+  // With a lag, a segment that ends now could not be compacted now.
   if (log.config.minCompactionLagMs > 0) return
   const closedBytes = (await log.sizeBytes()) - log.activeBytes
   if (log.takesAppends && log.activeBytes >= outgrownBytes(closedBytes)) log.roll(clock.wallMs())

@@ -151,14 +151,12 @@ test("a search by time loads only the indexes of the segment that has the answer
 
 for (const [topic, isState] of Object.entries({
   __consumer_offsets: true,
-  "shop-counts-changelog": true,
-  "shop-versioned-changelog": false,
+  "shop-counts-changelog": false,
   users: false,
 }))
   test(`the active segment of ${topic} ${isState ? "is compacted when it outgrows the state" : "waits for its limits"}`, () =>
     inLogWorld(async (t) => {
-      const minCompactionLagMs = topic.includes("versioned") ? 1 : 0
-      const config = { ...t.config, cleanupPolicy: { compact: true, delete: false }, minCompactionLagMs }
+      const config = { ...t.config, cleanupPolicy: { compact: true, delete: false } }
       const log = await t.manager.create(topic, 0, { topicId: topicId.replace(/Q$/, "g"), config })
       for (let batch = 0; batch < 50; batch++) log.append(records(100), byCoordinator)
       await log.flush()
