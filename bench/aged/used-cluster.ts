@@ -16,6 +16,7 @@ import { snapshotOffsets } from "../../src/broker/storage/producers/producer-sna
 import { Client } from "../../src/client/index.js"
 import { isControlBatch, isTransactionalBatch } from "../../src/core/protocol/batch-header.js"
 import { buildBatch } from "../../src/core/protocol/record-batch.js"
+import { changelogSegmentBytes } from "../../src/streams/runtime/changelog-segments.js"
 import { settleDisk } from "../../verify/harness/machine.js"
 import { until } from "../../verify/harness/until.js"
 import { Cluster, nodeIds, ottlaCluster } from "../clusters.js"
@@ -84,27 +85,32 @@ export class UsedCluster extends Cluster {
       // Every version has compacted the earlier commits down to their markers.
       if (marker !== undefined) state.repeat([marker], historyCommits * marker.length)
       state.repeat(commit, state.activeBytes + stateBytes).close()
-      return { folders, commit, endOffset: state.endOffset }
+      return { topic, folders, commit, endOffset: state.endOffset }
     })
     settleDisk([this.directory])
 
     this.#set("log.cleaner.enable=true", "log.cleaner.backoff.ms=1000", "log.cleaner.min.cleanable.ratio=1")
     const beganMs = performance.now()
     await this.start()
-    const untilAll = (what: string, holds: (folder: string, endOffset: number) => boolean) =>
-      until(what, () => states.every(({ folders, endOffset }) => folders.every((folder) => holds(folder, endOffset))))
-    await untilAll("the state logs are rolled", (folder, end) => snapshotOffsets(readdirSync(folder)).includes(end))
+    const untilAll = (what: string, logs: typeof states, holds: (folder: string, endOffset: number) => boolean) =>
+      until(what, () => logs.every(({ folders, endOffset }) => folders.every((folder) => holds(folder, endOffset))))
+    // The segment of the changelog ends with its next record.
+    const ofCoordinators = states.filter(({ topic }) => topic !== changelog)
+    await untilAll("the logs are rolled", ofCoordinators, (folder, end) =>
+      snapshotOffsets(readdirSync(folder)).includes(end),
+    )
     await this.#allowCompaction()
-    await untilAll("the history is compacted", (folder, end) => checkpointOf(folder, cleanerOffsetFile)! >= end)
+    await untilAll("the history is compacted", states, (folder, end) => checkpointOf(folder, cleanerOffsetFile)! >= end)
     const cost = { value: performance.now() - beganMs, ...usageOf(this.servers) }
     await this.stop()
 
     // Without compaction, each run meets the same sizes.
     this.#set("log.cleaner.enable=false")
-    for (const { folders, commit } of states) {
+    for (const { topic, folders, commit } of states) {
       const state = new AgedLog(folders)
       const closedBytes = segmentSizes(folders[0]!).reduce((sum, size) => sum + size) - state.activeBytes
-      state.repeat(commit, outgrownBytes(closedBytes) + lateCommits * Buffer.concat(commit).length).close()
+      const rolledAtBytes = topic === changelog ? changelogSegmentBytes.memory : outgrownBytes(closedBytes)
+      state.repeat(commit, rolledAtBytes + lateCommits * Buffer.concat(commit).length).close()
     }
     settleDisk([this.directory])
     return cost

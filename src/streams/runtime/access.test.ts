@@ -100,3 +100,18 @@ for (const operation of ["create", "write", "all"] as const)
       assert.equal(warnings.length, 1)
       assert.match(warnings[0]!, /cannot be copied.*Create the topic app-ottla-offsets/)
     }))
+
+test("the start warns if the changelog of windows will grow for lack of the right to delete", () =>
+  inAppWorld(story, async (t) => {
+    await deny(t, "delete", "app-")
+    const { warnings } = await t.start("a", windowedCount("1h"))
+    assert.match(warnings.join(), /app-totals-changelog.*grows without limit.*Delete on app-\*/)
+  }))
+
+test("a changelog with large segments runs without the right to alter them, and the warning has the value", () =>
+  inAppWorld(story, async (t) => {
+    await t.broker.createTopic("app-totals-changelog", 2, { "cleanup.policy": "compact" })
+    await deny(t, "alterConfigs", "app-")
+    const { warnings } = await t.start("a", windowedCount())
+    assert.match(warnings.join(), /segment.bytes of the topic app-totals-changelog is 1073741824.*Set it to 4194304/)
+  }))

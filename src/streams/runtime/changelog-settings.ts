@@ -4,6 +4,7 @@ import type { Admin } from "../../client/admin/admin.js"
 import { thrownText } from "../../client/thrown-text.js"
 import type { Env } from "../../core/env/env.js"
 import { StreamsError } from "../errors.js"
+import { segmentKey } from "./changelog-segments.js"
 
 const policyKey = "cleanup.policy"
 /** With a shorter time than the store needs, a restore loses entries. */
@@ -14,7 +15,8 @@ const expires = (policy: string): boolean => policy.includes("delete")
 const timeOf = (value: string): number => (Number(value) < 0 ? Number.POSITIVE_INFINITY : Number(value))
 
 /**
- * Raises times that are too short. Settings that cannot be read are accepted.
+ * Raises times that are too short, and lowers a size of segments that the topic only inherits from the brokers.
+ * Settings that cannot be read are accepted.
  * Errors: StreamsError if a changelog belongs to another kind of store.
  */
 export async function checkChangelogs(
@@ -24,21 +26,23 @@ export async function checkChangelogs(
   changelogs: readonly InternalTopic[],
 ): Promise<void> {
   if (changelogs.length === 0) return
-  const keys = [policyKey, ...timeKeys]
+  const keys = [policyKey, segmentKey, ...timeKeys]
   const results = await admin
     .describeConfigs(changelogs.map(({ name }) => ({ type: "topic", name, keys })))
     .catch(() => [])
-  const short = results.flatMap((result, index) => {
+  const unfit = results.flatMap((result, index) => {
     if (result.error !== undefined) return []
     const { name: topic, configs } = changelogs[index]!
-    return result.configs.flatMap(({ name, value: found }) => {
+    return result.configs.flatMap(({ name, value: found, source }) => {
       const value = configs[name]
       if (found === null || value === undefined) return []
       if (name === policyKey && expires(found) !== expires(value)) throw otherKind(applicationId, topic, found, value)
-      return timeKeys.includes(name) && timeOf(found) < timeOf(value) ? { topic, name, found, value } : []
+      const isTooShort = timeKeys.includes(name) && timeOf(found) < timeOf(value)
+      const isTooLarge = name === segmentKey && source !== "topic" && Number(found) > Number(value)
+      return isTooShort || isTooLarge ? { topic, name, found, value } : []
     })
   })
-  for (const { topic, name, found, value } of short) {
+  for (const { topic, name, found, value } of unfit) {
     const error = await admin
       .incrementalAlterConfigs([{ type: "topic", name: topic, changes: [{ name, value }] }])
       .then(
@@ -46,9 +50,13 @@ export async function checkChangelogs(
         (thrown: unknown) => thrown,
       )
     const setting = `${name} of the topic ${topic}`
-    if (error === undefined) env.log.log("info", `${setting} was raised from ${found} to ${value}`)
+    const [change, harm] =
+      name === segmentKey
+        ? ["lowered", "read that many bytes of outdated changes"]
+        : ["raised", "lose entries of its store"]
+    if (error === undefined) env.log.log("info", `${setting} was ${change} from ${found} to ${value}`)
     else
-      env.log.log("warn", `${setting} is ${found}, so a restore can lose entries of its store. Set it to ${value}`, {
+      env.log.log("warn", `${setting} is ${found}, so a restore can ${harm}. Set it to ${value}`, {
         error: thrownText(error),
       })
   }

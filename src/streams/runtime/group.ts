@@ -175,6 +175,7 @@ export class Group {
       return this.events.failed(new StreamsError("TOPOLOGY_CHANGED", `${problem}. ${advice}`, error))
     }
     const isCleared = isStreams && hasOtherTopology && (await this.#forgetTopology())
+    if (isCleared && !this.#isClosed) await this.topics.createChangelogs(async () => false)
     if (isFirst && !isCleared) this.env.log.log("warn", `${problem}. This process waits until they have left`)
     if (this.#isClosed) return
     this.#timer = this.env.timers.after(isCleared && isFirst ? 0 : otherTopologyPauseMs, () => this.#begin())

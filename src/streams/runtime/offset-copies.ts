@@ -66,6 +66,12 @@ export class OffsetCopies {
     if (error?.retriable) throw error
     this.#exists = error === undefined || error.code === "TOPIC_ALREADY_EXISTS"
     if (!this.#exists) this.#refusal = error
+    if (error === undefined)
+      this.run.client.cluster.env.log.log(
+        "info",
+        `the topic ${this.topic} was created for copies of the offsets, so that they outlast a long stop. ` +
+          "A consumer whose pattern matches this name gets the copies and their tombstones: exclude it from the pattern",
+      )
   }
 
   readonly #denied = (error: unknown): void => {

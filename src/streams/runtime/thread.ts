@@ -167,7 +167,7 @@ export class StreamThread {
     await refuseOrphans(run, new Set(this.topics.all))
     const settle = () => settleFormats(run.again(), plan, this)
     await settle().catch((error: unknown) => this.#startRetries.untilRegistryAnswers(error, settle))
-    if (features.protocol === "streams") await this.topics.createTrimmed(existing)
+    if (features.protocol === "streams") await this.topics.createChangelogs(() => run.hasMembers())
     if (this.#isClosed) return
     this.features = features
     const local = await openLocalState(env, cluster, plan, {

@@ -9,6 +9,7 @@ import {
 } from "../../core/assignment/streams-topology.js"
 import { zeroUuid } from "../../core/base/ids.js"
 import type { Admin } from "../../client/admin/admin.js"
+import { allows } from "../../client/admin/diagnosis/inquirer.js"
 import type { CallOptions } from "../../client/admin/routing.js"
 import type { Cluster } from "../../client/cluster/cluster.js"
 import { BrokerError, ClosedError } from "../../client/errors.js"
@@ -18,8 +19,11 @@ import { Errors, errorByCode } from "../../core/protocol/errors.js"
 import { metadata } from "../../core/protocol/messages/metadata.js"
 import { StreamsError } from "../errors.js"
 import type { Plan } from "../plan/plan.js"
+import { segmentBytesOf, segmentKey } from "./changelog-segments.js"
 import { checkChangelogs } from "./changelog-settings.js"
 import type { Settings } from "./options.js"
+
+type Creation = Awaited<ReturnType<Admin["createTopics"]>>[number]
 
 /** How long a broker may need to create a topic automatically. */
 const creationMs = 3_000
@@ -55,6 +59,8 @@ export class Topics {
   readonly changelogs: ReadonlySet<string>
   /** The changelogs whose old records the application deletes. */
   readonly #trimmed: ReadonlySet<string>
+  /** The sizes of segments that the application chooses, by changelog. */
+  readonly #segmentBytes = new Map<string, number>()
   readonly #sinks: readonly string[]
   readonly #internal: readonly string[]
   /** All topics of the plan, and the dead-letter topic. */
@@ -84,6 +90,10 @@ export class Topics {
     this.changelogs = new Set(subtopologies.flatMap(({ changelogTopics }) => changelogTopics.map(({ name }) => name)))
     const stores = subtopologies.flatMap((each) => each.stores)
     this.#trimmed = new Set(unique(stores.map(({ spec, changelog }) => (spec.isTrimmed ? changelog : undefined))))
+    for (const store of stores) {
+      const bytes = segmentBytesOf(store, settings)
+      if (store.changelog !== undefined && bytes !== undefined) this.#segmentBytes.set(store.changelog, bytes)
+    }
     this.#sinks = unique([...subtopologies.flatMap(({ sinkTopics }) => sinkTopics), settings.deadLetterTopic])
     this.#internal = [
       ...subtopologies.flatMap(({ repartitionSinkTopics }) => repartitionSinkTopics),
@@ -112,8 +122,9 @@ export class Topics {
     const changelogs = this.subtopologies
       .flatMap((each) => each.changelogTopics)
       .filter(({ name }) => existing.has(name))
-      .map((topic) => this.#withRetention(topic))
+      .map((topic) => this.#withSegments(this.#withRetention(topic)))
     if (isFirstThread) await checkChangelogs(this.env, this.admin, this.settings.applicationId, changelogs)
+    if (isFirstThread) await this.#warnOfUntrimmed()
     const absent = this.#sinks.filter((topic) => !existing.has(topic))
     const [missing] = absent.length === 0 ? [] : await this.missingOf(absent)
     if (missing !== undefined)
@@ -126,12 +137,26 @@ export class Topics {
     return existing
   }
 
-  #ask(topics: readonly string[], allowAutoTopicCreation: boolean) {
+  /** The first refused deletion comes only when entries have expired for a day, and nobody may read the log then. */
+  async #warnOfUntrimmed(): Promise<void> {
+    if (this.#trimmed.size === 0) return
+    const answer = await this.#ask([...this.#trimmed], false, true).catch(() => undefined)
+    const denied = answer?.topics.filter((each) => !allows(each.topicAuthorizedOperations, "delete")) ?? []
+    if (denied.length === 0) return
+    this.env.log.log(
+      "warn",
+      `the application may not delete the expired records of ${denied.map(({ name }) => name).join(", ")}. ` +
+        "Such a changelog grows without limit, because a retention by the wall clock would lose open windows in a " +
+        `pause. Allow Delete on ${this.settings.applicationId}-*`,
+    )
+  }
+
+  #ask(topics: readonly string[], allowAutoTopicCreation: boolean, includeTopicAuthorizedOperations = false) {
     return this.cluster.askAny(metadata, {
       topics: topics.map((name) => ({ topicId: zeroUuid, name })),
       allowAutoTopicCreation,
       includeClusterAuthorizedOperations: false,
-      includeTopicAuthorizedOperations: false,
+      includeTopicAuthorizedOperations,
     })
   }
 
@@ -159,24 +184,48 @@ export class Topics {
     return this.#trimmed.has(topic.name) ? { ...topic, configs: { ...topic.configs, "retention.ms": "-1" } } : topic
   }
 
-  #toCreate(topic: InternalTopic) {
-    return { ...this.#withRetention(topic), replicationFactor: topic.replicationFactor || undefined }
+  /** The topology of a streams group lacks this setting, for the same reason. A size in `topicConfigs` wins. */
+  #withSegments(topic: InternalTopic): InternalTopic {
+    const bytes = this.#segmentBytes.get(topic.name)
+    return bytes === undefined ? topic : { ...topic, configs: { [segmentKey]: String(bytes), ...topic.configs } }
   }
 
-  /** Creates the trimmed changelogs before a streams group does, which reports refusals. Errors: as `check`. */
-  async createTrimmed(existing: ReadonlyMap<string, number>): Promise<void> {
-    const missing = this.#configure(existing).missing.filter(({ name }) => this.#trimmed.has(name))
-    if (missing.length === 0) return
-    for (const { error } of await this.admin.createTopics(missing.map((topic) => this.#toCreate(topic))))
-      if (error?.retriable) throw error
+  /** A cluster can have a policy against small segments. They only shorten a restore, so the topic then does without. */
+  async #create(topics: readonly InternalTopic[], limit: CallOptions = {}): Promise<Creation[]> {
+    const create = async (some: readonly InternalTopic[]): Promise<Creation[]> => {
+      const wanted = some.map((topic) => ({
+        ...this.#withRetention(topic),
+        replicationFactor: topic.replicationFactor || undefined,
+      }))
+      return wanted.length === 0 ? [] : this.admin.createTopics(wanted, limit)
+    }
+    const results = await create(topics.map((topic) => this.#withSegments(topic)))
+    const isRefused = (index: number): boolean => results[index]!.error?.code === "POLICY_VIOLATION"
+    const repeated = await create(topics.filter((_, index) => isRefused(index)))
+    return [...results.filter((_, index) => !isRefused(index)), ...repeated]
+  }
+
+  /**
+   * Creates the changelogs whose settings differ from those in the topology, before a streams group does. The group
+   * reports refusals. Errors: as `check`.
+   *
+   * While the group has members, it may refuse this topology, and a new changelog would stop their next start as an
+   * orphan. So then only the trimmed ones are created, which would lose entries with the retention of the topology.
+   */
+  async createChangelogs(hasMembers: () => Promise<boolean>): Promise<void> {
+    if (this.#trimmed.size + this.#segmentBytes.size === 0) return
+    const { missing } = this.#configure(await this.#list())
+    const all = missing.filter(({ name }) => this.#trimmed.has(name) || this.#segmentBytes.has(name))
+    const trimmed = all.filter(({ name }) => this.#trimmed.has(name))
+    const wanted = all.length > trimmed.length && (await hasMembers()) ? trimmed : all
+    for (const { error } of await this.#create(wanted)) if (error?.retriable) throw error
   }
 
   /** Creates the missing internal topics. Returns the number of tasks by sub-topology. Errors: as `check`. */
   async create(withinMs: number): Promise<ReadonlyMap<string, number>> {
     const limit = { timeoutMs: Math.ceil(withinMs / 2) }
     const { missing, taskCounts } = this.#configure(await this.#list(limit))
-    const wanted = missing.map((topic) => this.#toCreate(topic))
-    for (const { name, error } of wanted.length === 0 ? [] : await this.admin.createTopics(wanted, limit)) {
+    for (const { name, error } of await this.#create(missing, limit)) {
       if (error === undefined || error.code === "TOPIC_ALREADY_EXISTS") continue
       if (error.retriable) throw error
       const problem = `the topic ${name} cannot be created: ${error.message.replace(/\.$/, "")}`
