@@ -10,6 +10,7 @@ import { parsePosition } from "../position.js"
 import { runSession } from "../../command/session.js"
 import { partitionsOf } from "../topic/change.js"
 import { describeGroups, topicsOf } from "../../../streams/inspect/applications.js"
+import { unrecordedTopics } from "../../../streams/inspect/recorded-topics.js"
 import { noApplication, type ShowFlags } from "./show.js"
 
 export interface ResetFlags extends ShowFlags {
@@ -29,8 +30,15 @@ const isRunning = (applicationId: string): CommandError =>
       "A process that was killed stays a member until its session ends, by default after 45 s",
   )
 
+const mayBeOfUser = (applicationId: string, topics: readonly string[]): CommandError =>
+  new CommandError(
+    `the application ${applicationId} has no record of ${topics.join(", ")}, so only the name looks like its state. ` +
+      `To keep that, add ${topics.map((topic) => `--keep ${topic}`).join(" ")}. ` +
+      `If it is state, first run: ottla topic delete ${topics.join(" ")}`,
+  )
+
 export const reset = (io: Io, flags: ResetFlags, applicationId: string): Promise<number> =>
-  runSession(io, flags, async ({ admin, env, say }) => {
+  runSession(io, flags, async ({ admin, client, env, say }) => {
     const { dryRun, keep = [], topic: further = [] } = flags
     const position = parsePosition(io, flags.to, env.clock.wallMs())
     const [group] = await describeGroups(admin, [applicationId])
@@ -44,6 +52,8 @@ export const reset = (io: Io, flags: ResetFlags, applicationId: string): Promise
     const unknown = keep.find((name) => !internal.includes(name) && !topics.foreign.some((each) => each.name === name))
     if (unknown !== undefined) throw new UsageError(`--keep: ${unknown} is not an internal topic of ${applicationId}`)
     const deleted = internal.filter((name) => !keep.includes(name) && !further.includes(name))
+    const unrecorded = await unrecordedTopics(client, applicationId, group, deleted)
+    if (unrecorded.length > 0) throw mayBeOfUser(applicationId, unrecorded)
     for (const { name, owner } of topics.foreign) say(`the topic ${name} is kept, because it may belong to ${owner}`)
 
     const sources = [...new Set([...topics.sources, ...further])]
