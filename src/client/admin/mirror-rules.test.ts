@@ -49,3 +49,8 @@ test("retention is copied even as a default, and settings of replication never",
   ])
   assert.deepEqual(settingChanges(wanted, current, ownedSettings(matching(["retention.*", "segment.*"]))), [])
 })
+
+test("a pattern selects the topics of users, however their names begin or end", () => {
+  const topics = ["orders.replica", ".orders", "orders.internal"]
+  assert.deepEqual(topics.filter(topicFilter([".*"])), topics)
+})

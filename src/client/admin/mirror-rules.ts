@@ -65,12 +65,12 @@ export function matching(patterns: readonly string[]): NameFilter {
 
 /** The topics of brokers and of MirrorMaker 2. `_schemas` is not among them, because records need their schemas. */
 export const isNeverMirrored = (topic: string): boolean =>
-  /^(?:__|\.)/.test(topic) ||
+  topic.startsWith("__") ||
   topic.endsWith(".checkpoints.internal") ||
   (topic.startsWith("mm2") && topic.endsWith(".internal"))
 
 /** They describe one cluster of another vendor. */
-const isOfVendor = (topic: string): boolean => /^_(?:confluent|redpanda)[-_.]/.test(topic) || topic.endsWith(".replica")
+const isOfVendor = (topic: string): boolean => /^_(?:confluent|redpanda)[-_.]/.test(topic)
 
 /** Topics of vendors are accepted only if `include` has their exact name. Errors: ConfigError. */
 export function topicFilter(include: readonly string[], exclude: readonly string[] = []): NameFilter {
