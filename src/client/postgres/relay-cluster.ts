@@ -29,4 +29,4 @@ export async function clusterOf(client: ClientCore): Promise<ClusterIdentity> {
 export const refusalOf = (owner: string | undefined, { clusterId }: ClusterIdentity): string | undefined =>
   owner === undefined || owner === clusterId
     ? undefined
-    : `the outbox belongs to the cluster ${owner}, but this client uses ${clusterId}. If the service has moved, call store.moveRelay() once`
+    : `the outbox belongs to the cluster ${owner}, but this client uses ${clusterId}. The rows wait, so that they do not reach the wrong cluster. If the service has moved, or the brokers have lost their data, call store.moveRelay() once`

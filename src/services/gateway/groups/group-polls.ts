@@ -27,6 +27,9 @@ export interface PlainPollOptions<T> extends PollOptions {
 const sharedAfterLeaseMs = 600_000
 const confirmationMsMax = 1000
 const lateWarning = `an HTTP worker has not committed its records within the lease, so other polls can get them. ${gatherAdvice}`
+const heldWarning =
+  "a poll has come while an earlier one holds records, so it gets none of their partitions until they are committed " +
+  `or the lease ends. ${gatherAdvice}`
 const lossWarning =
   "an HTTP worker polls again before it commits. If it has missed a response, or shares its subscription, a commit " +
   'skips records. Subscribe with "hold": true to prevent that, or with "hold": false if one worker gathers polls'
@@ -137,8 +140,7 @@ export class GroupPolls implements LedgerHost {
     while (!session.turns.isIdle && !session.turns.isAwaited) await session.turns.endAll()
     if (!session.turns.isIdle && ledger.isAlone && session.use === "plain" && !options.hasId) ledger.on("others")
     if (!session.turns.isIdle && !ledger.holds) throw beingPolled()
-    if (ledger.isAlone && ledger.held.size > 0)
-      this.warnOnce(`a poll has come while an earlier one holds records. ${gatherAdvice}`)
+    if (ledger.isAlone && ledger.held.size > 0) this.warnOnce(heldWarning)
     const hasOpenPoll = [...ledger.polls].some((each) => each.host === host)
     const isAdmitted = ledger.isAlone || this.#unnamed.admitsPoll(host, hasOpenPoll, session.leaseMs)
     const poll = new Poll(host, ledger.isAlone ? [...session.subscriptions.keys()].at(-1) : undefined)
