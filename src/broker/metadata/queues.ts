@@ -5,7 +5,8 @@
  * settings, so only DefineQueue, which checks the permissions on the topic, can set them.
  */
 import type { Uuid } from "../../core/base/ids.js"
-import { hasLimit, isRetryTopic, queueRulesOf } from "../../core/config/queue-rules.js"
+import { isRetryTopic } from "../../core/config/letter-topics.js"
+import { hasLimit, queueRulesOf } from "../../core/config/queue-rules.js"
 import type { Identity } from "../../core/security/identity.js"
 import { type ConfigOverrides, configKey, configOverrides, type MetadataImage, resourceTypes } from "./image.js"
 
@@ -68,8 +69,8 @@ export function queuesByTopic({ configs }: MetadataImage): ReadonlyMap<string, r
 
 /** Whether a queue with a limit may deliver the jobs of this topic. */
 export function suitsLimit(image: MetadataImage, groupId: string, topic: string): boolean {
-  const first = queueTopics(groupOverrides(image, groupId)).find((name) => !isRetryTopic(name))
-  return (topic === first || isRetryTopic(topic)) && image.topics.get(topic)?.partitions.length === 1
+  const first = queueTopics(groupOverrides(image, groupId)).find((name) => !isRetryTopic(groupId, name))
+  return (topic === first || isRetryTopic(groupId, topic)) && image.topics.get(topic)?.partitions.length === 1
 }
 
 export const limitedQueueOf = (image: MetadataImage, topic: string): string | undefined =>

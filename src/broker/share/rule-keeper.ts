@@ -1,7 +1,8 @@
 /** Applies the unique keys, the limit and the pause of a queue to one share partition. */
 import { durationText } from "../../core/base/format.js"
 import type { Offset } from "../../core/base/ids.js"
-import { hasLimit, isRetryTopic, limitNeeds, type QueueRules } from "../../core/config/queue-rules.js"
+import { isRetryTopic } from "../../core/config/letter-topics.js"
+import { hasLimit, limitNeeds, type QueueRules } from "../../core/config/queue-rules.js"
 import { KeyScan } from "./key-scan.js"
 import type { LoadedPartition } from "./loaded-partition.js"
 import { RateLimit } from "./rate-limit.js"
@@ -34,7 +35,7 @@ export class RuleKeeper {
     if (this.#isStopped) return undefined
     const { loaded, host } = this
     const wanted = loaded.window.rules().rules?.unique ?? undefined
-    const stays = wanted === undefined || isRetryTopic(loaded.partition.topic) ? undefined : wanted
+    const stays = wanted === undefined || isRetryTopic(loaded.groupId, loaded.partition.topic) ? undefined : wanted
     if (stays !== this.#scan?.jobs.stays) {
       const isAwaited = (): boolean => host.hasWaitingFetch() && loaded.window.sizes.available > 0 && this.#room() > 0
       this.#scan?.stop()

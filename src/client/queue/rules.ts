@@ -1,6 +1,7 @@
 /** Turns the options `unique` and `limit` into settings of the group, and refuses unsuitable brokers and topics. */
 import { inspect } from "node:util"
-import { hasLimit, isRetryTopic, limitNeeds, queueRulesOf, ruleSettings } from "../../core/config/queue-rules.js"
+import { isRetryTopic } from "../../core/config/letter-topics.js"
+import { hasLimit, limitNeeds, queueRulesOf, ruleSettings } from "../../core/config/queue-rules.js"
 import type { Admin } from "../admin/admin.js"
 import { CapabilityWatch } from "../cluster/capabilities.js"
 import type { Cluster } from "../cluster/cluster.js"
@@ -63,7 +64,7 @@ export async function checkRules(
   await refuseOtherBrokers(cluster, "the options unique and limit of a queue")
   if (!hasLimit(queueRulesOf((name) => settings[name]))) return
   const [earlier = ""] = Object.values(await readGroupSettings(admin, group, ["ottla.queue.topics"], signal))
-  const all = new Set([...earlier.split(","), ...topics].filter((name) => name !== "" && !isRetryTopic(name)))
+  const all = new Set([...earlier.split(","), ...topics].filter((name) => name !== "" && !isRetryTopic(group, name)))
   // The brokers serve the first topic, also if another worker has added one.
   if (topics.some((each) => each !== [...all][0]))
     throw new ConfigError(

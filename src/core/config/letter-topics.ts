@@ -31,6 +31,12 @@ export const retryInfix = ".redriven."
 
 export const lettersSuffix = ".dead-letters"
 const topicLengthMax = 249
+/** The name of a retry topic can have a hash after so many characters. */
+const retryPrefixLengthMax = 240
+
+/** Whether the name is `GROUP.redriven.TOPIC` for this group. For any other group, it is an ordinary topic. */
+export const isRetryTopic = (group: string, topic: string): boolean =>
+  topic.startsWith(`${group.replace(/[^\w.-]/g, "_")}${retryInfix}`.slice(0, retryPrefixLengthMax))
 
 /** Characters that the name of a topic cannot have become "_". */
 export const defaultDeadLetterTopic = (group: string): string =>

@@ -1,5 +1,4 @@
 /** Names and reads the settings of a group with which a queue has unique jobs, a limit or a pause. */
-import { retryInfix } from "./letter-topics.js"
 
 export const ruleSettings = {
   unique: "ottla.queue.unique",
@@ -36,8 +35,6 @@ export function queueRulesOf(setting: (name: string) => string | undefined): Que
 
 export const hasLimit = (rules: QueueRules | undefined): boolean =>
   rules !== undefined && rules.jobs + rules.concurrency > 0
-
-export const isRetryTopic = (topic: string): boolean => topic.includes(retryInfix)
 
 /** One leader applies the limit, so it must have all jobs. */
 export const limitNeeds = "a queue with a limit needs one topic with one partition"

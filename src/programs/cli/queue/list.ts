@@ -3,7 +3,8 @@ import { ifUnsupported } from "../../../client/admin/jobs.js"
 import type { Admin, QueueRules } from "../../../client/index.js"
 import { type ListedSchedule, overdueMs } from "../../../client/schedule/listed-schedule.js"
 import { listSchedules } from "../../../client/schedule/stored-ticks.js"
-import { isRetryTopic, rulesText } from "../../../core/config/queue-rules.js"
+import { isRetryTopic } from "../../../core/config/letter-topics.js"
+import { rulesText } from "../../../core/config/queue-rules.js"
 import type { Io } from "../../command/io.js"
 import { runSession, type Session } from "../../command/session.js"
 import { type Column, type Listing, listingLines, printLines, printListing } from "../output.js"
@@ -38,7 +39,7 @@ async function rowOf(admin: Admin, name: string, workers: number): Promise<Row> 
     isCounted && jobs.every((each) => each[of] !== null)
       ? jobs.reduce((total, each) => total + (each[of] ?? 0), 0)
       : null
-  const topics = jobs?.map(({ topic }) => topic).filter((topic) => !isRetryTopic(topic)) ?? []
+  const topics = jobs?.map(({ topic }) => topic).filter((topic) => !isRetryTopic(name, topic)) ?? []
   const counts = Object.fromEntries(countNames.map((of) => [of, sum(of)])) as Pick<Row, (typeof countNames)[number]>
   return { name, topics, workers, ...counts, rules: jobs?.[0]?.rules ?? null }
 }

@@ -8,7 +8,7 @@ import type { CommittedOffset, NewOffset } from "../../../client/admin/group-off
 import type { ListedGroup } from "../../../client/admin/groups.js"
 import { nameOf } from "../../../client/admin/routing.js"
 import type { ClientError } from "../../../client/errors.js"
-import { retryInfix } from "../../../core/config/letter-topics.js"
+import { isRetryTopic } from "../../../core/config/letter-topics.js"
 import { type Groups as ListedGroups, isShareGroup, listGroups, readOffsets, writeOffsets } from "../group-offsets.js"
 import { GroupSettings } from "../group-settings.js"
 import { decideOffset } from "../offset-decision.js"
@@ -87,7 +87,7 @@ export class Groups {
           errors.push(new Error(`the copy of ${nameOf(at)} is not stored yet`))
           continue
         }
-        if (isShareGroup(group) && at.topic.includes(retryInfix) && at.topic !== copy.destination.topic) {
+        if (isShareGroup(group) && isRetryTopic(groupId, at.topic) && at.topic !== copy.destination.topic) {
           skipped.set(groupId, `its workers do not read the copy of ${at.topic}, which has another name`)
           continue
         }

@@ -7,7 +7,7 @@ import type { ExplainedGroup, Now } from "../contract.js"
 import type { Membership } from "./membership.js"
 import type { ShareGroup, ShareMember } from "./share-group.js"
 import { shareAssignorName } from "./target-assignment.js"
-import { retryInfix } from "../../../../core/config/letter-topics.js"
+import { isRetryTopic } from "../../../../core/config/letter-topics.js"
 
 export type DescribedShareGroup = Omit<
   ResponseInputOf<typeof shareGroupDescribe>["groups"][number],
@@ -35,7 +35,7 @@ export function explainShareGroup(membership: Membership, group: ShareGroup, now
     if (memberEpoch !== group.metadata.epoch) return "has not received the newest assignment"
     const topics = metadata.subscribedTopicNames.flatMap((name) => image.topics.get(name) ?? [])
     // A worker subscribes to its retry topics before the first redrive creates them.
-    if (metadata.subscribedTopicNames.some((name) => !image.topics.has(name) && !name.includes(retryInfix)))
+    if (metadata.subscribedTopicNames.some((name) => !image.topics.has(name) && !isRetryTopic(group.groupId, name)))
       return "subscribes to a topic that does not exist"
     const { initialized } = group.partitions
     return topics.every(({ topicId, partitions }) => initialized.get(topicId)?.length === partitions.length)
