@@ -160,11 +160,25 @@ function batchesOf(directory: string, partition: number): string[] {
   return lines
 }
 
-/** Ottla keeps the last batch of each file, so it can have more batches without records. */
+/** Whether the line is a commit marker without records in its transaction, and its producer's next marker a commit. */
+function isReplacedCommit(lines: readonly string[], at: number): boolean {
+  const producerOf = (line: string): string => line.split(" ")[3]!.split("/")[0]!
+  const isOwn = (line: string): boolean => producerOf(line) === producerOf(lines[at]!)
+  const isMarker = (line: string): boolean => line.includes(" marker ")
+  const isCommit = (line = ""): boolean => isMarker(line) && line.includes(" 00000001 ")
+  const before = lines.slice(0, at).findLast((line) => isOwn(line) && !line.endsWith(empty))
+  const next = lines.slice(at + 1).find((line) => isOwn(line) && isMarker(line))
+  return isCommit(lines[at]) && isCommit(next) && (before === undefined || isMarker(before))
+}
+
+/**
+ * Ottla keeps the last batch of each file, so it can have more batches without records. It removes a commit marker that
+ * a later one replaces at once.
+ */
 function compare(ottla: readonly string[], kafka: readonly string[], when: string): void {
   const [own, other] = [new Set(ottla), new Set(kafka)]
   const differences = [
-    ...kafka.filter((line) => !own.has(line)).map((line) => `only Kafka: ${line}`),
+    ...kafka.filter((line, at) => !own.has(line) && !isReplacedCommit(kafka, at)).map((line) => `only Kafka: ${line}`),
     ...ottla.filter((line) => !other.has(line) && !line.endsWith(empty)).map((line) => `only Ottla: ${line}`),
   ]
   expect(
