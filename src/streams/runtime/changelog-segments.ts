@@ -1,8 +1,8 @@
 /**
  * Chooses the size at which the segments of a store's changelog end.
  *
- * A restore reads the whole changelog, and the active segment is never compacted. With the brokers' usual size, it would
- * read up to 1 GiB of outdated changes for each partition.
+ * A restore reads the whole changelog, and the active segment is never compacted. With the brokers' usual size, it
+ * would read up to 1 GiB of outdated changes for each partition.
  */
 import type { StorePlan } from "../plan/plan.js"
 import type { Settings } from "./options.js"

@@ -190,7 +190,7 @@ export class Topics {
     return bytes === undefined ? topic : { ...topic, configs: { [segmentKey]: String(bytes), ...topic.configs } }
   }
 
-  /** A cluster can have a policy against small segments. They only shorten a restore, so the topic then does without. */
+  /** A cluster can have a policy against small segments. They only shorten a restore, so the topic does without. */
   async #create(topics: readonly InternalTopic[], limit: CallOptions = {}): Promise<Creation[]> {
     const create = async (some: readonly InternalTopic[]): Promise<Creation[]> => {
       const wanted = some.map((topic) => ({
