@@ -432,3 +432,17 @@ test("the work for the heartbeat of a healthy broker does not grow with the numb
     const ofThree = await entriesVisited([1, 2, 3])
     assert.equal(await entriesVisited(Array.from({ length: 57 }, (_, index) => index + 4)), ofThree)
   }))
+
+test("a new controller answers no heartbeat before it has committed the records of earlier ones", () =>
+  inControllerWorld(async (t) => {
+    await t.start(1)
+    t.controller.onResigned()
+    const offset = t.machine.head.offset + 1
+    const value = { resourceType: 4, resourceName: "", name: "log.retention.ms", value: "-1" }
+    t.machine.replicated([{ type: "ConfigRecord", value }], offset, offset + 1, 1)
+    t.controller.onLeadership(2)
+    const answer = t.heartbeat(1)
+    await t.passTime(1)
+    t.machine.committedTo(offset + 1)
+    assert.equal((await answer).metadataOffset, offset)
+  }))

@@ -110,6 +110,8 @@ export class BrokerLife {
   #handicaps = new Handicaps()
   #slow = new SlowBrokers()
   #activeSinceMs = 0
+  /** The last record of earlier controllers. Until it is committed here, the committed image may be outdated. */
+  #inheritedOffset = -1
   #quorumHandedOverMs = Number.NEGATIVE_INFINITY
   #handOvers: HandOvers
   #timer: Timer | undefined
@@ -175,6 +177,7 @@ export class BrokerLife {
     this.#handicaps = new Handicaps()
     this.#slow = new SlowBrokers()
     this.#activeSinceMs = this.#nowMs()
+    this.#inheritedOffset = head.offset
     this.#handOvers = new HandOvers(this.#env.log)
     sessions.begin(head, this.#nowMs())
     // The last leader has been silent for this time, also as a broker.
@@ -344,7 +347,8 @@ export class BrokerLife {
       this.options.later(() => void this.#handOverMore(sessions, broker))
     }
     // A large change may be in progress, and a broker that waited for it would exceed its session.
-    const isKnown = this.#decisions.committed.brokers.get(brokerId) === view.image.brokers.get(brokerId)
+    const { offset, brokers } = this.#decisions.committed
+    const isKnown = offset >= this.#inheritedOffset && brokers.get(brokerId) === view.image.brokers.get(brokerId)
     const isSettled = isKnown && !request.wantShutDown && (result.state === "unfenced" || result.state === "fenced")
     return { records, response: result, isSettled }
   }
