@@ -130,6 +130,7 @@ export class Partition implements LogListener {
     invariant(log.logEndOffset >= this.highWatermark, "a moved log must have all committed records")
     this.#log.listener = silentListener
     log.producers.awaitLike(this.#log.producers)
+    log.config = this.#log.config
     this.#log = log
     log.listener = this
     this.offsets.advanceHighWatermark()

@@ -263,3 +263,20 @@ test("a replica that is removed while its log is created leaves no log behind", 
     })
   }
 })
+
+test("a replica that moves to another directory keeps the settings that arrive during the swap", () =>
+  inReplicationWorld(
+    async (t) => {
+      await t.createTopic("t")
+      await t.produceAll(3)
+      const { logs, replicas } = t.lives[0]!
+      const old = t.log(0)
+      await replicas.moveToDirectory("t", 0, old.path.startsWith("/a") ? "/b" : "/a")
+      while (logs.get("t", 0) === old) await t.world.sleep(0.01)
+      assert.equal(t.replica(0).log, old)
+      old.config = { ...old.config, retentionMs: 123_456_789 }
+      await t.until("it has moved", () => t.replica(0).log !== old)
+      assert.equal(t.replica(0).log.config.retentionMs, 123_456_789)
+    },
+    { directories: ["/a", "/b"] },
+  ))
