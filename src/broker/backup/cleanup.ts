@@ -30,7 +30,7 @@ export class BackupCleanup {
   /** `newest` was written just now. `unfinished`: logs whose chunks a later backup will use. */
   async after(newest: Manifest, unfinished: readonly SavedLog[]): Promise<void> {
     const { env, store, tiering, mayDelete } = this.context
-    const { deleteDelayMs } = tiering.context.options
+    const { deleteDelayMs, gate } = tiering.context.options
     if (env.clock.monotonicMs() - this.#lookedMs < deleteDelayMs) return
     const listed = { manifests: await store.list("manifests"), packs: await store.list("packs") }
     const nowMs = env.clock.monotonicMs()
@@ -62,7 +62,7 @@ export class BackupCleanup {
         return nowMs - sinceMs > keptMs ? [key] : []
       })
     const due = [dueIn("manifests"), dueIn("packs")]
-    if (!mayDelete() || !listed.manifests.has(backupName(newest))) return
+    if (!gate.isOpen || !mayDelete() || !listed.manifests.has(backupName(newest))) return
     const reason = objectReasons.backupReplaced(backupName(newest), used)
     const slots = new Slots(deletesAtOnce)
     for (const keys of due)

@@ -16,6 +16,7 @@ import {
   partitionMetadataFile,
   replaceFile,
 } from "./files/checkpoint-files.js"
+import { CleanupGate, fixedSettings, type MetadataKnowledge } from "./deletion/cleanup-gate.js"
 import { checkDeletion, type Reason, reasons } from "./deletion/deletion-reasons.js"
 import { clusterOfDirectories, copiedDirectory } from "./directory/directory-identity.js"
 import { FilePool } from "./files/file-pool.js"
@@ -51,6 +52,8 @@ export interface LogManagerOptions {
   /** The cluster id for directories that belong to no cluster yet. Undefined: a new one. */
   readonly newClusterId?: Uuid
   readonly configOf: (topic: string) => LogConfig
+  /** Default: `fixedSettings`. */
+  readonly knowledge?: MetadataKnowledge
   readonly queuesOf?: (topic: string) => readonly string[] | undefined
   /** See `LogLoadingOptions`. */
   readonly topicNameOf?: (topicId: Uuid) => string | undefined
@@ -130,6 +133,7 @@ export class LogManager {
     /** The directory of the metadata log, which may be outside of `directories`. */
     readonly metadataDirectory: LogDirectory,
     readonly options: LogManagerOptions & typeof logManagerDefaults,
+    readonly gate: CleanupGate,
   ) {
     this.#work = new RecurringWork(env)
     this.#trustedClock = new TrustedClock(env.clock)
@@ -170,6 +174,7 @@ export class LogManager {
         env.buggify?.("tiny index pages", 0.7) ? 2 : indexPageEntries,
       ),
       holds: new LogHolds(options.queuesOf),
+      gate: new CleanupGate(env, options.knowledge ?? fixedSettings),
     }
     const { nodeId, newClusterId, metadataDirectory: home = options.directories[0]! } = options
     const paths = options.directories.includes(home) ? options.directories : [...options.directories, home]
@@ -188,7 +193,7 @@ export class LogManager {
       throw error
     }
     const directories = options.directories.map((path) => opened.get(path)!)
-    return new LogManager(env, directories, opened.get(home)!, options)
+    return new LogManager(env, directories, opened.get(home)!, options, shared.gate)
   }
 
   /** Opens every log of the directories, several at a time, and starts the recurring work. */
@@ -217,8 +222,8 @@ export class LogManager {
       directory.whileFull = () => cleanup.start()
     }
     this.#work.every(unusedFileMs, async () => this.metadataDirectory.files.closeUnused())
-    this.#work.every(options.retentionCheckIntervalMs, () => this.deleteOldSegments())
-    this.#work.every(
+    this.#cleanUpEvery(options.retentionCheckIntervalMs, () => this.deleteOldSegments())
+    this.#cleanUpEvery(
       () => Math.max(cleanerPauseMsMin, options.cleanerSettings().backoffMs),
       () => this.cleaner.run(),
     )
@@ -233,7 +238,11 @@ export class LogManager {
         if (savesHighWatermarks) await this.checkpointHighWatermarks()
       },
     )
-    this.#work.every(options.producerIdExpirationCheckIntervalMs, async () => this.expireProducers())
+    this.#cleanUpEvery(options.producerIdExpirationCheckIntervalMs, async () => this.expireProducers())
+  }
+
+  #cleanUpEvery(intervalMs: number | (() => number), task: () => Promise<unknown>): void {
+    this.#work.every(intervalMs, this.gate.guard(this.#work, task))
   }
 
   get clusterId(): Uuid {
@@ -588,6 +597,7 @@ export class LogManager {
   async close(brokerEpoch = -1): Promise<void> {
     if (this.#work.isClosed) return
     const workEnded = this.#work.close()
+    this.gate.forgetWaiting()
     await this.cleaner.stop()
     await workEnded
     if (this.#loaded) await this.#saveClock()

@@ -1,7 +1,7 @@
 /**
  * Runs recurring and background work until it is closed.
  *
- * Runs of the same task never overlap.
+ * The regular runs of a task never overlap.
  */
 import type { Env, Timer } from "../../core/env/env.js"
 
@@ -22,11 +22,20 @@ export class RecurringWork {
       task().then(
         () => this.every(intervalMs, task),
         (error: unknown) => {
-          this.env.log.log("error", "recurring work on the logs failed", { error: String(error) })
+          this.#failed(error)
           this.every(intervalMs, task)
         },
       ),
     )
+  }
+
+  /** Makes up for a run of a recurring task. */
+  soon(task: () => Promise<unknown>): void {
+    this.after(0, async () => void (await task().catch((error: unknown) => this.#failed(error))))
+  }
+
+  #failed(error: unknown): void {
+    this.env.log.log("error", "recurring work on the logs failed", { error: String(error) })
   }
 
   /** Runs `task` once, unless this is closed before. */

@@ -41,6 +41,8 @@ export interface BrokerLifecycleOptions {
   /** The difference of this broker's wall clock from most others, reported by the controller. 0 if they agree. */
   readonly onClockAhead: (ms: number) => void
   readonly onSlowBrokers: (brokerIds: readonly BrokerId[]) => void
+  /** The controller has answered a heartbeat. */
+  readonly onAnswered: () => void
   /** The controller does not know this process any more, so the node must stop. */
   readonly onDisowned: (reason: string) => void
 }
@@ -70,6 +72,8 @@ export class BrokerLifecycle {
   /** When the last answer has arrived, and the offset in the first answer after an absence. */
   #answeredMs = Number.NEGATIVE_INFINITY
   #afterAbsenceOffset = -1
+  /** What the controller had committed at its last answer. */
+  #committedOffset = Number.POSITIVE_INFINITY
   /** The cordoned directories in the last heartbeat. */
   #reportedCordons = ""
   #onBeat: ((heartbeat: Heartbeat) => void)[] = []
@@ -101,6 +105,11 @@ export class BrokerLifecycle {
    */
   get wasAway(): boolean {
     return this.#isAway || this.options.metadataOffset() < this.#afterAbsenceOffset
+  }
+
+  /** This broker has applied its registration, and all that the controller had committed at its last answer. */
+  get isCaughtUp(): boolean {
+    return this.options.metadataOffset() >= Math.max(this.#brokerEpoch, this.#committedOffset)
   }
 
   get #isSilent(): boolean {
@@ -252,6 +261,7 @@ export class BrokerLifecycle {
       this.#isFenced = heartbeat.isFenced
       if (this.#isSilent) this.#afterSilenceOffset = heartbeat.metadataOffset
       if (this.#isAway) this.#afterAbsenceOffset = heartbeat.metadataOffset
+      this.#committedOffset = heartbeat.metadataOffset
       this.#standingSinceMs = sentMs
       this.#answeredMs = env.clock.monotonicMs()
       this.#unreachableTimeoutMs = heartbeat.unreachableTimeoutMs
@@ -259,6 +269,7 @@ export class BrokerLifecycle {
       this.options.faults.onCommitted(heartbeat.metadataOffset)
       this.options.onClockAhead(heartbeat.clockAheadMs)
       this.options.onSlowBrokers(heartbeat.slowBrokers)
+      this.options.onAnswered()
       // While a request is not granted, heartbeats are sent more often, because the result depends on others.
       const isWaiting = (!this.#wantsFence && heartbeat.isFenced) || this.#wantsShutDown
       if (isWaiting) delayMs = Math.min(delayMs, 20)

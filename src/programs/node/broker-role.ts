@@ -205,6 +205,7 @@ export class BrokerRole {
       },
       onClockAhead: (ms) => logs.trustedClock.isAheadBy(ms),
       onSlowBrokers: (brokerIds) => this.replicas.onSlowBrokers(brokerIds),
+      onAnswered: () => logs.gate.look(),
       onDisowned: onFatal,
     })
     this.#producerIds = new ProducerIds({
@@ -394,6 +395,18 @@ export class BrokerRole {
     this.#lifecycle.onMetadata()
     for (const part of this.#parts) part.onMetadata?.()
     this.#serveWhenApplied(image)
+    this.options.logs.gate.look()
+  }
+
+  /** See `MetadataKnowledge.doubt`. */
+  metadataDoubt(): string | undefined {
+    const { config, node, voters } = this.options
+    const lifecycle = this.#lifecycle
+    if (lifecycle.brokerEpoch === -1) return "it has not registered with a controller yet"
+    const isSilent = lifecycle.isCutOff || lifecycle.withoutMajorityMs > config.int("broker.session.timeout.ms")
+    // Nothing is committed without the only voter.
+    if (isSilent && voters().join() !== String(node.nodeId)) return "it has no contact with a majority of controllers"
+    return lifecycle.isCaughtUp ? undefined : "it has not applied all committed metadata yet"
   }
 
   /**

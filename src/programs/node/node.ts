@@ -322,6 +322,11 @@ export class Node {
         backlogBytes: sizes.backlogBytes,
         ...(newClusterId !== undefined && { newClusterId }),
         configOf: (topic) => node!.#configs.logConfig(topic),
+        knowledge: {
+          doubt: () => node!.#broker?.metadataDoubt(),
+          isServed: ({ topic, partition, path }) =>
+            node!.#broker?.replicas.partition(topic, partition)?.log.path === path,
+        },
         cordoned: () => node!.#configs.cordonedDirectories(config.logDirs),
         queuesOf: (topic) => keepingQueues(node!.#machine.head).get(topic) ?? letterOwners(node!.#machine.head, topic),
         topicNameOf: (topicId) => topicById(node!.#machine.head, topicId)?.name,

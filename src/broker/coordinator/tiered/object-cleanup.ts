@@ -13,6 +13,7 @@ import { type MetadataImage, topicById } from "../../metadata/image.js"
 import { allowDeletions, wasRestoredBetween } from "../../metadata/restored.js"
 import { type ErrorCode, Errors } from "../../../core/protocol/errors.js"
 import { unexpectedFailure } from "../../replication/tiered/tier-context.js"
+import type { CleanupGate } from "../../storage/deletion/cleanup-gate.js"
 import { deleteObject, objectReasons, reasons } from "../../storage/deletion/deletion-reasons.js"
 import { objectOf, partitionPrefix, segmentStates } from "../../storage/tiered/remote-segment.js"
 import type { Shard } from "../shard.js"
@@ -31,6 +32,7 @@ export interface ObjectCleanupOptions {
   readonly clusterPrefix: string
   readonly deleteDelayMs: number
   readonly image: () => MetadataImage
+  readonly gate: CleanupGate
   readonly isSwitchedOff: (topic: string) => boolean
   /** While it is false, the deletions stay in the metadata. */
   readonly mayDelete: () => boolean
@@ -69,7 +71,7 @@ export class ObjectCleanup {
 
   /** Begins the deletions that the metadata of the cluster asks for. */
   followTopics(): void {
-    const { shards, image, isSwitchedOff } = this.options
+    const { shards, gate, image, isSwitchedOff } = this.options
     for (const shard of shards.active())
       for (const known of shard.state.partitions.values()) {
         const topic = topicById(image(), known.partition.topicId)
@@ -78,7 +80,7 @@ export class ObjectCleanup {
         if (topic === undefined) {
           if (!this.#isLostTopic(shard, known))
             void this.#write(shard, known.partition, [{ kind: "partition", state: partitionStates.marked }])
-        } else if (known.segments.size > known.deleting.size && isSwitchedOff(topic.name)) {
+        } else if (known.segments.size > known.deleting.size && isSwitchedOff(topic.name) && gate.isOpen) {
           const live = [...known.segments.values()].filter(({ segment }) => segment.state < segmentStates.deleting)
           const state = segmentStates.deleting
           const events = live.map(({ segment }): SegmentEvent => ({ kind: "updated", segment: { ...segment, state } }))
@@ -127,7 +129,8 @@ export class ObjectCleanup {
   }
 
   #mayDelete(): boolean {
-    const { env, mayDelete } = this.options
+    const { env, gate, mayDelete } = this.options
+    if (!gate.isOpen) return false
     if (mayDelete()) return true
     const nowMs = env.clock.monotonicMs()
     if (nowMs - this.#warnedMs < warningIntervalMs) return false

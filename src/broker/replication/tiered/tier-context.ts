@@ -3,6 +3,7 @@ import type { Offset, Uuid } from "../../../core/base/ids.js"
 import { DiskError, type Env } from "../../../core/env/env.js"
 import { type ObjectStore, ObjectStoreError } from "../../../core/env/objects.js"
 import { pause } from "../../../core/env/waiting.js"
+import type { CleanupGate } from "../../storage/deletion/cleanup-gate.js"
 import { DamagedSegmentError } from "../../storage/tiered/object-content.js"
 import type { ObjectReader } from "../../storage/tiered/object-reader.js"
 import {
@@ -27,6 +28,7 @@ export interface TierOptions {
   readonly store: ObjectStore
   readonly reader: ObjectReader
   readonly lists: SegmentLists
+  readonly gate: CleanupGate
   /** See `partitionPrefix`. */
   readonly clusterPrefix: string
   /** An object is deleted no earlier than this after the decision. */

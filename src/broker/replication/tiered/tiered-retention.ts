@@ -5,6 +5,7 @@
  * have stored. A local segment is removed only right after its object was found in the store.
  */
 import type { Offset } from "../../../core/base/ids.js"
+import type { LogConfig } from "../../../core/config/log-config.js"
 import { allowsDeletion, type Reason, reasons } from "../../storage/deletion/deletion-reasons.js"
 import {
   hasTieredRetention,
@@ -111,8 +112,13 @@ export async function deleteExpired(context: TierContext, replica: TieredReplica
     await lists.sync(replica, { leaderEpoch: partition.leaderEpoch, changes })
 }
 
-/** Removes the local segments that exceed the local retention and are copied. */
-export async function removeCopied(context: TierContext, replica: TieredReplica, expiredEnd: Offset): Promise<void> {
+/** Removes the local segments that exceed the local retention and are copied. `config` has given `expiredEnd`. */
+export async function removeCopied(
+  context: TierContext,
+  replica: TieredReplica,
+  expiredEnd: Offset,
+  config: LogConfig,
+): Promise<void> {
   const { log } = replica
   const { reader } = context.options
   const verified = new Set<string>()
@@ -128,6 +134,8 @@ export async function removeCopied(context: TierContext, replica: TieredReplica,
     }
   } finally {
     const verifiedEnd = () => replica.lineage.end(log, log.localStartOffset, ({ segmentId }) => verified.has(segmentId))
-    if (verified.size > 0) await log.local.remove(() => Math.min(expiredEnd, verifiedEnd()))
+    // The store may have taken long.
+    const allowedEnd = (): Offset => (log.hasPresentConfig && log.config === config ? expiredEnd : 0)
+    if (verified.size > 0) await log.local.remove(() => Math.min(allowedEnd(), verifiedEnd()))
   }
 }

@@ -87,7 +87,7 @@ export class Tiering {
 
   /** Before the interval is over, a round serves only the replicas that lack their list. */
   #round(): void {
-    const { env, intervalMs, isSwitchedOff, reader } = this.options
+    const { env, gate, intervalMs, isSwitchedOff, reader } = this.options
     const nowMs = env.clock.monotonicMs()
     this.#next = undefined
     const isFull = nowMs - this.#lastFullRoundMs >= intervalMs()
@@ -98,7 +98,9 @@ export class Tiering {
     this.#roundWithin(Math.max(1, this.#lastFullRoundMs + intervalMs() - nowMs))
     for (const replica of this.replicas()) {
       const { partition, log, version, isInformedLeader } = replica
+      const mayRemove = gate.passes(this.#repeatRound)
       if (!log.config.remoteStorage && isSwitchedOff(partition.topic)) {
+        if (!mayRemove) continue
         partition.offsets.deleteBefore(log.localStartOffset, reasons.tieringOff())
         if (log.durableStartOffset < log.logStartOffset)
           void this.#alone(
@@ -109,6 +111,12 @@ export class Tiering {
       } else if (isFull || version < 0 || (partition.isLeader && !isInformedLeader))
         void this.#alone(this.#maintaining, replica, () => this.#maintain(replica))
     }
+  }
+
+  /** The last round has only copied, because the settings were in doubt. */
+  readonly #repeatRound = (): void => {
+    this.#lastFullRoundMs = Number.NEGATIVE_INFINITY
+    this.#roundWithin(0)
   }
 
   async #alone(running: Set<TieredReplica>, replica: TieredReplica, work: () => Promise<void>): Promise<void> {
@@ -136,6 +144,7 @@ export class Tiering {
     const { env, lists, trustedWallMs } = this.options
     await lists.sync(replica)
     const { log } = replica
+    const { config } = log
     const expiredEnd = await this.#diskSlots.run(async () => {
       if (this.#isStopped) return 0
       skipDeleted(replica)
@@ -147,7 +156,7 @@ export class Tiering {
     void this.#alone(this.#usingStore, replica, () =>
       this.#storeSlots.run(async () => {
         if (this.#isStopped || replica.log !== log) return
-        if (expiredEnd > log.localStartOffset) await removeCopied(context, replica, expiredEnd)
+        if (expiredEnd > log.localStartOffset) await removeCopied(context, replica, expiredEnd, config)
         if (replica.isInformedLeader) await findLostSegments(context, replica)
         replica.problems.delete("verify")
         if (log.logStartOffset >= log.localStartOffset) replica.problems.delete("read")

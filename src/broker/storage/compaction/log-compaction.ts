@@ -7,6 +7,7 @@
  * first dirty offset.
  */
 import { BufferLease } from "../../../core/base/buffer-pool.js"
+import type { LogConfig } from "../../../core/config/log-config.js"
 import type { Env } from "../../../core/env/env.js"
 import {
   batchLastOffset,
@@ -86,9 +87,13 @@ export class LogCompaction {
   #isStopped = false
   /** Number of truncations before the last plan. After another one, the plan is useless. */
   #truncations = 0
+  /** The settings of the last plan. */
+  #config: LogConfig
   #running: Promise<unknown> = Promise.resolve()
 
-  constructor(private readonly parts: CompactedParts) {}
+  constructor(private readonly parts: CompactedParts) {
+    this.#config = parts.common.config
+  }
 
   /** The log is being closed or deleted. */
   get isStopped(): boolean {
@@ -110,6 +115,7 @@ export class LogCompaction {
     }
     await deletion.sizeBytes()
     const { config, logStartOffset, logEndOffset } = common
+    this.#config = config
     const firstDirtyOffset = firstDirtyOffsetOf(common.firstDirtyOffset, logStartOffset, logEndOffset)
     const segments = [...common.segments]
     for (const segment of segments.slice(0, -1)) await this.#knowTimestamps(segment)
@@ -144,8 +150,9 @@ export class LogCompaction {
   /**
    * Carries out the last plan, as far as the keys fit into memory.
    *
-   * Errors: `CleaningStopped` if the log was closed or truncated, or a replica needs what the run would remove;
-   * `UnreadableBatch` and `MalformedError` if records are damaged; `OversizedBatch`; `DiskError`.
+   * Errors: `CleaningStopped` if the log was closed or truncated, if its settings keep more or may be outdated, or if
+   * a replica or a queue needs what the run would remove; `UnreadableBatch` and `MalformedError` if records are
+   * damaged; `OversizedBatch`; `DiskError`.
    */
   async run(plan: CleaningPlan, settings: CleaningSettings): Promise<CleaningResult> {
     const check = () => this.#check()
@@ -159,6 +166,7 @@ export class LogCompaction {
     const { common } = this.parts
     if (this.#isStopped || common.offlineReason !== undefined) throw new CleaningStopped("the log is being closed")
     if (common.truncations !== this.#truncations) throw new CleaningStopped("the log was truncated")
+    if (keepsMore(common.config, this.#config)) throw new CleaningStopped("the settings have changed")
   }
 
   #tracked<T>(work: Promise<T>): Promise<T> {
@@ -172,6 +180,11 @@ export class LogCompaction {
     await this.#running
   }
 }
+
+const keepsMore = (now: LogConfig, before: LogConfig): boolean =>
+  !now.cleanupPolicy.compact ||
+  now.minCompactionLagMs > before.minCompactionLagMs ||
+  now.deleteRetentionMs > before.deleteRetentionMs
 
 class CleaningRun {
   readonly #env: Env
@@ -328,6 +341,8 @@ class CleaningRun {
         await cleaned.finish()
         await common.serially(async () => {
           this.check()
+          if (!common.hasPresentConfig) throw new CleaningStopped("the settings may be outdated")
+          if (common.keptFrom < mappedEnd) throw new CleaningStopped("a queue may need the records")
           if (!group.every((segment) => common.segments.includes(segment)))
             throw new CleaningStopped("retention deleted a segment")
           if (batches.expiredEnd > this.#replicatedOffset)

@@ -25,6 +25,8 @@ export interface LogFacts {
   readonly topicId: Uuid
   readonly path: string
   readonly config: LogConfig
+  /** False: `config` may be outdated or a default, so it allows no deletion. See `CleanupGate`. */
+  readonly hasPresentConfig: boolean
   readonly epochs: LeaderEpochCache
   readonly logStartOffset: Offset
   readonly localStartOffset: Offset
@@ -45,7 +47,8 @@ const isFuture = (log: LogFacts): boolean => log.path.endsWith("-future")
 export const reasons = {
   /** `ageMs`: of the last segment that goes. `keptBytes`: of the segments after it. */
   retention: (ageMs: number, keptBytes: number): Reason => ({
-    start: ({ config }) =>
+    start: ({ config, hasPresentConfig }) =>
+      hasPresentConfig &&
       hasTieredRetention(config) &&
       ((config.retentionMs >= 0 && ageMs > config.retentionMs) ||
         (config.retentionBytes >= 0 && keptBytes >= config.retentionBytes)),
@@ -86,7 +89,9 @@ export const reasons = {
     start: (log, offset) => offset <= Math.min(deletedBelow, log.localStartOffset),
   }),
 
-  tieringOff: (): Reason => ({ start: (log, offset) => !log.config.remoteStorage && offset <= log.localStartOffset }),
+  tieringOff: (): Reason => ({
+    start: (log, offset) => log.hasPresentConfig && !log.config.remoteStorage && offset <= log.localStartOffset,
+  }),
 
   /** The broker has two copies of a replica, as during a move between directories. */
   otherCopy: (other: LogFacts | undefined): Reason => ({

@@ -32,7 +32,7 @@ export interface RetentionRules {
   readonly nowMs: number
   /** The part of the wall time that is trusted; see `trusted-clock.ts`. */
   readonly trustedMs: number
-  /** False: only the log start offset counts, because the topic is compacted without `delete`. */
+  /** False: only the log start offset counts. The policy lacks `delete`, or may be outdated. */
   readonly deleteByPolicy: boolean
   /** The disk is full or almost full. */
   readonly needsSpace?: boolean

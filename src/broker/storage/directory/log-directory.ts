@@ -60,6 +60,7 @@ export interface SharedByDirectories {
   readonly hotCache: HotCache
   readonly indexCache: IndexCache
   readonly holds?: LogHome["holds"]
+  readonly gate?: LogHome["gate"]
   /** `ottla.log.dir.reserve.bytes` */
   readonly reserveBytes?: number | undefined
   /** The number of log directories in this process. */
@@ -72,6 +73,7 @@ export class LogDirectory implements LogHome, JournalHome {
   readonly hotCache: HotCache
   readonly indexCache: IndexCache
   readonly holds?: LogHome["holds"]
+  readonly gate?: LogHome["gate"]
   /** It has no files before its first append. */
   readonly journal: Journal | undefined
   /** The directory is closed, and the next start must replay its journal. */
@@ -120,6 +122,7 @@ export class LogDirectory implements LogHome, JournalHome {
     this.hotCache = shared.hotCache
     this.indexCache = shared.indexCache
     this.holds = shared.holds
+    this.gate = shared.gate
     this.#flusher = new Flusher(env, fileSystem, (error) => this.fail(error))
     const { backlogBytes = journalLimits.backlogBytes } = shared
     const limits = env.buggify?.("small journal", 0.8) ? smallJournalLimits : { ...journalLimits, backlogBytes }

@@ -80,6 +80,11 @@ export class LogCommon extends LogOffsets {
     if (config.cleanupPolicy.compact) this.mayBeCompacted()
   }
 
+  /** See `LogFacts`. */
+  get hasPresentConfig(): boolean {
+    return this.home.gate?.isOpenFor(this) ?? true
+  }
+
   /** Retention and compaction leave the records from here on. */
   get keptFrom(): number {
     return this.home.holds?.keptFrom(this) ?? Number.POSITIVE_INFINITY

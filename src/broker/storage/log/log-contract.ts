@@ -12,6 +12,7 @@ import type { HotCache } from "./hot-cache.js"
 import type { IndexCache } from "../segment/index-cache.js"
 import type { Journal } from "../journal/journal.js"
 import type { LeaderEpochCache } from "./leader-epoch-cache.js"
+import type { CleanupGate } from "../deletion/cleanup-gate.js"
 import type { LogHolds } from "./log-holds.js"
 import type { ProducerState } from "../producers/producer-state.js"
 import type { Segment } from "../segment/segment.js"
@@ -27,6 +28,7 @@ export interface LogHome {
   readonly space: DiskSpace
   readonly removals: Removals
   readonly holds?: LogHolds | undefined
+  readonly gate?: CleanupGate | undefined
   /** The log has bytes that are not synced. */
   wantsSync(log: SyncedLog): void
   /** Resolves when no sync of the log is in progress. None will follow. */

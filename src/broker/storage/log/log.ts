@@ -172,6 +172,11 @@ export class Log {
     this.#common.config = config
   }
 
+  /** See `LogFacts`. */
+  get hasPresentConfig(): boolean {
+    return this.#common.hasPresentConfig
+  }
+
   get logStartOffset(): number {
     return this.#common.logStartOffset
   }

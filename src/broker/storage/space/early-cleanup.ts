@@ -1,6 +1,7 @@
 /**
  * Frees space in a full log directory without waiting for `log.retention.check.interval.ms`.
  *
+ * While the `CleanupGate` is closed, only segments below the start offset of their log go: no client can read these.
  * It also ends the active segments of the coordinators' topics, so that compaction keeps them small.
  */
 import type { Clock } from "../../../core/env/env.js"

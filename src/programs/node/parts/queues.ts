@@ -41,13 +41,13 @@ export function queuesPart(
       work = new RecurringWork(node.env)
       work.every(
         () => Math.min(retentionMs, cleanerMs()),
-        async () => {
+        logs.gate.guard(work, async () => {
           const nowMs = node.env.clock.monotonicMs()
           const appliesLimits = nowMs + cleanerMs() > limitedMs + retentionMs
           if (appliesLimits) limitedMs = nowMs
           retention.check(appliesLimits)
           letterRetention.check(appliesLimits)
-        },
+        }),
       )
     },
     conditions: () => [...retention.conditions(), ...letterRetention.conditions()],

@@ -106,6 +106,7 @@ class TieredStorage implements TieredServices {
     const shared = {
       env,
       store,
+      gate: logs.gate,
       clusterPrefix,
       deleteDelayMs: settings.deleteDelayMs,
       // Both are needed, because metadata from a backup may be older than the day when tiering was switched on.
