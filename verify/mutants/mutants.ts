@@ -21,6 +21,7 @@ import { transactionMutants } from "./transaction-mutants.js"
 import { failBackMutants } from "./fail-back-mutants.js"
 import { translatedMirrorMutants } from "./translated-mirror-mutants.js"
 import { restoreMutants } from "./restore-mutants.js"
+import { cleanupMutants } from "./cleanup-mutants.js"
 import { waitsMutants } from "./waits-mutants.js"
 
 export interface MutantEdit {
@@ -55,6 +56,7 @@ export interface Mutant {
     | "restore"
     | "waits"
     | "jobs"
+    | "cleanup"
   /** Runs only seeds whose options contain these words, such as a story of the operations workload. */
   readonly story?: string
   /** The test file that finds the fault, from `found-by-tests.ts`. */
@@ -330,6 +332,7 @@ export const mutants: readonly Mutant[] = [
   ...translatedMirrorMutants,
   ...restoreMutants,
   ...waitsMutants,
+  ...cleanupMutants,
   ...clusterMutants,
   ...damageMutants,
   ...operationsMutants,

@@ -6,6 +6,7 @@
  */
 import { cpuMs } from "../harness/thread-cpu.js"
 import { brokerWorkload } from "../workloads/broker-workload.js"
+import { cleanupWorkload } from "../workloads/cleanup-workload.js"
 import { balancerWorkload, clusterWorkload, lastingWorkload, slowWorkload } from "../workloads/cluster-workload.js"
 import { groupWorkload } from "../workloads/group-workload.js"
 import { jobsWorkload } from "../workloads/jobs-workload.js"
@@ -67,6 +68,7 @@ export const workloads: readonly Workload[] = [
   ),
   waitsWorkload,
   jobsWorkload,
+  cleanupWorkload(tools),
 ]
 
 const logLinesShown = 40
