@@ -19,7 +19,9 @@ export const cleanupMutants: readonly Mutant[] = [
   },
   {
     name: "cleanup: a node that is cut off deletes by the settings that it has",
-    edits: [{ file: "programs/node/broker-role.js", find: "isSilent && voters()", replace: "false && voters()" }],
+    edits: [
+      { file: "programs/node/broker-lifecycle.js", find: ".askedMs > sessionTimeoutMs", replace: ".askedMs < 0" },
+    ],
     workload: "cleanup",
     story: "cut off",
   },

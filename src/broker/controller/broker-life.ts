@@ -69,6 +69,8 @@ export interface BrokerLifeOptions {
   readonly probe?: (endpoint: Endpoint) => Promise<ProbeResult>
   /** Lets another voter become the active controller, if there is one. */
   readonly handOverQuorum?: () => void
+  /** The other voters may have elected another controller. */
+  readonly mayBeReplaced?: () => boolean
 }
 
 /**
@@ -297,6 +299,7 @@ export class BrokerLife {
       clockAheadMs,
       unreachableTimeoutMs: this.options.timing.unreachableTimeoutMs,
       metadataOffset: this.#decisions.committed.offset,
+      mayBeReplaced: this.options.mayBeReplaced?.() === true,
       slowBrokers: [...new Set([...this.slow.keys(), ...this.stuck])],
     }
   }

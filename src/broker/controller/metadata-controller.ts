@@ -98,6 +98,8 @@ export interface ControllerOptions {
   readonly probe?: (endpoint: Endpoint) => Promise<ProbeResult>
   /** See `BrokerLifeOptions`. */
   readonly handOverQuorum?: () => void
+  /** The other voters may have elected another controller. */
+  readonly mayBeReplaced?: () => boolean
   /** Resolves when this broker has applied all committed metadata. */
   readonly applied: () => Promise<void>
 }

@@ -86,6 +86,7 @@ const ownFields = [
   "BrokerHeartbeatRequest.unreachableBrokers",
   "BrokerHeartbeatRequest.wallMs",
   "BrokerHeartbeatResponse.clockAheadMs",
+  "BrokerHeartbeatResponse.mayBeReplaced",
   "BrokerHeartbeatResponse.metadataOffset",
   "BrokerHeartbeatResponse.slowBrokers",
   "BrokerHeartbeatResponse.unreachableTimeoutMs",

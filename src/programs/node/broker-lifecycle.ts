@@ -30,6 +30,8 @@ export interface BrokerLifecycleOptions {
   readonly registrationTimeoutMs: number
   /** How long this node has not heard from a majority, if it is the active controller. Otherwise 0. */
   readonly majoritySilenceMs: () => number
+  /** See `NodeOptions.skippedMs`. */
+  readonly skippedMs: () => number
   /** Offset of the newest metadata that this broker has applied. */
   readonly metadataOffset: () => number
   readonly offlineDirectories: () => readonly Uuid[]
@@ -72,8 +74,8 @@ export class BrokerLifecycle {
   /** When the last answer has arrived, and the offset in the first answer after an absence. */
   #answeredMs = Number.NEGATIVE_INFINITY
   #afterAbsenceOffset = -1
-  /** What the controller had committed at its last answer. */
-  #committedOffset = Number.POSITIVE_INFINITY
+  /** The last answer of a controller with a majority: what it had committed, and `#clusterMs` of the heartbeat. */
+  #committed = { offset: -1, askedMs: Number.NEGATIVE_INFINITY }
   /** The cordoned directories in the last heartbeat. */
   #reportedCordons = ""
   #onBeat: ((heartbeat: Heartbeat) => void)[] = []
@@ -107,9 +109,19 @@ export class BrokerLifecycle {
     return this.#isAway || this.options.metadataOffset() < this.#afterAbsenceOffset
   }
 
-  /** This broker has applied its registration, and all that the controller had committed at its last answer. */
-  get isCaughtUp(): boolean {
-    return this.options.metadataOffset() >= Math.max(this.#brokerEpoch, this.#committedOffset)
+  /** Why the controller may have committed settings that this broker lacks. Undefined: its metadata is current. */
+  get metadataDoubt(): string | undefined {
+    const { sessionTimeoutMs, metadataOffset } = this.options
+    if (this.#brokerEpoch === -1) return "it has not registered with a controller yet"
+    if (this.#clusterMs - this.#committed.askedMs > sessionTimeoutMs)
+      return "it has no contact with a majority of controllers"
+    const isBehind = metadataOffset() < Math.max(this.#brokerEpoch, this.#committed.offset)
+    return isBehind ? "it has not applied all committed metadata yet" : undefined
+  }
+
+  /** A monotonic clock of the time in which the cluster can have changed. */
+  get #clusterMs(): number {
+    return this.options.env.clock.monotonicMs() - this.options.skippedMs()
   }
 
   get #isSilent(): boolean {
@@ -245,6 +257,7 @@ export class BrokerLifecycle {
   async #beat(): Promise<void> {
     const { env, channel, sessionTimeoutMs } = this.options
     const sentMs = env.clock.monotonicMs()
+    const askedMs = this.#clusterMs
     let heartbeat: Heartbeat | undefined
     try {
       heartbeat = await channel.request(brokerHeartbeat, this.#request(), {
@@ -261,7 +274,7 @@ export class BrokerLifecycle {
       this.#isFenced = heartbeat.isFenced
       if (this.#isSilent) this.#afterSilenceOffset = heartbeat.metadataOffset
       if (this.#isAway) this.#afterAbsenceOffset = heartbeat.metadataOffset
-      this.#committedOffset = heartbeat.metadataOffset
+      if (!heartbeat.mayBeReplaced) this.#committed = { offset: heartbeat.metadataOffset, askedMs }
       this.#standingSinceMs = sentMs
       this.#answeredMs = env.clock.monotonicMs()
       this.#unreachableTimeoutMs = heartbeat.unreachableTimeoutMs

@@ -97,6 +97,8 @@ export interface BrokerRoleOptions extends NodeFacts {
   readonly local: LocalController | undefined
   /** How long this node has not heard from a majority while it is the active controller. */
   readonly majoritySilenceMs: () => number
+  /** See `NodeOptions.skippedMs`. */
+  readonly skippedMs: () => number
   /** The lengths of the delays of the event loop within this time. */
   readonly stallsMs: (withinMs: number) => readonly number[]
   readonly metadataLog: Pick<MetadataLog, "highWatermark" | "takesAppends">
@@ -194,6 +196,7 @@ export class BrokerRole {
       sessionTimeoutMs: config.int("broker.session.timeout.ms"),
       registrationTimeoutMs: config.int("initial.broker.registration.timeout.ms"),
       majoritySilenceMs,
+      skippedMs: options.skippedMs,
       metadataOffset: () => this.#metadata.image.offset,
       offlineDirectories: () => logs.failedDirectoryIds(),
       cordonedDirectories: () =>
@@ -399,14 +402,8 @@ export class BrokerRole {
   }
 
   /** See `MetadataKnowledge.doubt`. */
-  metadataDoubt(): string | undefined {
-    const { config, node, voters } = this.options
-    const lifecycle = this.#lifecycle
-    if (lifecycle.brokerEpoch === -1) return "it has not registered with a controller yet"
-    const isSilent = lifecycle.isCutOff || lifecycle.withoutMajorityMs > config.int("broker.session.timeout.ms")
-    // Nothing is committed without the only voter.
-    if (isSilent && voters().join() !== String(node.nodeId)) return "it has no contact with a majority of controllers"
-    return lifecycle.isCaughtUp ? undefined : "it has not applied all committed metadata yet"
+  get metadataDoubt(): string | undefined {
+    return this.#lifecycle.metadataDoubt
   }
 
   /**

@@ -35,6 +35,7 @@ export interface ControllerRoleOptions {
   /** See `BrokerLifeOptions`. */
   readonly patienceMs: () => number
   readonly handOverQuorum: () => void
+  readonly majoritySilenceMs: () => number
   /** Records that `kafka-storage format` has written for a new cluster. */
   readonly bootstrapRecords: readonly MetadataRecord[] | undefined
   /** See `TopicDefaults`. */
@@ -71,6 +72,7 @@ export class ControllerRole {
       later: options.later,
       patienceMs: options.patienceMs,
       handOverQuorum: options.handOverQuorum,
+      mayBeReplaced: () => options.majoritySilenceMs() > config.int("controller.quorum.fetch.timeout.ms"),
       topicSettings: node.configs.topicSettings,
       featureRules: {
         nodeId: node.nodeId,

@@ -73,6 +73,8 @@ export interface NodeOptions {
   readonly isForDevelopment?: boolean
   /** The relay of a database may leave this cluster for another one. Default: `isForDevelopment`. */
   readonly isTemporary?: boolean
+  /** The time that a test clock has skipped for all nodes together. No metadata was committed in it. */
+  readonly skippedMs?: (() => number) | undefined
   /** Answers the HTTP requests that other nodes pass on. */
   readonly answerHttp?: AnswerForwarded | undefined
   /** Advertised for a listener on all interfaces. */
@@ -220,6 +222,7 @@ export class Node {
           later,
           patienceMs: lateness.patienceMs,
           handOverQuorum: () => metadataLog.handOver(),
+          majoritySilenceMs: () => metadataLog.majoritySilenceMs,
           bootstrapRecords,
           ignoresCase: logs.directories.some(({ holders }) => holders.ignoresCase),
           initialUsers: security.initialUsers,
@@ -252,6 +255,7 @@ export class Node {
       : new BrokerRole({
           config,
           answerHttp: options.answerHttp,
+          skippedMs: options.skippedMs ?? (() => 0),
           isForDevelopment: options.isForDevelopment === true,
           isTemporary: (options.isTemporary ?? options.isForDevelopment) === true,
           node,
@@ -323,7 +327,7 @@ export class Node {
         ...(newClusterId !== undefined && { newClusterId }),
         configOf: (topic) => node!.#configs.logConfig(topic),
         knowledge: {
-          doubt: () => node!.#broker?.metadataDoubt(),
+          doubt: () => node!.#broker?.metadataDoubt,
           isServed: ({ topic, partition, path }) =>
             node!.#broker?.replicas.partition(topic, partition)?.log.path === path,
         },

@@ -22,6 +22,8 @@ export interface WorldTime {
   sleep(ms: number): Promise<void>
   /** Lets this time pass, and resolves when everything that was due has been done. */
   advance(ms: number): Promise<void>
+  /** The time that has passed in jumps. */
+  readonly skippedMs?: () => number
   /** Only with a manual clock. */
   readonly pauses?: ShortPauses | undefined
 }
@@ -235,6 +237,7 @@ export class TestCluster {
     const node = await Node.start({ ...env, network, disk }, config, {
       insecure: true,
       isTemporary: true,
+      skippedMs: this.time.skippedMs,
       hostname: machine.name,
       onFatal,
     })

@@ -196,6 +196,7 @@ function liveWorldTime(live: LiveTime, cluster: () => TestCluster): WorldTime {
     envOf: (machine) => live.envOf(machine),
     passUntil: async (work) => (await live.hurry(work)).result,
     advance: (ms) => live.advance(ms),
+    skippedMs: () => live.skippedMs,
     pauses: live.isManual ? live.pauses : undefined,
     sleep: (ms) => (live.isManual ? live.advance(ms, false) : pause(live.envOf(cluster().observer).timers, ms)),
   }

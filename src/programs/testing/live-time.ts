@@ -47,6 +47,8 @@ export class LiveTime {
   readonly timers = new TimerQueue()
   readonly pauses = new ShortPauses()
   readonly warnings: StallWarnings
+  /** The time that has passed in jumps, in which no timer ran. */
+  skippedMs = 0
   readonly #longAdvance = new LongAdvance()
   readonly #handlers = new RunningHandlers()
   /** The time of the world at which the clock has last waited for a handler. Polls do not count: they never stop. */
@@ -333,6 +335,7 @@ export class LiveTime {
     else {
       await this.#finishHandlers(endNs)
       for (const stopNs of this.#longAdvance.stops(() => scheduler.nowNs, endNs)) {
+        this.skippedMs += Math.max(0, stopNs - scheduler.nowNs) / 1e6
         scheduler.passTo(stopNs)
         await this.#runLate()
         await this.#runExactly(Math.min(endNs, stopNs + exactNsAfterStop))

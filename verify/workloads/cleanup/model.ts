@@ -5,8 +5,8 @@
  */
 export type Settings = Readonly<Record<string, string>>
 
-/** A broker trusts an answer for its session of 2 s, and a controller without a majority answers for 3 s. */
-export const outdatedMsMax = 5500
+/** A broker trusts an answer for its session of 2 s, and a controller trusts its majority for 2 s. */
+export const outdatedMsMax = 4500
 
 /** What can remove the records of a topic. Negative: no limit. */
 export interface Rules {

@@ -64,5 +64,7 @@ export const brokerHeartbeat = api({
     metadataOffset: int64({ taggedVersions: "0+", tag: 10_002, default: -1 }),
     // brokers that stay out of the in-sync sets that have enough other members
     slowBrokers: array(int32(), { taggedVersions: "0+", tag: 10_003 }),
+    // the controller has not heard from a majority for so long that another one may have committed more
+    mayBeReplaced: bool({ taggedVersions: "0+", tag: 10_004, default: false }),
   },
 })
