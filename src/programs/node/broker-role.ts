@@ -97,6 +97,8 @@ export interface BrokerRoleOptions extends NodeFacts {
   readonly local: LocalController | undefined
   /** How long this node has not heard from a majority while it is the active controller. */
   readonly majoritySilenceMs: () => number
+  /** See `NodeOptions.skippedMs`. */
+  readonly skippedMs: () => number
   /** The lengths of the delays of the event loop within this time. */
   readonly stallsMs: (withinMs: number) => readonly number[]
   readonly metadataLog: Pick<MetadataLog, "highWatermark" | "takesAppends">
@@ -194,6 +196,7 @@ export class BrokerRole {
       sessionTimeoutMs: config.int("broker.session.timeout.ms"),
       registrationTimeoutMs: config.int("initial.broker.registration.timeout.ms"),
       majoritySilenceMs,
+      skippedMs: options.skippedMs,
       metadataOffset: () => this.#metadata.image.offset,
       offlineDirectories: () => logs.failedDirectoryIds(),
       cordonedDirectories: () =>
@@ -205,6 +208,7 @@ export class BrokerRole {
       },
       onClockAhead: (ms) => logs.trustedClock.isAheadBy(ms),
       onSlowBrokers: (brokerIds) => this.replicas.onSlowBrokers(brokerIds),
+      onAnswered: () => logs.gate.look(),
       onDisowned: onFatal,
     })
     this.#producerIds = new ProducerIds({
@@ -394,6 +398,12 @@ export class BrokerRole {
     this.#lifecycle.onMetadata()
     for (const part of this.#parts) part.onMetadata?.()
     this.#serveWhenApplied(image)
+    this.options.logs.gate.look()
+  }
+
+  /** See `MetadataKnowledge.doubt`. */
+  get metadataDoubt(): string | undefined {
+    return this.#lifecycle.metadataDoubt
   }
 
   /**
