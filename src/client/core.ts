@@ -27,6 +27,7 @@ import {
   isolatesRecords,
   type GroupConsumerConfig,
   limitOption,
+  spreadsEachBatch,
   numberOption,
   parseBootstrap,
   type ProducerConfig,
@@ -36,6 +37,7 @@ import {
 } from "./options/options.js"
 import { checkedOptions } from "./options/option-names.js"
 import { type Observer, unobserved } from "./tracing/observer.js"
+import { keylessTurnBytes } from "./producer/keyless-turn.js"
 import { Producer, type ProducerOptions } from "./producer/producer.js"
 import { TransactionalProducer } from "./producer/transactional-producer.js"
 import { DeadLetters, type DeadLetterOptions } from "./queue/dead-letters.js"
@@ -185,6 +187,7 @@ export class ClientCore implements AsyncDisposable {
       // By default a `sendAll` of any size succeeds as long as the brokers store records.
       limitsWaiting: config.deliveryTimeoutMs !== undefined && !(excludesWaiting in config),
       isolatesRecords: isolatesRecords in config,
+      keylessTurnBytes: spreadsEachBatch in config ? 0 : keylessTurnBytes,
       maxBlockMs: limitOption("maxBlockMs", config.maxBlockMs, 60_000),
       requestTimeoutMs: this.#requestTimeoutMs,
       retryBackoffMs: this.#retryBackoffMs,

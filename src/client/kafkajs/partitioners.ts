@@ -2,7 +2,7 @@
  * The partitioners of kafkajs.
  *
  * If a program does not set `createPartitioner`, Ottla's client chooses the partition. Records with a key go to the
- * same partition as with `DefaultPartitioner`. Records without a key go to one partition per batch.
+ * same partition as with `DefaultPartitioner`. Records without a key change the partition with each batch.
  */
 import { partitionOfKey } from "../../core/base/murmur2.js"
 import type { TopicView } from "../cluster/cluster.js"

@@ -98,3 +98,13 @@ test("with acks 0 the messages are sent in order, also just before disconnect, a
     await t.passTime(1_000)
     assert.deepEqual(await t.readAll(), values)
   }))
+
+test("awaited messages without a key go to the partitions in turn, as with kafkajs", () =>
+  inWorld(async ({ t, kafka }) => {
+    await t.createTopic("t", 3)
+    const producer = kafka.producer()
+    await producer.connect()
+    for (let sent = 0; sent < 6; sent++) await producer.send({ topic: "t", messages: [{ value: "v" }] })
+    for (const partition of [0, 1, 2]) assert.deepEqual(await t.readAll("t", partition), ["v", "v"])
+    await producer.disconnect()
+  }))

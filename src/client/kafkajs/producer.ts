@@ -4,7 +4,7 @@
  * kafkajs has `acks`, `compression` and `timeout` per call, Ottla's client per producer. Calls with the same values
  * share a producer and keep their order.
  */
-import { excludesWaiting } from "../options/options.js"
+import { excludesWaiting, spreadsEachBatch } from "../options/options.js"
 import type { ReportedLog } from "../producer/partition-queue.js"
 import type {
   Producer as CoreProducer,
@@ -226,6 +226,8 @@ export class Producer {
       maxRequestBytes: 32 << 20,
       deliveryTimeoutMs: Math.max(timeoutMs, retry?.maxRetryTime ?? defaultTimeoutMs),
       [excludesWaiting]: true,
+      // kafkajs changes the partition with each message.
+      [spreadsEachBatch]: true,
       ...(maxInFlightRequests !== undefined && { maxInFlightRequests: Math.min(5, maxInFlightRequests) }),
     }
   }

@@ -208,6 +208,8 @@ export interface AdminConfig extends ReleasedTimeout {
 export const excludesWaiting: unique symbol = Symbol("excludesWaiting")
 /** Another such key, for records of unrelated senders: a record that the topic refuses does not fail its batch. */
 export const isolatesRecords: unique symbol = Symbol("isolatesRecords")
+/** Another such key: records without a key change the partition with each batch, however small it is. */
+export const spreadsEachBatch: unique symbol = Symbol("spreadsEachBatch")
 /** Another such key, also for consumers: the records are internal or copies, so they are not traced. */
 export const isUntraced: unique symbol = Symbol("isUntraced")
 export const untraced = <const T extends object>(config: T): T => ({ ...config, [isUntraced]: true })

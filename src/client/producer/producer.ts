@@ -30,6 +30,7 @@ import {
   Settling,
   SettlingDelivery,
 } from "./deliveries.js"
+import { KeylessTurn } from "./keyless-turn.js"
 import type { PartitionQueue, ReportedLog } from "./partition-queue.js"
 import { type Bytes, type Headers, ProducerBatch } from "./producer-batch.js"
 import { problemOf } from "./record-problems.js"
@@ -50,8 +51,8 @@ export interface ProducerRecord {
   readonly value?: Bytes
   readonly headers?: Headers
   /**
-   * Default: chosen by the hash of the key, as in Kafka's Java client. Records without a key go to one partition per
-   * batch.
+   * Default: chosen by the hash of the key, as in Kafka's Java client. Records without a key go to the partitions in
+   * turn, about 16 KiB or one batch to each.
    */
   readonly partition?: number
   /** Milliseconds since 1970. Default: now. */
@@ -84,6 +85,8 @@ export interface ProducerOptions extends SenderOptions {
   readonly batchBytes: number
   /** Size of a batch that is opened while a full one of its partition waits. */
   readonly followingBatchBytes: number
+  /** Records without a key change the partition with the first batch after this size. */
+  readonly keylessTurnBytes: number
   readonly bufferBytes: number
   readonly maxBlockMs: number
   /** `deliveryTimeoutMs` includes the time that a record waits for memory or for its topic. */
@@ -393,7 +396,7 @@ export class Producer implements AsyncDisposable {
         if (open.append(key, value, headers, timestamp, delivery)) return true
       }
       queue.closeOpen()
-      this.#unstick(record.topic, partition)
+      this.#queues.keyless.get(record.topic)?.filled(partition)
       this.#sender.stirred(queue)
       if (record.partition === undefined && (key === undefined || key === null))
         return this.#put(record, delivery, sinceMs)
@@ -431,17 +434,15 @@ export class Producer implements AsyncDisposable {
     if (chosen !== undefined) return chosen
     const { key } = record
     if (key !== null && key !== undefined) return partitionOfKey(key, topic.partitions.length)
-    const known = this.#queues.sticky.get(record.topic)
-    if (known !== undefined && known < topic.partitions.length) return known
-    const led = topic.partitions.flatMap(({ leaderId }, index) => (leaderId < 0 ? [] : [index]))
-    const partition =
-      led.length > 0 ? led[this.env.random.int(led.length)]! : this.env.random.int(topic.partitions.length)
-    this.#queues.sticky.set(record.topic, partition)
-    return partition
+    const turn = this.#queues.keyless.get(record.topic) ?? this.#firstTurn(record.topic)
+    return turn.take(topic.partitions, record.value?.length ?? 0)
   }
 
-  #unstick(topic: string, partition: number): void {
-    if (this.#queues.sticky.get(topic) === partition) this.#queues.sticky.delete(topic)
+  #firstTurn(topic: string): KeylessTurn {
+    const batchOf = (partition: number): number => this.#queues.get(topic)?.[partition]?.open?.order ?? this.#batches
+    const turn = new KeylessTurn(this.env.random, this.options.keylessTurnBytes, batchOf)
+    this.#queues.keyless.set(topic, turn)
+    return turn
   }
 
   #done(batch: ProducerBatch): void {

@@ -4,6 +4,7 @@
  * A new queue numbers its batches from 0, and a broker would take them for repetitions. So a queue is dropped only if
  * its producer id and epoch are not used again.
  */
+import type { KeylessTurn } from "./keyless-turn.js"
 import { PartitionQueue } from "./partition-queue.js"
 
 /** With fewer topics, none is dropped. */
@@ -17,8 +18,8 @@ export interface TopicQueuesOptions {
 
 export class TopicQueues {
   readonly #queues = new Map<string, (PartitionQueue | undefined)[]>()
-  /** The partition that gets the records without a key, by topic. */
-  readonly sticky = new Map<string, number>()
+  /** By topic. */
+  readonly keyless: Map<string, KeylessTurn> = new Map()
   #sweepAt: number = keptTopicsMin
 
   constructor(private readonly options: TopicQueuesOptions) {}
@@ -45,7 +46,7 @@ export class TopicQueues {
     for (const [topic, queues] of this.#queues) {
       if (!isIdle(topic) || !queues.every((queue) => queue === undefined || (queue.isEmpty && retire(queue)))) continue
       this.#queues.delete(topic)
-      this.sticky.delete(topic)
+      this.keyless.delete(topic)
     }
     this.#sweepAt = Math.max(keptTopicsMin, 2 * this.#queues.size)
   }
