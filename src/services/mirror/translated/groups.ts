@@ -16,6 +16,7 @@ import { inRequests } from "../setting-changes.js"
 import type { Copy } from "./copy.js"
 import { activeCopies, type Link } from "./link.js"
 import type { MirrorMakerTopics } from "./mirror-maker-topics.js"
+import { areDifferentIds } from "./source-reader.js"
 import type { Skipped } from "./stored-state.js"
 
 export interface Translated extends NewOffset {
@@ -76,6 +77,12 @@ export class Groups {
       unread,
     )
     errors.push(...unread.slice(0, 1))
+    // After the offsets, because they may be those of a new topic with the same name.
+    const ids = new Map((await source.admin.listTopics()).map(({ name, topicId }) => [name, topicId]))
+    for (const [name, { copy }] of known) {
+      const topicId = ids.get(copy.source.topic)
+      if (topicId !== undefined && areDifferentIds(topicId, copy.progress.sourceId)) known.delete(name)
+    }
     await this.committed()
     for (const [groupId, offsets] of found) {
       const group = groups.get(groupId)!
