@@ -43,6 +43,8 @@ export interface PartitionView {
 
 export interface TopicView {
   readonly topicId: string
+  /** Of the cluster that has described the topic. */
+  readonly clusterId?: string | null | undefined
   readonly errorCode: number
   /** By index. */
   readonly partitions: readonly PartitionView[]
@@ -72,6 +74,8 @@ const connectionName = (broker: string, lane: Lane): string => (lane === 0 ? bro
 
 export class Cluster {
   readonly interest = new TopicInterest()
+  /** They get the known topics after each metadata response, before anything else can use it. */
+  readonly watchers: Set<(topics: ReadonlyMap<string, TopicView>) => void> = new Set()
   readonly #brokers = new Map<number, PeerAddress>()
   readonly #connections: Connections
   readonly #topics = new Map<string, TopicView>()
@@ -195,6 +199,15 @@ export class Cluster {
       })
   }
 
+  /** Like `refresh`, without the pause after a success. A request that is in flight is not repeated. */
+  refreshAtOnce(): void {
+    if (this.#isClosed || this.#refreshing) return
+    if (this.#failures > 0) return this.refresh()
+    this.#timer?.cancel()
+    this.#timer = undefined
+    this.#refreshNow()
+  }
+
   /**
    * Requests the metadata again, from a broker that is not silent if there is one. Resolves with whether one of the
    * partitions has another leader than this broker.
@@ -267,6 +280,7 @@ export class Cluster {
     if (this.interest.names().some((name) => !asked.has(name))) this.#isWanted = true
     const waiting = [...this.#waiting]
     this.#waiting.clear()
+    if (this.#failure === undefined) for (const watcher of this.watchers) watcher(this.#topics)
     this.#isFresh = true
     for (const run of waiting) run()
     this.#isFresh = false
@@ -294,7 +308,7 @@ export class Cluster {
     return { ...second, response: { ...second.response, topics: [...topics, ...second.response.topics] } }
   }
 
-  #take({ brokers, topics }: ResponseOf<typeof metadata>, hasReliableEpochs: boolean): void {
+  #take({ brokers, topics, clusterId }: ResponseOf<typeof metadata>, hasReliableEpochs: boolean): void {
     this.#views++
     this.#changes++
     this.#brokers.clear()
@@ -310,7 +324,7 @@ export class Cluster {
         views[partitionIndex] =
           known !== undefined && known.leaderEpoch > leaderEpoch ? known : { leaderId, leaderEpoch }
       }
-      this.#topics.set(name, { topicId, errorCode, partitions: views, described: partitions })
+      this.#topics.set(name, { topicId, clusterId, errorCode, partitions: views, described: partitions })
     }
   }
 

@@ -77,15 +77,16 @@ export class Coordinator {
     api: A,
     request: RequestInputOf<A>,
     timeoutMs: number,
-    take: (response: ResponseOf<A>) => T,
+    take: (response: ResponseOf<A>, version: number) => T,
   ): Promise<T> {
     const address = this.#address ?? (await this.#find())
     if (this.#isClosed) throw new ClosedError(kinds[this.kind].owner)
     try {
       const hasMoved = () => hasOtherCoordinator(this.cluster, this.kind, this.id, address)
-      const { response, release } = await this.#peer(lane, address).request(api, request, { timeoutMs, hasMoved })
+      const peer = this.#peer(lane, address)
+      const { response, version, release } = await peer.request(api, request, { timeoutMs, hasMoved })
       try {
-        return take(response)
+        return take(response, version)
       } finally {
         release()
       }

@@ -5,7 +5,7 @@
 import type { Env, Timer } from "../../core/env/env.js"
 import type { Cluster } from "../cluster/cluster.js"
 import { MissingTopics } from "./missing-topics.js"
-import type { Reset } from "./position.js"
+import type { Position, Reset } from "./position.js"
 import type { ConsumerRecord } from "./record.js"
 import { type ReaderOptions, RecordReader, type TopicPartition } from "./record-reader.js"
 import { type Status, starting, waiting, working } from "../status.js"
@@ -20,6 +20,8 @@ export interface ConsumerOptions extends ReaderOptions {
 
 export class Consumer<R = ConsumerRecord> extends RecordReader<R> {
   readonly #missing: MissingTopics
+  /** By topic: the positions in the topic that it has replaced. */
+  readonly #replaced = new Map<string, readonly Position[]>()
   #timer: Timer | undefined
   #hasMissingTopics = false
   readonly #neededTopics = (): readonly string[] => this.options.topics
@@ -67,6 +69,25 @@ export class Consumer<R = ConsumerRecord> extends RecordReader<R> {
     }
   }
 
+  /** A broker that is behind can describe the deleted topic once more. Going back and forth then repeats no record. */
+  protected override recreated(topic: string): void {
+    const { fetcher, options } = this
+    const { topicId } = this.lives.of(topic)
+    const earlier = this.#replaced.get(topic)?.filter(({ life, offset }) => life.topicId === topicId && offset >= 0)
+    const offsets = new Map(earlier?.map(({ partition, offset }) => [partition, offset]))
+    const positions = [...fetcher.positions].filter((each) => each.topic === topic)
+    this.#replaced.set(topic, positions)
+    for (const position of positions) {
+      position.rewind(position.returnedOffset)
+      this.pauses.removed(position)
+      fetcher.remove(topic, position.partition)
+    }
+    const partitions = options.topics.includes(topic)
+      ? this.cluster.topic(topic)!.partitions.keys()
+      : positions.map(({ partition }) => partition)
+    for (const partition of partitions) fetcher.add(topic, partition, offsets.get(partition) ?? "earliest")
+  }
+
   protected override get groupId(): undefined {
     return undefined
   }
@@ -93,6 +114,7 @@ export class Consumer<R = ConsumerRecord> extends RecordReader<R> {
     this.#timer?.cancel()
     this.cluster.interest.remove(this.#neededTopics)
     this.endReading()
+    this.lives.end()
     this.closed()
   }
 }

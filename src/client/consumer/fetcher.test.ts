@@ -4,6 +4,7 @@ import type { Peer } from "../../core/net/peer.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { RequestInputOf, ResponseOf } from "../../core/protocol/message.js"
 import type { fetch } from "../../core/protocol/messages/fetch.js"
+import type { listOffsets } from "../../core/protocol/messages/list-offsets.js"
 import { buildBatch } from "../../core/protocol/record-batch.js"
 import { World } from "../../core/sim/world.js"
 import type { Cluster } from "../cluster/cluster.js"
@@ -37,6 +38,7 @@ async function withBrokers(
     readonly failures: unknown[]
     readonly logged: string[]
   }) => Promise<void>,
+  offsetAt: (timestamp: number) => number = () => 0,
 ): Promise<void> {
   const world = new World(1)
   await world.run(async () => {
@@ -62,13 +64,27 @@ async function withBrokers(
       }
       return { address: { host: "h", port }, request, close() {} } as unknown as Peer
     }
+    const view = { topicId: "", errorCode: 0, partitions: [{ leaderId: 1, leaderEpoch: 1 }], described: [] }
+    const watchers: Cluster["watchers"] = new Set()
     const cluster = {
       interest: new TopicInterest(),
-      topic: () => ({ topicId: "", errorCode: 0, partitions: [{ leaderId: 1, leaderEpoch: 1 }] }),
+      watchers,
+      topic: () => view,
+      refreshAtOnce() {
+        for (const watcher of watchers) watcher(new Map([["t", view]]))
+      },
       addressOf: (nodeId: number) => (brokers.has(nodeId) ? { host: "h", port: nodeId } : undefined),
       options: { retryBackoffMaxMs: 200 },
       refresh() {},
       onRefreshed() {},
+      broker: () => ({
+        async request(_api: unknown, { topics }: RequestInputOf<typeof listOffsets>) {
+          const partitions = [
+            { partitionIndex: 0, errorCode: 0, offset: offsetAt(Number(topics[0]!.partitions[0]!.timestamp)) },
+          ]
+          return { response: { topics: [{ name: "t", partitions }] }, release() {} }
+        },
+      }),
       leaderMoved: () => false,
       observer: {},
       connect,
@@ -170,3 +186,20 @@ test("no pause after a failed fetch exceeds retryBackoffMaxMs", () =>
       assert.ok(asked.length >= 19 && asked.length <= 22, `${asked.length} requests`)
     },
   ))
+
+for (const [arrival, expected] of [
+  ["none arrives", 6],
+  ["one arrives before the end is known", 5],
+] as const)
+  test(`if no record is as new as the start time and ${arrival}, reading starts at offset ${expected}`, () => {
+    let searches = 0
+    return withBrokers(
+      () => ({}),
+      async ({ world, fetcher }) => {
+        const position = fetcher.add("t", 0, { timestamp: 1_000 })
+        await world.sleep(10)
+        assert.equal(position.offset, expected)
+      },
+      (timestamp) => (timestamp === -1 ? 6 : ++searches > 1 && arrival !== "none arrives" ? 5 : -1),
+    )
+  })

@@ -2,7 +2,8 @@
  * Fetches records from the leaders of the partitions before the program asks for them, within a memory limit.
  *
  * At most one fetch is in flight to each broker, on a connection of its own. Invariant: the records of a partition are
- * returned in order and once after each seek, also if the leader changes. After `close` no request is in flight.
+ * returned in order and once after each seek, also if the leader changes, and all are of one topic, also if another one
+ * gets its name. After `close` no request is in flight.
  */
 import { groupBy } from "../../core/base/group-by.js"
 import type { Env, Timer } from "../../core/env/env.js"
@@ -24,6 +25,7 @@ import { OpenBatches } from "./open-batches.js"
 import { Position, type ReadingRules, type Reset } from "./position.js"
 import { isParked, ReadAhead } from "./read-ahead.js"
 import { type AskedBroker, RestingPartitions } from "./resting-partitions.js"
+import { type TopicLife, TopicLives } from "./topic-lives.js"
 import { PartitionTurns } from "../progress/partition-turns.js"
 import type { Tracing } from "../tracing/tracing.js"
 
@@ -58,8 +60,10 @@ export interface FetcherEvents {
   added?(position: Position): void
   /** There may be records for the program, or a position is known. */
   arrived(): void
-  /** Reading starts at the end of these partitions, and their offsets are now known. */
-  foundEnds?(positions: readonly Position[]): void
+  /** The topic was created again. Its positions get no more records, and must be replaced by new ones. */
+  recreated?(topic: string): void
+  /** Reading starts at the end of these partitions, or in a topic that was created again. Their offsets are now known. */
+  foundStarts?(positions: readonly Position[]): void
   /** Records of this partition that are still in use keep a decompressed batch that is no longer counted. */
   closedBatch?(position: Position): void
   failed(error: ClientError): void
@@ -97,7 +101,6 @@ const damagedRetryMs = 1_000
  */
 const partialWaitMsMin = 2
 const noRecords = Buffer.alloc(0)
-const noTopicId = "AAAAAAAAAAAAAAAAAAAAAA"
 
 export class Fetcher {
   readonly #positions = new Map<string, Position>()
@@ -112,8 +115,8 @@ export class Fetcher {
   readonly readAhead: ReadAhead
   /** Partitions that were in no request since they were added. */
   readonly #added = new WeakSet<Position>()
-  /** The id of each topic in its last fetch. */
-  readonly #topicIds = new Map<string, string>()
+  /** They outlast `close`, for the last commits. An owner whose client stays open must end them. */
+  readonly lives: TopicLives
   /** Shared by all positions. */
   readonly #rules: ReadingRules & { isReadCommitted: boolean }
   #isComing = false
@@ -130,6 +133,7 @@ export class Fetcher {
   ) {
     const { isReadCommitted, checkCrcs } = options
     this.readAhead = new ReadAhead(options)
+    this.lives = new TopicLives(cluster, (topic) => this.#recreated(topic))
     this.#openBatches = new OpenBatches(this.readAhead, {
       closed: (position) => events.closedBatch?.(position),
       waitsUntil: (dueMs) => {
@@ -170,10 +174,11 @@ export class Fetcher {
 
   /**
    * Starts to read a partition at this position. If the partition is already read, reading continues at this position.
+   * `life`: the topic for which the caller has requested the offset.
    */
-  add(topic: string, partition: number, from: Reset | number, leaderEpoch = -1): Position {
+  add(topic: string, partition: number, from: Reset | number, leaderEpoch = -1, life?: TopicLife): Position {
     const key = keyOf(topic, partition)
-    const position = this.#positions.get(key) ?? this.#newPosition(topic, partition)
+    const position = this.#positions.get(key) ?? this.#newPosition(topic, partition, life ?? this.lives.of(topic))
     this.#positions.set(key, position)
     if (typeof from === "number") position.seek(from, leaderEpoch)
     else position.resetTo(from)
@@ -182,8 +187,8 @@ export class Fetcher {
     return position
   }
 
-  #newPosition(topic: string, partition: number): Position {
-    const position = new Position(topic, partition, this.#rules)
+  #newPosition(topic: string, partition: number, life: TopicLife): Position {
+    const position = new Position(topic, partition, this.#rules, life)
     this.#resting.awake.add(position)
     this.events.added?.(position)
     const { until } = this.options
@@ -286,7 +291,7 @@ export class Fetcher {
     const resets = new Map<number, Position[]>()
     for (const [nodeId, broker] of this.#brokers) if (broker.resting.size > 0) wanted.set(nodeId, [])
     for (const position of resting.awake) {
-      if (position.isAsked || position.isStuck) continue
+      if (position.isAsked || position.isStuck || position.life.isOver) continue
       const isKnown = position.unknown === undefined
       // The start of a paused partition is looked up at once. A later end would skip the records of the pause.
       if (isKnown && isParked(position)) {
@@ -327,7 +332,7 @@ export class Fetcher {
   }
 
   #nodeFor(position: Position, nowMs: number): number | undefined {
-    const { topic, partition, preferredReplica, unknown } = position
+    const { topic, partition, preferredReplica, unknown, life } = position
     if (unknown === undefined && preferredReplica !== undefined && nowMs < preferredReplica.untilMs) {
       if (this.cluster.addressOf(preferredReplica.nodeId) !== undefined) return preferredReplica.nodeId
       // The follower has left the cluster. The leader names another one if there is one.
@@ -335,7 +340,7 @@ export class Fetcher {
       this.cluster.refresh()
     }
     const leaderId = this.cluster.topic(topic)?.partitions[partition]?.leaderId ?? -1
-    return leaderId < 0 ? undefined : leaderId
+    return leaderId < 0 || life.topicId === undefined ? undefined : leaderId
   }
 
   /** Requests the offsets where reading starts or ends. */
@@ -363,7 +368,7 @@ export class Fetcher {
         },
         { timeoutMs: requestTimeoutMs, hasMoved: () => this.cluster.hasOtherLeader(nodeId, positions) },
       )
-      const atEnd: Position[] = []
+      const starts: Position[] = []
       const answers = new Map(
         response.topics.flatMap(({ name, partitions }) =>
           partitions.map((answer) => [keyOf(name, answer.partitionIndex), answer] as const),
@@ -377,16 +382,10 @@ export class Fetcher {
         else if (answer.errorCode !== Errors.NONE) this.#failed(position, answer.errorCode, "its offsets")
         else if (position.unknownEnds.shift() !== undefined) {
           if (answer.offset >= 0) position.endOffset = Math.min(position.endOffset, answer.offset)
-        }
-        // No record is as new as the timestamp, so reading starts at the end.
-        else if (answer.offset < 0 && typeof reset === "object") position.resetTo("latest")
-        else {
-          this.#found(position, Math.max(0, answer.offset))
-          if (reset === "latest") atEnd.push(position)
-        }
+        } else if (this.#lookedUp(position, reset, answer.offset)) starts.push(position)
       }
       release()
-      if (atEnd.length > 0 && !this.#isClosed) this.events.foundEnds?.(atEnd)
+      if (starts.length > 0 && !this.#isClosed) this.events.foundStarts?.(starts)
       this.events.arrived()
     } catch (error) {
       for (const { position } of asked) this.#block(position, denialOf(error) && denialPauseMs)
@@ -396,6 +395,24 @@ export class Fetcher {
       for (const position of positions) position.isAsked = false
       this.stir()
     }
+  }
+
+  /** Takes the offset for a reset. Returns true if it is one of `foundStarts`. */
+  #lookedUp(position: Position, reset: Reset, offset: number): boolean {
+    const { search } = position
+    const hasNoRecord = offset < 0 && typeof reset === "object"
+    if (hasNoRecord && search === undefined) {
+      position.resetTo("latest")
+      position.search = { time: reset }
+    } else if (reset === "latest" && search !== undefined) {
+      position.resetTo(search.time)
+      position.search = { ...search, endOffset: offset }
+    } else {
+      this.#found(position, Math.max(0, hasNoRecord ? search!.endOffset! : offset))
+      // The other resets give the same offset again, so only these need a commit.
+      return search !== undefined || reset === "latest" || position.life.isSuccessor
+    }
+    return false
   }
 
   /** Ends the reset of a position, and logs it unless the program has asked for it. */
@@ -462,13 +479,12 @@ export class Fetcher {
     if (reserveBytes > 0) broker.partialWaitMs = partialWaitMsMin
     const maxWaitMs =
       isPartial || reserveBytes > 0 ? Math.min(broker.partialWaitMs, this.options.maxWaitMs) : this.options.maxWaitMs
-    const terms = positions.map(({ topic, partition, fetchOffset, lastEpoch }): Terms => {
+    const terms = positions.map(({ topic, partition, fetchOffset, lastEpoch, life }): Terms => {
       const view = this.cluster.topic(topic)
-      if (view !== undefined && view.topicId !== noTopicId) this.#warnOfNewId(topic, view.topicId)
       return {
         topic,
         partition,
-        topicId: view?.topicId ?? noTopicId,
+        topicId: life.topicId!,
         fetchOffset: fetchOffset!,
         currentLeaderEpoch: view?.partitions[partition]?.leaderEpoch ?? -1,
         lastFetchedEpoch: lastEpoch,
@@ -544,14 +560,10 @@ export class Fetcher {
     inBackground(this.env, "handling the response to a fetch request", over, lost)
   }
 
-  /** Warns if offsets of an earlier topic with this name are used. They stay, because the new one can be a copy. */
-  #warnOfNewId(topic: string, topicId: string): void {
-    const before = this.#topicIds.get(topic)
-    if (before === topicId) return
-    this.#topicIds.set(topic, topicId)
-    if (before === undefined || ![...this.positions].some((each) => each.topic === topic && each.offset > 0)) return
-    const line = `the topic ${topic} was created again. This reader keeps its offsets, so it can skip the first records`
-    this.env.log.log("warn", `${line}. To read them, seek to "earliest"`, { topic })
+  #recreated(topic: string): void {
+    if (this.#isClosed || this.events.recreated === undefined) return
+    this.env.log.log("warn", `the topic ${topic} was created again. Reading continues at its start`, { topic })
+    this.events.recreated(topic)
   }
 
   /** Retrying does not help. */

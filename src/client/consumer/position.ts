@@ -19,6 +19,7 @@ import {
 } from "../../core/protocol/batch-header.js"
 import { UnreadableError } from "../errors.js"
 import type { ConsumerRecord } from "./record.js"
+import { type TopicLife, unknownLife } from "./topic-lives.js"
 
 interface Buffered {
   readonly records: Buffer
@@ -75,6 +76,11 @@ export class Position {
   reset: Reset | undefined
   /** The position before this reset, if the reason is that the partition does not have that offset. */
   missingOffset: number | undefined
+  /**
+   * No record was as new as this start time. Reading starts at the end only if that still holds when the end is known,
+   * because a record may have arrived in between.
+   */
+  search: { readonly time: Reset; readonly endOffset?: number } | undefined
   /** No record at or after this offset is returned. */
   endOffset = Number.POSITIVE_INFINITY
   /** Positions whose offsets are requested before reading continues. Each can reduce `endOffset`. */
@@ -125,6 +131,8 @@ export class Position {
     readonly topic: string,
     readonly partition: number,
     private readonly rules: ReadingRules,
+    /** The topic that the offsets belong to. */
+    readonly life: TopicLife = unknownLife(),
   ) {}
 
   get isPaused(): boolean {
@@ -281,6 +289,7 @@ export class Position {
     this.generation++
     this.rules.changed?.(this)
     this.#dropBuffered()
+    this.search = undefined
     this.#failure = undefined
     this.#refusal = undefined
     this.#finished = undefined

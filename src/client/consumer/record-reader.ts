@@ -16,6 +16,7 @@ import { Fetcher, type FetcherOptions } from "./fetcher.js"
 import type { Position, Reset } from "./position.js"
 import { ProgramPauses } from "./program-pauses.js"
 import type { ConsumerRecord } from "./record.js"
+import type { TopicLives } from "./topic-lives.js"
 import type { Duration } from "../options/duration.js"
 import { type ReleasedTimeout, withReleasedNames } from "../options/released-names.js"
 import type { ReadTopics } from "../options/read-topics.js"
@@ -76,7 +77,8 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     this.fetcher = new Fetcher(env, cluster, fetcherOptions, {
       added: (position) => this.pauses.added(position),
       arrived: () => this.wakeUp(),
-      foundEnds: (positions) => this.startsAtEnd(positions),
+      recreated: (topic) => this.recreated(topic),
+      foundStarts: (positions) => this.foundStarts(positions),
       closedBatch: (position) => this.closedBatch(position),
       failed: (error) => this.fail(error),
     })
@@ -118,6 +120,16 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     return this.fetcherOptions.typedTopics.size > 0
   }
 
+  /** @internal */
+  get lives(): TopicLives {
+    return this.fetcher.lives
+  }
+
+  /** @internal */
+  reads(topic: string, partition: number): boolean {
+    return this.fetcher.position(topic, partition) !== undefined
+  }
+
   protected get isClosed(): boolean {
     return this.#isClosed
   }
@@ -148,8 +160,10 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   protected abstract handedOut(position: Position, fromOffset: number, records: readonly ConsumerRecord[]): void
   /** Called when the program asks for records and there are none. */
   protected abstract waitsForRecords(): void
-  /** Called when the offsets are known at which reading starts at the end of these partitions. */
-  protected startsAtEnd(_positions: readonly Position[]): void {}
+  /** See `FetcherEvents`. */
+  protected abstract recreated(topic: string): void
+  /** See `FetcherEvents`. */
+  protected foundStarts(_positions: readonly Position[]): void {}
 
   protected pauseChanged(_position: Position): void {}
 

@@ -27,26 +27,3 @@ for (const [from, offset, newOffset] of [
       assert.equal((await consumer.poll()).length, 6)
       assert.deepEqual(logged, [{ ...place, offset, newOffset }])
     }))
-
-for (const options of [{}, { group: "g" }, { group: "g", groupProtocol: "consumer" }] as const)
-  test(`a reader with ${JSON.stringify(options)} warns once if it keeps its offset in a topic that was created again`, () =>
-    inBrokerWorld(async (t) => {
-      const [bootstrap, lines] = [`${t.node.address}:9092`, [] as string[]]
-      const fill = async (records: number) => {
-        await using other = new ClientCore(t.clients.env, { bootstrap })
-        await other.admin().deleteTopics(["t"])
-        await other.producer().sendAll(Array.from({ length: records }, () => ({ topic: "t", value: "v" })))
-      }
-      const logger = { warn: (line: string) => void lines.push(line) }
-      await using client = new ClientCore(t.clients.env, { bootstrap, logger })
-      await fill(2)
-      const consumer = client.consumer({ topics: ["t"], from: "earliest", ...(options as { group: string }) })
-      assert.equal((await consumer.poll({ timeout: "10s" })).length, 2)
-      consumer.pause("t")
-      await consumer.poll({ timeout: "2s" })
-      await fill(3)
-      consumer.resume("t")
-      assert.equal((await consumer.poll({ timeout: "30s" }))[0]!.offset, 2n)
-      await consumer.poll({ timeout: "10s" })
-      assert.equal(lines.filter((line) => /topic t was created again/.test(line)).length, 1)
-    }))

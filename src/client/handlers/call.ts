@@ -1,6 +1,5 @@
 /** One call of a handler with one record, and the context that the handler gets. */
 import { zeroUuid } from "../../core/base/ids.js"
-import type { Cluster } from "../cluster/cluster.js"
 import type { RunPartitions } from "../consumer/group/run-partitions.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import type { ClientError } from "../errors.js"
@@ -40,7 +39,6 @@ export const excusedLine = "a record waits, and is tried again without using up 
 /** What all calls of a run share. */
 export interface RunOfCalls {
   readonly group: string
-  readonly cluster: Cluster
   /**
    * Only a consumer has them.
    * @internal
@@ -119,8 +117,11 @@ export abstract class Call {
 
   /** Undefined: the client has no metadata of the topic at the moment. */
   get topicId(): string | undefined {
-    return (this.#topicId ??= topicIdOf(this.run.cluster, this.record.topic))
+    return (this.#topicId ??= unlessZero(this.readTopicId))
   }
+
+  /** The id of the topic from which the record was read. By now another topic may have its name. */
+  protected abstract get readTopicId(): string | undefined
 
   /** Returns a plain object with own properties, so that a wrapper can copy, extend or change it. */
   newContext(): HandlerContext {
@@ -137,7 +138,5 @@ export abstract class Call {
 export const callOf = (context: object | undefined): Call | undefined =>
   (context as { [handlerCall]?: Call } | undefined)?.[handlerCall]
 
-export function topicIdOf(cluster: Cluster, topic: string): string | undefined {
-  const topicId = cluster.topic(topic)?.topicId
-  return topicId === zeroUuid ? undefined : topicId
-}
+export const unlessZero = (topicId: string | undefined): string | undefined =>
+  topicId === zeroUuid ? undefined : topicId

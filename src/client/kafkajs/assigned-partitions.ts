@@ -4,6 +4,7 @@
  * Pauses and seeks of the program also apply to partitions that are assigned later.
  */
 import type { GroupConsumer } from "../consumer/group/group-consumer.js"
+import type { TopicLife } from "../consumer/topic-lives.js"
 import type { Offsets, TopicPartitions } from "./consumer-types.js"
 import { type OffsetCommits, type Resolved, uncommitted } from "./offset-commits.js"
 import { PausedPartitions } from "./paused-partitions.js"
@@ -36,8 +37,8 @@ export const isKept = (core: GroupConsumer, { topic, partition }: Place): boolea
 export class AssignedPartitions {
   readonly #assigned = new Map<string, AssignedPartition>()
   readonly #paused = new PausedPartitions()
-  /** Targets of `seek` for partitions that are not assigned yet. */
-  readonly #sought = new Map<string, SeekTarget>()
+  /** Targets of `seek` for partitions that are not assigned yet. With `life`, only for that topic. */
+  readonly #sought = new Map<string, { readonly to: SeekTarget; readonly life: TopicLife | undefined }>()
 
   constructor(private readonly offsets: OffsetCommits) {}
 
@@ -64,7 +65,7 @@ export class AssignedPartitions {
       if (this.isPaused(assigned)) core.setPaused(assigned, true)
       const sought = this.#sought.get(key)
       this.#sought.delete(key)
-      if (sought !== undefined) this.#moveTo(core, assigned, sought)
+      if (sought !== undefined && sought.life?.isOver !== true) this.#moveTo(core, assigned, sought.to)
     }
   }
 
@@ -101,7 +102,7 @@ export class AssignedPartitions {
   seek(core: GroupConsumer | undefined, topic: string, partition: number, to: SeekTarget): void {
     const assigned = this.get(topic, partition)
     if (core === undefined || assigned === undefined || !isKept(core, assigned)) {
-      this.#sought.set(keyOf(topic, partition), to)
+      this.#sought.set(keyOf(topic, partition), { to, life: core?.lifeOf({ topic, partition }) })
       return
     }
     if (assigned.work !== undefined) assigned.isStale = true

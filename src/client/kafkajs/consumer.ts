@@ -212,6 +212,7 @@ export class Consumer {
     this.#endListening = this.parts.transactionCommits?.add({
       groupId: this.config.groupId,
       metadataFor: (topic) => core.starts.metadataFor(topic),
+      lifeOf: (given) => core.lifeOf(given, given.offset),
       committed: (offsets) => this.#partitions.committedByProgram(offsets),
     })
     for (const [topic, isFromBeginning] of beginnings)

@@ -1,4 +1,6 @@
 /** Connects the running consumers of one `Kafka` object with the transactions that commit their offsets. */
+import type { TopicLife } from "../consumer/topic-lives.js"
+
 export interface CommittedOffset {
   readonly topic: string
   readonly partition: number
@@ -14,6 +16,8 @@ export interface CommittingMember {
   readonly groupId: string
   /** The metadata that the member would commit for a partition of this topic. */
   metadataFor(topic: string): string
+  /** See `GroupConsumer.lifeOf`. */
+  lifeOf(offset: CommittedOffset): TopicLife | undefined
   committed(offsets: readonly CommittedOffset[]): void
 }
 
@@ -28,6 +32,10 @@ export class TransactionCommits {
 
   metadataFor(groupId: string, topic: string): string {
     return [...this.#members].find((member) => member.groupId === groupId)?.metadataFor(topic) ?? ""
+  }
+
+  lifeOf(groupId: string, offset: CommittedOffset): TopicLife | undefined {
+    return [...this.#members].flatMap((member) => (member.groupId === groupId ? (member.lifeOf(offset) ?? []) : []))[0]
   }
 
   report({ groupId, offsets }: GroupOffsets): void {

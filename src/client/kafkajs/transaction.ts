@@ -61,12 +61,11 @@ export async function beginTransaction(
     sendOffsets: async ({ consumerGroupId, topics }) => {
       check()
       const offsets = topics.flatMap(({ topic, partitions }) =>
-        partitions.map(({ partition, offset }) => ({
-          topic,
-          partition: partitionOf(partition),
-          offset: BigInt(offset),
-          metadata: commits?.metadataFor(consumerGroupId, topic) ?? "",
-        })),
+        partitions.map(({ partition, offset }) => {
+          const given = { topic, partition: partitionOf(partition), offset: BigInt(offset) }
+          const metadata = commits?.metadataFor(consumerGroupId, topic) ?? ""
+          return { ...given, metadata, life: commits?.lifeOf(consumerGroupId, given) }
+        }),
       )
       const ofGroup = { groupId: consumerGroupId, offsets }
       await translated(core.sendOffsets(ofGroup))

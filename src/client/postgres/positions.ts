@@ -10,7 +10,7 @@ import { within } from "../../core/env/waiting.js"
 import type { Assigned } from "../consumer/group/processed.js"
 import type { RunPartitions, RunWatcher } from "../consumer/group/run-partitions.js"
 import type { ClientCore } from "../core.js"
-import { type Call, topicIdOf } from "../handlers/call.js"
+import { type Call, unlessZero } from "../handlers/call.js"
 import type { Claimed } from "./claim.js"
 import type { Database } from "./database.js"
 import { reasonOf } from "./driver-errors.js"
@@ -169,7 +169,7 @@ export class Positions implements RunWatcher {
     if (!layout.hasPositions) return
     const all = chosen.flatMap((assigned): Expected[] => {
       const { topic, partition } = assigned
-      const topicId = topicIdOf(partitions.cluster, topic)
+      const topicId = unlessZero(assigned.position.life.topicId)
       if (topicId === undefined || partitions.offsetOf(assigned) < 0) return []
       const known = this.#knownOf(assigned, topicId)
       return [{ assigned, place: { topic, topicId, partition }, known, slots: [...(known?.slots ?? [])] }]

@@ -19,6 +19,7 @@ import { initProducerId } from "../../core/protocol/messages/init-producer-id.js
 import { produce } from "../../core/protocol/messages/produce.js"
 import { txnOffsetCommit } from "../../core/protocol/messages/txn-offset-commit.js"
 import type { Cluster } from "../cluster/cluster.js"
+import { missingTopics, recreatedText } from "../consumer/group/commit-topics.js"
 import type { OffsetsOfGroup } from "../consumer/group/transactional-reading.js"
 import type { TopicPartition } from "../consumer/record-reader.js"
 import { Coordinator } from "../cluster/coordinator.js"
@@ -270,6 +271,13 @@ export class TransactionRequests {
       what,
       coordinator,
       async (timeoutMs) => {
+        const replaced = offsets.find(({ life }) => life?.isOver)
+        if (replaced !== undefined)
+          throw new TransactionError("UNKNOWN_TOPIC_ID", `${what}: ${recreatedText(replaced.topic)}`, "abort", true)
+        if ((await missingTopics(coordinator, offsets, timeoutMs)).length > 0) {
+          this.cluster.refresh()
+          return Errors.UNKNOWN_TOPIC_OR_PARTITION
+        }
         const { memberId, epoch } = source.identity
         // The coordinator would accept offsets without a member.
         if (!source.isOurs()) return Errors.ILLEGAL_GENERATION

@@ -17,6 +17,7 @@ import { BrokerError, ClientError, ConfigError, copyOf, GroupError, type Stored,
 import { senderLog } from "../typed/json-losses.js"
 import type { ProducerIdentity } from "./partition-queue.js"
 import type { Producer, ProducerRecord, RecordMetadata } from "./producer.js"
+import type { TopicLife } from "../consumer/topic-lives.js"
 import type { ReportedLog } from "./partition-queue.js"
 import type { ProducerControl } from "./sender-transactions.js"
 import {
@@ -351,15 +352,18 @@ export class OpenTransaction implements Transaction {
   }
 }
 
+/** The API of kafkajs adds the topic in which its consumer has read. */
+type OffsetOfLife = OffsetAndMetadata & { readonly life?: TopicLife | undefined }
+
 function offsetsWithoutMember({ groupId, offsets }: GroupOffsetsToSend): OffsetsOfGroup {
   if (typeof groupId !== "string" || groupId === "") throw new ConfigError("groupId: the name of the group is empty")
   return {
     groupId,
     instanceId: null,
-    offsets: offsets.map(({ topic, partition, offset, metadata = "" }) => {
+    offsets: offsets.map(({ topic, partition, offset, metadata = "", life }: OffsetOfLife) => {
       if (typeof offset !== "bigint" || offset < 0n || offset > BigInt(Number.MAX_SAFE_INTEGER))
         throw new ConfigError(`offset of ${topic}-${partition}: ${offset} is not a bigint of at least 0n`)
-      return { topic, partition, offset: Number(offset), leaderEpoch: -1, metadata }
+      return { topic, partition, offset: Number(offset), leaderEpoch: -1, metadata, life }
     }),
     identity: { memberId: "", epoch: -1 },
     isOurs: () => true,

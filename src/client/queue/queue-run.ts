@@ -112,7 +112,6 @@ export class QueueRun implements Taker {
     })
     this.#ofCalls = {
       group: groupId,
-      cluster: parts.member.cluster,
       memberId: () => parts.member.memberId,
       readsCommitted: async () => (this.#readsCommitted ||= await readsCommitted(admin, config, this.#ended.signal)),
       fail: (error) => this.fail(error),

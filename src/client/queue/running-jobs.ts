@@ -35,6 +35,10 @@ export class Job extends Call {
     this.key = first.key
   }
 
+  protected override get readTopicId(): string {
+    return this.first.lock.partition.topicId
+  }
+
   get isWanted(): boolean {
     return !this.isAbandoned
   }

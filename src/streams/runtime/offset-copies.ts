@@ -130,10 +130,17 @@ export class OffsetCopies {
       return []
     }
     const timestamp = Math.floor(this.run.client.cluster.env.clock.wallMs())
-    return offsets.map(({ topic, partition, offset, metadata }) => ({
+    return offsets.map(({ topic, partition, offset, metadata, life }) => ({
       ...{ topic: this.topic, partition: 0, timestamp, headers: [] },
       key: copyKey({ topic, partition }),
-      value: JSON.stringify({ version, topic, topicId: this.#idOf(topic), partition, offset, metadata }),
+      value: JSON.stringify({
+        version,
+        topic,
+        topicId: life?.topicId ?? this.#idOf(topic),
+        partition,
+        offset,
+        metadata,
+      }),
     }))
   }
 

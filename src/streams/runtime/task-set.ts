@@ -1,4 +1,5 @@
 /** The tasks of a thread in all roles: follows the assignments of the group, and reports the progress of restores. */
+import { inputTopicsOf } from "../../core/assignment/streams-topology.js"
 import type { Timer } from "../../core/env/env.js"
 import { type AssignedTask, taskName } from "./group-protocol.js"
 import type { TaskLoop } from "./task-loop.js"
@@ -111,6 +112,12 @@ export class TaskSet {
 
   get expired(): TaskSlot["expired"] {
     return [...this.#slots.values()].flatMap((slot) => slot.expired)
+  }
+
+  /** The topic was created again. Its readers start again, and find no committed offset. */
+  recreated(topic: string): void {
+    const readers = [...this.#slots.values()].filter(({ subtopology }) => inputTopicsOf(subtopology).includes(topic))
+    if (readers.length > 0) this.loop.restart(readers)
   }
 
   keepHouse(): void {

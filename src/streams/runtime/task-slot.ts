@@ -7,6 +7,7 @@ import type { Fetcher } from "../../client/consumer/fetcher.js"
 import type { CommittedOffset, OffsetToCommit } from "../../client/consumer/group/offsets.js"
 import type { Position } from "../../client/consumer/position.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { TopicLife } from "../../client/consumer/topic-lives.js"
 import { UnreadableError, withoutAdvice } from "../../client/errors.js"
 import { idRenewalMs } from "../../client/producer/id-renewal.js"
 import type { Env } from "../../core/env/env.js"
@@ -90,7 +91,7 @@ export class TaskSlot implements LocalTask {
   needsCommit = false
   readonly #inputs = new Map<string, Input>()
   /** With `from: "latest"`, a second attempt must start where the first one did. */
-  readonly #starts = new Map<string, number>()
+  readonly #starts = new WeakMap<TopicLife, number>()
   /** The topics beside sinks that have records of this task. */
   readonly #written = new Set<string>()
   /** By store: the timestamp from which the last commit needs the changelog, and the one at which it was trimmed. */
@@ -152,7 +153,8 @@ export class TaskSlot implements LocalTask {
     const attempt = ++this.#attempt
     const isCurrent = () => attempt === this.#attempt
     try {
-      await topics.known(subtopology, partition)
+      await topics.known(subtopology, partition, isCurrent)
+      if (!isCurrent()) return
       const inputs = topics.inputsOf(subtopology, partition).map((topic) => ({ topic, partition }))
       // The offsets come first. When they are stable, no former owner can commit, and so the changelogs are complete.
       const [ofGroup] = await Promise.all([group.committed(inputs, isCurrent), output.limits.load()])
@@ -161,8 +163,9 @@ export class TaskSlot implements LocalTask {
       if (skipping.length > 0) await group.learnAdded(skipping, isCurrent)
       if (!isCurrent()) return
       for (const { topic, offset, metadata } of offsets) {
-        const reset = group.added.has({ topic, partition }) ? "earliest" : this.#startOf(topic)
-        const position = fetcher.add(topic, partition, offset >= 0 ? offset : (this.#starts.get(topic) ?? reset))
+        const life = fetcher.lives.of(topic)
+        const reset = life.isSuccessor || group.added.has({ topic, partition }) ? "earliest" : this.#startOf(topic)
+        const position = fetcher.add(topic, partition, offset >= 0 ? offset : (this.#starts.get(life) ?? reset))
         const committed = offset >= 0 ? { topic, offset: BigInt(offset), metadata } : undefined
         this.#inputs.set(topic, { position, committed, idleSinceMs: undefined })
       }
@@ -212,7 +215,7 @@ export class TaskSlot implements LocalTask {
       this.needsCommit ||= this.#startOf(topic) === "latest" && !firstPartitionsIn(input.committed?.metadata ?? "")
       this.#renewsOffsets ||= input.committed !== undefined || this.#written.size > 0
       input.committed ??= { topic, offset: BigInt(input.position.offset), metadata: "" }
-      this.#starts.set(topic, input.position.offset)
+      this.#starts.set(input.position.life, input.position.offset)
     }
     const committed = [...this.#inputs.values()].map((input) => input.committed!)
     const own: TaskHost = {
@@ -291,7 +294,7 @@ export class TaskSlot implements LocalTask {
     })
     let isChanged = this.hasSent || this.needsCommit || this.#renewsOffsets
     const written = this.subtopology.changelogTopics.flatMap(({ name }) => (this.#written.has(name) ? name : []))
-    const offsets = [...this.#inputs].map(([topic, { committed }]) => {
+    const offsets = [...this.#inputs].map(([topic, { committed, position }]) => {
       const { offset, metadata: times } = own.find((each) => each.topic === topic) ?? committed!
       const firstPartitions = this.parts.group.added.firstCountOf(topic)
       const metadata = withWritten(
@@ -299,7 +302,14 @@ export class TaskSlot implements LocalTask {
         written,
       )
       isChanged ||= offset !== committed!.offset || (task.progress !== undefined && metadata !== committed!.metadata)
-      return { topic, partition: this.partition, offset: Number(offset), leaderEpoch: -1, metadata }
+      return {
+        topic,
+        partition: this.partition,
+        offset: Number(offset),
+        leaderEpoch: -1,
+        metadata,
+        life: position.life,
+      }
     })
     return isChanged ? offsets : []
   }
@@ -325,7 +335,7 @@ export class TaskSlot implements LocalTask {
     return this.subtopology.repartitionSourceTopics.flatMap(({ name: topic }) => {
       const { committed, position } = this.#inputs.get(topic) ?? {}
       const isNew = committed !== undefined && committed.offset > Math.max(0, position!.logStartOffset)
-      return isNew ? { topic, partition: this.partition, before: committed.offset } : []
+      return isNew && !position!.life.isOver ? { topic, partition: this.partition, before: committed.offset } : []
     })
   }
 

@@ -240,7 +240,16 @@ export class StreamThread {
         return Math.max(partitionBytesMin, Math.min(partitionBytesMax, share))
       },
     }
-    const fetcher = new Fetcher(env, cluster, fetching, { arrived: () => loop.stir(), failed: this.#fail })
+    const fetcher = new Fetcher(env, cluster, fetching, {
+      arrived: () => loop.stir(),
+      recreated: (topic) => {
+        tasks.recreated(topic)
+        group.stir()
+      },
+      failed: this.#fail,
+    })
+    // Also a thread without tasks must know the sources, to notice that one is created again.
+    for (const topic of topics.sources) fetcher.lives.of(topic)
     const { onError, deadLetterTopic, functionTimeoutMs, idleTimeoutMs, futureMsMax } = settings
     const cacheBytes = () => Math.ceil(settings.cacheBytes / Math.max(1, loop.size))
     const parts: SlotParts = {
@@ -277,11 +286,12 @@ export class StreamThread {
     const { env } = this
     const { cluster } = this.#client
     this.#housekeeping = env.timers.after(housekeepingMs, () => this.#keepHouse(parts, tasks))
-    void this.#trimming.trim(tasks.processed, tasks.expired)
     parts.output.limits.refresh().catch(this.#fail)
     cluster.onRefreshed(() => {
       if (this.#isClosed) return
       this.#watchBrokers(cluster.failure)
+      // Records are deleted by the name of their topic. The metadata has just shown that it is still the same topic.
+      if (cluster.failure === undefined) void this.#trimming.trim(tasks.processed, tasks.expired)
       if (tasks.all.length > 0) this.topics.learn()
       parts.group.stir()
       tasks.keepHouse()

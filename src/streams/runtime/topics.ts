@@ -215,11 +215,14 @@ export class Topics {
     return inputTopicsOf(subtopology).filter((topic) => partition < (this.#counts.get(topic) ?? 0))
   }
 
-  /** Resolves when the metadata has all topics and the partition of this task. Errors: StreamsError, ClosedError. */
-  async known(subtopology: SubtopologyTopics, partition: number): Promise<void> {
+  /**
+   * Resolves when the metadata has all topics and the partition of this task, or the task is not wanted any more.
+   * Errors: StreamsError, ClosedError.
+   */
+  async known(subtopology: SubtopologyTopics, partition: number, isWanted: () => boolean): Promise<void> {
     const { cluster, env, settings } = this
     const endMs = env.clock.monotonicMs() + settings.taskTimeoutMs
-    for (;;) {
+    while (isWanted()) {
       if (this.#isClosed) throw new ClosedError("the application")
       const missing = this.learn()
       if (missing.length === 0 && this.inputsOf(subtopology, partition).length > 0) return

@@ -288,7 +288,11 @@ export class StoreCopy implements Reading {
   #isValid(run: Run): boolean {
     if (run.parts.some(({ position, generation }) => position.generation !== generation))
       this.#connect(run, "the topic no longer has the records that follow those in the store")
-    else if (this.context.bounds.isReplaced(this.source.topic!, this.#checkpoint!.topicId)) this.#connect(run)
+    else if (
+      run.parts.some(({ position }) => position.life.isOver) ||
+      this.context.bounds.isReplaced(this.source.topic!, this.#checkpoint!.topicId)
+    )
+      this.#connect(run)
     else return true
     return false
   }

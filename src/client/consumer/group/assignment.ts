@@ -109,8 +109,9 @@ export class Assignment {
     try {
       const found = await starts.of(partitions, isMember)
       if (!isMember()) return
-      for (const { topic, partition, offset, leaderEpoch, metadata, from, isStartMark, lacksNote, stored } of found) {
-        const position = fetcher.add(topic, partition, offset >= 0 ? offset : from, leaderEpoch)
+      for (const start of found) {
+        const { topic, partition, offset, leaderEpoch, metadata, from, isStartMark, lacksNote, stored } = start
+        const position = fetcher.add(topic, partition, offset >= 0 ? offset : from, leaderEpoch, start.life)
         this.#handedOver.returned(position)
         position.finished = finishedIn(metadata, offset)
         const committedFinished = position.finished === undefined ? "" : metadata
@@ -137,7 +138,7 @@ export class Assignment {
   }
 
   async #revoke(partitions: readonly TopicPartition[], isLost: boolean): Promise<void> {
-    const { env, fetcher, processed, commits, starts, isClosing } = this.parts
+    const { env, fetcher, pauses, processed, commits, starts, isClosing } = this.parts
     const going = partitions.flatMap(({ topic, partition }) => processed.of(topic, partition) ?? [])
     if (going.length === 0) return
     const { rebalanceTimeoutMs } = this.options
@@ -152,10 +153,11 @@ export class Assignment {
     for (const each of going) this.#reportedRevoked.add(each)
     this.#revocationReported = this.listeners.notify(isLost ? "lost" : "revoked", going)
     await this.#revocationReported
+    for (const position of positions) pauses.removed(position)
     this.#warnOfEndedPauses(going)
     for (const each of going) this.#followIfUnfinished(each)
     for (const { position, committed } of going)
-      if (committed < 0) starts.givenUp(position, position.isPaused ? processed.processedOffset(position) : -1)
+      if (committed < 0) starts.givenUp(position, processed.processedOffset(position))
     for (const each of going) if (processed.remove(each)) fetcher.remove(each.topic, each.partition)
   }
 
@@ -176,7 +178,7 @@ export class Assignment {
     // Members that commit only after their end would wait for each other.
     const commitsEarly = autoCommitIntervalMs !== undefined || processed.isTransactional
     if (until === undefined || !commitsEarly || position.unknownEnds.length > 0) return
-    if (processed.processedOffset(position) < position.endOffset) this.#handedOver.add(position, position.endOffset)
+    if (processed.processedOffset(position) < position.endOffset) this.#handedOver.add(position)
   }
 
   /** Stops following the partitions that were given up. */

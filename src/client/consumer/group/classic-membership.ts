@@ -423,8 +423,9 @@ export class ClassicMembership implements Membership {
       return { type: "revoke", partitions: owned, isLost: false }
     if (this.#state !== "inside" || this.#target === undefined) return undefined
     const target = this.#target
+    const { isReplaced } = this.options
     const given = [...target].flatMap(([key, each]) => (this.#owned.has(key) ? [] : [each]))
-    const taken = [...this.#owned].flatMap(([key, each]) => (target.has(key) ? [] : [each]))
+    const taken = [...this.#owned].flatMap(([key, each]) => (target.has(key) && !isReplaced?.(each) ? [] : [each]))
     if (taken.length > 0) return { type: "revoke", partitions: taken, isLost: false }
     return given.length > 0 ? { type: "assign", partitions: given } : undefined
   }

@@ -11,6 +11,7 @@ import { inBackground } from "../../background.js"
 import { BrokerError, ConfigError, GroupError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"
 import { withStored } from "./commit-notes.js"
+import { recreatedText } from "./commit-topics.js"
 import type { Membership } from "./membership.js"
 import type { GroupOffsets, OffsetToCommit } from "./offsets.js"
 import type { Assigned, Processed, Start } from "./processed.js"
@@ -74,7 +75,7 @@ export class Commits {
 
   /**
    * Errors: those of `commitProcessed`; ConfigError for an invalid offset; GroupError for a partition that is not
-   * assigned to this consumer.
+   * assigned to this consumer, and for an offset of an earlier topic with the same name.
    */
   async commit(offsets: readonly OffsetAndMetadata[]): Promise<void> {
     const entries = offsets.map((each) => this.#entryOf(each))
@@ -86,17 +87,16 @@ export class Commits {
       throw new ConfigError(`commit: offset of ${topic}-${partition} is ${offset}; it must be a bigint of at least 0n`)
     const { groupId, topics } = this.options
     const assigned = this.processed.of(topic, partition)
+    const what = `group ${groupId}: offsets of ${topic}-${partition} are not committed`
     // The coordinator accepts commits from any member. But the member that has the partition now may have committed a
     // higher offset.
     if (assigned === undefined && topics.includes(topic))
-      throw new GroupError(
-        Errors.ILLEGAL_GENERATION,
-        `group ${groupId}: offsets of ${topic}-${partition} are not committed`,
-        "the partition is not assigned to this consumer",
-      )
+      throw new GroupError(Errors.ILLEGAL_GENERATION, what, "the partition is not assigned to this consumer")
     const at = Number(offset)
+    const life = this.processed.lifeOf({ topic, partition }, at)
+    if (life !== assigned?.position.life) throw new GroupError(Errors.UNKNOWN_TOPIC_ID, what, recreatedText(topic))
     const leaderEpoch = assigned?.position.epochFor(at) ?? -1
-    return { topic, partition, offset: at, leaderEpoch, metadata }
+    return { topic, partition, offset: at, leaderEpoch, metadata, life }
   }
 
   /** Commits the processed records of these partitions if automatic commits are enabled. Errors are logged. */
@@ -114,12 +114,13 @@ export class Commits {
     const collect = (): OffsetToCommit[] =>
       starts
         .filter((start) => start.isUncommitted())
-        .map(({ assigned: { topic, partition }, offset }) => ({
+        .map(({ assigned: { topic, partition, position }, offset }) => ({
           topic,
           partition,
           offset,
           leaderEpoch: -1,
           metadata: "",
+          life: position.life,
         }))
     const { autoCommitIntervalMs, requestTimeoutMs } = this.options
     const isMark = ({ topic, partition }: TopicPartition): boolean =>
@@ -222,7 +223,7 @@ export class Commits {
     })
     for (const each of committed) {
       const assigned = this.processed.of(each.topic, each.partition)
-      if (assigned !== undefined) this.processed.committed(assigned, each)
+      if (assigned !== undefined && assigned.position.life === each.life) this.processed.committed(assigned, each)
     }
   }
 

@@ -231,7 +231,9 @@ export class ConsumerMembership implements Membership {
     }
     if (this.#target === undefined) return undefined
     const target = this.#target
-    const taken = owned.filter(({ topicId, partition }) => target.get(topicId)?.includes(partition) !== true)
+    const taken = owned.filter(
+      (each) => target.get(each.topicId)?.includes(each.partition) !== true || this.options.isReplaced?.(each),
+    )
     if (taken.length > 0) {
       this.#workingOn = taken
       return { type: "revoke", partitions: taken, isLost: false }

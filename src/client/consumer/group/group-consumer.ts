@@ -22,6 +22,7 @@ import { failed, type Status, stopped } from "../../status.js"
 import type { Position, Reset } from "../position.js"
 import type { ConsumerRecord } from "../record.js"
 import { type PollOptions, type ReaderOptions, RecordReader, type TopicPartition } from "../record-reader.js"
+import type { TopicLife } from "../topic-lives.js"
 import { Activity } from "./activity.js"
 import { Assignment } from "./assignment.js"
 import { ClassicMembership, type ClassicMembershipOptions } from "./classic-membership.js"
@@ -129,20 +130,27 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
       },
     )
     this.#coordinator = new Coordinator(env, cluster, groupId, "group", (nodeId) => this.acceptsCoordinator(nodeId))
-    const membership = (this.#membership = membershipOf(env, cluster, options, {
-      processed: () => {
-        processed.processed()
-        this.activity.restart()
-        this.#loop.stir()
+    const isReplaced = ({ topic, partition }: TopicPartition): boolean =>
+      processed.of(topic, partition)?.position.life.isOver === true
+    const membership = (this.#membership = membershipOf(
+      env,
+      cluster,
+      { ...options, isReplaced },
+      {
+        processed: () => {
+          processed.processed()
+          this.activity.restart()
+          this.#loop.stir()
+        },
       },
-    }))
+    ))
     const refused = (errorCode: number, epoch: number): void => {
       membership.refused(errorCode, epoch)
       this.#loop.stir()
     }
     this.#loop = new MembershipLoop(env, cluster, this.#coordinator, membership, this.#membershipHost(), topics)
     const offsets = (this.#offsets = new GroupOffsets(env, cluster, this.#coordinator, membership, options, refused))
-    const starts = (this.starts = new Starts(cluster, offsets, options))
+    const starts = (this.starts = new Starts(cluster, fetcher.lives, offsets, options))
     const commits = (this.#commits = new Commits(env, offsets, processed, membership, starts, options))
     this.transactional = new TransactionalReading(processed, membership, starts, options, {
       refused,
@@ -301,7 +309,12 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     if (this.#processed.work?.hasRunning !== true) this.#commits.idle()
   }
 
-  protected override startsAtEnd(positions: readonly Position[]): void {
+  /** The membership gives the partitions up, so listeners, handlers and transactions see a usual rebalance. */
+  protected override recreated(): void {
+    this.#loop.stir()
+  }
+
+  protected override foundStarts(positions: readonly Position[]): void {
     this.#commitStarts(positions.flatMap((position) => this.#processed.startOf(position) ?? []))
   }
 
@@ -349,18 +362,17 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   }
 
   /** @internal */
-  reads(topic: string, partition: number): boolean {
-    return this.fetcher.position(topic, partition) !== undefined
-  }
-
-  /** @internal */
   get isRefused(): boolean {
     return this.#refusal !== undefined
   }
 
-  /** @internal */
-  topicIdOf(topic: string): string | undefined {
-    return this.cluster.topic(topic)?.topicId
+  /**
+   * The topic that the member reads in this partition. With `offset`, the one that this offset of the program belongs
+   * to. Undefined: the partition is not assigned.
+   * @internal
+   */
+  lifeOf(partition: TopicPartition, offset = 0n): TopicLife | undefined {
+    return this.#processed.lifeOf(partition, Number(offset))
   }
 
   // Offsets
@@ -491,6 +503,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     await this.#assignment.giveUpAll()
     this.#isLeaving = true
     this.#offsets.end()
+    this.lives.end()
     this.#processed.clear()
     await this.#leave()
     this.#coordinator.close()

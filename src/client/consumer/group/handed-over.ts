@@ -7,6 +7,7 @@
 import type { Env, Timer } from "../../../core/env/env.js"
 import { inBackground } from "../../background.js"
 import { ClientError } from "../../errors.js"
+import type { Position } from "../position.js"
 import type { TopicPartition } from "../record-reader.js"
 import { partitionKey } from "./membership.js"
 import type { GroupOffsets } from "./offsets.js"
@@ -15,7 +16,7 @@ import type { GroupOffsets } from "./offsets.js"
 const checkIntervalMs = 500
 
 export class HandedOver {
-  readonly #unfinished = new Map<string, TopicPartition & { readonly endOffset: number }>()
+  readonly #unfinished = new Map<string, Pick<Position, "topic" | "partition" | "endOffset" | "life">>()
   /** Stays set while the request is in flight. */
   #timer: Timer | undefined
   #isEnded = false
@@ -31,8 +32,8 @@ export class HandedOver {
     return this.#unfinished.size === 0
   }
 
-  add({ topic, partition }: TopicPartition, endOffset: number): void {
-    this.#unfinished.set(partitionKey(topic, partition), { topic, partition, endOffset })
+  add({ topic, partition, endOffset, life }: Position): void {
+    this.#unfinished.set(partitionKey(topic, partition), { topic, partition, endOffset, life })
     this.#checkLater()
   }
 
@@ -59,7 +60,8 @@ export class HandedOver {
         () => !this.#isEnded && !this.isFinished,
       )) {
         const key = partitionKey(topic, partition)
-        if (offset >= (this.#unfinished.get(key)?.endOffset ?? 0)) this.#unfinished.delete(key)
+        const { endOffset = 0, life } = this.#unfinished.get(key) ?? {}
+        if (offset >= endOffset || life?.isOver === true) this.#unfinished.delete(key)
       }
     } catch (error) {
       // The membership reports the errors that last.

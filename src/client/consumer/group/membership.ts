@@ -24,6 +24,8 @@ export interface MembershipOptions {
   readonly rebalanceTimeoutMs: number
   readonly requestTimeoutMs: number
   readonly retryBackoffMs: number
+  /** The member has this partition of a topic that was replaced. It gives it up, and takes it again if it is its own. */
+  readonly isReplaced?: (partition: TopicPartition) => boolean
 }
 
 /** A request and the function that handles its response. The memory of the response is reused afterwards. */

@@ -2,7 +2,7 @@
  * Commits and reads the offsets of a group at its coordinator, with retries.
  *
  * Invariant: commits of a consumer are sent one after the other, so a later one always replaces an earlier one. A
- * commit is not retried once its partitions may belong to another member.
+ * commit is not retried once its partitions may belong to another member. No offset is stored for a later topic.
  */
 import { byTopic } from "../../../core/base/group-by.js"
 import { zeroUuid } from "../../../core/base/ids.js"
@@ -16,12 +16,16 @@ import type { Cluster } from "../../cluster/cluster.js"
 import { BrokerError, ClosedError, ConnectionError, GroupError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"
 import type { Coordinator } from "../../cluster/coordinator.js"
-import { type Membership, partitionKey } from "./membership.js"
+import type { TopicLife } from "../topic-lives.js"
+import { missingTopics } from "./commit-topics.js"
+import { type Identity, type Membership, partitionKey } from "./membership.js"
 
 export interface OffsetToCommit extends TopicPartition {
   readonly offset: number
   readonly leaderEpoch: number
   readonly metadata: string
+  /** The topic that the offset belongs to. Undefined: the member does not read it. */
+  readonly life?: TopicLife | undefined
 }
 
 export interface CommittedOffset extends TopicPartition {
@@ -50,11 +54,15 @@ const aboutSize: ReadonlySet<number> = new Set([Errors.OFFSET_METADATA_TOO_LARGE
 
 /** Each task of a stream application asks for its own offsets, and a connection takes only so many requests. */
 const fetchesAtOnce = 100
+/** From this version on, OffsetCommit and OffsetFetch have topic ids. */
+const topicIdsVersion = 10
 
 export class GroupOffsets {
   readonly #fetches = new Slots(fetchesAtOnce)
   #last: Promise<unknown> = Promise.resolve()
   readonly #pauses: Pauses
+  /** The last response of the coordinator had topic ids. */
+  #usesIds = false
   #isEnded = false
 
   constructor(
@@ -72,7 +80,7 @@ export class GroupOffsets {
   /**
    * Commits offsets after all earlier commits. `collect` returns the offsets when it is their turn. `isOurs` tells
    * whether the partitions were assigned to this consumer all the time. Retries for `withinMs`. Returns the committed
-   * offsets.
+   * offsets. Those of a replaced topic are left out, because its deletion would have removed them anyway.
    * Errors: GroupError if the group no longer has this member; BrokerError; ConnectionError; ClosedError.
    */
   commit(
@@ -86,20 +94,21 @@ export class GroupOffsets {
   }
 
   async #commit(
-    offsets: readonly OffsetToCommit[],
+    all: readonly OffsetToCommit[],
     withinMs: number,
     isOurs: (offsets: readonly OffsetToCommit[]) => boolean,
   ): Promise<readonly OffsetToCommit[]> {
-    if (offsets.length === 0) return offsets
     const { clock } = this.env
     const endMs = clock.monotonicMs() + withinMs
-    for (;;) {
+    for (let failure: unknown; ; ) {
+      const offsets = all.filter(({ life }) => life?.isOver !== true)
+      if (offsets.length === 0) return offsets
+      if (failure !== undefined && !isOurs(offsets)) throw failure
       const { epoch } = this.membership.identity
       // A group without members would accept the commit of any consumer.
       if (epoch < 0) throw this.#refusal(Errors.UNKNOWN_MEMBER_ID, offsets, epoch)
-      let failure: unknown
       try {
-        const errorCode = await this.#ask(offsets, Math.max(1, endMs - clock.monotonicMs()))
+        const errorCode = await this.#askForOwnTopics(offsets, Math.max(1, endMs - clock.monotonicMs()))
         if (errorCode === Errors.NONE) return offsets
         failure = this.#refusal(errorCode, offsets, epoch)
         const mayPass = errorByCode(errorCode)?.retriable === true || movedOn.has(errorCode)
@@ -110,7 +119,6 @@ export class GroupOffsets {
       }
       if (clock.monotonicMs() + this.options.retryBackoffMs >= endMs || this.#isEnded || !isOurs(offsets)) throw failure
       await this.#pauses.pause(this.options.retryBackoffMs)
-      if (!isOurs(offsets)) throw failure
     }
   }
 
@@ -124,13 +132,24 @@ export class GroupOffsets {
     return isAboutMember ? new GroupError(errorCode, what) : new BrokerError(errorCode, what)
   }
 
+  /** Like `#ask`. Also without topic ids in the request, an offset whose topic is gone gets UNKNOWN_TOPIC_ID. */
+  async #askForOwnTopics(offsets: readonly OffsetToCommit[], leftMs: number): Promise<number> {
+    const { identity } = this.membership
+    const timeoutMs = Math.min(this.options.requestTimeoutMs, leftMs)
+    const missing = this.#usesIds ? [] : await missingTopics(this.coordinator, offsets, timeoutMs)
+    if (missing.length === 0) return this.#ask(offsets, identity, timeoutMs)
+    this.cluster.refresh()
+    const others = offsets.filter(({ topic }) => !missing.includes(topic))
+    const errorCode = others.length === 0 ? Errors.NONE : await this.#ask(others, identity, timeoutMs)
+    return errorCode === Errors.NONE ? Errors.UNKNOWN_TOPIC_ID : errorCode
+  }
+
   /** Returns the most severe error code of the response. */
-  async #ask(offsets: readonly OffsetToCommit[], leftMs: number): Promise<number> {
-    const { groupId, instanceId, requestTimeoutMs } = this.options
-    const { memberId, epoch } = this.membership.identity
+  async #ask(offsets: readonly OffsetToCommit[], { memberId, epoch }: Identity, timeoutMs: number): Promise<number> {
+    const { groupId, instanceId } = this.options
     const topics = [...byTopic(offsets)].map(([name, partitions]) => ({
       name,
-      topicId: this.#topicId(name),
+      topicId: partitions[0]!.life?.topicId ?? this.#topicId(name),
       partitions: partitions.map(({ partition, offset, leaderEpoch, metadata }) => ({
         partitionIndex: partition,
         committedOffset: offset,
@@ -142,8 +161,9 @@ export class GroupOffsets {
       "offsets",
       offsetCommit,
       { groupId, generationIdOrMemberEpoch: epoch, memberId, groupInstanceId: instanceId, topics },
-      Math.min(requestTimeoutMs, leftMs),
-      (answer) => {
+      timeoutMs,
+      (answer, version) => {
+        this.#usesIds = version >= topicIdsVersion
         const codes = answer.topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode))
         const errors = codes.filter((code) => code !== Errors.NONE)
         const errorCode = errors.find((code) => errorByCode(code)?.retriable !== true) ?? errors[0] ?? Errors.NONE
@@ -225,7 +245,8 @@ export class GroupOffsets {
       offsetFetch,
       { groupId: "", topics: [], groups: [{ groupId, ...who, topics }], requireStable },
       requestTimeoutMs,
-      ({ groups }) => {
+      ({ groups }, version) => {
+        this.#usesIds = version >= topicIdsVersion
         const group = groups[0]
         const answers = new Map<string, CommittedOffset>()
         const codes = [group?.errorCode ?? Errors.COORDINATOR_NOT_AVAILABLE]

@@ -8,8 +8,10 @@ import { within } from "../../../core/env/waiting.js"
 import type { FinishedRecords, OffsetRange, Position } from "../position.js"
 import type { ConsumerRecord } from "../record.js"
 import type { TopicPartition } from "../record-reader.js"
+import type { TopicLife } from "../topic-lives.js"
 import { noteIn, withoutNote } from "./commit-notes.js"
 import { finishedText, isFinishedText } from "./finished-records.js"
+import { FormerOffsets } from "./former-offsets.js"
 import { partitionKey } from "./membership.js"
 import type { OffsetToCommit } from "./offsets.js"
 import type { RecordWork } from "./record-work.js"
@@ -52,6 +54,7 @@ export class Processed {
   commitsFinished = true
   /** Partitions that were given up with records that were returned and not committed. */
   readonly #lost = new Set<string>()
+  readonly #former = new FormerOffsets()
 
   constructor(private readonly env: Env) {}
 
@@ -77,6 +80,12 @@ export class Processed {
     return this.of(assigned.topic, assigned.partition) === assigned
   }
 
+  /** The topic that an offset of the program belongs to. Undefined: not known, because the partition is not assigned. */
+  lifeOf(place: TopicPartition, offset: number): TopicLife | undefined {
+    const position = this.of(place.topic, place.partition)?.position
+    return this.#former.lifeOf(place, offset, position?.offset ?? -1) ?? position?.life
+  }
+
   add(assigned: Assigned): void {
     this.#assigned.set(partitionKey(assigned.topic, assigned.partition), assigned)
   }
@@ -85,6 +94,7 @@ export class Processed {
   remove(assigned: Assigned): boolean {
     this.forgetRecords(assigned.position)
     if (!this.isStill(assigned)) return false
+    this.#former.givenUp(assigned.position)
     if (assigned.uncommittedFrom !== undefined) this.#lost.add(partitionKey(assigned.topic, assigned.partition))
     this.#assigned.delete(partitionKey(assigned.topic, assigned.partition))
     return true
@@ -98,6 +108,7 @@ export class Processed {
 
   handedOut(position: Position, fromOffset: number, records: readonly ConsumerRecord[]): void {
     if (records.length === 0) return
+    this.#former.handedOut(position)
     const assigned = this.of(position.topic, position.partition)
     if (assigned !== undefined) assigned.uncommittedFrom ??= Math.max(0, fromOffset)
     if (this.work !== undefined) this.work.add(position, records)
@@ -107,13 +118,16 @@ export class Processed {
     }
   }
 
-  /** The position has been reset to the end. Undefined: the next member can continue at the committed offset. */
+  /** The position has been reset. Undefined: the next member can continue at the committed offset. */
   startOf(position: Position): Start | undefined {
     const assigned = this.of(position.topic, position.partition)
     if (assigned === undefined || (assigned.committed >= 0 && position.missingOffset === undefined)) return undefined
     const { committed } = assigned
     const isUncommitted = (): boolean =>
-      this.isStill(assigned) && assigned.committed === committed && position.offset !== committed
+      this.isStill(assigned) &&
+      !position.life.isOver &&
+      assigned.committed === committed &&
+      position.offset !== committed
     return { assigned, offset: this.processedOffset(position), isUncommitted }
   }
 
@@ -189,7 +203,7 @@ export class Processed {
       if (!this.isStill(each) || offset < 0) return []
       const metadata = this.commitsFinished ? finishedText(offset, this.finishedAfter(position, offset)) : ""
       if (offset === committed && metadata === committedFinished && each.hasMovedBack !== true) return []
-      return { topic, partition, offset, leaderEpoch: position.epochFor(offset), metadata }
+      return { topic, partition, offset, leaderEpoch: position.epochFor(offset), metadata, life: position.life }
     })
   }
 

@@ -117,6 +117,10 @@ class RecordCall extends Call {
     return !this.partition.isAborted
   }
 
+  protected override get readTopicId(): string | undefined {
+    return this.partition.position.life.topicId
+  }
+
   isConfirmed(): Promise<boolean> {
     return this.run.partitions!.isConfirmed(this.record)
   }

@@ -58,7 +58,6 @@ export class ConsumerRun {
     })
     const run: Required<RunOfCalls> = {
       group,
-      cluster,
       partitions: new RunPartitions(parts, group),
       memberId: parts.memberId,
       readsCommitted: () => fetcher.isReadCommitted,

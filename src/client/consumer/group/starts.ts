@@ -1,7 +1,8 @@
 /** Decides where a member starts in a partition, and what its commits must tell the next member for that. */
 import type { Cluster } from "../../cluster/cluster.js"
-import type { Reset } from "../position.js"
+import type { Position, Reset } from "../position.js"
 import type { TopicPartition } from "../record-reader.js"
+import type { TopicLife, TopicLives } from "../topic-lives.js"
 import { AddedPartitions } from "./added-partitions.js"
 import { noteIn, storedIn, withNote, withoutNote } from "./commit-notes.js"
 import { partitionKey } from "./membership.js"
@@ -15,22 +16,27 @@ export interface StartOfPartition extends CommittedOffset {
   /** No commit of the topic has a note, and this one could. */
   readonly lacksNote: boolean
   readonly stored: string | undefined
+  /** The topic for which the offset was requested. */
+  readonly life: TopicLife
 }
 
 export class Starts {
   /** Replaces `from` for single topics. */
   readonly fromByTopic = new Map<string, Reset>()
   readonly #added = new AddedPartitions((metadata) => noteIn(metadata)?.firstPartitions)
-  /** Partitions that this member has given up without a commit. Each has its position if it was paused, or else -1. */
-  readonly #givenUp = new Map<string, number>()
+  /** Partitions that this member has given up without a commit. Each has the offset to continue at, or -1. */
+  readonly #givenUp = new Map<string, { readonly life: TopicLife; readonly offset: number }>()
   /** Set while the metadata may be older than the member, and so lack partitions that are older than the group. */
   #refreshed: Promise<void> | undefined
 
   constructor(
     private readonly cluster: Cluster,
+    private readonly lives: TopicLives,
     private readonly offsets: GroupOffsets,
     private readonly options: { readonly topics: readonly string[]; readonly from: Reset },
   ) {
+    // Also a member without partitions must know the topics, to notice that one is created again.
+    for (const topic of options.topics) lives.of(topic)
     if (options.topics.every((topic) => cluster.topic(topic) === undefined)) return
     this.#refreshed = new Promise((resolve) =>
       cluster.onRefreshed(() => {
@@ -39,7 +45,7 @@ export class Starts {
         resolve()
       }),
     )
-    cluster.refresh()
+    cluster.refreshAtOnce()
   }
 
   #fromOf(topic: string): Reset {
@@ -52,17 +58,20 @@ export class Starts {
     for (const topic of this.options.topics) this.#added.seen(topic, this.cluster.topic(topic)?.partitions.length ?? 0)
   }
 
+  /** All records of the partition are newer than the group. */
   isAdded(partition: TopicPartition): boolean {
-    return this.#added.has(partition)
+    return this.#added.has(partition) || this.lives.of(partition.topic).isSuccessor
   }
 
-  /** The member gives up a partition that has no commit. `pausedAt`: its position if it is paused, or else -1. */
-  givenUp({ topic, partition }: TopicPartition, pausedAt: number): void {
-    if (this.#fromOf(topic) === "latest") this.#givenUp.set(partitionKey(topic, partition), pausedAt)
+  /** The member gives up a partition that has no commit, at this offset. */
+  givenUp({ topic, partition, life, isPaused }: Position, offset: number): void {
+    if (this.#fromOf(topic) !== "latest") return
+    this.#givenUp.set(partitionKey(topic, partition), { life, offset: isPaused || life.isSuccessor ? offset : -1 })
   }
 
   /** A start mark counts only for a member that would start at the end. Errors: those of `GroupOffsets.fetch`. */
   async of(partitions: readonly TopicPartition[], mayGoOn: () => boolean): Promise<StartOfPartition[]> {
+    const lives = new Map(partitions.map(({ topic }) => [topic, this.lives.of(topic)]))
     const committed = await this.offsets.fetch(partitions, mayGoOn)
     const skipping = committed.filter(({ topic }) => this.#fromOf(topic) !== "earliest")
     if (skipping.length > 0) await this.#refreshed
@@ -72,16 +81,20 @@ export class Starts {
       const from = this.#fromOf(each.topic)
       const isStartMark = noteIn(each.metadata)?.isStart === true
       const isOverruled = isStartMark && from !== "latest"
-      const pausedAt = this.#givenUp.get(partitionKey(each.topic, each.partition))
+      const life = lives.get(each.topic)!
+      const givenUp = this.#givenUp.get(partitionKey(each.topic, each.partition))
+      const givenUpAt = givenUp?.life === life ? givenUp.offset : undefined
       const isNoted = this.#added.isNoted(each.topic)
       // A group that never commits would read all of the partition again after each rebalance.
-      const isNew = this.isAdded(each) && (isNoted || pausedAt === undefined)
+      const isNew = this.#added.has(each) && (isNoted || givenUpAt === undefined)
+      const first = life.isSuccessor ? "earliest" : from
       return {
         ...each,
         offset: isOverruled ? -1 : each.offset,
         metadata: withoutNote(each.metadata),
         stored: storedIn(each.metadata),
-        from: isNew ? "earliest" : (pausedAt ?? -1) >= 0 ? pausedAt! : from,
+        life,
+        from: isNew ? "earliest" : (givenUpAt ?? -1) >= 0 ? givenUpAt! : first,
         lacksNote: from !== "earliest" && !isNoted && each.offset >= 0 && each.metadata === "",
         isStartMark: isStartMark && !isOverruled,
       }

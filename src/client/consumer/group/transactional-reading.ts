@@ -138,10 +138,11 @@ export class TransactionalReading {
     const marksStarts = this.process !== undefined && processed.all.every((each) => each.uncommittedFrom === undefined)
     const read = processed.all.flatMap((assigned) => {
       const { topic, partition, position, committed, isStartMark, lacksNote } = assigned
-      const offset = position.returnedOffset
+      const { returnedOffset: offset, life } = position
+      if (life.isOver && assigned.uncommittedFrom === undefined) return []
       const isRepeated = marksStarts ? lacksNote : isStartMark
       if (offset < 0 || (offset === committed && isRepeated !== true)) return []
-      const entry = { topic, partition, offset, leaderEpoch: position.epochFor(offset), metadata: "" }
+      const entry = { topic, partition, offset, leaderEpoch: position.epochFor(offset), metadata: "", life }
       return { assigned, entry: this.starts.noted(entry, marksStarts && committed < 0) }
     })
     const isOurs = () =>

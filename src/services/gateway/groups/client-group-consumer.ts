@@ -15,7 +15,7 @@ import { unobserved } from "../../../client/tracing/observer.js"
 import type { Env } from "../../../core/env/env.js"
 import { httpClientId } from "../../../core/protocol/member-mark.js"
 import type { ConnectionSecurity } from "../../../core/security/connection-security.js"
-import type { Partition } from "./partitions.js"
+import type { Partition, PartitionOfTopic } from "./partitions.js"
 import { SharedMembership, type Sharing } from "./shared-membership.js"
 
 export interface StoredOffset extends Partition {
@@ -64,7 +64,7 @@ export type OpenGroupConsumer = (
   config: GroupConsumerConfig,
   sharing: Sharing,
   /** Called when the assignment changes. */
-  onChanged: (revoked: GroupConsumer["assignment"]) => void,
+  onChanged: (revoked: GroupConsumer["assignment"], assigned: readonly PartitionOfTopic[]) => void,
 ) => GroupConsumer
 
 /** For each consumer; there may be a thousand. */
@@ -106,8 +106,10 @@ export const openGroupConsumer =
       // A member of a classic group cannot be continued, so it must reach the coordinator to leave.
       consumer.acceptsCoordinator = (nodeId) => sharing.follows(nodeId) || groupProtocol === "classic"
       consumer.onRebalance(({ type, partitions }) => {
-        if (type === "assigned") resolveJoined()
-        onChanged(type === "assigned" ? [] : partitions)
+        if (type !== "assigned") return onChanged(partitions, [])
+        resolveJoined()
+        const assigned = partitions.map((each) => ({ ...each, life: consumer.lifeOf(each)! }))
+        onChanged([], assigned)
       })
       return consumer
     }
@@ -166,7 +168,7 @@ export const openGroupConsumer =
         if (isClosed) throw new ClosedError("the consumer")
         return committed.map(({ topic, partition, offset, metadata }) => ({
           topic,
-          topicId: consumer.topicIdOf(topic) ?? zeroUuid,
+          topicId: consumer.lifeOf({ topic, partition })?.topicId ?? zeroUuid,
           partition,
           committed: offset < 0n && startsAtZero({ topic, partition }) ? 0 : Number(offset),
           metadata,

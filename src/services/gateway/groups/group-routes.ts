@@ -159,6 +159,8 @@ export function groupRoutes(services: Services): Route[] {
   const commitLate = async (call: GroupCall, wanted: readonly Offset[]): Promise<Response> => {
     const slow = groups.slowPollsOf(call)
     const stored = new Map(slow && (await admin.listGroupOffsets(call.group)).map((each) => [nameOf(each), each]))
+    const { topics } = await lookup.metadata([...new Set(wanted.map(({ topic }) => topic))])
+    for (const each of wanted) slow?.forgetOthers(each, topics.find(({ name }) => name === each.topic)?.topicId)
     const late = wanted.filter((each) => slow?.has(each, Number(stored.get(nameOf(each))?.offset ?? -1)))
     slow?.committed(wanted, false)
     const metadataOf = (each: Offset): string =>

@@ -6,7 +6,7 @@ import type { ConsumerOptions } from "./consumer-ids.js"
 import { GroupPolls } from "./group-polls.js"
 import type { GroupUser } from "./group-user.js"
 import { parseNote } from "./offset-notes.js"
-import { nameOf, type Partition } from "./partitions.js"
+import { nameOf, type Partition, type PartitionOfTopic } from "./partitions.js"
 import type { PollLedger } from "./poll-ledger.js"
 import { PollTurns } from "./poll-turns.js"
 import type { Sharing } from "./shared-membership.js"
@@ -107,15 +107,16 @@ export class GroupSession implements Sharing {
       groupProtocol,
       maxPollIntervalMs: leaseMs + pollIntervalMarginMs,
     }
-    this.consumer = user.open(config, this, (revoked) => this.#changed(revoked))
+    this.consumer = user.open(config, this, (revoked, assigned) => this.#changed(revoked, assigned))
   }
 
-  #changed(revoked: readonly Partition[]): void {
+  #changed(revoked: readonly Partition[], assigned: readonly PartitionOfTopic[]): void {
     this.hasLostPartitions ||= revoked.length > 0
     this.standsAt.clear()
     this.assignmentEnd?.abort()
     // If the partition comes back, another consumer may have committed a higher offset.
     for (const each of revoked) this.ledger.forget(each)
+    for (const each of assigned) this.ledger.assigned(each)
     // The next request reads the notes of the new partitions.
     if (revoked.length === 0 && this.use === "plain") this.#storedMark = undefined
   }

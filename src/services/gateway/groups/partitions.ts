@@ -1,4 +1,6 @@
 /** The places of records in the requests of a group. */
+import type { TopicLife } from "../../../client/consumer/topic-lives.js"
+
 export interface Partition {
   readonly topic: string
   readonly partition: number
@@ -9,3 +11,8 @@ export interface Offset extends Partition {
 }
 
 export const nameOf = ({ topic, partition }: Partition): string => `${topic}-${partition}`
+
+/** A partition of one of the topics that have had its name. */
+export interface PartitionOfTopic extends Partition {
+  readonly life: TopicLife
+}

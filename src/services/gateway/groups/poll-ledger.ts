@@ -7,7 +7,7 @@
 import type { Clock } from "../../../core/env/env.js"
 import type { PollMode } from "../../../core/protocol/member-mark.js"
 import { leaseEnded, notRead } from "./group-problems.js"
-import { nameOf, type Offset, type Partition } from "./partitions.js"
+import { nameOf, type Offset, type Partition, type PartitionOfTopic } from "./partitions.js"
 import type { SlowPolls } from "./slow-polls.js"
 
 /**
@@ -61,6 +61,8 @@ export class Poll {
 }
 
 export interface Progress extends Partition {
+  /** The topic in which the partition was assigned last. */
+  life?: PartitionOfTopic["life"]
   /**
    * `free`: no record is uncommitted. `sought`: the same after a plain seek, which no commit undoes. `open`: the next
    * poll continues after the uncommitted records. `held`: it waits for their commit. `void`: a seek has moved the held
@@ -303,6 +305,14 @@ export class PollLedger {
     each.beforeSeek = undefined
     this.set(each, "free")
     this.unstored.delete(each)
+  }
+
+  /** The member has got the partition. What was read in an earlier topic with its name allows no commit. */
+  assigned({ life, ...partition }: PartitionOfTopic): void {
+    const each = this.of(partition)
+    this.slow.forgetOthers(each, life.topicId)
+    if (each.life?.isOver === true) Object.assign(each, { from: 0, end: 0, readUpTo: 0, staleUpTo: each.readUpTo })
+    each.life = life
   }
 
   #free(each: Progress, from: number = each.from): void {

@@ -9,6 +9,12 @@ import type { Poll } from "./poll-ledger.js"
 
 type Timed = Pick<Poll, "records" | "sinceMs" | "leaseMs">
 
+interface Span {
+  readonly from: number
+  readonly end: number
+  readonly topicId: string | undefined
+}
+
 const latePollsMax = 100
 /** A poll aims at this share of the lease. */
 const leaseShare = 0.5
@@ -16,7 +22,7 @@ const growthMax = 4
 
 export class SlowPolls {
   recordsMax: number = Number.POSITIVE_INFINITY
-  #late: (Timed & { readonly spans: Map<string, { from: number; end: number }> })[] = []
+  #late: (Timed & { readonly spans: Map<string, Span> })[] = []
 
   constructor(private readonly clock: Clock) {}
 
@@ -26,7 +32,9 @@ export class SlowPolls {
 
   add({ records, sinceMs, leaseMs, partitions }: Poll): void {
     const kept = [...partitions].filter(({ state }) => state === "open" || state === "held")
-    const spans = new Map(kept.map((each) => [nameOf(each), { from: each.from, end: each.end }]))
+    const spans = new Map(
+      kept.map((each) => [nameOf(each), { from: each.from, end: each.end, topicId: each.life?.topicId }]),
+    )
     if (spans.size > 0) this.#late = [...this.#late.slice(1 - latePollsMax), { records, sinceMs, leaseMs, spans }]
   }
 
@@ -38,6 +46,12 @@ export class SlowPolls {
 
   forget(partition: Partition): void {
     for (const { spans } of this.#late) spans.delete(nameOf(partition))
+  }
+
+  /** The partition is one of the topic with this id. The records of other topics with its name are forgotten. */
+  forgetOthers(partition: Partition, topicId: string | undefined): void {
+    const name = nameOf(partition)
+    for (const { spans } of this.#late) if (spans.get(name)?.topicId !== topicId) spans.delete(name)
   }
 
   /** No offsets mean the last poll. `endsNewerPoll`: the worker has polled again meanwhile, so it is not slow. */

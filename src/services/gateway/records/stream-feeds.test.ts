@@ -4,6 +4,7 @@ import { test } from "node:test"
 import { pause } from "../../../core/env/waiting.js"
 import { type GatewayWorld, inGatewayWorld } from "../fixtures/gateway-world.js"
 import { ClientCore } from "../../../client/core.js"
+import { recreate } from "../../../client/fixtures/recreated-topic.js"
 import { unobserved } from "../../../client/tracing/observer.js"
 import type { SchemaRecords } from "./schema-records.js"
 import { cursorOf, StreamFeeds, type StreamKind } from "./stream-feeds.js"
@@ -57,7 +58,7 @@ async function feedsIn(g: GatewayWorld) {
   const produce = async (count: number, bytes = 1): Promise<void> => {
     for (const index of upTo(count)) await g.t.produce("x".repeat(bytes), { partition: index % 2 })
   }
-  return { counts, open, produce, env }
+  return { counts, feeds, open, produce, env }
 }
 
 test("streams of the same kind share one consumer, which closes with the last of them", () =>
@@ -102,4 +103,32 @@ test("streams that start, pause and end at any time get each record once, in ord
     for (const _ of upTo(30)) await wait(100).then(() => produce(2, 1 + env.random.int(30_000)))
     await Promise.all(reading)
     assert.equal(counts.consumers, 0)
+  }))
+
+test("streams read a topic that is created again from its start, also one that is behind, and their ids begin again", () =>
+  inGatewayWorld(async (g) => {
+    const { feeds } = await feedsIn(g)
+    const open = () => {
+      const reader = feeds.open(usual, cursorOf("0:0,1:0"), () => {}).getReader()
+      const idsUpTo = async (last: string): Promise<string[]> => {
+        const ids: string[] = []
+        while (ids.at(-1) !== last) {
+          const text = Buffer.from((await reader.read()).value!).toString()
+          for (const [, id] of text.matchAll(/id: (.*)\nevent: record/g)) ids.push(id!)
+        }
+        return ids
+      }
+      return { idsUpTo, close: () => reader.cancel() }
+    }
+    await recreate(g.t, { name: "old", counts: [2, 2] })
+    const [fast, slow] = [open(), open()]
+    await Promise.all([fast.idsUpTo("0:2,1:2"), slow.idsUpTo("0:2,1:2")])
+    await recreate(g.t, { name: "new", counts: [0, 0] })
+    const large = "x".repeat(200_000)
+    for (const offset of upTo(4)) {
+      await g.t.produce(large)
+      assert.deepEqual(await fast.idsUpTo(`0:${offset + 1},1:0`), [`0:${offset + 1},1:0`])
+    }
+    assert.deepEqual(await slow.idsUpTo("0:4,1:0"), ["0:1,1:0", "0:2,1:0", "0:3,1:0", "0:4,1:0"])
+    await Promise.all([fast.close(), slow.close()])
   }))

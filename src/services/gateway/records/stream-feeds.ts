@@ -6,6 +6,7 @@
  * gets a new feed. Invariant: each chunk of a stream starts at the position at which its last one has ended.
  */
 import { Buffer } from "node:buffer"
+import type { TopicLife } from "../../../client/consumer/topic-lives.js"
 import { problemOf } from "../../../client/http-problems.js"
 import { BodyWriter } from "../../../core/http/body-bytes.js"
 import { defect } from "../../../core/http/problem.js"
@@ -46,7 +47,12 @@ interface Chunk {
   readonly bytes: Buffer
   /** The position after it. Undefined: it has an error, which ends the stream. */
   readonly position: string | undefined
+  /** The topic that the position belongs to. */
+  readonly life: TopicLife
 }
+
+/** Its name is not `open`, because EventSource has an event of that name. */
+const positionEvent = (position: string): string => `id: ${position}\nevent: position\ndata: {}\n\n`
 
 const sizeOf = ({ bytes, position = "" }: Chunk): number => bytes.length + position.length + chunkOverheadBytes
 
@@ -58,6 +64,8 @@ class Feed {
   first = 0
   /** Resolves when the next chunk is added. Undefined: no stream has asked for it. */
   reading: Promise<void> | undefined
+  /** The topic that the cursor belongs to. */
+  life: TopicLife
   readonly #chunks: Chunk[] = []
   #keptBytes = 0
   readonly #reader: Reader
@@ -67,9 +75,13 @@ class Feed {
     private readonly sources: Sources,
     private readonly kind: StreamKind,
     private readonly cursor: Cursor,
+    life: TopicLife | undefined,
   ) {
     this.#reader = sources.reader(kind.topic, [...cursor.keys()], kind)
-    for (const [partition, offset] of cursor) this.#reader.consumer.seek(kind.topic, partition, BigInt(offset))
+    const { consumer } = this.#reader
+    if (life !== undefined) consumer.lives.continues(kind.topic, life)
+    this.life = consumer.lives.of(kind.topic)
+    for (const [partition, offset] of cursor) consumer.seek(kind.topic, partition, BigInt(offset))
   }
 
   /** The number of the next chunk. */
@@ -105,8 +117,11 @@ class Feed {
     try {
       const { signal } = this.#closing
       const records = await this.#reader.consumer.poll({ max: chunkRecordsMax, timeoutMs: heartbeatIntervalMs, signal })
+      const isNewTopic = this.life.isOver
+      if (isNewTopic) this.#beginAgain()
       const texts = await this.sources.schemaRecords.outputTexts(records, kind)
       const bytes = BodyWriter.bytesOf((body) => {
+        if (isNewTopic && !kind.asLines) body.ascii(positionEvent(cursorText(cursor)))
         for (const text of texts) {
           cursor.set(text.record.partition, Number(text.record.offset) + 1)
           if (!kind.asLines) body.ascii("id: ").ascii(cursorText(cursor)).ascii("\nevent: record\ndata: ")
@@ -115,12 +130,22 @@ class Feed {
         }
         if (texts.length === 0) body.ascii(kind.asLines ? "\n" : ": alive\n\n")
       })
-      return { bytes, position: cursorText(cursor) }
+      return { bytes, position: cursorText(cursor), life: this.life }
     } catch (error) {
       const json = JSON.stringify((problemOf(error) ?? defect()).body)
       const text = kind.asLines ? `{"error":${json}}\n` : `event: error\ndata: ${json}\n\n`
-      return { bytes: Buffer.from(text), position: undefined }
+      return { bytes: Buffer.from(text), position: undefined, life: this.life }
     }
+  }
+
+  /** Moves the cursor to the start of a topic that was created again, where the consumer has continued. */
+  #beginAgain(): void {
+    const { cursor, kind } = this
+    const { consumer } = this.#reader
+    this.life = consumer.lives.of(kind.topic)
+    for (const partition of cursor.keys())
+      if (consumer.reads(kind.topic, partition)) cursor.set(partition, 0)
+      else cursor.delete(partition)
   }
 
   /** The feed closes when its last stream leaves. */
@@ -135,6 +160,8 @@ interface Stream {
   readonly kind: StreamKind
   readonly kindText: string
   position: string
+  /** The topic that the position belongs to. Undefined: the stream has had no chunk. */
+  life?: TopicLife
   feed: Feed | undefined
   /** The number of its next chunk in the feed. */
   next: number
@@ -160,8 +187,8 @@ export class StreamFeeds {
   }
 
   async *#follow(stream: Stream): AsyncGenerator<Buffer> {
-    // The first event confirms the connection. Its name is not `open`, because EventSource has an event of that name.
-    if (!stream.kind.asLines) yield Buffer.from(`id: ${stream.position}\nevent: position\ndata: {}\n\n`)
+    // The first event confirms the connection.
+    if (!stream.kind.asLines) yield Buffer.from(positionEvent(stream.position))
     while (!stream.isGone) {
       const { feed, next } = stream
       if (feed === undefined || next < feed.first || next === feed.end) {
@@ -169,10 +196,11 @@ export class StreamFeeds {
         continue
       }
       const chunks = feed.chunksFrom(next)
-      const { bytes, position } = chunks.at(-1)!
+      const { bytes, position, life } = chunks.at(-1)!
       yield chunks.length === 1 ? bytes : Buffer.concat(chunks.map((each) => each.bytes))
       if (position === undefined) return
       stream.position = position
+      stream.life = life
       stream.next += chunks.length
     }
   }
@@ -182,10 +210,11 @@ export class StreamFeeds {
     const key = stream.kindText + stream.position
     const own = stream.next === stream.feed?.end ? stream.feed : undefined
     const other = this.#reading.get(key)
+    const isSameTopic = stream.life === undefined || stream.life.topicId === other?.life.topicId
     const feed =
-      other !== undefined && other.streams >= (own?.streams ?? 1)
+      other !== undefined && isSameTopic && other.streams >= (own?.streams ?? 1)
         ? other
-        : (own ?? new Feed(this.sources, stream.kind, cursorOf(stream.position)))
+        : (own ?? new Feed(this.sources, stream.kind, cursorOf(stream.position), stream.life))
     feed.streams++
     stream.feed?.leave()
     stream.feed = feed
