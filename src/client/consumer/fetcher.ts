@@ -310,8 +310,10 @@ export class Fetcher {
         if (nodeId !== undefined) isPartial.add(nodeId)
         continue
       }
-      if (nodeId === undefined || this.cluster.addressOf(nodeId) === undefined) {
-        this.cluster.refresh()
+      const lacksLeader = nodeId === undefined || this.cluster.addressOf(nodeId) === undefined
+      if (lacksLeader || position.life.topicId === undefined) {
+        // The id of the topic is requested already, unless that has failed.
+        if (lacksLeader || this.cluster.failure !== undefined) this.cluster.refresh()
         this.cluster.onRefreshed(() => {
           const refusal = this.cluster.refusalOf(position.topic)
           if (refusal !== undefined) this.events.failed(refusal)
@@ -332,7 +334,7 @@ export class Fetcher {
   }
 
   #nodeFor(position: Position, nowMs: number): number | undefined {
-    const { topic, partition, preferredReplica, unknown, life } = position
+    const { topic, partition, preferredReplica, unknown } = position
     if (unknown === undefined && preferredReplica !== undefined && nowMs < preferredReplica.untilMs) {
       if (this.cluster.addressOf(preferredReplica.nodeId) !== undefined) return preferredReplica.nodeId
       // The follower has left the cluster. The leader names another one if there is one.
@@ -340,7 +342,7 @@ export class Fetcher {
       this.cluster.refresh()
     }
     const leaderId = this.cluster.topic(topic)?.partitions[partition]?.leaderId ?? -1
-    return leaderId < 0 || life.topicId === undefined ? undefined : leaderId
+    return leaderId < 0 ? undefined : leaderId
   }
 
   /** Requests the offsets where reading starts or ends. */
