@@ -202,7 +202,7 @@ export class Cluster {
   /** Like `refresh`, without the pause after a success. A request that is in flight is not repeated. */
   refreshAtOnce(): void {
     if (this.#isClosed || this.#refreshing) return
-    if (this.#failures > 0) return this.refresh()
+    if (this.#failures > 0) return void this.refresh()
     this.#timer?.cancel()
     this.#timer = undefined
     this.#refreshNow()

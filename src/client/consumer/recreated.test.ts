@@ -32,9 +32,11 @@ const inWorld = (story: (t: BrokerWorld, client: ClientCore, warnings: string[])
 /** Reads until nothing more comes. */
 async function rest(consumer: RecordReader): Promise<string[]> {
   const values: string[] = []
-  for (let records; (records = await consumer.poll({ timeout: "6s" })).length > 0; )
+  for (;;) {
+    const records = await consumer.poll({ timeout: "6s" })
+    if (records.length === 0) return values.sort()
     values.push(...records.map(({ value }) => String(value)))
-  return values.sort()
+  }
 }
 
 for (const [reader, options] of Object.entries(readers))
