@@ -71,13 +71,13 @@ async function judgeFiles(
 }
 
 async function testRelease(release: string, { isInTier, failures }: CheckContext): Promise<string> {
-  const { tests, renamed } = readDifferences()
+  const { tests, ...formerNames } = readDifferences()
   const name = shortName(release)
   const selection = new RegExp(process.env.OTTLA_RELEASED_FILES ?? "")
   // Beside the current build, the tests find the same packages and files.
   const folder = mkdtempSync(`${buildFolder}-released-`)
   const remove = atEnd(() => rmSync(folder, { recursive: true, force: true }))
-  const all = await unpackTests(release, folder, renamed)
+  const all = await unpackTests(release, folder, formerNames)
   const selected = all.filter(({ path }) => selection.test(path))
   expect(selected.length > 0, `no test file of ${name} matches ${selection}`)
   const files = selected.filter(({ isUnchanged }) => !(isInTier && isUnchanged))

@@ -9,10 +9,16 @@ export interface Difference {
   readonly id: string
 }
 
-export interface Differences {
-  readonly tests: readonly Difference[]
-  /** The current name for each former internal one. */
+/** What has become of internal exports that the tests of releases import. */
+export interface FormerNames {
+  /** The current name for each former one. */
   readonly renamed: ReadonlyMap<string, string>
+  /** Functions that were removed because they had nothing left to do. */
+  readonly needless: ReadonlySet<string>
+}
+
+export interface Differences extends FormerNames {
+  readonly tests: readonly Difference[]
 }
 
 export interface TestResult {
@@ -32,6 +38,7 @@ export const testId = (release: string, file: string, name: string): string => `
 export function parseDifferences(text: string): Differences {
   const tests: Difference[] = []
   const renamed = new Map<string, string>()
+  const needless = new Set<string>()
   let heading: Omit<Difference, "id"> | undefined
   for (const [index, line] of text.split("\n").entries()) {
     const kind = kinds.find((each) => line.startsWith(`${each}: `))
@@ -40,10 +47,11 @@ export function parseDifferences(text: string): Differences {
     else if (line.startsWith("#")) continue
     else if (kind !== undefined) heading = { kind, reason: line.slice(kind.length + 2) }
     else if (names !== null) renamed.set(names[1]!, names[2]!)
+    else if (/^needless: \w+$/.test(line)) needless.add(line.slice("needless: ".length))
     else if (heading !== undefined && /^[0-9a-f]{7} \S+: ./.test(line)) tests.push({ ...heading, id: line.trim() })
     else throw new Error(`differences.txt:${index + 1}: expected a reason, or a test below a reason`)
   }
-  return { tests, renamed }
+  return { tests, renamed, needless }
 }
 
 /** `listed` has the differences of the files that have run. Each of them must fail, and no other test. */

@@ -6,6 +6,7 @@
  */
 import { join, posix } from "node:path"
 import { pathToFileURL } from "node:url"
+import type { FormerNames } from "./differences.js"
 import { exportsOf, type Modules, nearest, wholeModule } from "./modules.js"
 
 const goneValue = `const gone = (name) => {
@@ -16,11 +17,10 @@ const goneValue = `const gone = (name) => {
 export class Forwarding {
   readonly #modulesByName = new Map<string, string[]>()
 
-  /** `renamed` has the current name for each former one. */
   constructor(
     private readonly buildFolder: string,
     private readonly current: Modules,
-    private readonly renamed: ReadonlyMap<string, string>,
+    private readonly formerNames: FormerNames,
   ) {
     for (const [path, code] of current)
       for (const name of exportsOf(code))
@@ -33,7 +33,8 @@ export class Forwarding {
     const lines = names
       .filter((name) => name !== wholeModule)
       .map((name) => {
-        const currentName = this.renamed.get(name) ?? name
+        if (this.formerNames.needless.has(name)) return `export const ${name} = () => {}`
+        const currentName = this.formerNames.renamed.get(name) ?? name
         const module = nearest(path, this.#modulesByName.get(currentName) ?? [])
         if (module === undefined) return `export const ${name} = gone("${name}")`
         return `export { ${currentName} as ${name} } ${from(module)}`

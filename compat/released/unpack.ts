@@ -5,6 +5,7 @@ import { build } from "esbuild"
 import { findCommit } from "../../bench/regression/release.js"
 import { checkout } from "../../verify/promises/releases.js"
 import { runOk, temporaryDirectory } from "../work.js"
+import type { FormerNames } from "./differences.js"
 import { Forwarding } from "./forwarding.js"
 import { importsOf, type Modules } from "./modules.js"
 import type { TestFile } from "./run-files.js"
@@ -52,11 +53,7 @@ export interface ReleasedFile extends TestFile {
 }
 
 /** Returns the test files. Each is built at its path in `folder`. */
-export async function unpackTests(
-  release: string,
-  folder: string,
-  renamed: ReadonlyMap<string, string>,
-): Promise<ReleasedFile[]> {
+export async function unpackTests(release: string, folder: string, formerNames: FormerNames): Promise<ReleasedFile[]> {
   const write = (path: string, code: string): void => {
     mkdirSync(dirname(join(folder, path)), { recursive: true })
     writeFileSync(join(folder, path), code)
@@ -67,7 +64,7 @@ export async function unpackTests(
   for (const path of kept) write(path, modules.get(path)!)
   const imports = [...kept].flatMap((path) => [...importsOf(path, modules.get(path)!)])
   const current = currentModules()
-  const forwarding = new Forwarding(buildFolder, current, renamed)
+  const forwarding = new Forwarding(buildFolder, current, formerNames)
   for (const path of new Set(imports.map(([module]) => module).filter((module) => !kept.has(module)))) {
     const names = imports.flatMap(([module, names]) => (module === path ? names : []))
     write(path, forwarding.codeOf(path, [...new Set(names)]))
