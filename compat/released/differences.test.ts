@@ -27,6 +27,12 @@ test("a listed test that passes or does not exist is a problem", () => {
   )
 })
 
+test("a timed test may pass or fail, but must exist", () => {
+  const timed = parseDifferences(`timed: It has 40 ms.\n${other}`).tests
+  const problems = [[{ id: other }], failing(other), []].map((results) => judge(results, timed).problems.length)
+  assert.deepEqual(problems, [0, 0, 1])
+})
+
 test("a test needs a reason in its own paragraph", () => {
   assert.throws(() => parseDifferences(`internal: Gone.\n${corrected}\n\n${other}`), /differences.txt:4/)
   assert.throws(() => parseDifferences(`accepted: Because.\n${corrected}`), /differences.txt:1/)

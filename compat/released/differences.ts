@@ -1,6 +1,6 @@
 /** Reads `differences.txt`, which describes its own format, and compares it with the results of a run. */
 
-const kinds = ["corrected", "internal", "reworded", "disputed", "open"] as const
+const kinds = ["corrected", "internal", "reworded", "disputed", "timed", "open"] as const
 
 export interface Difference {
   readonly kind: (typeof kinds)[number]
@@ -54,14 +54,19 @@ export function parseDifferences(text: string): Differences {
   return { tests, renamed, needless }
 }
 
-/** `listed` has the differences of the files that have run. Each of them must fail, and no other test. */
+/**
+ * `listed` has the differences of the files that have run. Each of them must fail, and no other test. A timed one must
+ * only exist.
+ */
 export function judge(results: readonly TestResult[], listed: readonly Difference[]): Verdict {
   const failed = results.filter(({ failure }) => failure !== undefined)
   const entryOf = ({ id }: TestResult): Difference | undefined => listed.find((each) => each.id === id)
   const known = failed.flatMap((result) => entryOf(result) ?? [])
   const open = known.filter(({ kind }) => kind === "open")
   const unknown = failed.filter((result) => entryOf(result) === undefined)
-  const stale = listed.filter((each) => !known.includes(each))
+  const stale = listed.filter((each) =>
+    each.kind === "timed" ? !results.some(({ id }) => id === each.id) : !known.includes(each),
+  )
   const counts = [
     `${results.length} run`,
     `${results.length - failed.length} passed`,
