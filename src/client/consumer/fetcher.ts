@@ -62,7 +62,7 @@ export interface FetcherEvents {
   arrived(): void
   /** The topic was created again. Its positions get no more records, and must be replaced by new ones. */
   recreated?(topic: string): void
-  /** Reading starts at the end of these partitions, or in a topic that was created again. Their offsets are now known. */
+  /** Reading starts at the end of these partitions, or in a topic that was created again. Their offsets are known. */
   foundStarts?(positions: readonly Position[]): void
   /** Records of this partition that are still in use keep a decompressed batch that is no longer counted. */
   closedBatch?(position: Position): void

@@ -24,7 +24,7 @@ export interface MembershipOptions {
   readonly rebalanceTimeoutMs: number
   readonly requestTimeoutMs: number
   readonly retryBackoffMs: number
-  /** The member has this partition of a topic that was replaced. It gives it up, and takes it again if it is its own. */
+  /** The topic of this partition was replaced. The member gives it up, and takes it again if it is its own. */
   readonly isReplaced?: (partition: TopicPartition) => boolean
 }
 

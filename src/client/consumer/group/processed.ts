@@ -80,7 +80,7 @@ export class Processed {
     return this.of(assigned.topic, assigned.partition) === assigned
   }
 
-  /** The topic that an offset of the program belongs to. Undefined: not known, because the partition is not assigned. */
+  /** The topic that an offset of the program belongs to. Undefined: the partition is not assigned. */
   lifeOf(place: TopicPartition, offset: number): TopicLife | undefined {
     const position = this.of(place.topic, place.partition)?.position
     return this.#former.lifeOf(place, offset, position?.offset ?? -1) ?? position?.life
