@@ -238,7 +238,7 @@ export class QueueRun implements Taker {
   }
 
   #start(delivery: LockedRecord): void {
-    const job = new Job(this.#ofCalls, delivery, this.parts.env.clock.monotonicMs())
+    const job = new Job(this.#ofCalls, delivery, this.parts.env.clock.monotonicMs(), this.parts.member.cluster)
     this.#jobs.add(job)
     this.stuck.watch()
     const { deliveryCount, error } = delivery

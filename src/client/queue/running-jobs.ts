@@ -4,6 +4,7 @@
  * After a lost lock, the broker can deliver such a job again. It then continues with the new lock and is not started
  * twice.
  */
+import type { Cluster } from "../cluster/cluster.js"
 import { ConfigError } from "../errors.js"
 import { Call, type HandlerContext, type RunOfCalls } from "../handlers/call.js"
 import { type Duration, durationMs } from "../options/duration.js"
@@ -29,14 +30,17 @@ export class Job extends Call {
     run: RunOfCalls,
     readonly first: LockedRecord,
     readonly startedMs: number,
+    private readonly cluster: Cluster,
   ) {
     super(run, first.record, first.deliveryCount)
     this.delivery = first
     this.key = first.key
   }
 
-  protected override get readTopicId(): string {
-    return this.first.lock.partition.topicId
+  /** A job from a redrive is in a retry topic, and stands for a record of the topic that it names. */
+  protected override get readTopicId(): string | undefined {
+    const { topic, topicId } = this.first.lock.partition
+    return topic === this.record.topic ? topicId : this.cluster.topic(this.record.topic)?.topicId
   }
 
   get isWanted(): boolean {
