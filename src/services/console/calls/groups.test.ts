@@ -184,6 +184,21 @@ test("a plan is refused for an offset after the end that is also a time, and for
     }
   }))
 
+test("the offsets of a plan are not set in a topic that was created again", () =>
+  inWorld(async (c, client) => {
+    const planned = async () =>
+      (await c.call("groups.planOffsets", { group: "g", topic: "t", to: { kind: "latest" } })).map(
+        ({ topic, partition, topicId, after }) => ({ topic, partition, topicId, offset: after }),
+      )
+    const offsets = await planned()
+    await c.call("groups.setOffsets", { group: "g", offsets })
+    await client.admin().deleteTopics(["t"])
+    await c.g.t.createTopic("t", 2)
+    const { status, text } = await c.send("groups.setOffsets", { group: "g", offsets })
+    assert.deepEqual([status, /created again/.test(text)], [409, true], text)
+    assert.deepEqual(await client.admin().listGroupOffsets("g"), [])
+  }))
+
 test("offsets are set and the group is deleted only without members", () =>
   inWorld(async (c, client) => {
     const consumer = await join(client)

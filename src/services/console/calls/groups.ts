@@ -8,7 +8,7 @@ import { describeGroup, findGroup } from "./groups/describe.js"
 import { totalLag } from "../../../client/admin/diagnosis/facts.js"
 import { findingsOf } from "../../../client/admin/diagnosis/findings.js"
 import { gather, observationsOf } from "../../../client/admin/diagnosis/gather.js"
-import { expectAllChanged, planOffsets } from "./groups/offsets.js"
+import { expectAllChanged, expectPlannedTopics, planOffsets } from "./groups/offsets.js"
 import { groupListing } from "./listings.js"
 import { accepted, nameSchema, offsetSchema, partitionSchema } from "./requests.js"
 
@@ -52,7 +52,12 @@ const target = v.variant("kind", [
   v.strictObject({ kind: v.picklist(["time", "offset"]), value: offsetSchema }),
   v.strictObject({ kind: v.literal("shift"), value: v.pipe(v.number(), v.safeInteger()) }),
 ])
-const newOffset = v.strictObject({ topic: nameSchema, partition: partitionSchema, offset: offsetSchema })
+const newOffset = v.strictObject({
+  topic: nameSchema,
+  partition: partitionSchema,
+  offset: offsetSchema,
+  topicId: v.optional(nameSchema),
+})
 
 export const groupHandlers: Handlers<GroupCalls> = {
   "groups.list": {
@@ -79,7 +84,12 @@ export const groupHandlers: Handlers<GroupCalls> = {
     kind: "change",
     input: v.strictObject({ group, offsets: v.pipe(v.array(newOffset), v.maxLength(partitionsMax)) }),
     async run(clients, input) {
-      const offsets = input.offsets.map((each) => ({ ...each, offset: BigInt(each.offset) }))
+      await expectPlannedTopics(clients, input.offsets)
+      const offsets = input.offsets.map(({ topic, partition, offset }) => ({
+        topic,
+        partition,
+        offset: BigInt(offset),
+      }))
       const results = await clients.admin.alterGroupOffsets(input.group, offsets)
       observationsOf(clients).clear()
       return expectAllChanged(results)

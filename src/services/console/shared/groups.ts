@@ -58,6 +58,7 @@ export interface OffsetMove {
 }
 
 export interface PlannedOffset extends Place {
+  readonly topicId: string
   readonly before: number | null
   readonly after: number
   /** Negative: records that are read again. Deleted records do not count. Null: there is no committed offset. */
@@ -65,15 +66,18 @@ export interface PlannedOffset extends Place {
   readonly lag: number
 }
 
+export interface NewOffset extends Place {
+  readonly offset: number
+  /** That of the plan. If the topic has another one now, no offset is set. */
+  readonly topicId?: string | undefined
+}
+
 export interface GroupCalls {
   /** With `topic`: only the groups that read it, with their lag in this topic. */
   "groups.list": Call<{ readonly topic?: string | undefined }, WithGaps<ListedGroup>>
   "groups.describe": Call<{ readonly group: string }, Group>
   "groups.planOffsets": Call<OffsetMove, readonly PlannedOffset[]>
-  "groups.setOffsets": Call<
-    { readonly group: string; readonly offsets: readonly (Place & { readonly offset: number })[] },
-    null
-  >
+  "groups.setOffsets": Call<{ readonly group: string; readonly offsets: readonly NewOffset[] }, null>
   "groups.deleteOffsets": Call<{ readonly group: string; readonly topic: string }, null>
   "groups.delete": Call<{ readonly group: string }, null>
 }

@@ -5,7 +5,7 @@ import { quickAdmin } from "../../../../client/admin/diagnosis/inquirer.js"
 import { locate, offsetOf, type Position, skippedRecords } from "../../../../client/admin/positions.js"
 import { nameOf, type Result } from "../../../../client/admin/routing.js"
 import type { UserClients } from "../../handler.js"
-import type { OffsetMove, OffsetTarget, Place, PlannedOffset } from "../../shared/groups.js"
+import type { NewOffset, OffsetMove, OffsetTarget, Place, PlannedOffset } from "../../shared/groups.js"
 import { accepted, refused } from "../requests.js"
 import { findGroup } from "./describe.js"
 
@@ -13,6 +13,21 @@ function positionOf(to: OffsetTarget): Position {
   if (to.kind === "time") return { kind: "time", timestamp: to.value }
   if (to.kind === "offset") return { kind: "offset", count: BigInt(to.value) }
   return { kind: to.kind === "latest" ? "latest" : "earliest" }
+}
+
+async function topicIdsOf(clients: UserClients, places: readonly Place[]): Promise<Map<string, string>> {
+  const names = [...new Set(places.map(({ topic }) => topic))]
+  const topics = names.length === 0 ? [] : accepted(await quickAdmin(clients).describeTopics(names))
+  return new Map(topics.map(({ name, topicId }) => [name, topicId]))
+}
+
+/** Errors: Problem 409 if a topic was created again after the plan; ClientError. */
+export async function expectPlannedTopics(clients: UserClients, offsets: readonly NewOffset[]): Promise<void> {
+  const planned = offsets.filter(({ topicId }) => topicId !== undefined)
+  const topicIds = await topicIdsOf(clients, planned)
+  const replaced = planned.find(({ topic, topicId }) => topicIds.get(topic) !== topicId)
+  if (replaced !== undefined)
+    throw refused(409, `the topic ${replaced.topic} was created again after the preview`, "check the new preview")
 }
 
 export async function planOffsets(clients: UserClients, move: OffsetMove): Promise<PlannedOffset[]> {
@@ -30,6 +45,8 @@ export async function planOffsets(clients: UserClients, move: OffsetMove): Promi
   }
   const committed = new Map(commits.map((each) => [nameOf(each), each.offset]))
   const position = positionOf(to)
+  // The ids are read first, so that no offset of a deleted topic gets the id of a new one.
+  const topicIds = await topicIdsOf(clients, places)
   const located = await locate(admin, places, position)
   const ambiguity = ambiguityOf(position, located, clients.env.clock.wallMs())
   if (ambiguity !== undefined) throw refused(400, ambiguity.problem, 'choose "A time" and write a date, or "The end"')
@@ -43,6 +60,7 @@ export async function planOffsets(clients: UserClients, move: OffsetMove): Promi
     return {
       topic,
       partition,
+      topicId: topicIds.get(topic)!,
       before: before === undefined ? null : Number(before),
       after: Number(after),
       skipped: before === undefined ? null : Number(skippedRecords(each, before, after)),

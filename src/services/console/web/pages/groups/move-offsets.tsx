@@ -95,7 +95,12 @@ export function MoveOffsets({ group }: { readonly group: Group }) {
       command={useCommand({ ...scope, to })}
       isDisabled={group.state !== "Empty" || planned.length === 0}
       run={async () => {
-        const offsets = planned.map(({ topic: name, partition, after }) => ({ topic: name, partition, offset: after }))
+        const offsets = planned.map(({ topic: name, partition, topicId, after }) => ({
+          topic: name,
+          partition,
+          topicId,
+          offset: after,
+        }))
         await call("groups.setOffsets", { group: group.id, offsets })
         return `The offsets of ${plural(offsets.length, "partition")} were moved.`
       }}
