@@ -5,6 +5,8 @@ import { Candidate } from "../build/verify/harness/candidate.js"
 import { root } from "./prepare.mjs"
 import { areas, fullParts } from "./steps.mjs"
 
+const isStep = ({ name, step }) => name === `step ${step}`
+
 /** `areaOf` has the paths that each step is about. */
 export function storedParts(folder = join(root, "verify/results"), candidate = new Candidate(), areaOf = areas) {
   const whyOutdated = ({ commit, step, name }) => candidate.whyOutdated(commit, `${step} ${name}`, areaOf[step])
@@ -13,7 +15,7 @@ export function storedParts(folder = join(root, "verify/results"), candidate = n
     /** A step counts only with all of its checks. So a fix that names one check repeats it, and opens its step. */
     const judged = () =>
       readPasses(file).map((pass, _, all) => {
-        const covered = pass.name === `step ${pass.step}` ? all.filter(({ step }) => step === pass.step) : [pass]
+        const covered = [pass, ...all.filter((each) => isStep(pass) && !isStep(each) && each.step === pass.step)]
         return { ...pass, reason: covered.map(whyOutdated).find((reason) => reason !== undefined) }
       })
     const passes = () => judged().filter(({ reason }) => reason === undefined)
