@@ -9,7 +9,7 @@ import { checks, clientChecks, operationChecks } from "./checks.js"
 const upgrades = releases.map((release) => `upgrade-${shortName(release)}`)
 const releasedTests = releases.map((release) => `released-tests-${shortName(release)}`)
 
-/** The main clients, the package on the oldest Node, and the tests of the last release. */
+/** The main clients, and the tests of the last release. */
 const ciChecks: readonly string[] = [
   "wire",
   "kcat",
@@ -17,7 +17,6 @@ const ciChecks: readonly string[] = [
   "kafkajs",
   "kafkajs-facade",
   "answers",
-  "smoke-node-20",
   releasedTests.at(-1)!,
   "released-tests-programs",
 ]
@@ -56,6 +55,7 @@ const releaseChecks: readonly string[] = [
   "examples",
   "examples-of-releases",
   "shop",
+  "smoke-node-20",
   "smoke-node-22",
   "smoke-node-24",
   "smoke-node-26",

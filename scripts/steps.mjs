@@ -115,6 +115,6 @@ export const local = ["types", "lint", "format", "comments", "docs", "package", 
 /** Each group is a list of lanes, as a part of `full` is. The upgrade checks of `release` compare the types too. */
 export const groups = {
   static: [["package"], ["comments", "types", "docs", "format", "lint"], ["lists", "released-types"]],
-  ci: [["slow-tests", "simulation"], ["clients", "main-pages"]],
+  ci: [["slow-tests"], ["clients", "simulation", "main-pages"]],
   release: [Object.keys(ofRelease).filter((name) => !["main-pages", "released-types"].includes(name))],
 }

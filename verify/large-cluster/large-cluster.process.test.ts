@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { before, test } from "node:test"
+import { isLong } from "../harness/series.js"
 import { drawYears } from "./availability.js"
 import { measureController } from "./controller-alone.js"
 import { heirsOf, leaderlessMs, reportText } from "./report.js"
@@ -84,12 +85,13 @@ test("a rolling restart of some brokers counts for all of them in the year", () 
   assert.ok(ofHalf!.changesSeconds > ofAll!.changesSeconds)
 })
 
-test("the controller alone writes as many records for each broker in a larger cluster", async () => {
-  const [small, large] = [await measureController(10), await measureController(30)]
-  for (const [index, { records }] of small.entries())
-    assert.ok(
-      records > 0 && Math.abs(large[index]!.records / records - 3) < 0.2,
-      `${records}, ${large[index]!.records}`,
-    )
-  assert.match(reportText([result], 1, "", new Map([[10, small]])), /\| rolling restart \| [\d,]+ x [\d.,]+ µs \|/)
-})
+if (isLong)
+  test("the controller alone writes as many records for each broker in a larger cluster", async () => {
+    const [small, large] = [await measureController(10), await measureController(30)]
+    for (const [index, { records }] of small.entries())
+      assert.ok(
+        records > 0 && Math.abs(large[index]!.records / records - 3) < 0.2,
+        `${records}, ${large[index]!.records}`,
+      )
+    assert.match(reportText([result], 1, "", new Map([[10, small]])), /\| rolling restart \| [\d,]+ x [\d.,]+ µs \|/)
+  })

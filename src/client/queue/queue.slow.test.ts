@@ -1,4 +1,5 @@
 import assert from "node:assert/strict"
+import { isLong } from "../../../verify/harness/series.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
 import { shareFetch } from "../../core/protocol/messages/share-fetch.js"
 import type { SimulatedWorld } from "../../programs/testing/index.js"
@@ -76,25 +77,26 @@ story(
   { brokers: 3 },
 )
 
-story(
-  "free handlers get records of other brokers while a broker with a backlog does not respond",
-  async (world, { broker }) => {
-    await world.create({}, 3)
-    await world.send(...Array.from({ length: 500 }, () => ({ partition: 0, value: "backlog" })))
-    let hasOther = false
-    void world.queue().run(async ({ partition, offset }) => {
-      hasOther ||= partition === 1
-      await sleep(100 + (Number(offset) % 7) * 37)
-    })
-    await sleep(4_000)
-    const { leader } = (await broker.topics()).find(({ name }) => name === "q")!.partitions[0]!
-    broker.faults.on({ api: "ShareFetch", broker: leader, nth: 1 }, { delayMs: 10_000 })
-    await sleep(1_000)
-    await world.send({ partition: 1, value: "other" })
-    await until(() => hasOther, 1_000)
-  },
-  { brokers: 3 },
-)
+if (isLong)
+  story(
+    "free handlers get records of other brokers while a broker with a backlog does not respond",
+    async (world, { broker }) => {
+      await world.create({}, 3)
+      await world.send(...Array.from({ length: 500 }, () => ({ partition: 0, value: "backlog" })))
+      let hasOther = false
+      void world.queue().run(async ({ partition, offset }) => {
+        hasOther ||= partition === 1
+        await sleep(100 + (Number(offset) % 7) * 37)
+      })
+      await sleep(4_000)
+      const { leader } = (await broker.topics()).find(({ name }) => name === "q")!.partitions[0]!
+      broker.faults.on({ api: "ShareFetch", broker: leader, nth: 1 }, { delayMs: 10_000 })
+      await sleep(1_000)
+      await world.send({ partition: 1, value: "other" })
+      await until(() => hasOther, 1_000)
+    },
+    { brokers: 3 },
+  )
 
 plainStory(
   "when its leader stops, a handler's signal aborts and the record comes from the next leader",

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { after, before, test } from "node:test"
+import { isLong } from "../../../verify/harness/series.js"
 import { freePort } from "../../../verify/harness/free-port.js"
 import { hangMs } from "../../../verify/harness/until.js"
 import { jsonKeys } from "./json-schema.js"
@@ -118,18 +119,21 @@ test("consume ends with code 124 if no record arrives in time, with 0 if it is s
   assert.equal(await ok("set +o pipefail; ottla cat waiting | head -1"), "1\n")
 })
 
-test("consume -g continues at the committed offsets and commits only the records that it printed", async () => {
-  await ok("ottla topic create shared -p 1 && seq 10 | ottla produce shared")
-  assert.equal(await ok("ottla consume shared -g readers -o earliest -n 3"), "1\n2\n3\n")
-  assert.equal((await rows("ottla group lag readers -o json"))[0]!.lag, 7)
-  assert.equal(await ok("ottla consume shared -g readers --end -f '%v '"), "4 5 6 7 8 9 10 ")
-  assert.equal(await ok("ottla consume shared -g readers --end"), "")
-  const explained = JSON.parse(await ok("ottla group explain readers -o json")) as { events: Record<string, unknown>[] }
-  assert.deepEqual(Object.keys(explained), jsonKeys["group explain"])
-  assert.deepEqual(keysOf(explained.events[0]), jsonKeys["group explain event"])
-  await fails("ottla consume shared -g readers -o 5", 2, /use ottla group seek/)
-  await fails("ottla consume shared -g readers -p 0", 2, /the members of a group cannot choose partitions/)
-})
+if (isLong)
+  test("consume -g continues at the committed offsets and commits only the records that it printed", async () => {
+    await ok("ottla topic create shared -p 1 && seq 10 | ottla produce shared")
+    assert.equal(await ok("ottla consume shared -g readers -o earliest -n 3"), "1\n2\n3\n")
+    assert.equal((await rows("ottla group lag readers -o json"))[0]!.lag, 7)
+    assert.equal(await ok("ottla consume shared -g readers --end -f '%v '"), "4 5 6 7 8 9 10 ")
+    assert.equal(await ok("ottla consume shared -g readers --end"), "")
+    const explained = JSON.parse(await ok("ottla group explain readers -o json")) as {
+      events: Record<string, unknown>[]
+    }
+    assert.deepEqual(Object.keys(explained), jsonKeys["group explain"])
+    assert.deepEqual(keysOf(explained.events[0]), jsonKeys["group explain event"])
+    await fails("ottla consume shared -g readers -o 5", 2, /use ottla group seek/)
+    await fails("ottla consume shared -g readers -p 0", 2, /the members of a group cannot choose partitions/)
+  })
 
 test("produce reports records that cannot be stored and exits with an error", async () => {
   await fails("echo x | ottla produce no/topic", 1, /topic no\/topic: /)

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { after, type TestContext, test } from "node:test"
+import { isLong } from "../../../verify/harness/series.js"
 import { readyLine, startOttla } from "../../../verify/harness/broker-process.js"
 import { hangMs } from "../../../verify/harness/until.js"
 import { createAuthority, issueCertificate } from "../../core/security/tls/issue-certificates.js"
@@ -117,59 +118,64 @@ test("ottla query reaches a server with TLS and a login, and checks its certific
   assert.match((await query()).err, /certificate.*Give its CA/)
 })
 
-test("with two brokers, a consumer continues after the renewal of its token and of the certificate", {
-  timeout: hangMs,
-}, async (t) => {
-  const controller = `127.0.0.1:${await freePort()}`
-  const settings = node(
-    "two",
-    `listeners=SASL_SSL://127.0.0.1:0,SSL://127.0.0.1:0,CONTROLLER://${controller}`,
-    "listener.security.protocol.map=SASL_SSL:SASL_SSL,SSL:SSL,CONTROLLER:SSL",
-    "controller.listener.names=CONTROLLER",
-    `controller.quorum.voters=1@${controller}`,
-    "inter.broker.listener.name=SSL",
-    "ssl.client.auth=required",
-    `ssl.truststore.location=${ca}`,
-    `listener.name.http.ssl.keystore.location=${file("http.pem", key + cert)}`,
-    "num.partitions=2",
-  )
-  const { url, server } = await start(t, [...settings, "--brokers", "2"])
-  await checkLogins(url)
-  assert.match(await curl(`${url}/metrics`, ...admin), /node="1001",topic="t"/)
-  assert.doesNotMatch(await curl(`${url}/metrics`, ...bearer("other", 600)), /topic=|directory=/)
-  assert.match(await curl(url, "--tls-max", "1.2", "--ciphers", "ECDHE-ECDSA-AES128-SHA"), /handshake failure/)
-  assert.match(await curl(`${url}/consumers/g/subscribe`, ...json({ topics: ["t"] }), ...bearer("admin", 600)), / 200$/)
-  const next = await createAuthority({ ...subject, name: "next" })
-  const renewed = await issueCertificate(next, subject)
-  file("http.pem", renewed.key + renewed.cert)
-  await server.printed(/the new TLS files or settings are in use/)
-  assert.match(
-    await curl(
-      `${url}/consumers/g/poll?timeout_ms=20000`,
-      "--cacert",
-      file("next.pem", next.cert),
-      ...bearer("admin", 900),
-    ),
-    /"offset":0.* 200$/,
-  )
-})
+if (isLong)
+  test("with two brokers, a consumer continues after the renewal of its token and of the certificate", {
+    timeout: hangMs,
+  }, async (t) => {
+    const controller = `127.0.0.1:${await freePort()}`
+    const settings = node(
+      "two",
+      `listeners=SASL_SSL://127.0.0.1:0,SSL://127.0.0.1:0,CONTROLLER://${controller}`,
+      "listener.security.protocol.map=SASL_SSL:SASL_SSL,SSL:SSL,CONTROLLER:SSL",
+      "controller.listener.names=CONTROLLER",
+      `controller.quorum.voters=1@${controller}`,
+      "inter.broker.listener.name=SSL",
+      "ssl.client.auth=required",
+      `ssl.truststore.location=${ca}`,
+      `listener.name.http.ssl.keystore.location=${file("http.pem", key + cert)}`,
+      "num.partitions=2",
+    )
+    const { url, server } = await start(t, [...settings, "--brokers", "2"])
+    await checkLogins(url)
+    assert.match(await curl(`${url}/metrics`, ...admin), /node="1001",topic="t"/)
+    assert.doesNotMatch(await curl(`${url}/metrics`, ...bearer("other", 600)), /topic=|directory=/)
+    assert.match(await curl(url, "--tls-max", "1.2", "--ciphers", "ECDHE-ECDSA-AES128-SHA"), /handshake failure/)
+    assert.match(
+      await curl(`${url}/consumers/g/subscribe`, ...json({ topics: ["t"] }), ...bearer("admin", 600)),
+      / 200$/,
+    )
+    const next = await createAuthority({ ...subject, name: "next" })
+    const renewed = await issueCertificate(next, subject)
+    file("http.pem", renewed.key + renewed.cert)
+    await server.printed(/the new TLS files or settings are in use/)
+    assert.match(
+      await curl(
+        `${url}/consumers/g/poll?timeout_ms=20000`,
+        "--cacert",
+        file("next.pem", next.cert),
+        ...bearer("admin", 900),
+      ),
+      /"offset":0.* 200$/,
+    )
+  })
 
-test("a stream ends when its token expires, and a consumer continues with the next token", async (t) => {
-  const { url } = await start(t, node("expiry"))
-  const store = () => curl(`${url}/topics/t/messages`, ...json({ valueText: "v" }), ...admin)
-  const poll = (login: string[]) => curl(`${url}/consumers/g/poll?timeout_ms=20000`, ...login)
-  await store()
-  // The coordinator starts before the short life of the token begins.
-  await curl(`${url}/groups/g`, ...admin)
-  await curl(`${url}/consumers/g/subscribe`, ...json({ topics: ["t"] }), ...bearer("admin", 4))
-  assert.match(await poll(bearer("admin", 4)), /"offset":0/)
-  assert.match(
-    await curl(`${url}/topics/t/stream`, "--max-time", "15", ...bearer("admin", 4)),
-    /event: error\n.*"status":401/,
-  )
-  await store()
-  assert.match(await poll(bearer("admin", 600)), /"offset":1/)
-})
+if (isLong)
+  test("a stream ends when its token expires, and a consumer continues with the next token", async (t) => {
+    const { url } = await start(t, node("expiry"))
+    const store = () => curl(`${url}/topics/t/messages`, ...json({ valueText: "v" }), ...admin)
+    const poll = (login: string[]) => curl(`${url}/consumers/g/poll?timeout_ms=20000`, ...login)
+    await store()
+    // The coordinator starts before the short life of the token begins.
+    await curl(`${url}/groups/g`, ...admin)
+    await curl(`${url}/consumers/g/subscribe`, ...json({ topics: ["t"] }), ...bearer("admin", 4))
+    assert.match(await poll(bearer("admin", 4)), /"offset":0/)
+    assert.match(
+      await curl(`${url}/topics/t/stream`, "--max-time", "15", ...bearer("admin", 4)),
+      /event: error\n.*"status":401/,
+    )
+    await store()
+    assert.match(await poll(bearer("admin", 600)), /"offset":1/)
+  })
 
 test("an address for other machines needs TLS and an identity of the node", async () => {
   const refusal = async (...settings: string[]) =>

@@ -151,16 +151,17 @@ for (const [name, begin] of everyNth(3, Object.entries(harmless)))
       assert.equal(cluster.changes, changes)
     }))
 
-test("a client that asks a slow broker first creates its topic through another one", () =>
-  inWatchedCluster(async (cluster, t) => {
-    const id = otherThan(cluster.controller)
-    slowDisk(t, id, 1400)
-    await cluster.until(() => cluster.isOut(id), 5000)
-    await t.passTime(8000)
-    const beganMs = t.world.nowMs
-    await cluster
-      .newClient([id])
-      .admin()
-      .createTopics([{ name: "u", replicationFactor: 3 }])
-    assert.ok(t.world.nowMs - beganMs < 1000)
-  }))
+if (isLong)
+  test("a client that asks a slow broker first creates its topic through another one", () =>
+    inWatchedCluster(async (cluster, t) => {
+      const id = otherThan(cluster.controller)
+      slowDisk(t, id, 1400)
+      await cluster.until(() => cluster.isOut(id), 5000)
+      await t.passTime(8000)
+      const beganMs = t.world.nowMs
+      await cluster
+        .newClient([id])
+        .admin()
+        .createTopics([{ name: "u", replicationFactor: 3 }])
+      assert.ok(t.world.nowMs - beganMs < 1000)
+    }))

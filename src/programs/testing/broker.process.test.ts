@@ -7,6 +7,7 @@ import { join } from "node:path"
 import { test } from "node:test"
 import { setFlagsFromString } from "node:v8"
 import { runInNewContext } from "node:vm"
+import { isLong } from "../../../verify/harness/series.js"
 import { hangMs } from "../../../verify/harness/until.js"
 import { Client } from "../../client/index.js"
 import { createNodeEnv } from "../../core/env/node/index.js"
@@ -107,28 +108,29 @@ test("the start of a broker does not wait for a timer", async () => {
   assert.ok(fastestMs < 40, `${fastestMs} ms`)
 })
 
-test("two hundred brokers leave no handles open, and use no more memory than one", async () => {
-  const resources = () =>
-    process
-      .getActiveResourcesInfo()
-      .filter((name) => name !== "PipeWrap" && name !== "TTYWrap")
-      .sort()
-  const round = async (port: 0 | false) => {
-    const broker = await createBroker({ port, topics: { t: 2 } })
-    await broker.produce("t", "x".repeat(1000))
-    const consumer = broker.client().consumer({ topics: ["t"], from: "earliest" })
-    assert.equal((await consumer.poll()).length, 1)
-    await broker.close()
-  }
-  for (let warm = 0; warm < 20; warm++) await round(warm % 4 === 0 ? 0 : false)
-  const resourcesBefore = resources()
-  const heapBefore = await heapUsed()
-  for (let count = 0; count < 200; count++) await round(count % 10 === 0 ? 0 : false)
-  await heapUsed()
-  assert.deepEqual(resources(), resourcesBefore)
-  const grownBytes = (await heapUsed()) - heapBefore
-  assert.ok(grownBytes < 4 << 20, `${grownBytes} bytes more`)
-})
+if (isLong)
+  test("two hundred brokers leave no handles open, and use no more memory than one", async () => {
+    const resources = () =>
+      process
+        .getActiveResourcesInfo()
+        .filter((name) => name !== "PipeWrap" && name !== "TTYWrap")
+        .sort()
+    const round = async (port: 0 | false) => {
+      const broker = await createBroker({ port, topics: { t: 2 } })
+      await broker.produce("t", "x".repeat(1000))
+      const consumer = broker.client().consumer({ topics: ["t"], from: "earliest" })
+      assert.equal((await consumer.poll()).length, 1)
+      await broker.close()
+    }
+    for (let warm = 0; warm < 20; warm++) await round(warm % 4 === 0 ? 0 : false)
+    const resourcesBefore = resources()
+    const heapBefore = await heapUsed()
+    for (let count = 0; count < 200; count++) await round(count % 10 === 0 ? 0 : false)
+    await heapUsed()
+    assert.deepEqual(resources(), resourcesBefore)
+    const grownBytes = (await heapUsed()) - heapBefore
+    assert.ok(grownBytes < 4 << 20, `${grownBytes} bytes more`)
+  })
 
 setFlagsFromString("--expose-gc")
 const collectGarbage = runInNewContext("gc") as () => void

@@ -53,34 +53,35 @@ story("a consumer's letters do not replace newer values of a compacted topic", a
 })
 
 for (const isolationLevel of ["read_committed", "read_uncommitted"] as const)
-  story(
-    `after a redrive has stopped at any request, a queue with ${isolationLevel} gets each job once`,
-    async (world, simulated) => {
-      await world.create()
-      const requests = [
-        ["TxnOffsetCommit", 1],
-        ["Produce", 1],
-        ["Produce", 2],
-        ["EndTxn", 1],
-      ] as const
-      for (const [api, nth] of requests) {
-        await world.fail(["a", "b"], { isolationLevel })
-        const crashing = simulated.client({ clientId: "crashing" })
-        const fault = simulated.broker.faults.on({ api, nth, clientId: "crashing" }, { drop: "answer" })
-        crashing
-          .deadLetters({ group: "q" })
-          .redrive()
-          .catch(() => {})
-        await until(() => fault.count === 1)
-        await sleep(100)
-        cutOff(crashing)
-        await world.deadLetters.redrive()
-        await using queue = world.queue()
-        await Promise.all((await receiveAll(queue, 2)).map((job) => job.accept()))
-        assert.deepEqual([seen(await queue.receive({ wait: 1_000 })), await open(world)], [[], ""], `${api} ${nth}`)
-      }
-    },
-  )
+  if (isLong)
+    story(
+      `after a redrive has stopped at any request, a queue with ${isolationLevel} gets each job once`,
+      async (world, simulated) => {
+        await world.create()
+        const requests = [
+          ["TxnOffsetCommit", 1],
+          ["Produce", 1],
+          ["Produce", 2],
+          ["EndTxn", 1],
+        ] as const
+        for (const [api, nth] of requests) {
+          await world.fail(["a", "b"], { isolationLevel })
+          const crashing = simulated.client({ clientId: "crashing" })
+          const fault = simulated.broker.faults.on({ api, nth, clientId: "crashing" }, { drop: "answer" })
+          crashing
+            .deadLetters({ group: "q" })
+            .redrive()
+            .catch(() => {})
+          await until(() => fault.count === 1)
+          await sleep(100)
+          cutOff(crashing)
+          await world.deadLetters.redrive()
+          await using queue = world.queue()
+          await Promise.all((await receiveAll(queue, 2)).map((job) => job.accept()))
+          assert.deepEqual([seen(await queue.receive({ wait: 1_000 })), await open(world)], [[], ""], `${api} ${nth}`)
+        }
+      },
+    )
 
 story("the broker's letter of a job that was sent back names its first place, and can be sent back", async (world) => {
   await world.create()

@@ -7,6 +7,7 @@ import { join } from "node:path"
 import { after, test } from "node:test"
 import { fileURLToPath, pathToFileURL } from "node:url"
 import { buildSync } from "esbuild"
+import { everyNth } from "../../../../verify/harness/series.js"
 import { createNodeEnv } from "../../env/node/index.js"
 import { Der, encode, tags } from "./der.js"
 import { createAuthority, issueCertificate } from "./issue-certificates.js"
@@ -136,7 +137,7 @@ test(
 const stores = ["go-rc2-*.p12", "go-des-*.p12", "go-modern-*.p12", "keytool-*.jks", "keytool-*.jceks"]
 const testdata = "src/core/security/tls/testdata"
 
-for (const store of stores)
+for (const store of everyNth(3, stores))
   test(`the stores ${store} are read, and wrong passwords and incomplete files are refused`, async () => {
     const settings = {
       "keystore.location": join(testdata, store.replace("*", "keys")),

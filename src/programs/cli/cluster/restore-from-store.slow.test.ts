@@ -299,18 +299,19 @@ story("the store replaces no replica of a partition that has a leader", async (t
   assert.equal(result!.error ?? result!.problem, "it has a leader now")
 })
 
-story("a lost segment of the only replica stays in the backup, and is recovered", async (t) => {
-  const site = await t.filled({ "internal.segment.bytes": "1000" })
-  const restartWithout = async (remove: (disk: Disk) => Promise<void>) => {
-    await site.stop(1)
-    await remove(site.of(1).machine.restart().disk)
-    await (await site.up()).passTime(90_000)
-  }
-  await restartWithout((disk) => disk.unlink(`/data/t-0/${"0".repeat(20)}.log`))
-  await restartWithout((disk) => disk.removeDirectory("/data/t-0"))
-  await site.recover()
-  assert.deepEqual(await values(site), numbers(0, 30))
-})
+if (isLong)
+  story("a lost segment of the only replica stays in the backup, and is recovered", async (t) => {
+    const site = await t.filled({ "internal.segment.bytes": "1000" })
+    const restartWithout = async (remove: (disk: Disk) => Promise<void>) => {
+      await site.stop(1)
+      await remove(site.of(1).machine.restart().disk)
+      await (await site.up()).passTime(90_000)
+    }
+    await restartWithout((disk) => disk.unlink(`/data/t-0/${"0".repeat(20)}.log`))
+    await restartWithout((disk) => disk.removeDirectory("/data/t-0"))
+    await site.recover()
+    assert.deepEqual(await values(site), numbers(0, 30))
+  })
 
 story("a cluster that has lost its store and a log continues with an empty store that has the marker", async (t) => {
   const site = await t.filled(tieredTopic)
@@ -338,22 +339,23 @@ story("one node can restore a cluster of three, and then accepts transactions", 
   assert.deepEqual(await trial.admin.listPartitionReassignments(), [])
 })
 
-story("an unclean election does not replace the records in the store by an empty replica", async (t) => {
-  const unclean = { "unclean.leader.election.enable": "true", "unclean.leader.election.interval.ms": "1000" }
-  const site = await t.site(unclean, [1, 2, 3]).up()
-  await site.admin.createTopics([{ name: "t", assignments: [[3]] }])
-  await send(site, 0, 30)
-  await site.passTime(2 * backupIntervalMs)
-  await replaceDisk(site, 3)
-  await site.start(3, site.settings)
-  const restored = t.site(unclean, [1, 2, 3])
-  await restored.restore()
-  await site.passTime(3000)
-  for (const each of [site, restored]) {
-    await each.recover()
-    assert.deepEqual(await values(each), numbers(0, 30))
-  }
-})
+if (isLong)
+  story("an unclean election does not replace the records in the store by an empty replica", async (t) => {
+    const unclean = { "unclean.leader.election.enable": "true", "unclean.leader.election.interval.ms": "1000" }
+    const site = await t.site(unclean, [1, 2, 3]).up()
+    await site.admin.createTopics([{ name: "t", assignments: [[3]] }])
+    await send(site, 0, 30)
+    await site.passTime(2 * backupIntervalMs)
+    await replaceDisk(site, 3)
+    await site.start(3, site.settings)
+    const restored = t.site(unclean, [1, 2, 3])
+    await restored.restore()
+    await site.passTime(3000)
+    for (const each of [site, restored]) {
+      await each.recover()
+      assert.deepEqual(await values(each), numbers(0, 30))
+    }
+  })
 
 story("recover elects no other replica if the chosen one fails before its election", async (t) => {
   const ids = [1, 2, 3]

@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { mkdirSync, truncateSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { after, before, test } from "node:test"
+import { isLong } from "../../../../verify/harness/series.js"
 import { avroText, order } from "../../../client/schema/fixtures/serde-world.js"
 import { SchemaRegistry } from "../../../client/index.js"
 import { type Ran, RunningBroker, runOttla, runProgram } from "../fixtures/command.js"
@@ -76,31 +77,32 @@ test("delete needs a confirmation, and reports each subject", async () => {
   await printed("schema delete d -y", "", 3)
 })
 
-test("tsc accepts the types of all three languages in one file, also if their names would be the same", async () => {
-  await registry.register("e-line", {
-    schemaType: "PROTOBUF",
-    schema: 'syntax = "proto3"; message L { string a = 1; }',
-  })
-  const proto = file("e.proto", 'syntax = "proto3"; import "l.proto"; message O { repeated L lines = 1; }')
-  await printed(`schema register e-order ${proto} --reference l.proto=e-line`)
-  await registry.register(
-    "e.order",
-    avroText(order({ name: "at", type: { type: "enum", name: "At", symbols: ["A"] } })),
-  )
-  await registry.register("e_order", { schemaType: "JSON", schema: '{"type":"array","items":{"type":"string"}}' })
-  await printed(`schema types e* --file ${join(broker.directory, "schemas.d.ts")}`)
-  const program = `import type { EOrder, EOrder_2, EOrder_3 } from "./schemas.js"
+if (isLong)
+  test("tsc accepts the types of all three languages in one file, also if their names would be the same", async () => {
+    await registry.register("e-line", {
+      schemaType: "PROTOBUF",
+      schema: 'syntax = "proto3"; message L { string a = 1; }',
+    })
+    const proto = file("e.proto", 'syntax = "proto3"; import "l.proto"; message O { repeated L lines = 1; }')
+    await printed(`schema register e-order ${proto} --reference l.proto=e-line`)
+    await registry.register(
+      "e.order",
+      avroText(order({ name: "at", type: { type: "enum", name: "At", symbols: ["A"] } })),
+    )
+    await registry.register("e_order", { schemaType: "JSON", schema: '{"type":"array","items":{"type":"string"}}' })
+    await printed(`schema types e* --file ${join(broker.directory, "schemas.d.ts")}`)
+    const program = `import type { EOrder, EOrder_2, EOrder_3 } from "./schemas.js"
     export const all = (a: EOrder, b: EOrder_2, c: EOrder_3): [string, "A", string[]] => [a.lines[0].a, b.at, c]`
-  const options = ["--noEmit", "--strict", "--module", "node16", "--types", "node", "--target", "es2022"]
-  const tsc = await runProgram(process.execPath, [
-    "node_modules/typescript/bin/tsc",
-    ...options,
-    file("use.ts", program),
-  ])
-  assert.deepEqual([tsc.code, tsc.out], [0, ""])
-  await registry.register("e-enum", { schemaType: "PROTOBUF", schema: 'syntax = "proto3"; enum E { A = 0; }' })
-  assert.match(await printed("schema types e-*", "", 4), /EOrder/)
-})
+    const options = ["--noEmit", "--strict", "--module", "node16", "--types", "node", "--target", "es2022"]
+    const tsc = await runProgram(process.execPath, [
+      "node_modules/typescript/bin/tsc",
+      ...options,
+      file("use.ts", program),
+    ])
+    assert.deepEqual([tsc.code, tsc.out], [0, ""])
+    await registry.register("e-enum", { schemaType: "PROTOBUF", schema: 'syntax = "proto3"; enum E { A = 0; }' })
+    assert.match(await printed("schema types e-*", "", 4), /EOrder/)
+  })
 
 test("JSON is produced and consumed with all digits, and records that do not match are reported", async () => {
   await registry.register("f-value", avroText(order(big)))

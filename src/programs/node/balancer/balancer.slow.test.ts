@@ -76,20 +76,21 @@ const inSite = (story: (site: Site, t: ClusterWorld) => Promise<void>) =>
     for (const { fatal } of t.nodes.values()) assert.deepEqual(fatal, [])
   })
 
-test("a new broker gets its share at the stated rate, also if the balancer's broker is killed meanwhile", async () => {
-  await inSite(async (site, t) => {
-    await site.fill()
-    await site.start(4)
-    await site.says(/the balancer moves \d partitions, because broker 4 has less than its share \(\d+ %.*\nhealthy/)
-    t.crash(1)
-    await site.says(/the balancer waits, because broker 1 is absent and may return/)
-    await site.start(1)
-    assert.match(await site.health(), /3 being reassigned/)
-    await site.says(/the balancer has nothing to move/)
-    assert.deepEqual(await site.counts(), [3, 3, 3, 3])
-    assert.ok(t.hasLogged(/info the balancer moves \d partitions, because broker 4 has less than its share/))
+if (isLong)
+  test("a new broker gets its share at the stated rate, also if the balancer's broker is killed meanwhile", async () => {
+    await inSite(async (site, t) => {
+      await site.fill()
+      await site.start(4)
+      await site.says(/the balancer moves \d partitions, because broker 4 has less than its share \(\d+ %.*\nhealthy/)
+      t.crash(1)
+      await site.says(/the balancer waits, because broker 1 is absent and may return/)
+      await site.start(1)
+      assert.match(await site.health(), /3 being reassigned/)
+      await site.says(/the balancer has nothing to move/)
+      assert.deepEqual(await site.counts(), [3, 3, 3, 3])
+      assert.ok(t.hasLogged(/info the balancer moves \d partitions, because broker 4 has less than its share/))
+    })
   })
-})
 
 test("the replicas of a lost broker are made again as soon as another broker can take them", async () => {
   await inSite(async (site, t) => {
