@@ -115,6 +115,8 @@ const sweepMs = 500
 
 export class Sender {
   readonly #active = new Set<PartitionQueue>()
+  /** The topic in which the partition of each queue was last chosen. */
+  readonly #topicIds = new WeakMap<PartitionQueue, string>()
   /** By broker id. */
   readonly #lanes = new Map<number, readonly Lane[]>()
   /** The first records of a transaction wait for its coordinator, and all requests behind them on their connection. */
@@ -155,6 +157,8 @@ export class Sender {
 
   /** The queue has a new batch, or a full one. */
   stirred(queue: PartitionQueue): void {
+    const view = this.cluster.topic(queue.topic)
+    if (view?.partitions[queue.partition] !== undefined) this.#topicIds.set(queue, view.topicId)
     this.#active.add(queue)
     this.#soon()
   }
@@ -313,7 +317,18 @@ export class Sender {
         queue,
         () => denialOf(refusal) ?? new BrokerError(Errors.TOPIC_AUTHORIZATION_FAILED, `topic ${queue.topic}`),
       )
+    else if (this.#isGone(queue) && queue.inFlight.length === 0) {
+      const what = `topic ${queue.topic} was created again, and has no partition ${queue.partition}`
+      this.#failUnsent(queue, () => new BrokerError(Errors.UNKNOWN_TOPIC_OR_PARTITION, what))
+    }
     this.#soon()
+  }
+
+  /** With the same id, a missing partition only shows that the broker does not know an added one yet. */
+  #isGone(queue: PartitionQueue): boolean {
+    const view = this.cluster.topic(queue.topic)
+    if (view?.errorCode !== Errors.NONE || queue.partition < view.partitions.length) return false
+    return view.topicId !== (this.#topicIds.get(queue) ?? view.topicId)
   }
 
   /** The connection for partitions without batches in flight. */
