@@ -267,25 +267,28 @@ export class TransactionRequests {
     }))
     const coordinator = this.#coordinatorOf(groupId)
     const api = isVersion2 ? txnOffsetCommit : commitBefore
+    const ofDeletedTopic = (topic: string): TransactionError =>
+      new TransactionError("UNKNOWN_TOPIC_ID", `${what}: ${recreatedText(topic)}`, "abort", true)
     await this.#repeat(
       what,
       coordinator,
       async (timeoutMs) => {
         const replaced = offsets.find(({ life }) => life?.isOver)
-        if (replaced !== undefined)
-          throw new TransactionError("UNKNOWN_TOPIC_ID", `${what}: ${recreatedText(replaced.topic)}`, "abort", true)
-        if ((await missingTopics(coordinator, offsets, timeoutMs)).length > 0) {
-          this.cluster.refresh()
-          return Errors.UNKNOWN_TOPIC_OR_PARTITION
-        }
+        if (replaced !== undefined) throw ofDeletedTopic(replaced.topic)
         const { memberId, epoch } = source.identity
         // The coordinator would accept offsets without a member.
         if (!source.isOurs()) return Errors.ILLEGAL_GENERATION
         const member = { groupId, memberId, generationId: epoch, groupInstanceId: instanceId }
         const request = { ...this.#identityOf(producer), ...member, topics }
-        const errorCode = await coordinator.ask("offsets", api, request, timeoutMs, (answer) =>
-          mostSevere(answer.topics.flatMap(({ partitions }) => partitions.map((each) => each.errorCode))),
-        )
+        // The question about the ids needs no round trip of its own, because an abort takes the offsets back.
+        const [errorCode, [missing]] = await Promise.all([
+          coordinator.ask("offsets", api, request, timeoutMs, (answer) =>
+            mostSevere(answer.topics.flatMap(({ partitions }) => partitions.map((each) => each.errorCode))),
+          ),
+          missingTopics(coordinator, offsets, timeoutMs),
+        ])
+        if (missing !== undefined) this.cluster.refresh()
+        if (missing !== undefined && errorCode === Errors.NONE) throw ofDeletedTopic(missing)
         // A group that was deleted meanwhile can give a new member the same generation.
         if (aboutMember.has(errorCode) && source.identity.memberId === memberId) source.refused(errorCode, epoch)
         return errorCode
