@@ -40,10 +40,11 @@ test("a test is unchanged if it only leaves seeds, rows or tests to the long ser
     'for (const row of rows)\n  if (isLong)\n    test("a", () => run(row, 8));',
     'const isSampled = sampler(5);\nfor (const row of rows)\n  if (isSampled()) test("a", () => run(row, 8));',
     'for (const row of rows)\n  test("a", () => run(row, byTier(1, 7)));',
+    'for (const row of rows)\n  test("(a)", () => run(row, 8));',
     'for (const row of rows)\n  if (isOver) test("a", () => run(row, 8));',
   ]
   assert.deepEqual(
     current.map((code) => unchangedIn(tree(code))("src/client/a.test.js", old)),
-    [true, true, true, false, false],
+    [true, true, true, false, false, false],
   )
 })

@@ -50,8 +50,9 @@ const importsAndPaths = /^import [^;]*;\n|"\.\.?\/[^"]+\.js"|^\/\/# sourceMappin
 /** The forms of `verify/harness/series.ts`, without the arguments that the long series has. */
 const seriesForms = /if \((isLong|isSampled\(\))\)|const isSampled = sampler\(\d+\);|\b(byTier|everyNth)\(\s*\d+,/g
 
-/** Returns the code as the long series runs it. The forms add parentheses and indentation, so these are left out. */
-const asLongSeries = (code: string): string => code.replace(seriesForms, "").replace(/[\s()]/g, "")
+/** Returns the code as the long series runs it. The forms add parentheses and indentation, which count only in strings. */
+const asLongSeries = (code: string): string =>
+  code.replace(seriesForms, "").replace(/("(?:\\.|[^"\\\n])*")|[\s()]/g, "$1")
 
 /**
  * The result tells whether `current` has the same test file and fixtures, apart from imports, paths, and the choice of
