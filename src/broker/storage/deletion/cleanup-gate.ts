@@ -81,6 +81,7 @@ export class CleanupGate {
     if (this.#warning === undefined) return
     this.#hasWarned = true
     const message = "cleanup waits until this node knows the present settings: retention and compaction remove nothing"
-    this.env.log.log("warn", message, { reason: this.knowledge.doubt() })
+    const remedy = "check that a majority of controllers can be reached, and that the disk has room for the metadata"
+    this.env.log.log("warn", message, { reason: this.knowledge.doubt(), remedy })
   }
 }
