@@ -199,10 +199,10 @@ export class Cluster {
       })
   }
 
-  /** Like `refresh`, without the pause after a success. A request that is in flight is not repeated. */
+  /** Like `refresh`, but it pauses only after a request without a response. One that is in flight is not repeated. */
   refreshAtOnce(): void {
     if (this.#isClosed || this.#refreshing) return
-    if (this.#failures > 0) return void this.refresh()
+    if (this.#failure !== undefined) return void this.refresh()
     this.#timer?.cancel()
     this.#timer = undefined
     this.#refreshNow()

@@ -133,7 +133,11 @@ export class Fetcher {
   ) {
     const { isReadCommitted, checkCrcs } = options
     this.readAhead = new ReadAhead(options)
-    this.lives = new TopicLives(cluster, (topic) => this.#recreated(topic))
+    this.lives = new TopicLives(
+      cluster,
+      (topic) => this.#recreated(topic),
+      (topic) => this.#warnOfOtherCluster(topic),
+    )
     this.#openBatches = new OpenBatches(this.readAhead, {
       closed: (position) => events.closedBatch?.(position),
       waitsUntil: (dueMs) => {
@@ -560,6 +564,13 @@ export class Fetcher {
       })
     // A response that cannot be processed counts as missing. The request is repeated with growing pauses.
     inBackground(this.env, "handling the response to a fetch request", over, lost)
+  }
+
+  /** The offsets stay, because the topic can be the copy of a mirror. But the cluster can also have lost its data. */
+  #warnOfOtherCluster(topic: string): void {
+    if (![...this.positions].some((each) => each.topic === topic && each.offset > 0)) return
+    const line = `the topic ${topic} is now in another cluster. This reader keeps its offsets, as for a mirror's copy`
+    this.env.log.log("warn", `${line}. If the topic is new, seek to "earliest" to read its first records`, { topic })
   }
 
   #recreated(topic: string): void {

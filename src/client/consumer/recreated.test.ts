@@ -76,6 +76,18 @@ test("a new reader starts where it is told, although its client remembers the de
     assert.deepEqual(await rest(consumer), ["new 0 2"])
   }))
 
+test("a new reader begins at once, also while another reader of its client waits for a missing topic", () =>
+  inWorld(async (t, client) => {
+    await client.producer().send({ topic: "t", value: "old" })
+    await rest(client.consumer({ topics: ["missing"] }))
+    for (let round = 0; round < 5; round++) {
+      const beganMs = t.world.nowMs
+      await using consumer = client.consumer({ topics: ["t"], from: "earliest" })
+      await consumer.poll()
+      assert.ok(t.world.nowMs - beganMs < 100, `${t.world.nowMs - beganMs} ms`)
+    }
+  }))
+
 test("a reader with `until` ends at the end of the new topic", () =>
   inWorld(async (t, client) => {
     const consumer = client.consumer({ topics: ["t"], until: "latest" })
@@ -91,8 +103,8 @@ test("a reader with `until` ends at the end of the new topic", () =>
 const moveTo = (t: BrokerWorld, folder: string, clusterId: string): Promise<void> =>
   t.restart({ "log.dirs": folder, "ottla.cluster.id": clusterId })
 
-test("in another cluster, a topic with another id is a copy, and the reader keeps its offset", () =>
-  inWorld(async (t, client) => {
+test("in another cluster, a topic with another id is a copy, and the reader keeps its offset and says so", () =>
+  inWorld(async (t, client, warnings) => {
     const consumer = client.consumer({ topics: ["t"], from: "earliest" })
     assert.deepEqual(await rest(consumer), valuesOf(old))
     consumer.pause("t")
@@ -100,6 +112,7 @@ test("in another cluster, a topic with another id is a copy, and the reader keep
     await recreate(t, { name: "old", counts: [6, 5] })
     consumer.resume("t")
     assert.deepEqual(await rest(consumer), ["old 0 5"])
+    assert.equal(warnings.filter((line) => /another cluster.*keeps its offsets/.test(line)).length, 1)
     await recreate(t, { name: "new", counts: [1] })
     assert.deepEqual(await rest(consumer), ["new 0 0"])
   }))

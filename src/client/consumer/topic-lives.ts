@@ -32,6 +32,8 @@ export class TopicLives {
     private readonly cluster: Cluster,
     /** Called when the life of a topic is over. `of` returns its successor. */
     private readonly replaced: (topic: string) => void,
+    /** Called when a topic continues with another id in another cluster. */
+    private readonly moved: (topic: string) => void,
   ) {
     cluster.watchers.add(this.#look)
   }
@@ -57,9 +59,12 @@ export class TopicLives {
       const view = views.get(topic)
       if (view === undefined || view.partitions.length === 0) continue
       const { topicId, clusterId } = view
-      const isComparable = life.topicId !== undefined && life.topicId !== zeroUuid && life.clusterId === clusterId
-      if (!isComparable) Object.assign(life, { topicId, clusterId })
-      else if (topicId !== life.topicId && topicId !== zeroUuid) {
+      const hasId = life.topicId !== undefined && life.topicId !== zeroUuid
+      const isOther = hasId && topicId !== life.topicId && topicId !== zeroUuid
+      if (!hasId || life.clusterId !== clusterId) {
+        Object.assign(life, { topicId, clusterId })
+        if (isOther) this.moved(topic)
+      } else if (isOther) {
         life.isOver = true
         this.#lives.set(topic, { topicId, clusterId, isSuccessor: true, isOver: false })
         this.replaced(topic)
