@@ -50,7 +50,7 @@ const importsAndPaths = /^import [^;]*;\n|"\.\.?\/[^"]+\.js"|^\/\/# sourceMappin
 /** The forms of `verify/harness/series.ts`, without the arguments that the long series has. */
 const seriesForms = /if \((isLong|isSampled\(\))\)|const isSampled = sampler\(\d+\);|\b(byTier|everyNth)\(\s*\d+,/g
 
-/** Returns the code as the long series runs it. The forms add parentheses and indentation, which count only in strings. */
+/** Returns the code as the long series runs it. The forms add parentheses and spaces, so only strings keep theirs. */
 const asLongSeries = (code: string): string =>
   code.replace(seriesForms, "").replace(/("(?:\\.|[^"\\\n])*")|[\s()]/g, "$1")
 

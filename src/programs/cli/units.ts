@@ -66,7 +66,9 @@ export function parseRate(text: string): number {
  */
 export function parseTime(io: Io, text: string, nowMs: number): number {
   if (/^\d{10}$/.test(text))
-    io.stderr.write(`ottla: ${text} is read as milliseconds, a time in 1970; for seconds, write ${text}000 in its place\n`)
+    io.stderr.write(
+      `ottla: ${text} is read as milliseconds, a time in 1970; for seconds, write ${text}000 in its place\n`,
+    )
   if (/^\d{9,}$/.test(text)) return Number(text)
   const ms = timeMs(text, nowMs, "utc")
   if (ms === undefined)
