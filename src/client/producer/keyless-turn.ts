@@ -28,10 +28,13 @@ export class KeylessTurn {
 
   /** Returns the partition of the next record. */
   take(partitions: readonly PartitionView[], valueLength: number): number {
-    const isOver = this.#leftBytes <= 0 && this.#batch !== this.batchOf(this.partition)
-    if (isOver || this.partition >= partitions.length) this.#begin(partitions)
+    const last = this.#batch
+    if (this.partition >= 0) this.#batch = this.batchOf(this.partition)
+    if ((this.#leftBytes <= 0 && this.#batch !== last) || this.partition < 0 || this.partition >= partitions.length) {
+      this.#begin(partitions)
+      this.#batch = this.batchOf(this.partition)
+    }
     this.#leftBytes -= valueLength + recordOverheadBytes
-    this.#batch = this.batchOf(this.partition)
     return this.partition
   }
 
