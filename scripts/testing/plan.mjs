@@ -81,6 +81,8 @@ export function select(files, words, wantedKinds) {
 export function groupsOf(files) {
   return ["slow", "browser", "process", "quick"].flatMap((kind) => {
     const own = files.filter((file) => kindOf(file) === kind)
+    // The longest of these files is among the last by name.
+    if (kind === "process") own.reverse()
     const size = kinds[kind].sharesProcess ? filesPerGroupMax : 1
     return Array.from({ length: Math.ceil(own.length / size) }, () => own.splice(0, size))
   })
