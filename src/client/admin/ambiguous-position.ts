@@ -1,7 +1,7 @@
 /**
  * Recognises a position that would move to the end, although its number can also be a recent time.
  *
- * Whoever deletes or skips records must refuse it. Other large numbers mean the end, because scripts use them so.
+ * A command that deletes or skips records must refuse it. Other large numbers mean the end, as scripts expect.
  */
 import { dateTimeMs } from "../../core/base/times.js"
 import type { Bounds, Position } from "./positions.js"

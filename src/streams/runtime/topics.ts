@@ -137,7 +137,7 @@ export class Topics {
     return existing
   }
 
-  /** The first refused deletion comes only when entries have expired for a day, and nobody may read the log then. */
+  /** The first refused deletion comes only when entries have expired for a day, when the warning is easily missed. */
   async #warnOfUntrimmed(): Promise<void> {
     if (this.#trimmed.size === 0) return
     const answer = await this.#ask([...this.#trimmed], false, true).catch(() => undefined)
