@@ -13,7 +13,7 @@ import { SeededRandom } from "../../src/core/sim/random.js"
 import type { World } from "../../src/core/sim/world.js"
 import { defaultCleanerSettings } from "../../src/broker/storage/compaction/log-cleaner.js"
 import { anyReason } from "../../src/broker/storage/fixtures/any-reason.js"
-import { bulkBytesMin } from "../../src/broker/storage/directory/flusher.js"
+import { writePathLimits } from "../../src/broker/storage/directory/write-path.js"
 import type { Log } from "../../src/broker/storage/log/log.js"
 import { LogManager } from "../../src/broker/storage/log-manager.js"
 import { ViolationError } from "../history.js"
@@ -166,7 +166,7 @@ class JournalRun {
       },
     }
     const nowMs = this.#node.env.clock.wallMs()
-    for (let bytes = 0; bytes < (isBulk ? bulkBytesMin : 1); ) {
+    for (let bytes = 0; bytes < (isBulk ? writePathLimits.directBytesMin : 1); ) {
       const record = { key: `k${this.#random.int(8)}`, id: this.#counts.records++ }
       const value = Buffer.alloc(isBulk ? 7000 : 4 + this.#random.int(this.options.valueBytesMax), record.id | 1)
       value.writeUInt32BE(record.id)

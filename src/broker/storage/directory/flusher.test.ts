@@ -7,6 +7,7 @@ import { bulkBytesMin, concurrentBulkBytesMin, concurrentSyncsMax, Flusher, sync
 /** A log whose syncs last until the test ends them. */
 class SlowLog {
   synced = 0
+  readonly directBytes = 0
   readonly #running: (() => void)[] = []
   constructor(readonly unsyncedBytes = 1) {}
   get running(): number {

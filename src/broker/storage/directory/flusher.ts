@@ -10,6 +10,7 @@ import { Latency } from "../../../core/observe/latency.js"
 import type { FileSystemSync } from "./file-system-sync.js"
 import type { FlushJob, SyncedLog } from "../log/log-contract.js"
 import { whenHandlesAllow } from "../files/resource-errors.js"
+import { type WritePath, writePathLimits } from "./write-path.js"
 
 /** Measured on ext4: from about this number of files on, one syncfs is faster than one fdatasync per file. */
 export const syncFileSystemFilesMin = 16
@@ -24,7 +25,7 @@ const paceWindowMs = 10_000
  * A log with at least this number of unsynced bytes is a bulk log. It has a separate limit, so that a producer that
  * waits for one record does not wait for megabytes of other logs.
  */
-export const bulkBytesMin = 128 * 1024
+export const bulkBytesMin: number = writePathLimits.busyDirectBytesMin
 /**
  * No further bulk log is synced while those in progress have this number of bytes. Below it, a second sync keeps the
  * disk busy between two others. Above it, that gains little, and every small sync waits for the bytes that the disk
@@ -57,6 +58,8 @@ export class Flusher {
     usual: { count: 0, bytes: 0 },
     bulk: { count: 0, bytes: 0 },
   }
+  /** The part of the bytes in progress that no journal has. */
+  #directBytes = 0
   #isComing = false
   #stopped = false
   /** Duration of the syncs. */
@@ -68,6 +71,7 @@ export class Flusher {
     readonly env: Env,
     readonly fileSystem: FileSystemSync,
     readonly failed: (error: unknown) => void,
+    private readonly writePath?: WritePath,
   ) {}
 
   /** The log has written bytes that are not synced. */
@@ -139,12 +143,25 @@ export class Flusher {
     }
   }
 
+  #reportQueue(): void {
+    let bytes = this.#directBytes
+    for (const log of this.#dirty.bulk) {
+      if (bytes >= writePathLimits.busyBytesMin) break
+      bytes += log.directBytes
+    }
+    this.writePath?.awaits(bytes)
+  }
+
   #start(kind: Kind, logs: readonly SyncedLog[]): void {
     let bytes = 0
+    let directBytes = 0
     for (const log of logs) {
       this.#dirty[kind].delete(log)
       bytes += log.unsyncedBytes
+      directBytes += log.directBytes
     }
+    this.#directBytes += directBytes
+    if (kind === "bulk") this.#reportQueue()
     const sinceMs = this.env.clock.monotonicMs()
     const jobs = logs.map((log) => log.beginFlush())
     const inProgress = this.#inProgress[kind]
@@ -156,6 +173,7 @@ export class Flusher {
     const ended = () => {
       inProgress.count -= count
       inProgress.bytes -= bytes
+      this.#directBytes -= directBytes
       for (const log of logs) this.#running.delete(log)
     }
     const isOver = this.#sync(jobs, count).then(

@@ -31,6 +31,7 @@ import { FileSystemSync } from "./file-system-sync.js"
 import { ignoresCase } from "../../../core/env/letter-case.js"
 import { FolderHolders } from "./folder-holders.js"
 import { Flusher } from "./flusher.js"
+import { WritePath } from "./write-path.js"
 import type { HotCache } from "../log/hot-cache.js"
 import type { IndexCache } from "../segment/index-cache.js"
 import { type JournalHome, journalLimits, smallJournalLimits } from "../journal/contract.js"
@@ -83,6 +84,7 @@ export class LogDirectory implements LogHome, JournalHome {
   /** Called about once a second while the disk is full. */
   whileFull: () => void = () => {}
   readonly removals: Removals
+  readonly writePath: WritePath
 
   readonly #flusher: Flusher
   readonly #folders: LogFolders
@@ -123,7 +125,8 @@ export class LogDirectory implements LogHome, JournalHome {
     this.indexCache = shared.indexCache
     this.holds = shared.holds
     this.gate = shared.gate
-    this.#flusher = new Flusher(env, fileSystem, (error) => this.fail(error))
+    this.writePath = new WritePath(env.clock)
+    this.#flusher = new Flusher(env, fileSystem, (error) => this.fail(error), this.writePath)
     const { backlogBytes = journalLimits.backlogBytes } = shared
     const limits = env.buggify?.("small journal", 0.8) ? smallJournalLimits : { ...journalLimits, backlogBytes }
     this.journal = env.disk.isInMemory ? undefined : new Journal(this, limits)

@@ -1,5 +1,6 @@
 /** Declares the limits of a journal, and what it needs from its directory and its logs. */
 import type { Env } from "../../../core/env/env.js"
+import type { WritePath } from "../directory/write-path.js"
 
 const [KiB, MiB] = [1024, 1024 * 1024]
 
@@ -44,6 +45,7 @@ export interface JournalHome {
   readonly env: Env
   readonly path: string
   readonly full: boolean
+  readonly writePath: Pick<WritePath, "awaits">
   /** If the disk is only full, the directory refuses appends. Otherwise it fails, and stops the journal. */
   reportFailure(error: unknown): void
   /** A round that began at this monotonic time is on the disk. */

@@ -178,6 +178,7 @@ export class Journal {
     target.lastRound = this.#nextNumber++
     const bytes = round.builder.finish(target.id, firstRoundNumber + target.lastRound)
     target.position += bytes.length
+    this.home.writePath.awaits(bytes.length)
     this.#writing = this.#write(target, bytes, position)
     this.#space.used(position === 0)
   }

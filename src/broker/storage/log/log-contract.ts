@@ -17,6 +17,7 @@ import type { LogHolds } from "./log-holds.js"
 import type { ProducerState } from "../producers/producer-state.js"
 import type { Segment } from "../segment/segment.js"
 import type { Removals } from "../space/removals.js"
+import type { WritePath } from "../directory/write-path.js"
 import type { DiskSpace } from "../space/disk-space.js"
 
 /** What a log needs from its log directory. */
@@ -27,6 +28,7 @@ export interface LogHome {
   readonly indexCache: IndexCache
   readonly space: DiskSpace
   readonly removals: Removals
+  readonly writePath: WritePath
   readonly holds?: LogHolds | undefined
   readonly gate?: CleanupGate | undefined
   /** The log has bytes that are not synced. */
@@ -177,6 +179,8 @@ export interface UnsyncedSegment {
 /** What a sync needs from a log. */
 export interface SyncedLog {
   readonly unsyncedBytes: number
+  /** The part of them that has not passed through the journal. */
+  readonly directBytes: number
   /** Returns what must be synced before records below `upTo` count as flushed. */
   beginFlush(): FlushJob
   /** The sync has ended: everything in the job is on the disk. */

@@ -8,7 +8,6 @@
 import { invariant } from "../../../core/base/assert.js"
 import { DiskError } from "../../../core/env/env.js"
 import type { PooledFile } from "../files/file-pool.js"
-import { bulkBytesMin } from "../directory/flusher.js"
 import type { JournaledLog } from "../journal/contract.js"
 import { entryOverheadBytes } from "../journal/format.js"
 import type { EpochEntry } from "./leader-epoch-cache.js"
@@ -26,6 +25,8 @@ import { plainFile } from "../space/repeating-disk.js"
 export const writeBuffersMax = 1024
 /** Bytes of one gathered write, so that one busy log does not delay syncs for long. */
 export const writeBytesMax = 16 * 1024 * 1024
+/** The kernel is asked at once to write a backlog of this size. */
+const writeBackBytesMin = 128 * 1024
 
 /** An append that neither the journal nor its segment has, with the state that is needed to undo it. */
 export interface PendingAppend extends Unwritten {
@@ -54,6 +55,7 @@ export class LogWriter implements JournaledLog {
   #shortage: DiskError | undefined
   #writeWaiters: (() => void)[] = []
   #unsyncedBytes = 0
+  #directBytes = 0
   /** Segments with bytes that are only in the page cache. */
   #unsynced: UnsyncedSegment[]
   #flushWaiters: { upTo: number; settle: (flushed: boolean) => void }[] = []
@@ -74,12 +76,12 @@ export class LogWriter implements JournaledLog {
   }
 
   add(append: PendingAppend): void {
-    const { journal, config } = this.#common
+    const { journal, config, home } = this.#common
     this.#pending.push(append)
     this.#pendingBytes += append.buffer.bytes.length
     this.#memory.add(append.buffer)
     // With a weaker policy no request waits for the disk.
-    if (journal === undefined || config.flushPolicy !== "flush" || this.#pendingBytes >= bulkBytesMin)
+    if (journal === undefined || config.flushPolicy !== "flush" || home.writePath.isDirect(this.#pendingBytes))
       this.#dueOffset = append.buffer.nextOffset
     this.#proceed()
   }
@@ -87,6 +89,10 @@ export class LogWriter implements JournaledLog {
   /** Bytes written since the last sync began. */
   get unsyncedBytes(): number {
     return this.#unsyncedBytes
+  }
+
+  get directBytes(): number {
+    return this.#directBytes
   }
 
   /** Accepted bytes that no segment has yet. */
@@ -248,11 +254,12 @@ export class LogWriter implements JournaledLog {
     segment.checks.trust(segment.writtenBytes, segment.writtenBytes + bytes, this.#writingSinceMs)
     segment.writtenBytes += bytes
     this.#unsyncedBytes += bytes
-    if (isBacklog && bytes >= bulkBytesMin) plainFile(pooled.file).beginWriteBack?.()
+    if (isBacklog && bytes >= writeBackBytesMin) plainFile(pooled.file).beginWriteBack?.()
     if (isBacklog) this.#backlogWritten(count)
     else {
       const done = this.#pending.splice(0, count)
       this.#pendingBytes -= bytes
+      this.#directBytes += bytes
       this.#common.wroteSegmentTo(done[count - 1]!.buffer.nextOffset)
       this.#memory.written(done[0]!.buffer.baseOffset, count)
       this.#scheduleSync()
@@ -416,6 +423,7 @@ export class LogWriter implements JournaledLog {
     const files = this.#unsynced.map(({ pooled }) => pooled)
     this.#unsynced = []
     this.#unsyncedBytes = 0
+    this.#directBytes = 0
     // The next write opens (shares) the file again. The sync has uses of its own.
     const directory = segments.some((segment) => !segment.nameDurable) ? this.#common.path : undefined
     return { log: this, upTo: this.#common.segmentOffset, files, directory, segments }

@@ -4,13 +4,13 @@
  * Small batches are written twice: to the journal of their broker, and to their segments at a checkpoint. Large batches
  * are written once.
  */
-import { bulkBytesMin } from "../../../broker/storage/directory/flusher.js"
+import { writePathLimits } from "../../../broker/storage/directory/write-path.js"
 import { journalLimits } from "../../../broker/storage/journal/contract.js"
 
 export const diskModel = {
   /** A cloud volume counts a larger write as several operations. */
   operationBytes: 256 * 1024,
-  largeBatchBytes: bulkBytesMin,
+  largeBatchBytes: writePathLimits.directBytesMin,
   /** The writes of a journal follow each other. This assumes that one takes 1 ms. */
   roundsPerSecondMax: 1000,
   checkpointBytes: journalLimits.checkpointBytesMax,
