@@ -6,6 +6,7 @@
  */
 import { cpuMs } from "../harness/thread-cpu.js"
 import { brokerWorkload } from "../workloads/broker-workload.js"
+import { batchesWorkload } from "../workloads/batches-workload.js"
 import { cleanupWorkload } from "../workloads/cleanup-workload.js"
 import { balancerWorkload, clusterWorkload, lastingWorkload, slowWorkload } from "../workloads/cluster-workload.js"
 import { groupWorkload } from "../workloads/group-workload.js"
@@ -69,6 +70,7 @@ export const workloads: readonly Workload[] = [
   waitsWorkload,
   jobsWorkload,
   cleanupWorkload(tools),
+  batchesWorkload,
 ]
 
 const logLinesShown = 40

@@ -13,6 +13,7 @@ import {
 } from "../../core/protocol/batch-header.js"
 import { DecompressError } from "../../core/protocol/compression/compression.js"
 import { hasValidChecksum, recordsPayload, sealBatch, wholePayloadBytesMax } from "../../core/protocol/record-batch.js"
+import { RecordOffsets } from "../../core/protocol/record-offsets.js"
 
 export interface OffsetRange {
   readonly firstOffset: Offset
@@ -32,13 +33,14 @@ export class BatchParts {
     if (payload instanceof DecompressError) return
     const reader = new Reader(payload)
     const baseOffset = batchBaseOffset(batch)
+    const offsets = new RecordOffsets(batch)
     try {
       while (reader.remaining > 0) {
         const start = reader.take(reader.varint())
         const end = reader.position
         reader.position = start + 1
         reader.varlong()
-        this.#offsets.push(baseOffset + reader.varint())
+        this.#offsets.push(baseOffset + offsets.next(reader.varint()))
         this.#positions.push(end)
         reader.position = end
       }

@@ -5,6 +5,7 @@ import { DecompressError } from "../../core/protocol/compression/compression.js"
 import { notBeforeBytesMax, notBeforeHeader, parseNotBefore } from "../../core/protocol/not-before.js"
 import { PieceReader } from "../../core/protocol/piece-reader.js"
 import { payloadPieces } from "../../core/protocol/record-batch.js"
+import { RecordOffsets } from "../../core/protocol/record-offsets.js"
 import type { Delay } from "./chunk.js"
 
 /** Records and headers that one step reads at most. */
@@ -16,12 +17,13 @@ export function* largeDelays(batch: Buffer): Generator<undefined, Delay[]> {
   let entries = 0
   try {
     const reader = new PieceReader(payloadPieces(batch, 0, batch.length))
+    const offsets = new RecordOffsets(batch)
     for (let left = batchRecordCount(batch); left > 0; left--) {
       // The length, the attributes and the timestamp.
       reader.varint()
       reader.byte()
       reader.varlong()
-      const offset = batchBaseOffset(batch) + reader.varint()
+      const offset = batchBaseOffset(batch) + offsets.next(reader.varint())
       yield* reader.skip(reader.varint())
       yield* reader.skip(reader.varint())
       let notBeforeMs: number | undefined

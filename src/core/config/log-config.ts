@@ -65,6 +65,8 @@ export interface LogConfig {
   readonly compressionZstdLevel: number
   /** The parts of a record that must have the id of a registered schema. `confluent.value.schema.validation` */
   readonly schemaRules: readonly SchemaRule[]
+  /** `ottla.batch.validation` */
+  readonly batchValidation: "records" | "header"
   /** `ottla.flush.policy` */
   readonly flushPolicy: FlushPolicy
   /**
@@ -105,6 +107,7 @@ export const defaultLogConfig: LogConfig = {
   compressionLz4Level: 9,
   compressionZstdLevel: 3,
   schemaRules: [],
+  batchValidation: "records",
   flushPolicy: "flush",
   flushMessages: 2 ** 63,
   flushMs: 2 ** 63,
@@ -174,6 +177,7 @@ export function logConfigOf(layers: BrokerLayers, overrides: ConfigValues): LogC
         part,
         strategy: text(`confluent.${part}.subject.name.strategy`).split(".").at(-1) as SubjectStrategy,
       })),
+    batchValidation: text("ottla.batch.validation") as LogConfig["batchValidation"],
     flushPolicy: text("ottla.flush.policy") as FlushPolicy,
     flushMessages: number("flush.messages"),
     flushMs: number("flush.ms"),

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import fc from "fast-check"
+import { MalformedError } from "../base/reader.js"
 import { batchAttributes, batchMaxTimestamp, compressionTypes, setInt32, setInt64 } from "./batch-header.js"
 import {
   type BatchRules,
@@ -10,6 +11,7 @@ import {
   type ValidBatch,
 } from "./batch-validator.js"
 import { Errors } from "./errors.js"
+import { malformations, malformedBatch } from "./fixtures/malformed-batches.js"
 import { type BatchInput, buildBatch, hasValidChecksum, recordsOf, sealBatch } from "./record-batch.js"
 import { recordFaultsMax } from "./record-walk.js"
 
@@ -437,4 +439,70 @@ test("for any records the result is a value, and accepted batches can be read", 
     }),
     { numRuns: 2000 },
   )
+})
+
+const trusting = { trustsCompression: true } as const
+const codecs = ["gzip", "snappy", "lz4", "zstd"] as const
+const keyed = [0, 1, 2].map((n) => ({ key: Buffer.from(`k${n}`), value: Buffer.from("v") }))
+
+test("a malformed batch is stored as it is only if its compression is trusted", () => {
+  for (const codec of codecs)
+    for (const kind of malformations) {
+      const batch = malformedBatch(kind, keyed, codec, nowMs)
+      assert.equal(refused(batch).error, Errors.INVALID_RECORD, `${codec}, ${kind}`)
+      assert.equal(accepted(batch, trusting).bytes, batch)
+    }
+})
+
+test("a trusted batch is still opened where its records are needed", () => {
+  const malformed = (change: (batch: Buffer) => void = () => {}): Buffer => {
+    const batch = malformedBatch("other bytes", keyed, "lz4", nowMs)
+    change(batch)
+    sealBatch(batch, 0, batch.length)
+    return batch
+  }
+  refused(malformed(), { ...trusting, isCompacted: true })
+  refused(malformed(), { ...trusting, compressionType: "zstd" })
+  refused(
+    malformed((batch) => setInt64(batch, 35, -1)),
+    trusting,
+  )
+  const countless = malformed((batch) => {
+    setInt32(batch, 23, 1_999_999)
+    setInt32(batch, 57, 2_000_000)
+  })
+  refused(countless, trusting)
+  accepted(malformed(), { ...trusting, compressionType: "lz4" })
+})
+
+test("a trusted batch needs its checksum, and timestamps within the limits", () => {
+  const damaged = buildBatch({ ...plain, compression: "zstd" })
+  damaged[damaged.length - 1]! ^= 1
+  assert.equal(refused(damaged, trusting).error, Errors.CORRUPT_MESSAGE)
+  for (const timestamp of [nowMs - 1001, nowMs + rules.afterMaxMs + 1]) {
+    const batch = buildBatch({ records: keyed, timestamp, compression: "zstd" })
+    assert.equal(refused(batch, { ...trusting, beforeMaxMs: 1000 }).error, Errors.INVALID_TIMESTAMP)
+  }
+})
+
+test("a trusted batch gets the time of its append", () => {
+  const batch = buildBatch({ records: keyed, timestamp: 5, compression: "zstd" })
+  const { bytes } = accepted(batch, { ...trusting, timestampType: "LogAppendTime" })
+  assert.ok(hasValidChecksum(bytes, 0, bytes.length))
+  assert.deepEqual(
+    [...recordsOf(bytes, 0)].map(({ timestamp }) => timestamp),
+    [nowMs, nowMs, nowMs],
+  )
+})
+
+test("a reader of a malformed batch gets an error before its last offset, and no offset outside it", () => {
+  for (const wholeBytesMax of [undefined, 1])
+    for (const kind of malformations) {
+      const batch = malformedBatch(kind, keyed, "zstd", nowMs)
+      const offsets: number[] = []
+      assert.throws(() => {
+        for (const { offset } of recordsOf(batch, 0, wholeBytesMax)) offsets.push(offset)
+      }, MalformedError)
+      assert.deepEqual(offsets, [0, 1].slice(0, offsets.length), kind)
+    }
 })

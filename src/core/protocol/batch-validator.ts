@@ -53,6 +53,8 @@ export interface BatchRules {
   readonly compressionType: CompressionType | "producer"
   readonly compressionLevel?: number | undefined
   readonly nowMs: number
+  /** The records of a compressed batch are not checked, as far as `staysClosed` allows it. */
+  readonly trustsCompression?: boolean
   /** Records of a compressed batch above this size are checked in pieces. */
   readonly wholePayloadBytesMax?: number
   /** The result of `maxTimestampIfValid` for this batch and these rules. Then its records are not checked again. */
@@ -125,7 +127,28 @@ const zstdType = compressionTypes.indexOf("zstd")
 export function validateBatches(records: Buffer | null, rules: BatchRules): ValidBatch | RefusedBatch | LargeBatch {
   const fault = checkFrame(records, rules) ?? checkHeader(records!)
   if (fault !== undefined) return fault
-  return checkRecords(records!, rules)
+  return staysClosed(records!, rules) ? checkTimestamps(records!, rules) : checkRecords(records!, rules)
+}
+
+/**
+ * Whether a batch is stored without a look at its records. They are needed to find missing keys, to compress them
+ * again, and to find the largest timestamp for a client that leaves it out, as Sarama does. A header with more records
+ * than the batch has bytes is not believed, because a queue has work for each offset.
+ */
+export function staysClosed(batch: Buffer, rules: BatchRules): boolean {
+  if (rules.trustsCompression !== true || rules.isCompacted || batchCompression(batch) === 0) return false
+  const isKept =
+    rules.compressionType === "producer" || rules.compressionType === compressionTypes[batchCompression(batch)]
+  return isKept && batchMaxTimestamp(batch) >= 0 && batchRecordCount(batch) <= batch.length
+}
+
+/** Applies the limits to the two timestamps of the header: that of the first record, and the largest. */
+function checkTimestamps(batch: Buffer, rules: BatchRules): ValidBatch | RefusedBatch | LargeBatch {
+  const { timestampMin, timestampMax } = recordRulesOf(rules)
+  const [first, largest] = [batchBaseTimestamp(batch), batchMaxTimestamp(batch)]
+  if (first >= timestampMin && first <= largest && largest <= timestampMax) return stamped(batch, batch, largest, rules)
+  // The full check names the records that are out of range, and corrects a header that contradicts itself.
+  return checkRecords(batch, rules)
 }
 
 /** Checks that do not depend on a correct checksum. */

@@ -41,6 +41,7 @@ import {
 } from "./compression/compression.js"
 import { hasValidOldChecksum, oldRecordsOf } from "./old-formats.js"
 import { PieceReader } from "./piece-reader.js"
+import { RecordOffsets } from "./record-offsets.js"
 
 export interface RecordHeader {
   readonly key: string
@@ -252,6 +253,7 @@ export function withRecordsPayload<Result>(
  * Units: records of more than `wholeBytesMax` are decompressed in pieces, so they may have any size. One record and a
  * few megabytes are in memory. `decompressed` gets the size of compressed records, up to `wholeBytesMax`.
  * Errors: throws `MalformedError` at the first damaged record, or immediately if the records cannot be decompressed.
+ * Bytes after the last record count as its damage, so a reader has not left the batch when it gets the error.
  */
 export function* recordsOf(
   bytes: Buffer,
@@ -282,6 +284,7 @@ export function* recordsOf(
     reader.position = recordEnd - length
     const record = readRecord(reader, shared)
     if (reader.position !== recordEnd) throw new MalformedError(`record ${index} is not as long as it says`)
+    if (index === count - 1 && reader.remaining !== 0) break
     yield record
   }
   if (reader.remaining !== 0) throw new MalformedError(`${reader.remaining} bytes after the last record`)
@@ -299,6 +302,7 @@ function* largeRecordsOf(bytes: Buffer, at: number, end: number): Generator<Reco
     const reader = new Reader(pieces.take(pieces.varint()))
     const record = readRecord(reader, shared)
     if (reader.remaining !== 0) throw new MalformedError(`record ${index} is not as long as it says`)
+    if (index === count - 1 && !pieces.isAtEnd) break
     yield record
   }
   if (!pieces.isAtEnd) throw new MalformedError("bytes after the last record")
@@ -341,13 +345,13 @@ function* newTimestampsOf(batch: Buffer): Generator<RecordTimestamp | undefined>
 
   if (payload instanceof DecompressError && !isLarge) throw new MalformedError(payload.message, { cause: payload })
   const reader = new PieceReader(isLarge ? payloadPieces(batch, 0, batch.length) : [payload as Buffer].values())
-  const { baseOffset, baseTimestamp, appendTimestamp } = new SharedFields(batch, 0)
+  const { baseOffset, baseTimestamp, appendTimestamp, offsets } = new SharedFields(batch, 0)
   for (let left = batchRecordCount(batch); left > 0; left--) {
     const length = reader.varint()
     const end = reader.position + length
     reader.byte()
     const timestamp = baseTimestamp + reader.varlong()
-    yield { offset: baseOffset + reader.varint(), timestamp: appendTimestamp ?? timestamp }
+    yield { offset: baseOffset + offsets.next(reader.varint()), timestamp: appendTimestamp ?? timestamp }
     if (reader.position > end) throw new MalformedError("a record is not as long as it says")
     yield* reader.skip(end - reader.position)
   }
@@ -359,8 +363,10 @@ class SharedFields {
   readonly baseTimestamp: number
   /** Undefined: each record has its own timestamp. */
   readonly appendTimestamp: number | undefined
+  readonly offsets: RecordOffsets
 
   constructor(bytes: Buffer, at: number) {
+    this.offsets = new RecordOffsets(bytes, at)
     this.baseOffset = batchBaseOffset(bytes, at)
     this.baseTimestamp = batchBaseTimestamp(bytes, at)
     const hasAppendTime = (batchAttributes(bytes, at) & attributeBits.logAppendTime) !== 0
@@ -369,10 +375,10 @@ class SharedFields {
 }
 
 /** Reads a record after its length. */
-function readRecord(reader: Reader, { baseOffset, baseTimestamp, appendTimestamp }: SharedFields): RecordView {
+function readRecord(reader: Reader, { baseOffset, baseTimestamp, appendTimestamp, offsets }: SharedFields): RecordView {
   reader.int8()
   const timestamp = baseTimestamp + reader.varlong()
-  const offsetDelta = reader.varint()
+  const offsetDelta = offsets.next(reader.varint())
   const key = readNullable(reader)
   const value = readNullable(reader)
   const headers = readHeaders(reader)

@@ -4,6 +4,7 @@ import {
   type BatchRules,
   recordRulesOf,
   type RefusedBatch,
+  staysClosed,
   type ValidBatch,
   validateBatches,
 } from "../../../core/protocol/batch-validator.js"
@@ -58,8 +59,10 @@ export function checkOnThreads(
       const topic = threads.takes(records) ? topicOf(services.image(), topicData, context.version) : undefined
       const partition = topic && services.replicas.partition(topic.name, index)
       if (partition === undefined || !accessOf(services, context).allows("write", "topic", partition.topic)) continue
+      const rules = rulesOf(partition, context)
+      if (staysClosed(records, rules)) continue
       const { config } = partition.log
-      const check = threads.check(records, recordRulesOf(rulesOf(partition, context)))
+      const check = threads.check(records, recordRulesOf(rules))
       checks ??= { running: [], results: new Map() }
       const { running, results } = checks
       running.push(check.then((maxTimestamp) => void results.set(data, { config, maxTimestamp })))
@@ -103,6 +106,7 @@ const rulesOf = (
   compressionType: config.compressionType,
   compressionLevel: compressionLevel(config),
   nowMs,
+  trustsCompression: config.batchValidation === "header" && config.schemaRules.length === 0,
 })
 
 function compressionLevel(config: Partition["log"]["config"]): number | undefined {

@@ -35,7 +35,7 @@ import { BufferLease, BufferPool, type BufferSource } from "../../../core/base/b
 import { varintBytes, Writer } from "../../../core/base/writer.js"
 import type { CommitSeries } from "./commit-series.js"
 import { type KeyMap, keysAtOnceMax } from "./key-map.js"
-import { withPayload, PayloadRecords } from "./payload-records.js"
+import { MalformedAsSent, PayloadRecords, withPayload } from "./payload-records.js"
 import type { TransactionWalk } from "./transaction-walk.js"
 
 /** The last batch of a producer in the log: after a restart, its sequence numbers continue from there. */
@@ -164,7 +164,13 @@ export class BatchCleaner {
   /** `isMarker`: all records stay, and get a delete horizon. */
   #cleanRecords(batch: Buffer, mustStay: boolean, isMarker: boolean): Buffer | undefined {
     if (batchRecordCount(batch) === 0) return this.#withoutRecords(batch, mustStay)
-    return withPayload(batch, 0, batch.length, (payload) => this.#cleanPayload(batch, payload, mustStay, isMarker))
+    try {
+      return withPayload(batch, 0, batch.length, (payload) => this.#cleanPayload(batch, payload, mustStay, isMarker))
+    } catch (error) {
+      if (!(error instanceof MalformedAsSent)) throw error
+      // Its keys are unknown, so nothing replaces it.
+      return batch
+    }
   }
 
   #cleanPayload(batch: Buffer, payload: Buffer, mustStay: boolean, isMarker: boolean): Buffer | undefined {

@@ -10,6 +10,7 @@ import { BufferLease } from "../../../core/base/buffer-pool.js"
 import type { LogConfig } from "../../../core/config/log-config.js"
 import type { Env } from "../../../core/env/env.js"
 import {
+  batchBaseOffset,
   batchLastOffset,
   batchProducerId,
   isControlBatch,
@@ -28,6 +29,7 @@ import { ByteThrottle } from "./byte-throttle.js"
 import { CommitSeries } from "./commit-series.js"
 import { KeyMap } from "./key-map.js"
 import { keysOf } from "./keys-of-batch.js"
+import { MalformedAsSent } from "./payload-records.js"
 import { CleanedSegment, CleaningStopped, removeCleanedFiles, replaceSegments } from "./segment-replacement.js"
 import { TransactionWalk } from "./transaction-walk.js"
 
@@ -191,6 +193,7 @@ class CleaningRun {
   readonly #commits: CommitSeries | undefined
   #bytesRead = 0
   #isHeldBack = false
+  #hasMalformed = false
 
   constructor(
     readonly parts: CompactedParts,
@@ -263,12 +266,30 @@ class CleaningRun {
         if (transactions.passRecords(batchProducerId(chunk, at), isTransactionalBatch(chunk, at), lastOffset))
           return true
         if (lastOffset < firstDirtyOffset) return true
-        mappedEnd = keysOf(chunk, at, end, firstDirtyOffset, keys)
+        mappedEnd = this.#addKeys(chunk.subarray(at, end), keys)
         return mappedEnd < 0
       })
       if (mappedEnd >= 0) return mappedEnd
     }
     return endOffset
+  }
+
+  /** Like `keysOf`. A batch that was sent malformed has no keys, and the first one of a run is reported. */
+  #addKeys(batch: Buffer, keys: KeyMap): number {
+    try {
+      return keysOf(batch, 0, batch.length, this.plan.firstDirtyOffset, keys)
+    } catch (error) {
+      if (!(error instanceof MalformedAsSent)) throw error
+      if (this.#hasMalformed) return -1
+      this.#hasMalformed = true
+      this.#env.log.log("warn", "compaction keeps a batch whose producer has sent invalid records", {
+        log: this.parts.common.folder,
+        firstOffset: batchBaseOffset(batch),
+        lastOffset: batchLastOffset(batch),
+        reason: error.message,
+      })
+      return -1
+    }
   }
 
   /** Calls `visit` with each batch of the segment, until it returns false. */

@@ -5,8 +5,15 @@
  * positions are inside the record, whatever its bytes contain.
  */
 import { MalformedError } from "../../../core/base/reader.js"
+import {
+  batchBaseTimestamp,
+  batchCompression,
+  batchLastOffsetDelta,
+  batchRecordCount,
+} from "../../../core/protocol/batch-header.js"
 import { DecompressError } from "../../../core/protocol/compression/compression.js"
 import { withRecordsPayload } from "../../../core/protocol/record-batch.js"
+import { RecordWalk } from "../../../core/protocol/record-walk.js"
 
 /** Largest size of the decompressed records of one batch. */
 export const cleanedPayloadBytesMax = 128 * 1024 * 1024
@@ -14,15 +21,27 @@ export const cleanedPayloadBytesMax = 128 * 1024 * 1024
 /** The records of a batch are valid, but need too much memory. */
 export class OversizedBatch extends Error {}
 
+/** The producer has sent invalid records in a compressed batch, and the broker has stored it without opening it. */
+export class MalformedAsSent extends MalformedError {}
+
 /**
- * Lends the decompressed records of the batch at `[at, end)` to `use`, which must not return a view of them. Errors:
- * MalformedError, OversizedBatch.
+ * Lends the decompressed records of the batch at `[at, end)` to `use`, which must not return a view of them. The
+ * checksum is verified. Errors: MalformedAsSent before `use` has seen a record, MalformedError, OversizedBatch.
  */
 export function withPayload<Result>(bytes: Buffer, at: number, end: number, use: (payload: Buffer) => Result): Result {
-  const result = withRecordsPayload(bytes, at, end, { maxBytes: cleanedPayloadBytesMax }, use)
+  const count = batchRecordCount(bytes, at)
+  // A batch with gaps was written by compaction.
+  const mayBeUnchecked = batchCompression(bytes, at) !== 0 && count === batchLastOffsetDelta(bytes, at) + 1
+  const result = withRecordsPayload(bytes, at, end, { maxBytes: cleanedPayloadBytesMax }, (payload) => {
+    const walk = mayBeUnchecked ? new RecordWalk(payload, batchBaseTimestamp(bytes, at)) : undefined
+    if (walk?.run(count, false, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY) === false)
+      throw new MalformedAsSent(walk.fault)
+    return use(payload)
+  })
   if (!(result instanceof DecompressError)) return result
   if (result.kind === "too-large") throw new OversizedBatch(`a batch ${result.message}`)
-  throw new MalformedError(result.message, { cause: result })
+  const isAsSent = mayBeUnchecked && result.kind !== "unavailable"
+  throw new (isAsSent ? MalformedAsSent : MalformedError)(result.message, { cause: result })
 }
 
 export class PayloadRecords {

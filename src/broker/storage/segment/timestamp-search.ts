@@ -3,7 +3,8 @@
  * record.
  *
  * Most batches are judged by their headers. Only a batch that may contain the result is decoded, in bounded memory and
- * with pauses for other work.
+ * with pauses for other work. If its producer has sent it malformed, its header stands for all its records. So a search
+ * never passes such a batch, and the reader that starts there reports it.
  */
 import { MalformedError } from "../../../core/base/reader.js"
 import type { File, Timers } from "../../../core/env/env.js"
@@ -17,7 +18,7 @@ import {
   batchRecordCount,
   isOldFormat,
 } from "../../../core/protocol/batch-header.js"
-import { type RecordTimestamp, timestampsOf } from "../../../core/protocol/record-batch.js"
+import { hasValidChecksum, type RecordTimestamp, timestampsOf } from "../../../core/protocol/record-batch.js"
 import { scanBatches } from "./batch-scan.js"
 
 export interface TimestampedOffset {
@@ -29,7 +30,7 @@ export interface TimestampedOffset {
 
 /**
  * The first record at or above `fromOffset` with at least `timestamp`, in the batches of `file` from position `from` to
- * `end`. Rejects with `MalformedError` if a batch must be decoded and is invalid.
+ * `end`. Rejects with `MalformedError` if a batch must be decoded and is damaged.
  */
 export async function findTimestamp(
   file: File,
@@ -83,7 +84,7 @@ export async function largestTimestamp(
     const batch = Buffer.allocUnsafe(size)
     const count = await file.read(batch, 0, size, position)
     if (count < size) throw new MalformedError(`a batch of ${size} bytes ends after ${count}`)
-    await findRecord(batch, timers, ({ offset, timestamp }) => {
+    await findRecord(batch, fromOffset, timers, ({ offset, timestamp }) => {
       if (offset >= fromOffset) largest = Math.max(largest, timestamp)
       return false
     })
@@ -98,14 +99,21 @@ export const isWithoutRecords = (bytes: Buffer, at: number): boolean =>
 /** The first record that matches. */
 async function findRecord(
   batch: Buffer,
+  fromOffset: number,
   timers: Timers,
   matches: (record: RecordTimestamp) => boolean,
 ): Promise<RecordTimestamp | undefined> {
-  for (const record of timestampsOf(batch)) {
-    if (record === undefined) await new Promise<void>((resolve) => timers.soon(resolve))
-    else if (matches(record)) return record
+  try {
+    for (const record of timestampsOf(batch)) {
+      if (record === undefined) await new Promise<void>((resolve) => timers.soon(resolve))
+      else if (matches(record)) return record
+    }
+    return undefined
+  } catch (error) {
+    if (!(error instanceof MalformedError) || !hasValidChecksum(batch, 0, batch.length)) throw error
+    const whole = { offset: Math.max(batchBaseOffset(batch), fromOffset), timestamp: batchMaxTimestamp(batch) }
+    return matches(whole) ? whole : undefined
   }
-  return undefined
 }
 
 /** The first record of one batch with at least this timestamp. */
@@ -125,6 +133,6 @@ export async function firstRecordAtLeast(
       : undefined
   }
   const isWanted = (record: RecordTimestamp) => record.timestamp >= timestamp && record.offset >= fromOffset
-  const found = await findRecord(batch, timers, isWanted)
+  const found = await findRecord(batch, fromOffset, timers, isWanted)
   return found && { ...found, leaderEpoch }
 }

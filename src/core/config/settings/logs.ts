@@ -168,6 +168,10 @@ export const logSettings = [
     updateMode: "cluster-wide",
     usesStoredValue: true,
   }),
+  live("ottla.batch.validation", "string", "records", {
+    text: "What the broker checks in a compressed batch: `records` decompresses it and checks each record, `header` checks only the checksum and the header.",
+    valid: "[records, header]",
+  }),
   live("ottla.flush.policy", "string", "flush", {
     text: "When a record is acknowledged: `flush` on disk, `replicated` in the operating system's cache, `memory` in the broker.",
     valid: "[flush, replicated, memory]",

@@ -161,6 +161,11 @@ export const perTopicSettings = [
     text: "Allows a replica that lacks records to become the leader if there is no other.",
     serverDefault: "unclean.leader.election.enable",
   }),
+  live("ottla.batch.validation", "string", "records", {
+    text: "What the broker checks in a compressed batch: `records` decompresses it and checks each record, `header` checks only the checksum and the header.",
+    valid: "[records, header]",
+    serverDefault: "ottla.batch.validation",
+  }),
   live("ottla.flush.policy", "string", "flush", {
     text: "When a record is acknowledged: `flush` on disk, `replicated` in the operating system's cache, `memory` in the broker.",
     valid: "[flush, replicated, memory]",
