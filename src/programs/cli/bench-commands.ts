@@ -4,7 +4,7 @@ import type { BenchFlags, BenchProduceFlags } from "./bench.js"
 import { defineCommand } from "./define-command.js"
 import { connection, oneName } from "./flags.js"
 import type { Io } from "../command/io.js"
-import { parseSize, wholeNumber } from "./units.js"
+import { parseRate, parseSize, wholeNumber } from "./units.js"
 
 const common = {
   ...connection,
@@ -23,13 +23,33 @@ const produce = defineCommand({
   docs: {
     brief: "Measure how fast records are stored",
     fullDescription:
-      "The topic must exist, and the records stay in it.\nExample: ottla bench produce load -n 1000000 --size 100B",
+      "The topic must exist, and the records stay in it. With a compression, the values are orders in JSON. The command uses one core, so run several for a high rate.\nExample: ottla bench produce load -n 1000000 --size 1000B --compression zstd --batch-records 500 --rate 50k/s",
   },
   parameters: {
     flags: {
       ...common,
       size: { kind: "parsed", parse: parseSize, brief: "Size of a value", default: "100B", placeholder: "size" },
       acks: { kind: "enum", values: ["all", "1"], brief: "Which replicas must have a record", default: "all" },
+      compression: {
+        kind: "enum",
+        values: ["none", "gzip", "snappy", "lz4", "zstd"],
+        brief: "Compression of batches",
+        default: "none",
+      },
+      batchRecords: {
+        kind: "parsed",
+        parse: wholeNumber("--batch-records", 1, 100_000),
+        brief: "Records in a batch; default: as the producer collects them",
+        optional: true,
+        placeholder: "count",
+      },
+      rate: {
+        kind: "parsed",
+        parse: parseRate,
+        brief: "Largest rate of records, such as 50k/s",
+        optional: true,
+        placeholder: "rate",
+      },
     },
     aliases: { ...aliases, s: "size" },
     positional: oneName("topic", "Name of the topic"),

@@ -4,7 +4,11 @@
  * The result shows whether a cluster works well. To compare systems, use `npm run bench` of the project.
  */
 import { randomBytes } from "node:crypto"
-import { NotFoundError } from "../command/errors.js"
+import type { ProducerConfig } from "../../client/index.js"
+import type { Random } from "../../core/env/env.js"
+import { batchHeaderBytes, type CompressionType } from "../../core/protocol/batch-header.js"
+import { varintBytes } from "../../core/base/writer.js"
+import { NotFoundError, UsageError } from "../command/errors.js"
 import type { Io } from "../command/io.js"
 import { jsonText } from "./output.js"
 import { locate } from "../../client/admin/positions.js"
@@ -12,6 +16,7 @@ import { PacedSender } from "./records/paced-sender.js"
 import { Progress } from "./progress.js"
 import { runSession, type SessionFlags } from "../command/session.js"
 import { sizeText } from "../command/text.js"
+import { sampleOrder } from "./sample-order.js"
 import { partitionsOf } from "./topic/change.js"
 
 export interface BenchFlags extends SessionFlags {
@@ -23,27 +28,57 @@ export interface BenchProduceFlags extends BenchFlags {
   /** Size of a value in bytes. */
   readonly size: number
   readonly acks: "all" | "1"
+  readonly compression: CompressionType
+  readonly batchRecords?: number
+  /** Records per second. */
+  readonly rate?: number
+}
+
+const requestBytesMax = 64 << 20
+/** Different values have this size together, which is more than a codec remembers. */
+const valuesBytes = 4 << 20
+const valuesMax = 10_000
+
+/** Random bytes do not shrink, and one repeated value shrinks to nothing. So a codec gets different orders. */
+function valuesOf({ compression, size, records }: BenchProduceFlags, random: Random): Buffer[] {
+  if (compression === "none") return [randomBytes(size)]
+  const length = Math.min(records, valuesMax, Math.ceil(valuesBytes / Math.max(1, size)))
+  return Array.from({ length }, () => Buffer.from(sampleOrder(random, size)).subarray(0, size))
+}
+
+/** A batch has room for `batchRecords` records that arrive within some milliseconds. Errors: UsageError. */
+function batchConfigOf({ batchRecords, size }: BenchProduceFlags): Pick<ProducerConfig, "batchBytes"> {
+  if (batchRecords === undefined) return {}
+  // The attributes, the timestamp, the missing key and the number of headers have a byte each.
+  const bodyBytes = 4 + varintBytes(batchRecords) + varintBytes(size) + size
+  const batchBytes = batchHeaderBytes + batchRecords * (varintBytes(bodyBytes) + bodyBytes)
+  if (batchBytes > requestBytesMax / 2)
+    throw new UsageError(`--batch-records times --size may be ${sizeText(requestBytesMax / 2)} at most`)
+  return { batchBytes }
 }
 
 export const benchProduce = (io: Io, flags: BenchProduceFlags, topic: string): Promise<number> =>
   runSession(io, flags, async ({ client, env }) => {
-    await partitionsOf({ admin: client.admin() }, topic, undefined)
-    const producer = client.producer({ acks: flags.acks === "all" ? "all" : 1, maxRequestBytes: 64 << 20 })
-    const value = randomBytes(flags.size)
+    const { compression, batchRecords, records } = flags
+    const config = { ...batchConfigOf(flags), compression, maxRequestBytes: requestBytesMax }
+    const partitions = await partitionsOf({ admin: client.admin() }, topic, undefined)
+    const producer = client.producer({ ...config, acks: flags.acks === "all" ? "all" : 1 })
+    const values = valuesOf(flags, env.random)
     const latencies: number[] = []
     let failure: unknown
-    const sender = new PacedSender(producer, env)
+    const sender = new PacedSender(producer, env, flags.rate)
     const failed = (error: Error) => {
       failure ??= error
     }
     const beganMs = env.clock.monotonicMs()
     const progress = new Progress(env.clock, "records", flags.records, io.stderr)
-    for (let sent = 0; sent < flags.records && failure === undefined; sent++) {
+    for (let [sent, turn] = [0, 0]; sent < records && failure === undefined; turn++) {
       const sentMs = env.clock.monotonicMs()
-      const room = sender.send(
-        { topic, value },
-        { stored: () => void latencies.push(env.clock.monotonicMs() - sentMs), failed },
-      )
+      const outcome = { stored: () => void latencies.push(env.clock.monotonicMs() - sentMs), failed }
+      const place = batchRecords === undefined ? { topic } : partitions[turn % partitions.length]!
+      for (const end = Math.min(records, sent + (batchRecords ?? 1)); sent < end; sent++)
+        sender.add({ ...place, value: values[sent % values.length]! }, outcome)
+      const room = sender.room()
       if (room !== undefined) await room
       progress.reached(latencies.length)
     }

@@ -244,6 +244,15 @@ test("ottla bench prints the throughput", async () => {
   assert.deepEqual([keysOf(read), read.records], [jsonKeys.bench, 2000])
 })
 
+test("ottla bench produce sends batches of the chosen codec and size, at the chosen rate", async () => {
+  await ok("ottla topic create bench-batches --partitions 2")
+  const options = "-n 200 --size 1KB --compression zstd --batch-records 50 --rate 2000/s -o json"
+  const result = JSON.parse(await ok(`ottla bench produce bench-batches ${options}`))
+  assert.ok(result.recordsPerSecond <= 2700, JSON.stringify(result))
+  const lines = (await ok("ottla cat bench-batches --partition 1")).trim().split("\n")
+  assert.deepEqual([lines.length, new Set(lines).size, lines[0]!.length], [100, 100, 1000])
+})
+
 test("a misspelt command ends with code 2 and a suggestion, an unreachable broker with code 1", async () => {
   await fails("ottla topik list", 2, /^ottla: there is no command topik; did you mean topic\? See ottla --help\n$/)
   await fails("ottla topic list --outptu json", 2, /did you mean --output\? See ottla topic list --help/)

@@ -27,6 +27,12 @@ export class PacedSender {
 
   /** Sends a record and reports its result once. If it returns a promise, the next record must wait for it. */
   send(record: ProducerRecord, outcome: SendOutcome): Promise<void> | undefined {
+    this.add(record, outcome)
+    return this.room()
+  }
+
+  /** Like `send` without the wait, for records that belong to one batch. `room` follows the last of them. */
+  add(record: ProducerRecord, outcome: SendOutcome): void {
     this.#beganMs ??= this.env.clock.monotonicMs()
     this.#sent++
     this.#underWay++
@@ -40,7 +46,11 @@ export class PacedSender {
         this.#done()
       },
     )
-    if (this.perSecond !== undefined) {
+  }
+
+  /** If it returns a promise, the next record must wait for it. */
+  room(): Promise<void> | undefined {
+    if (this.perSecond !== undefined && this.#beganMs !== undefined) {
       const dueMs = this.#beganMs + (this.#sent * 1000) / this.perSecond
       const waitMs = dueMs - this.env.clock.monotonicMs()
       if (waitMs >= 1) return this.#pause(waitMs)
