@@ -40,7 +40,8 @@ export class LateEventLoop {
       kind: "event-loop",
       level: levels[this.#level]!.level,
       text: `the event loop is late for ${Math.round(100 * this.#share)} % of the time, so all requests wait`,
-      remedy: "give the node more processor time or memory, set quotas, or move partitions to other brokers",
+      remedy:
+        "if the node has idle cores, raise ottla.node.brokers, because a broker uses one core; otherwise give the node more processor time or memory, set quotas, or move partitions to other brokers",
     }
   }
 }

@@ -76,6 +76,7 @@ export const init = (io: Io, { hosts, out, days }: InitFlags): Promise<number> =
       `Created the files of a cluster with ${nodes.length === 1 ? "one node" : `${nodes.length} nodes`} in ${out}.`,
       "",
       ...startLines(out, nodes),
+      "A node runs one broker, which uses one core. For more, set ottla.node.brokers in its server.properties.",
       "",
       "Connect as the user admin. The file has the password, and Kafka's tools accept it too:",
       `  ottla cluster health ${connection(addressesOf(nodes, "CLIENT"), join(out, "admin.properties"))}`,

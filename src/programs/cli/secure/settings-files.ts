@@ -33,6 +33,8 @@ controller.quorum.voters=${votersOf(nodes)}
 log.dirs=data
 default.replication.factor=${replicas}
 min.insync.replicas=${Math.max(1, replicas - 1)}
+# A broker uses one core. Each further one adds 10 to the ports, which clients and nodes must reach too.
+#ottla.node.brokers=auto
 
 listeners=${names.map((name) => `${name}://${boundAddressOf(node, name)}`).join(",")}
 advertised.listeners=${names.map((name) => `${name}://${addressOf(node, name)}`).join(",")}
