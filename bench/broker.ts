@@ -41,6 +41,7 @@ type FullContext = OrdinaryContext & MissionContext
 const groups: Readonly<Record<GroupName, (context: FullContext, rows: readonly Row[]) => Promise<void>>> = {
   mission,
   ordinary,
+  "large-batches": ordinary,
   cloud: ordinary,
   limits,
   stream,
@@ -88,8 +89,10 @@ async function main(): Promise<void> {
   let keep = () => {}
   const processes = new Processes(() => keep())
   const known = rowsWith(options.names)
-  // The main rows have their own generators.
-  const needsGenerator = known.some(({ row, isMain }) => selected.rows.has(row) && !isMain)
+  // The main rows and those with large batches have their own generators.
+  const needsGenerator = known.some(
+    ({ row, isMain, group }) => selected.rows.has(row) && !isMain && group !== "large-batches",
+  )
   const program = await rdkafkaProgram(processes, work, needsGenerator ? options.generator : "typescript", say)
   const generator = "path" in program ? rdkafkaPerformance(processes, program.path) : typescriptGenerator(processes)
   if ("missing" in program && needsGenerator)

@@ -26,8 +26,8 @@ export type NodeId = (typeof nodeIds)[number]
 export interface ClusterSystem {
   readonly name: System["name"]
   readonly title: string
-  /** Prepares the folder of each node for its first start. */
-  prepare(directory: string): Promise<void>
+  /** Prepares the folder of each node for its first start. Only Ottla has more than one broker in a node. */
+  prepare(directory: string, nodeBrokers?: number): Promise<void>
   /** Errors: see `System.start`. */
   startNode(folder: string): Promise<Server>
 }
@@ -41,11 +41,22 @@ const replicated: Settings = {
   ...settingsOf([deletesSoon]),
 }
 
-async function prepareNodes(directory: string, write: (folder: string, settings: Settings) => unknown): Promise<void> {
+/** Each further broker of a node adds 10 to the port, so the ports lie below the blocks of `freePort`. */
+const spacedPortsFrom = 19_100
+
+async function prepareNodes(
+  directory: string,
+  write: (folder: string, settings: Settings) => unknown,
+  nodeBrokers = 1,
+): Promise<void> {
   const voters: Voter[] = []
-  for (const nodeId of nodeIds) voters.push({ nodeId, port: await freePort(), controllerPort: await freePort() })
+  for (const nodeId of nodeIds) {
+    const port = nodeBrokers > 1 ? spacedPortsFrom + nodeId : await freePort()
+    voters.push({ nodeId, port, controllerPort: await freePort() })
+  }
+  const brokers = nodeBrokers > 1 && { "ottla.node.brokers": String(nodeBrokers) }
   for (const own of voters)
-    await write(folderOf(directory, own.nodeId), { ...voterSettings(own, voters), ...replicated })
+    await write(folderOf(directory, own.nodeId), { ...voterSettings(own, voters), ...replicated, ...brokers })
 }
 
 /** `nodeOptions` and `node`: the options and the program of Node.js for each node. */
@@ -57,7 +68,7 @@ export function ottlaCluster(
   return {
     name: "ottla",
     title: "Ottla",
-    prepare: (directory) => prepareNodes(directory, writeSettings),
+    prepare: (directory, nodeBrokers) => prepareNodes(directory, writeSettings, nodeBrokers),
     startNode: (folder) => startBuild(root, folder, { folder, port: portIn(folder), node, nodeOptions }),
   }
 }

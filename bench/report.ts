@@ -103,7 +103,7 @@ export function formatValue(value: number | undefined, unit: Figure["unit"]): st
   if (value === undefined) return "-"
   if (unit === "ratio" || unit === "CPU-s/GB") return value.toFixed(2)
   if (unit === "cores") return value.toFixed(3)
-  if (unit === "CPU-us") return value.toFixed(value < 10 ? 2 : 1)
+  if (unit === "CPU-us" || unit === "operations") return value.toFixed(value < 10 ? 2 : 1)
   if (unit === "ms") return value < 10 ? value.toFixed(2) : Math.round(value).toLocaleString("en-US")
   return Math.round(value).toLocaleString("en-US")
 }
@@ -189,12 +189,16 @@ function tableCells(results: Results, list: readonly Row[], hasTargets: boolean)
 }
 
 const ordinaryText: readonly string[] = [
-  `The groups ordinary and cloud send keyed orders in JSON with acks=all. The name of a row is \`${shapeSyntax}\`, and any numbers can be measured. Records have 1,000 bytes by default.`,
+  `The groups ordinary, large-batches and cloud send keyed orders in JSON with acks=all. The name of a row is \`${shapeSyntax}\`, and any numbers can be measured. Records have 1,000 bytes by default.`,
   "",
   "- flood: eight connections have five open requests each. A request has one prepared batch of AMOUNT records.",
+  "- read: a flood, while five groups read every record without decompressing it, and commit every second. The time ends when the slowest has them all.",
+  "- producers: two Java producers compress batches of AMOUNT records as fast as they can.",
   "- steady: four Java producers send AMOUNT records/s to one Java consumer, all with default settings. Latency is from the planned send to the consumer, and includes `linger.ms=5`.",
   "- group: as steady, but a consumer group of three members reads, and commits every second.",
   "- replicated: three brokers with three replicas get AMOUNT single records/s from a light generator without linger, with one connection for each partition. Latency is from the send to the consumer. CPU and disk operations are those of all brokers.",
+  "- header: Ottla's topic has `ottla.batch.validation=header`. Apache Kafka has no such setting.",
+  "- 3xBROKERS: three nodes with three replicas on one disk, each with so many brokers. A flood has 24 connections to them in all.",
   "- cloud: each broker has ext4 on a model of a cloud volume with 3,000 operations/s, 125 MB/s and 0.8 ms. The model uses CPU of the same machine, and saves unused capacity for one second. Its flushes are free, but are counted.",
   "- The page cache is written to the disk after each run. This counts as disk operations, but not as time. On a cloud volume it is done only for Apache Kafka, so that Ottla's checkpoints keep their work.",
 ]

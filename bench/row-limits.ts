@@ -32,6 +32,8 @@ const diskRates = ["disk-buffered/rate", "disk-direct/rate"]
 const diskCpus = ["disk-buffered/cpu", "disk-direct/cpu"]
 const disk = "synced appends to several files, the better of buffered and O_DIRECT"
 
+export const diskRate: Limit = limit(disk, diskRates, (...rates) => Math.max(...rates))
+
 export const storing = (recordBytes: number): LoadLimits => ({
   rate: limit(disk, diskRates, (...rates) => recordsPerSecond(Math.max(...rates), recordBytes)),
   cpu: limit(

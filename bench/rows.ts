@@ -5,7 +5,7 @@
  * and `report.ts` prints them.
  */
 import { missionRows } from "./mission/rows.js"
-import { ordinaryRow, ordinaryRows } from "./ordinary/rows.js"
+import { largeBatchRows, ordinaryRow, ordinaryRows } from "./ordinary/rows.js"
 import * as limits from "./row-limits.js"
 import { rowTexts } from "./row-texts.js"
 
@@ -15,6 +15,8 @@ export interface Figure {
   readonly unit:
     | "records/s"
     | "operations/s"
+    | "operations"
+    | "bytes"
     | "CPU-s/GB"
     | "CPU-us"
     | "cores"
@@ -52,6 +54,7 @@ export const replicas = 3
 export const groupNames = [
   "mission",
   "ordinary",
+  "large-batches",
   "cloud",
   "start",
   "limits",
@@ -158,6 +161,7 @@ export const faultyNodes = {
 const declaredRows: readonly Row[] = [
   ...missionRows,
   ...ordinaryRows,
+  ...largeBatchRows,
   load("produce-1k", "stream", "produce 1 KB, acks=1; Ottla syncs before every ack, Kafka never", {
     limits: limits.storing(1000),
   }),

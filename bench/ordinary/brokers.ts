@@ -2,6 +2,7 @@
 import { mkdirSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
 import type { WireClient } from "../../verify/harness/wire-client.js"
+import { until } from "../../verify/harness/until.js"
 import { type ClusterSystem, nodeIds } from "../clusters.js"
 import { type Context, onFreshCluster, onFreshServer } from "../context.js"
 import { deletesSoon, type Server, type System } from "../systems.js"
@@ -26,16 +27,24 @@ function openOne(context: Context, system: System, volumes: readonly string[], r
   )
 }
 
-function openThree(context: Context, system: ClusterSystem, volumes: readonly string[], ready: Ready): Promise<void> {
+function openThree(
+  context: Context,
+  system: ClusterSystem,
+  volumes: readonly string[],
+  nodeBrokers: number,
+  ready: Ready,
+): Promise<void> {
   const { name, title } = system
   const prepare = (directory: string): Promise<void> => {
     mkdirSync(directory, { recursive: true })
     for (const [index, volume] of volumes.entries()) symlinkSync(volume, join(directory, `node-${nodeIds[index]}`))
-    return system.prepare(directory)
+    return system.prepare(directory, nodeBrokers)
   }
-  return onFreshCluster(context, { ...system, prepare }, ({ servers, logDirectories }, client) =>
-    ready({ name, title, servers, logDirectories, client }),
-  )
+  return onFreshCluster(context, { ...system, prepare }, async ({ servers, logDirectories }, client) => {
+    const count = nodeIds.length * nodeBrokers
+    await until(`${count} brokers run`, async () => (await client.metadata([])).brokers.length === count)
+    await ready({ name, title, servers, logDirectories, client })
+  })
 }
 
 /** `work` gets the systems that have started. All `shapes` need the same disk and the same number of brokers. */
@@ -44,19 +53,23 @@ export function onBrokersFor(
   shapes: readonly Shape[],
   work: (all: readonly Brokers[]) => Promise<void>,
 ): Promise<void> {
-  const { kind, isCloud } = shapes[0]!
-  const isCluster = kind === "replicated"
+  const { nodeBrokers, isCloud } = shapes[0]!
+  const isCluster = nodeBrokers > 0
   const open = (system: System | ClusterSystem, ready: Ready): Promise<void> => {
     const on = (volumes: readonly string[]): Promise<void> =>
-      "startNode" in system ? openThree(context, system, volumes, ready) : openOne(context, system, volumes, ready)
+      "startNode" in system
+        ? openThree(context, system, volumes, nodeBrokers, ready)
+        : openOne(context, system, volumes, ready)
     const folders = (isCluster ? nodeIds : [0]).map((id) => join(context.directory, `${system.name}-cloud-${id}`))
     return isCloud ? onCloudVolumes(folders, on) : on([])
   }
-  const title = `${isCloud ? "cloud" : "ordinary"}, ${isCluster ? "three brokers" : "one broker"}`
+  const title = `${isCloud ? "cloud" : "ordinary"}, ${isCluster ? `${nodeIds.length * nodeBrokers} brokers` : "one broker"}`
+  // A node of Apache Kafka has one broker.
+  const clusters = context.clusters.filter(({ name }) => nodeBrokers === 1 || name === "ottla")
   return withAllOpen<System | ClusterSystem, Brokers>(
     context,
     title,
-    isCluster ? context.clusters : context.systems,
+    isCluster ? clusters : context.systems,
     open,
     work,
   )

@@ -1,7 +1,7 @@
 /**
- * Runs loads with Kafka's own clients in `Steady.java`.
+ * Runs loads with Kafka's own clients in `Steady.java` and `Producers.java`.
  *
- * One process serves all systems and rows until the benchmark ends, so that its code is compiled once.
+ * One process of each serves all systems and rows until the benchmark ends, so that its code is compiled once.
  */
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -22,7 +22,8 @@ interface Program {
 }
 
 export class JavaClients {
-  #program: Program | undefined
+  /** By the name of the source file. */
+  readonly #programs = new Map<string, Program>()
 
   constructor(
     private readonly processes: Processes,
@@ -36,28 +37,29 @@ export class JavaClients {
     const values = Array.from({ length: Math.ceil(valuesBytes / recordBytes) }, (_, index) => order(index, recordBytes))
     writeFileSync(file, values.join("\n"))
     const members = kind === "group" ? Math.min(groupMembers, partitions) : 0
+    const source = kind === "producers" ? "Producers.java" : "Steady.java"
     return async (seconds, measured) => {
-      this.#program ??= await this.#start()
-      this.#program.input.write(
+      if (!this.#programs.has(source)) this.#programs.set(source, await this.#start(source))
+      this.#programs.get(source)!.input.write(
         `${host}:${port} ${topic} ${codec} ${partitions} ${amount} ${seconds} ${members} ${file}\n`,
       )
-      await this.#nextLine()
-      await measured(async () => JSON.parse(await this.#nextLine()) as Outcome)
-      await this.#nextLine()
+      await this.#nextLine(source)
+      await measured(async () => JSON.parse(await this.#nextLine(source)) as Outcome)
+      await this.#nextLine(source)
     }
   }
 
-  async #nextLine(): Promise<string> {
-    const line = await this.#program!.lines.next()
+  async #nextLine(source: string): Promise<string> {
+    const line = await this.#programs.get(source)!.lines.next()
     if (!line.done) return line.value
-    this.#program = undefined
+    this.#programs.delete(source)
     throw new ProcessError("the Java clients ended with an error")
   }
 
-  async #start(): Promise<Program> {
+  async #start(source: string): Promise<Program> {
     const jars = await this.jars()
     if ("missing" in jars) throw new ProcessError(`this load needs a JDK and Kafka's jars: ${jars.missing}`)
-    const args = [...javaOptions, "-cp", join(jars.path, "*"), join("bench", "ordinary", "Steady.java")]
+    const args = [...javaOptions, "-cp", join(jars.path, "*"), join("bench", "ordinary", source)]
     const { stdin, stdout } = this.processes.start("java", args, { stdio: ["pipe", "pipe", "inherit"] })
     return { input: stdin!, lines: createInterface({ input: stdout! })[Symbol.asyncIterator]() }
   }

@@ -136,12 +136,17 @@ export function settleDisk(paths: readonly string[] = []): void {
 }
 
 /** The writes and flushes that the block devices of these paths have completed. NaN if a path has no such device. */
-export function diskWrites(paths: readonly string[]): number {
+export const diskWrites = (paths: readonly string[]): number => diskCounter(paths, 4)
+
+/** Like `diskWrites`, for the written bytes. */
+export const diskWrittenBytes = (paths: readonly string[]): number => 512 * diskCounter(paths, 6)
+
+function diskCounter(paths: readonly string[], field: number): number {
   let writes = 0
   for (const device of new Set(paths.map((path) => statSync(path).dev))) {
     const [major, minor] = [(device >> 8) & 0xfff, (device & 0xff) | ((device >>> 12) & 0xfff00)]
     const file = `/sys/dev/block/${major}:${minor}/stat`
-    writes += existsSync(file) ? Number(readFileSync(file, "latin1").trim().split(/\s+/)[4]) : Number.NaN
+    writes += existsSync(file) ? Number(readFileSync(file, "latin1").trim().split(/\s+/)[field]) : Number.NaN
   }
   return writes
 }
