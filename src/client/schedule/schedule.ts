@@ -1,4 +1,8 @@
-/** One schedule of a client: checks its options, and decides what its stored state needs next. */
+/**
+ * One schedule of a client: checks its options, and decides what its stored state needs next.
+ *
+ * An instance follows only its own rule. All rules of a schedule share `lastMs`, so no time has two records.
+ */
 import { inspect } from "node:util"
 import { isValidTopicName } from "../../core/base/ids.js"
 import { backoffMs, deferred } from "../../core/env/waiting.js"
@@ -14,14 +18,15 @@ import { failed, type Status, starting, stopped, waiting, waitingForMembers, wor
 import { thrownText } from "../thrown-text.js"
 import { CodecError, type Topic } from "../typed/topic.js"
 import { CronRule } from "./cron-rule.js"
+import { overdueMs } from "./listed-schedule.js"
 import type { Scheduler } from "./scheduler.js"
-import { schedulesTopic, type StoredSchedule } from "./stored-ticks.js"
+import { type Found, type PlannedRule, schedulesTopic, type StoredSchedule } from "./stored-ticks.js"
 import type { Change } from "./tick-log.js"
 
 type Sent<T, Part extends "key" | "value"> = T extends { encode(record: infer R): unknown } ? R[Part & keyof R] : Bytes
 
 export interface ScheduleConfig<T extends ReadTopic = ReadTopic> {
-  /** Schedules with the same name in a cluster are one schedule. */
+  /** Schedules with the same name and topic in a cluster are one schedule. */
   readonly name: string
   /** Minute, hour, day, month and weekday, such as "0 8 * * MON". A sixth field before them is the second. */
   readonly cron: string
@@ -57,6 +62,14 @@ export interface Schedule extends AsyncDisposable {
 const nameLengthMax = 500
 const clockDifferenceMsMax = 60_000
 const retryMs = { min: 1000, max: 30_000 } as const
+/** An instance whose rule is not kept counts its ticks from its start, or from the last record. */
+const otherRulesMax = 8
+
+/** The rule of the state's writer is the first. */
+const rulesOf = (state: StoredSchedule | undefined): PlannedRule[] =>
+  state === undefined
+    ? []
+    : [{ cron: state.cron, timeZone: state.timeZone, nextMs: state.nextMs }, ...(state.others ?? [])]
 
 /** @internal */
 export class RunningSchedule implements Schedule {
@@ -70,8 +83,12 @@ export class RunningSchedule implements Schedule {
   readonly #encode: () => ProducerRecord | Promise<ProducerRecord>
   #ended = deferred()
   #step: "new" | "starting" | "running" | "removing" | "removed" | "closed" = "new"
-  #startedMs = 0
+  /** The start of this instance, or the last removal of its state. */
+  #sinceMs = 0
   #state: StoredSchedule | undefined
+  /** The next tick of its own rule. Null: the state is not read yet. */
+  #nextMs: number | null = null
+  #hasSeenOtherRule = false
   #problem: string | undefined
   #clockProblem: string | undefined
   #failure: CodecError | undefined
@@ -102,7 +119,8 @@ export class RunningSchedule implements Schedule {
   }
 
   get status(): ScheduleStatus {
-    return { ...this.#status(), lastTickMs: this.#state?.lastMs ?? null, nextTickMs: this.#state?.nextMs ?? null }
+    const nextTickMs = this.#state === undefined ? null : this.#nextMs
+    return { ...this.#status(), lastTickMs: this.#state?.lastMs ?? null, nextTickMs }
   }
 
   #status(): Status {
@@ -122,7 +140,7 @@ export class RunningSchedule implements Schedule {
     const stop = (): void => void this.close()
     this.scheduler.add(this)
     this.#step = "starting"
-    this.#startedMs = this.scheduler.env.clock.wallMs()
+    this.#sinceMs = this.scheduler.env.clock.wallMs()
     signal?.addEventListener("abort", stop)
     await this.#ended.promise
     signal?.removeEventListener("abort", stop)
@@ -130,16 +148,38 @@ export class RunningSchedule implements Schedule {
   }
 
   /** Takes the stored state, and returns the wall time of the next change. */
-  dueMs(state: Change["expected"]): number {
+  dueMs(state: Found["state"]): number {
     if (state === "unreadable" || this.#step === "removing") return this.retryAtMs
-    const { cron, timeZone } = this.#rule
-    const isOwn = state?.cron === cron && state.timeZone === timeZone && state.topic === this.topic
-    if (isOwn && this.#step === "starting") this.#step = "running"
-    if (state !== this.#state && state?.nextMs !== this.#state?.nextMs) this.#succeeded()
-    this.#state = state
+    if (state !== this.#state || this.#nextMs === null) this.#follow(state)
     this.#checkClocks(state?.lastMs ?? 0)
-    if (state === undefined || this.#step === "starting") return this.retryAtMs
-    return Math.max(this.retryAtMs, state.nextMs + (state.writer === this.scheduler.id ? 0 : this.scheduler.standbyMs))
+    if (state === undefined) return this.retryAtMs
+    const isOwn = this.#isOwn(state)
+    if (isOwn && this.#step === "starting") this.#step = "running"
+    if (this.#step === "starting") return this.retryAtMs
+    const tickMs = this.#nextMs! + (state.writer === this.scheduler.id ? 0 : this.scheduler.standbyMs)
+    // Lists show the stored rule, so this instance replaces one that nobody runs.
+    return Math.max(this.retryAtMs, isOwn ? tickMs : Math.min(tickMs, state.nextMs + overdueMs))
+  }
+
+  #isOwn({ cron, timeZone }: PlannedRule): boolean {
+    return cron === this.#rule.cron && timeZone === this.#rule.timeZone
+  }
+
+  #follow(state: StoredSchedule | undefined): void {
+    const { clock, log } = this.scheduler.env
+    const lastMs = state?.lastMs ?? 0
+    if (lastMs < (this.#state?.lastMs ?? 0)) this.#sinceMs = clock.wallMs()
+    const own = rulesOf(state).find((each) => this.#isOwn(each))
+    const nextMs = own?.nextMs ?? this.#rule.after(Math.max(this.#sinceMs, lastMs))
+    if (nextMs !== this.#nextMs) this.#succeeded()
+    this.#state = state
+    this.#nextMs = nextMs
+    if (state === undefined || this.#isOwn(state) || this.#hasSeenOtherRule) return
+    this.#hasSeenOtherRule = true
+    const [stored, mine] = [state, this.#rule].map(({ cron, timeZone }) => `${cron} in ${timeZone}`)
+    const line =
+      "another instance has stored another rule for a schedule. Each rule ticks while an instance runs it. If it is another schedule, give it its own name"
+    log.log("warn", line, { name: this.name, topic: this.topic, stored, own: mine })
   }
 
   #checkClocks(lastMs: number): void {
@@ -153,46 +193,35 @@ export class RunningSchedule implements Schedule {
     this.#clockProblem = reason
   }
 
-  /** An instance stores its rule at its start and with its ticks. So a deployment has one series of ticks. */
-  async change(expected: Change["expected"], nowMs: number): Promise<Change> {
+  /** Returns the next state, with a record if a tick is due. `dueMs` must have got the same state. */
+  async change(expected: Found, nowMs: number): Promise<Change> {
     const { name, topic } = this
-    const { cron, timeZone } = this.#rule
-    const writer = this.scheduler.id
-    const stateOf = (lastMs: number | null, nextMs: number): StoredSchedule => ({
-      version: 1,
-      cron,
-      timeZone,
-      topic,
-      lastMs,
-      nextMs,
-      writer,
-    })
-    if (this.#step === "removing") return { name, expected, state: null }
-    if (expected === "unreadable") throw new Error(`its state in ${schedulesTopic} is damaged, or of a later release`)
-    if (expected === undefined || this.#step === "starting") {
-      const lastMs = expected?.lastMs ?? null
-      const sinceMs = Math.max(this.#step === "starting" ? this.#startedMs : nowMs, lastMs ?? 0)
-      const nextMs = expected !== undefined && expected.nextMs <= nowMs ? expected.nextMs : this.#rule.after(sinceMs)
-      return { name, expected, state: stateOf(lastMs, nextMs) }
+    const { state } = expected
+    if (this.#step === "removing") return { name, topic, expected, state: null }
+    if (state === "unreadable") throw new Error(`its state in ${schedulesTopic} is damaged, or of a later release`)
+    const rules = rulesOf(state)
+    const changeTo = (lastMs: number | null, nextMs: number): Change => {
+      const { cron, timeZone } = this.#rule
+      const others = rules.filter((each) => !this.#isOwn(each) && each.nextMs > (lastMs ?? 0)).slice(0, otherRulesMax)
+      const own = { version: 1, cron, timeZone, topic, lastMs, nextMs, writer: this.scheduler.id } as const
+      return { name, topic, expected, state: others.length === 0 ? own : { ...own, others } }
     }
-    const isOwn = expected.cron === cron && expected.timeZone === timeZone
-    const lastMs = (isOwn ? this.#rule : new CronRule(expected.cron, expected.timeZone)).lastUpTo(
-      nowMs,
-      expected.nextMs,
-    )
-    const record = { ...(await this.#encode()), timestamp: lastMs }
-    return { name, expected, state: stateOf(lastMs, this.#rule.after(nowMs)), record }
+    const nextMs = this.#nextMs!
+    if (state === undefined) return changeTo(null, nextMs)
+    if (this.#step === "starting") {
+      // A new rule makes up for a tick that the rule before it has missed.
+      const inherits = state.nextMs <= nowMs && !rules.some((each) => this.#isOwn(each))
+      return changeTo(state.lastMs, inherits ? state.nextMs : nextMs)
+    }
+    if (nextMs > nowMs) return changeTo(state.lastMs, nextMs)
+    const lastMs = this.#rule.lastUpTo(nowMs, nextMs)
+    return { ...changeTo(lastMs, this.#rule.after(nowMs)), record: { ...(await this.#encode()), timestamp: lastMs } }
   }
 
-  committed({ expected, state }: Change): void {
+  committed({ state }: Change): void {
     this.#succeeded()
     if (this.#step === "starting") this.#step = "running"
     if (state === null) inBackground(this.scheduler.env, "removing a schedule", this.close("removed"))
-    else if (typeof expected === "object") {
-      const [before, now] = [expected, state].map(({ cron, timeZone, topic }) => `${cron} in ${timeZone} to ${topic}`)
-      const line = "a schedule has changed for all instances. If it is another schedule, give it its own name"
-      if (before !== now) this.scheduler.env.log.log("warn", line, { name: this.name, before, now })
-    }
   }
 
   #succeeded(): void {

@@ -108,7 +108,7 @@ export class Scheduler {
     const due: RunningSchedule[] = []
     let nextMs = Number.POSITIVE_INFINITY
     for (const schedule of this.#schedules.values()) {
-      const dueMs = schedule.dueMs(log.states.get(schedule.name))
+      const dueMs = schedule.dueMs(log.states.find(schedule.name, schedule.topic).state)
       if (dueMs <= nowMs) due.push(schedule)
       nextMs = Math.min(nextMs, dueMs)
     }
@@ -138,7 +138,7 @@ export class Scheduler {
     const changes = new Map<Change, RunningSchedule>()
     await Promise.all(
       chosen.map((each) =>
-        each.change(log.states.get(each.name), nowMs).then(
+        each.change(log.states.find(each.name, each.topic), nowMs).then(
           (change) => changes.set(change, each),
           (error: unknown) => each.refused(error),
         ),

@@ -1,4 +1,9 @@
-/** Writes and reads the records of the topic `ottla-schedules`, which has the state of each schedule by its name. */
+/**
+ * Names and reads the records of the topic `ottla-schedules`, which has the state of each schedule.
+ *
+ * A schedule is a name with a topic. Its key is the name, unless the schedule of another topic has that key. Clients
+ * of 0.5 know only this key, so they share the state of such a schedule with later clients.
+ */
 import { readable } from "../admin/diagnosis/inquirer.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import type { ClientCore } from "../core.js"
@@ -8,30 +13,75 @@ import type { ListedSchedule } from "./listed-schedule.js"
 export const schedulesTopic = "ottla-schedules"
 export const statePartition = { topic: schedulesTopic, partition: 0 } as const
 
-/** Stored as JSON. */
+/** A rule with its next tick. */
+export type PlannedRule = Pick<ListedSchedule, "cron" | "timeZone" | "nextMs">
+
+/** Stored as JSON. Its own rule is that of its writer. */
 export interface StoredSchedule extends Omit<ListedSchedule, "name"> {
   readonly version: 1
   /** The client that has written this state. The others leave the next tick to it for a moment. */
   readonly writer: string
+  /** The rules of earlier writers whose next ticks are after `lastMs`, the newest first. */
+  readonly others?: readonly PlannedRule[]
 }
 
-/** "unreadable": it is damaged, or of a later release. */
-export type States = Map<string, StoredSchedule | "unreadable">
+export interface Found {
+  /** The key for the next state. */
+  readonly key: string
+  /** "unreadable": it is damaged, or of a later release. */
+  readonly state: StoredSchedule | "unreadable" | undefined
+}
+
+export const keyWithTopic = (name: string, topic: string): string => `${name}\0${topic}`
+
+const isTime = (ms: number): boolean => new Date(ms).getTime() === ms
+const isRule = ({ cron, timeZone, nextMs }: PlannedRule): boolean =>
+  typeof cron === "string" && typeof timeZone === "string" && isTime(nextMs)
 
 function stateOf(value: Buffer): StoredSchedule | "unreadable" {
   try {
     const state = JSON.parse(value.toString()) as StoredSchedule
-    const hasTexts = [state.cron, state.timeZone, state.topic].every((each) => typeof each === "string")
-    const hasTimes = [state.lastMs ?? 0, state.nextMs].every((ms) => new Date(ms).getTime() === ms)
-    return state.version === 1 && hasTexts && hasTimes ? state : "unreadable"
+    const { version, topic, lastMs, others = [] } = state
+    const isValid = version === 1 && typeof topic === "string" && isTime(lastMs ?? 0) && others.every(isRule)
+    return isValid && isRule(state) ? state : "unreadable"
   } catch {
     return "unreadable"
   }
 }
 
-export function applyRecord(states: States, { key, value }: ConsumerRecord): void {
-  if (value === null) states.delete(`${key}`)
-  else states.set(`${key}`, stateOf(value))
+export class States {
+  /** Invariant: a schedule has at most one entry, which is its newest record. */
+  readonly #byKey = new Map<string, StoredSchedule | "unreadable">()
+
+  apply(record: Pick<ConsumerRecord, "key" | "value">): void {
+    const key = `${record.key}`
+    if (record.value === null) return void this.#byKey.delete(key)
+    const [before, state] = [this.#byKey.get(key), stateOf(record.value)]
+    this.#byKey.set(key, state)
+    if (state === "unreadable") return
+    this.#byKey.delete(keyWithTopic(key, state.topic))
+    // A client of 0.5 also takes a name that another topic has.
+    if (typeof before === "object" && before.topic !== state.topic)
+      this.#byKey.set(keyWithTopic(key, before.topic), before)
+  }
+
+  find(name: string, topic: string): Found {
+    const named = this.#byKey.get(name)
+    if (named === "unreadable" || named?.topic === topic) return { key: name, state: named }
+    const key = keyWithTopic(name, topic)
+    return { key: named === undefined ? name : key, state: this.#byKey.get(key) }
+  }
+
+  /** Sorted by name. */
+  list(): ListedSchedule[] {
+    return [...this.#byKey.keys()].sort().flatMap((key) => {
+      const state = this.#byKey.get(key)!
+      if (state === "unreadable") return []
+      const { cron, timeZone, topic, lastMs, nextMs } = state
+      const end = keyWithTopic("", topic)
+      return { name: key.endsWith(end) ? key.slice(0, -end.length) : key, cron, timeZone, topic, lastMs, nextMs }
+    })
+  }
 }
 
 /** Sorted by name. Empty also if the user may not read them. Errors: ClientError. */
@@ -39,15 +89,10 @@ export async function listSchedules(client: ClientCore): Promise<ListedSchedule[
   const { cluster } = client
   const inquirer = { env: cluster.env, hasSecurity: cluster.options.security !== undefined, lookup: { cluster } }
   if ((await readable(inquirer, [statePartition])).length === 0) return []
-  const states: States = new Map()
+  const states = new States()
   await using consumer = client.consumer(
     untraced({ partitions: [statePartition], until: "latest", isolationLevel: "read_committed" }),
   )
-  for await (const records of consumer.batches()) for (const record of records) applyRecord(states, record)
-  return [...states.keys()].sort().flatMap((name) => {
-    const state = states.get(name)!
-    if (state === "unreadable") return []
-    const { cron, timeZone, topic, lastMs, nextMs } = state
-    return { name, cron, timeZone, topic, lastMs, nextMs }
-  })
+  for await (const records of consumer.batches()) for (const record of records) states.apply(record)
+  return states.list()
 }

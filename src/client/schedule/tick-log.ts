@@ -14,7 +14,14 @@ import { untraced } from "../options/options.js"
 import type { ProducerRecord } from "../producer/producer.js"
 import type { TransactionalProducer } from "../producer/transactional-producer.js"
 import { createTopicFor } from "../queue/letter-topic.js"
-import { applyRecord, schedulesTopic, statePartition, type States, type StoredSchedule } from "./stored-ticks.js"
+import {
+  type Found,
+  keyWithTopic,
+  schedulesTopic,
+  statePartition,
+  States,
+  type StoredSchedule,
+} from "./stored-ticks.js"
 
 /** A client that crashes in a transaction holds up all schedules until its time-out. */
 const limits = { maxBlock: "3s", deliveryTimeout: "8s", transactionTimeout: "10s", batchBytes: 256 << 10 } as const
@@ -25,13 +32,20 @@ const configs = { "cleanup.policy": "compact", "segment.bytes": "1048576" }
 
 export interface Change {
   readonly name: string
-  readonly expected: ReturnType<States["get"]>
+  readonly topic: string
+  readonly expected: Found
   readonly state: StoredSchedule | null
   readonly record?: ProducerRecord
 }
 
+/** A removal also deletes an older state under the longer key, which would count again after a compaction. */
+function recordsOf({ name, topic, expected, state }: Change): ProducerRecord[] {
+  const keys = new Set(state === null ? [expected.key, keyWithTopic(name, topic)] : [expected.key])
+  return Array.from(keys, (key) => ({ ...statePartition, key, value: state && JSON.stringify(state) }))
+}
+
 export class TickLog {
-  readonly states: States = new Map()
+  readonly states = new States()
   readonly #consumer: Consumer
   readonly #producer: TransactionalProducer
   /** After this client's last commit. */
@@ -82,7 +96,7 @@ export class TickLog {
       signal.throwIfAborted()
       if (clock.monotonicMs() > endMs) throw new TimeoutError(`the topic ${schedulesTopic} cannot be read to its end`)
       const records = await this.#consumer.poll({ timeout: backoffMs(polls, pollMs.min, pollMs.max), signal })
-      for (const record of records) applyRecord(this.states, record)
+      for (const record of records) this.states.apply(record)
       if (records.length > 0) polls = 0
     }
   }
@@ -94,14 +108,15 @@ export class TickLog {
     refused: (change: Change, error: unknown) => void,
   ): Promise<boolean> {
     return this.#producer.transaction(async (transaction) => {
-      const stored = await transaction.sendAll(
-        changes.map(({ name, state }) => ({ ...statePartition, key: name, value: state && JSON.stringify(state) })),
-      )
+      const stored = await transaction.sendAll(changes.flatMap(recordsOf))
       const [first, last] = [stored[0]!.offset, stored.at(-1)!.offset]
       await this.#readUpTo(first, signal)
       if (this.#position !== first) throw new ConnectionError(`a transaction in ${schedulesTopic} has ended early`)
-      const isFirst = changes.every(({ name, expected }) => this.states.get(name) === expected)
-      if (!isFirst || last - first !== BigInt(changes.length - 1)) return transaction.abort().then(() => false)
+      const isFirst = changes.every(({ name, topic, expected }) => {
+        const { key, state } = this.states.find(name, topic)
+        return key === expected.key && state === expected.state
+      })
+      if (!isFirst || last - first !== BigInt(stored.length - 1)) return transaction.abort().then(() => false)
       const failures: [Change, unknown][] = []
       await Promise.all(
         changes.map(

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { json, string, topic } from "../../client/index.js"
+import { json, type ScheduleConfig, string, topic } from "../../client/index.js"
 import { listSchedules } from "../../client/schedule/stored-ticks.js"
 import { type Broker, createBroker } from "./index.js"
 
@@ -8,11 +8,29 @@ const start = () =>
   createBroker({
     clock: "manual",
     now: new Date("2030-01-01T12:00:30Z"),
-    topics: { jobs: { configs: { "retention.ms": -1 } } },
+    topics: { jobs: { configs: { "retention.ms": -1 } }, other: 1 },
   })
 const everyMinute = { name: "s", cron: "* * * * *", topic: "jobs", value: "v" }
-const ticks = async (broker: Broker) => (await broker.records("jobs")).map(({ timestamp }) => timestamp)
+const ticks = async (broker: Broker, name = "jobs") =>
+  (await broker.records(name, { isolationLevel: "read_committed" })).map(({ timestamp }) => timestamp)
+const minutes = async (broker: Broker, name?: string) =>
+  (await ticks(broker, name)).map((ms) => new Date(ms).getUTCMinutes())
 const gaps = (times: number[], unitMs: number) => times.slice(1).map((ms, at) => (ms - times[at]!) / unitMs)
+
+/** Starts an instance, and lets a second pass. */
+async function instance(broker: Broker, config: Partial<ScheduleConfig<string>>, warnings: string[] = []) {
+  const client = broker.client({ logger: { warn: (line) => void warnings.push(line) } })
+  const schedule = client.schedule({ ...everyMinute, ...config })
+  void schedule.run()
+  await broker.clock.advance("1s")
+  const end = (how: "close" | "remove" = "close") => Promise.all([schedule[how](), broker.clock.advance("1s")])
+  return { schedule, end }
+}
+
+async function listed(broker: Broker): Promise<string[]> {
+  const [all] = await Promise.all([listSchedules(broker.client()), broker.clock.advance("1s")])
+  return all.map(({ name, topic, cron }) => `${name} ${topic} ${cron}`)
+}
 
 test("in 30 days, three instances send one record for each tick, with its planned time", async () => {
   await using broker = await start()
@@ -42,15 +60,88 @@ test("one record stands for the ticks that were missed, unless the schedule was 
   assert.deepEqual(gaps(await ticks(broker), 60_000), [5, 1, 6])
 })
 
-test("the rule of the instance that has started last counts, until that instance stops", async () => {
+test("each rule ticks while an instance runs it, and a time that two rules have gets one record", async () => {
   await using broker = await start()
-  void broker.client({ logger: {} }).schedule(everyMinute).run()
-  await broker.clock.advance("1s")
-  const later = broker.client({ logger: {} }).schedule({ ...everyMinute, cron: "*/2 * * * *" })
-  void later.run()
-  await broker.clock.advance("4m")
-  await Promise.all([later.close(), broker.clock.advance("4m")])
-  assert.deepEqual(gaps(await ticks(broker), 60_000), [2, 2, 1, 1])
+  const warnings: string[] = []
+  await instance(broker, { cron: "*/2 * * * *" }, warnings)
+  const later = await instance(broker, { cron: "*/3 * * * *" })
+  await broker.clock.advance("7m")
+  await later.end()
+  await broker.clock.advance("5m")
+  assert.deepEqual(await minutes(broker), [2, 3, 4, 6, 8, 10, 12])
+  assert.equal(warnings.filter((line) => line.includes("another rule")).length, 1)
+})
+
+test("an instance gets its ticks after one with a rarer rule has stopped", async () => {
+  await using broker = await start()
+  const { schedule } = await instance(broker, {})
+  await (await instance(broker, { cron: "0 3 * * SUN" })).end()
+  assert.equal(schedule.status.nextTickMs, Date.parse("2030-01-01T12:01Z"))
+  await broker.clock.advance("2m")
+  assert.deepEqual(await minutes(broker), [1, 2])
+})
+
+test("an instance makes up for its missed tick also if another rule was stored last", async () => {
+  await using broker = await start()
+  await (await instance(broker, {})).end()
+  await (await instance(broker, { cron: "0 3 * * SUN" })).end()
+  await broker.clock.advance("1m")
+  await instance(broker, {})
+  assert.deepEqual(await minutes(broker), [1])
+})
+
+test("a rule that no instance has leaves the list, and a restart sends none of its ticks", async () => {
+  await using broker = await start()
+  const daily = { cron: "0 8 * * *" }
+  const running = await instance(broker, daily)
+  await (await instance(broker, {})).end()
+  await broker.clock.advance("2m")
+  assert.deepEqual(await listed(broker), ["s jobs 0 8 * * *"])
+  await running.end()
+  await instance(broker, daily)
+  assert.deepEqual(await minutes(broker), [])
+})
+
+test("a new rule makes up for the tick that the rule before it has missed", async () => {
+  await using broker = await start()
+  await (await instance(broker, {})).end()
+  await broker.clock.advance("1m")
+  await instance(broker, { cron: "0 8 * * *" })
+  assert.deepEqual(await minutes(broker), [1])
+})
+
+test("schedules with one name and different topics each get their ticks, and are removed separately", async () => {
+  await using broker = await start()
+  const [first, second] = [await instance(broker, {}), await instance(broker, { topic: "other" })]
+  await broker.clock.advance("2m")
+  assert.deepEqual(await listed(broker), ["s jobs * * * * *", "s other * * * * *"])
+  await first.end("remove")
+  await broker.clock.advance("2m")
+  assert.deepEqual(await listed(broker), ["s other * * * * *"])
+  await second.end("remove")
+  assert.deepEqual(
+    [await minutes(broker), await minutes(broker, "other"), await listed(broker)],
+    [[1, 2], [1, 2, 3, 4], []],
+  )
+})
+
+test("a schedule continues the state of 0.5, and leaves one that 0.5 can continue", async () => {
+  await using broker = await start()
+  await (await instance(broker, { name: "creates the topic" })).end()
+  const [lastMs, nextMs] = [Date.parse("2030-01-01T11:59Z"), Date.parse("2030-01-01T12:00Z")]
+  const old = { version: 1, cron: everyMinute.cron, timeZone: "UTC", topic: "jobs", lastMs, nextMs, writer: "old" }
+  const producer = broker.client().producer()
+  await producer.send({ topic: "ottla-schedules", key: "s", value: JSON.stringify(old) })
+  await instance(broker, {})
+  await instance(broker, { topic: "other" })
+  const states = await broker.records("ottla-schedules", { isolationLevel: "read_committed" })
+  const state = JSON.parse(`${states.findLast(({ key }) => `${key}` === "s")!.value}`) as typeof old
+  assert.deepEqual({ ...state, writer: "old" }, { ...old, lastMs: nextMs, nextMs: nextMs + 60_000 })
+  // A client of 0.5 takes the name for a third topic, and sends its next tick.
+  const third = { ...old, topic: "third", lastMs: nextMs + 60_000, nextMs: nextMs + 120_000 }
+  await producer.send({ topic: "ottla-schedules", key: "s", value: JSON.stringify(third) })
+  await broker.clock.advance("1m")
+  assert.deepEqual([await minutes(broker), await minutes(broker, "other")], [[0, 1], [1]])
 })
 
 test("a hundred schedules share a producer and a consumer, and one that is refused stops no other", async () => {

@@ -30,7 +30,13 @@ export function Schedules({ topics }: { readonly topics?: readonly string[] }) {
   if (rows.length === 0) return null
   return (
     <Section title="Schedules">
-      <Table label="Schedules" rows={rows} columns={columns} keyOf={({ name }) => name} empty={null} />
+      <Table
+        label="Schedules"
+        rows={rows}
+        columns={columns}
+        keyOf={({ name, topic }) => `${topic} ${name}`}
+        empty={null}
+      />
     </Section>
   )
 }
