@@ -200,7 +200,14 @@ export type { Producer, ProducerRecord, RecordMetadata } from "./producer/produc
 export type { ProcessOptions, RecordsHandler } from "./producer/exactly-once.js"
 export type { GroupOffsetsToSend, Transaction } from "./producer/transaction.js"
 export type { TransactionalProducer } from "./producer/transactional-producer.js"
-export type { DeadLetter, DeadLetterOptions, DeadLetters, Redriven, RedriveOptions } from "./queue/dead-letters.js"
+export type {
+  DeadLetter,
+  DeadLetterOptions,
+  DeadLetters,
+  Redriven,
+  RedriveOptions,
+  SendBackOptions,
+} from "./queue/dead-letters.js"
 export type { Delivery } from "./queue/delivery.js"
 export { LockLostError } from "./queue/lock.js"
 export type {

@@ -17,7 +17,7 @@ import type {
   ProducerConfig,
   TransactionalProducerConfig,
 } from "./options.js"
-import type { DeadLetterOptions, RedriveOptions } from "../queue/dead-letters.js"
+import type { DeadLetterOptions, RedriveOptions, SendBackOptions } from "../queue/dead-letters.js"
 import type { QueueConfig, QueueLimit, QueueRunOptions, ReceiveOptions, ReleaseOptions } from "../queue/options.js"
 import type { ScheduleConfig } from "../schedule/schedule.js"
 import type { SchemaOptions } from "../schema/options.js"
@@ -147,7 +147,9 @@ const release: Names<ReleaseOptions> = { delay: true }
 
 const deadLetters: Names<DeadLetterOptions> = { group: true, deadLetterTopic: true }
 
-const redrive: Names<RedriveOptions> = { max: true, ids: true, signal: true }
+const letterSelection: Names<RedriveOptions> = { max: true, ids: true, signal: true }
+
+const redrive: Names<SendBackOptions> = { ...letterSelection, includeOutdated: true }
 
 const admin: Names<AdminConfig> = { timeout: true }
 
@@ -214,7 +216,8 @@ const all = {
   "call of receive": receive,
   "call of release": release,
   "call of deadLetters": deadLetters,
-  "call of peek or redrive": redrive,
+  "call of peek, count or drop": letterSelection,
+  "call of redrive": redrive,
   "call of closeOnSignal": closeOnSignal,
   admin,
   "new topic": newTopic,

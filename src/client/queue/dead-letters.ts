@@ -17,6 +17,7 @@ import {
   type Selection,
 } from "./redrive/letters.js"
 import { OffsetSet } from "./redrive/offset-set.js"
+import { previewRedrive } from "./redrive/preview.js"
 import { Progress, redriveGroupOf } from "./redrive/progress.js"
 import { Redrive } from "./redrive/redrive.js"
 
@@ -38,6 +39,11 @@ export interface RedriveOptions {
   readonly signal?: AbortSignal | undefined
 }
 
+export interface SendBackOptions extends RedriveOptions {
+  /** Also sends the letters that would count as `outdated`, `replaced` or `cancelled`. Default: false. */
+  readonly includeOutdated?: boolean | undefined
+}
+
 export interface Redriven {
   /** Number of records that the group gets again. */
   readonly sent: number
@@ -45,6 +51,10 @@ export interface Redriven {
   readonly unreadable: number
   /** Number of letters that were passed because they would replace newer values in a compacted topic, if any. */
   readonly outdated?: number
+  /** With `unique`: number of letters that were passed for another job of their key, if any. */
+  readonly replaced?: number
+  /** With `unique`: number of letters that were passed because a tombstone has cancelled their jobs, if any. */
+  readonly cancelled?: number
 }
 
 const peekedDefault = 100
@@ -142,16 +152,26 @@ export class DeadLetters {
 
   /**
    * Gives the records of the open letters to the group again, with new attempts. A queue gets each once, through
-   * its retry topic. For other groups they are appended to their own topics, with a warning.
+   * its retry topic. For other groups they are appended to their own topics, with a warning. Letters that
+   * `unique` or a compacted topic makes outdated are closed without being sent, and a warning names them.
    * Errors: those of `peek` and of a producer. The next call continues with the letters that are still open.
    */
-  async redrive(options: RedriveOptions = {}): Promise<Redriven> {
-    const selection = selectionOf(options)
+  async redrive(options: SendBackOptions = {}): Promise<Redriven> {
+    const { selection, includeOutdated } = sendBackOptions(options)
     await using producer = this.producer(deliveryMsMax)
-    const redrive = new Redrive(await this.#describe(), selection, producer)
+    const redrive = new Redrive(await this.#describe(), selection, producer, includeOutdated)
     await redrive.run()
-    const { sent, unreadable, outdated } = redrive.counts
-    return outdated === 0 ? { sent, unreadable } : { sent, unreadable, outdated }
+    const { sent, unreadable } = redrive.counts
+    return { sent, unreadable, ...redrive.leftOut.counts }
+  }
+
+  /**
+   * Counts what `redrive` would do. Errors: as `peek`.
+   * @internal
+   */
+  async preview(options: SendBackOptions): Promise<Redriven> {
+    const { selection, includeOutdated } = sendBackOptions(options)
+    return previewRedrive(await this.#describe(), selection, includeOutdated)
   }
 
   /** Closes letters without sending them back. Their records stay in the topic. Errors: as `redrive`. */
@@ -174,9 +194,17 @@ export class DeadLetters {
 
 /** Errors: ConfigError. */
 function selectionOf(options: RedriveOptions, maxDefault = Number.POSITIVE_INFINITY): Selection {
-  refuseUnknownOptions("call of peek or redrive", options)
+  refuseUnknownOptions("call of peek, count or drop", options)
   const { ids, signal } = options
   if (ids !== undefined && !Array.isArray(ids)) throw new ConfigError("ids: it is not a list")
   for (const id of ids ?? []) placeOfId(id)
   return { max: limitOption("max", options.max, maxDefault, 1), ids: ids && new Set(ids), signal }
+}
+
+/** Errors: ConfigError. */
+function sendBackOptions(options: SendBackOptions): { selection: Selection; includeOutdated: boolean } {
+  refuseUnknownOptions("call of redrive", options)
+  const { includeOutdated = false, ...rest } = options
+  if (typeof includeOutdated !== "boolean") throw new ConfigError("includeOutdated: it is neither true nor false")
+  return { selection: selectionOf(rest), includeOutdated }
 }

@@ -69,7 +69,7 @@ export const jsonKeys = {
     "cause",
   ],
   "queue drop": ["name", "dropped", "dryRun", "error", "message"],
-  "queue redrive": ["name", "sent", "unreadable", "dryRun", "error", "message"],
+  "queue redrive": ["name", "sent", "unreadable", "outdated", "replaced", "cancelled", "dryRun", "error", "message"],
   "quota list": ["entity", "quota", "limit"],
   "quota set": ["name", "entity", "values", "error", "message"],
   "quota delete": ["name", "entity", "values", "error", "message"],

@@ -152,7 +152,7 @@ test("a redriven job counts for the limit, and replaces no newer job", async () 
   void t.queue.run(({ value }) => assert.ok(calls.push(`${value}`) > 1), { retry: { attempts: 1 } })
   await t.send("a1")
   await t.send("a2", "1m")
-  await t.during(t.client.deadLetters({ group: "g" }).redrive(), "2m")
+  await t.during(t.client.deadLetters({ group: "g" }).redrive({ includeOutdated: true }), "2m")
   assert.deepEqual([calls, (await t.broker.records("jobs")).length], [["a1", "a1", "a2"], 3])
 })
 

@@ -1,33 +1,136 @@
-/** Finds the letters that would replace a newer value of their key if they were appended to a compacted topic. */
-import { groupBy } from "../../../core/base/group-by.js"
+/**
+ * Decides which letters a redrive leaves out: for a queue with unique jobs, and before appends to a compacted topic.
+ *
+ * Invariant: a letter is left out only for a tombstone of its key, or for another job or value that takes its place.
+ */
+import { queueRulesOf } from "../../../core/config/queue-rules.js"
 import { isNotFound } from "../../admin/routing.js"
-import { type DeadLetter, type LetterTopic, resultOf } from "./letters.js"
-import { untraced } from "../../options/options.js"
+import { redrivenOf } from "../retry-topics.js"
+import { type KeyHistory, keyHistories } from "./key-history.js"
+import type { LeftOutReason } from "./left-out.js"
+import { type DeadLetter, isForbidden, type LetterTopic, openLetters, resultOf } from "./letters.js"
+import { OffsetSet } from "./offset-set.js"
+import { readQueue } from "./retry-route.js"
+import { digestOf } from "./sent-jobs.js"
+import { waitingJobs } from "./waiting-jobs.js"
 
-/** `found`: letters from one topic. Errors: those of the admin client and of a consumer. */
-export async function outdatedOf({ client, admin }: LetterTopic, found: readonly DeadLetter[]): Promise<DeadLetter[]> {
-  const keyed = found.filter(({ record }) => record.key !== null)
-  if (keyed.length === 0) return []
-  const { topic } = keyed[0]!.origin
-  const [described] = await admin.describeConfigs([{ type: "topic", name: topic, keys: ["cleanup.policy"] }])
-  if (isNotFound(described!.error) || !resultOf(described).configs[0]?.value?.includes("compact")) return []
-  const byPartition = groupBy(keyed, ({ origin }) => origin.partition)
-  const partitions = [...byPartition.keys()].map((partition) => ({ topic, partition }))
-  await using consumer = client.consumer(untraced({ partitions, until: "latest", isolationLevel: "read_uncommitted" }))
-  for (const [partition, own] of byPartition) {
-    const first = own.reduce(
-      (least, { origin }) => (origin.offset < least ? origin.offset : least),
-      own[0]!.origin.offset,
+/** Keys of one call that are remembered. Letters with further keys are all sent. */
+const keysMax = 1_000_000
+
+const keyIdOf = ({ origin, record }: DeadLetter): string =>
+  digestOf(`${origin.topic} ${origin.partition}`, [record.key])
+
+/** With "first", a later record can have been dropped in favour of the letter's job. So it must be known to wait. */
+const reasons: Record<"first" | "last", (history: KeyHistory) => LeftOutReason | undefined> = {
+  first: ({ wasDeleted, hasWaiting }) => (wasDeleted ? "cancelled" : hasWaiting ? "replaced" : undefined),
+  last: ({ newest }) => newest && (newest === "tombstone" ? "cancelled" : "replaced"),
+}
+
+export class OutdatedLetters {
+  /** Undefined: it is not read yet. */
+  #unique: "first" | "last" | null | undefined
+  /** With "first": the job that this call sends, by its key. */
+  readonly #firstJobs = new Map<string, string>()
+
+  constructor(
+    private readonly letters: LetterTopic,
+    private readonly warn: (line: string) => void,
+  ) {}
+
+  /** `found`: letters from one topic and one batch. Errors: those of the admin client and of a consumer. */
+  async among(found: readonly DeadLetter[], isAppended: boolean): Promise<Map<DeadLetter, LeftOutReason>> {
+    const keyed = found.filter(({ record }) => record.key !== null)
+    if (keyed.length === 0) return new Map()
+    const { topic } = keyed[0]!.origin
+    const leftOut = new Map(
+      await this.#ifPermitted(
+        this.#inQueue(keyed),
+        `if the group has unique jobs, replaced and cancelled ones are sent too. The check needs DescribeConfigs on the group, and Read on ${topic}`,
+      ),
     )
-    consumer.seek(topic, partition, first)
+    const rest = keyed.filter((letter) => !leftOut.has(letter))
+    if (!isAppended || rest.length === 0) return leftOut
+    const line = `if ${topic} is compacted, dead letters can replace newer values. The check needs Read and DescribeConfigs`
+    for (const letter of await this.#ifPermitted(this.#inCompacted(rest), line)) leftOut.set(letter, "outdated")
+    return leftOut
   }
-  const nameOf = (partition: number, key: Buffer | null): string => `${partition} ${key?.toString("base64")}`
-  const newest = new Map(keyed.map(({ origin, record }) => [nameOf(origin.partition, record.key), -1n]))
-  for await (const records of consumer.batches())
-    for (const { partition, key, offset } of records) {
-      const name = nameOf(partition, key)
-      if (newest.has(name)) newest.set(name, offset)
+
+  /** Call it for each letter that would be sent. True: the queue keeps the first job of a key, and that is another. */
+  followsFirst(letter: DeadLetter, jobId: string): boolean {
+    if (this.#unique !== "first" || letter.record.key === null) return false
+    const key = keyIdOf(letter)
+    if (!this.#firstJobs.has(key) && this.#firstJobs.size < keysMax) this.#firstJobs.set(key, jobId)
+    return (this.#firstJobs.get(key) ?? jobId) !== jobId
+  }
+
+  async #ifPermitted<T>(check: Promise<T[]>, otherwise: string): Promise<T[]> {
+    try {
+      return await check
+    } catch (error) {
+      if (!isForbidden(error)) throw error
+      this.warn(otherwise)
+      return []
     }
-  // A key without any record was deleted, and compaction has removed its tombstone too.
-  return keyed.filter(({ origin, record }) => newest.get(nameOf(origin.partition, record.key)) !== origin.offset)
+  }
+
+  async #inQueue(keyed: readonly DeadLetter[]): Promise<[DeadLetter, LeftOutReason][]> {
+    const { letters } = this
+    if (this.#unique === undefined) {
+      const queue = await readQueue(letters)
+      this.#unique = (queue && queueRulesOf(queue.setting)?.unique) ?? null
+    }
+    const unique = this.#unique
+    if (unique === null) return []
+    const waiting = unique === "first" ? waitingJobs.bind(undefined, letters) : undefined
+    const leftOut: [DeadLetter, LeftOutReason][] = []
+    const unproven: DeadLetter[] = []
+    for (const [letter, history] of await keyHistories(letters, keyed, { isForQueue: true, waiting })) {
+      const reason = reasons[unique](history)
+      if (reason !== undefined) leftOut.push([letter, reason])
+      else if (!history.isComplete) unproven.push(letter)
+    }
+    if (unproven.length === 0) return leftOut
+    this.#warnOfUnproven(unproven)
+    if (unique === "last")
+      for (const letter of await withLaterLetter(letters, unproven)) leftOut.push([letter, "replaced"])
+    return leftOut
+  }
+
+  async #inCompacted(keyed: readonly DeadLetter[]): Promise<DeadLetter[]> {
+    const resource = { type: "topic", name: keyed[0]!.origin.topic, keys: ["cleanup.policy"] } as const
+    const [described] = await this.letters.admin.describeConfigs([resource])
+    if (isNotFound(described!.error) || !resultOf(described).configs[0]?.value?.includes("compact")) return []
+    const histories = await keyHistories(this.letters, keyed, { isForQueue: false })
+    const isOutdated = (letter: DeadLetter): boolean => histories.get(letter)!.newest !== undefined
+    const unproven = keyed.filter((letter) => !isOutdated(letter) && !histories.get(letter)!.isComplete)
+    if (unproven.length > 0) this.#warnOfUnproven(unproven)
+    return keyed.filter(isOutdated)
+  }
+
+  #warnOfUnproven([first]: readonly DeadLetter[]): void {
+    const what = `${first!.origin.topic} no longer has the records of some dead letters`
+    this.warn(`${what}. Such a letter can be sent back although its key has changed since`)
+  }
+}
+
+/** `found`: letters of one partition, in their order. Returns those whose key has the letter of a later job. */
+async function withLaterLetter(letters: LetterTopic, found: readonly DeadLetter[]): Promise<DeadLetter[]> {
+  const { partition, offset } = found[0]!.record
+  const ends = letters.ends.map((end, at) => (at === partition ? end : 0))
+  const passed = ends.map(() => new OffsetSet([[0, Number(offset) + 1]]))
+  const last = new Map<string, { letter: bigint; job: bigint } | undefined>(
+    found.map((each) => [keyIdOf(each), undefined]),
+  )
+  const all = { max: Number.POSITIVE_INFINITY, ids: undefined, signal: undefined }
+  for await (const batch of openLetters({ ...letters, ends }, passed, all))
+    for (const letter of batch.letters) {
+      const key = keyIdOf(letter)
+      // A job that was sent back before is older than its letter shows.
+      if (last.has(key) && redrivenOf(letter.record) === undefined)
+        last.set(key, { letter: letter.record.offset, job: letter.origin.offset })
+    }
+  return found.filter((each) => {
+    const later = last.get(keyIdOf(each))
+    return later !== undefined && later.letter > each.record.offset && later.job > each.origin.offset
+  })
 }

@@ -11,6 +11,7 @@ import { ClientError, TimeoutError, TransactionError } from "../../errors.js"
 import type { Producer, ProducerRecord } from "../../producer/producer.js"
 import { redrivenHeader, redrivenText } from "../retry-topics.js"
 import { appendedHeader, appendedHeaderOf, appendedLetters, appendsOf, beginMsMax, isTrimmed } from "./appends.js"
+import { isLeftOutReason, LeftOut, type LeftOutReason } from "./left-out.js"
 import {
   type DeadLetter,
   isForbidden,
@@ -22,7 +23,7 @@ import {
 } from "./letters.js"
 import type { OffsetRange } from "./offset-set.js"
 import { withContents } from "./omitted-content.js"
-import { outdatedOf } from "./outdated.js"
+import { OutdatedLetters } from "./outdated.js"
 import { Progress, progressTopicOf, redriveGroupOf } from "./progress.js"
 import { ProgressWriter } from "./progress-writer.js"
 import { openRetryTopic } from "./retry-route.js"
@@ -31,7 +32,8 @@ import { EarlierJobs, jobHeaderOf, jobIdOf, SentJobs } from "./sent-jobs.js"
 const slowStoresMax = 3
 
 /** `repeated`: another letter of its job was sent. */
-type Ending = "sent" | "repeated" | "unreadable" | "outdated" | "dropped"
+type Ending = "sent" | "repeated" | "unreadable" | "dropped"
+type Endings = Map<DeadLetter, Ending | LeftOutReason>
 
 /** The work between two fencings. */
 interface Turn {
@@ -54,7 +56,10 @@ const omittedHeaders: ReadonlySet<string> = new Set([
 ])
 
 export class Redrive {
-  readonly counts: Record<Ending, number> = { sent: 0, repeated: 0, unreadable: 0, outdated: 0, dropped: 0 }
+  readonly counts: Record<Ending, number> = { sent: 0, repeated: 0, unreadable: 0, dropped: 0 }
+  readonly leftOut = new LeftOut()
+  /** Undefined: no letter is left out. */
+  readonly #outdated: OutdatedLetters | undefined
   readonly #warned = new Set<string>()
   readonly #sent = new SentJobs()
   #closedCount = 0
@@ -66,9 +71,20 @@ export class Redrive {
     private readonly selection: Selection,
     /** Undefined: the letters are dropped. */
     private readonly producer: Producer | undefined,
-  ) {}
+    includeOutdated = false,
+  ) {
+    this.#outdated = includeOutdated ? undefined : new OutdatedLetters(letters, (line) => this.#warn(line))
+  }
 
   async run(): Promise<void> {
+    try {
+      await this.#takeTurns()
+    } finally {
+      for (const line of this.leftOut.lines(false)) this.#warn(line)
+    }
+  }
+
+  async #takeTurns(): Promise<void> {
     const { signal } = this.selection
     for (let idleTurns = 1; signal?.aborted !== true && (await this.#hasWork()); idleTurns++) {
       const closedBefore = this.#closedCount
@@ -147,7 +163,7 @@ export class Redrive {
   async #close(turn: Turn, { letters, last }: LetterBatch): Promise<void> {
     const { writer, progress } = turn
     const { partition } = last
-    const endings = new Map<DeadLetter, Ending>()
+    const endings: Endings = new Map()
     for (const letter of letters)
       if (this.producer === undefined) endings.set(letter, "dropped")
       else if (letter.isUnreadable) endings.set(letter, "unreadable")
@@ -156,14 +172,16 @@ export class Redrive {
     const jobIds = new Set<string>()
     for (const found of groupBy(open(), ({ origin }) => origin.topic).values()) {
       const retry = await this.#retryTopicFor(turn, found)
-      if (retry === undefined) for (const letter of await this.#outdated(found)) endings.set(letter, "outdated")
-      else await retry.readFor(found)
+      for (const [letter, reason] of (await this.#outdated?.among(found, retry === undefined)) ?? [])
+        endings.set(letter, reason)
+      await retry?.readFor(found)
       for (const letter of found.filter((each) => !endings.has(each))) {
         const jobId = jobIdOf(letter)
         const isRepeated = jobIds.has(jobId) || this.#sent.has(jobId) || retry?.has(jobId, letter) === true
         if (isRepeated) endings.set(letter, "repeated")
+        else if (this.#outdated?.followsFirst(letter, jobId)) endings.set(letter, "replaced")
         else jobIds.add(jobId)
-        if (isRepeated || retry === undefined) continue
+        if (endings.has(letter) || retry === undefined) continue
         endings.set(letter, "sent")
         if (!progress.closed[partition]!.has(Number(letter.record.offset)))
           jobs.push(this.#jobOf(letter, jobId, retry.topic))
@@ -179,7 +197,9 @@ export class Redrive {
       throw withRemedy(error, jobs)
     })
     this.#sent.add(jobIds)
-    for (const ending of endings.values()) this.counts[ending]++
+    for (const [letter, ending] of endings)
+      if (isLeftOutReason(ending)) this.leftOut.add(letter, ending)
+      else this.counts[ending]++
     this.#closedCount += endings.size
     if (failure !== undefined) throw failure
   }
@@ -203,22 +223,6 @@ export class Redrive {
     return retryTopics.get(topic)
   }
 
-  async #outdated(found: readonly DeadLetter[]): Promise<DeadLetter[]> {
-    const { topic } = found[0]!.origin
-    try {
-      const outdated = await outdatedOf(this.letters, found)
-      if (outdated.length > 0)
-        this.#warn(`letters are passed, because their keys have changed in the compacted ${topic}`)
-      return outdated
-    } catch (error) {
-      if (!isForbidden(error)) throw error
-      this.#warn(
-        `if ${topic} is compacted, dead letters can replace newer values. The check needs Read and DescribeConfigs`,
-      )
-      return []
-    }
-  }
-
   #jobOf(letter: DeadLetter, jobId: string, topic: string): ProducerRecord {
     const { key, value, headers } = contentOf(letter)
     const redriven = { key: redrivenHeader, value: redrivenText(letter.origin, `${letter.id}@${this.letters.topicId}`) }
@@ -226,11 +230,7 @@ export class Redrive {
   }
 
   /** Appends the records to their own topics. Returns the first error. */
-  async #appendAll(
-    { writer, progress }: Turn,
-    letters: readonly DeadLetter[],
-    endings: Map<DeadLetter, Ending>,
-  ): Promise<unknown> {
+  async #appendAll({ writer, progress }: Turn, letters: readonly DeadLetter[], endings: Endings): Promise<unknown> {
     if (letters.length === 0) return undefined
     const { clock } = this.letters.client.cluster.env
     const appends = await appendsOf(this.letters, letters)
@@ -257,7 +257,7 @@ export class Redrive {
   /** `isInDoubt`: a record with an error may be stored. */
   async #append(
     letters: readonly DeadLetter[],
-    endings: Map<DeadLetter, Ending>,
+    endings: Endings,
   ): Promise<{ error: unknown; isInDoubt: boolean } | undefined> {
     const { failed } = await this.producer!.sendAllSettled(
       letters.map((letter) => {

@@ -19,6 +19,35 @@ import { untraced } from "../../options/options.js"
 const stepMsMax = 60_000
 const startCheckMs = 500
 
+export interface DescribedQueue {
+  /** Of its present members. */
+  readonly subscribedTopics: readonly string[]
+  setting(name: string): string
+}
+
+/** Undefined: the group is no share group. Errors: those of the admin client. */
+export async function readQueue({ client, admin, group }: LetterTopic): Promise<DescribedQueue | undefined> {
+  const [described] = await describeGroupDetails(new Routing(client.cluster.env, client.cluster, stepMsMax), [group])
+  if (isNotFound(described!.error) || resultOf(described).type !== "share") return undefined
+  const { configs } = resultOf((await admin.describeConfigs([{ type: "group", name: group }]))[0])
+  const { subscribedTopics = [] } = resultOf(described).details
+  return { subscribedTopics, setting: (key) => configs.find((each) => each.name === key)?.value ?? "" }
+}
+
+const isDefined = ({ setting }: DescribedQueue, topic: string): boolean =>
+  setting("ottla.queue.topics").split(",").includes(topic)
+
+/** `found`: letters from one topic. */
+export function readsRetryTopic({ group }: LetterTopic, queue: DescribedQueue, found: readonly DeadLetter[]): boolean {
+  const source = found[0]!.origin.topic
+  const name = retryTopicOf(group, source)
+  // The leader of a retry topic would have a limit of its own.
+  if (hasLimit(queueRulesOf(queue.setting))) return false
+  // Present members know best: the group may have gone back to an earlier version.
+  if (queue.subscribedTopics.includes(source)) return queue.subscribedTopics.includes(name)
+  return isDefined(queue, name) || found.some(({ record }) => letterHeader(record, "retry.topic") === name)
+}
+
 /**
  * `found`: letters from one topic. Returns their retry topic, or undefined if nothing shows that the group reads it.
  * Errors: those of the admin client, of a consumer and of a producer.
@@ -28,22 +57,13 @@ export async function openRetryTopic(
   found: readonly DeadLetter[],
   progress: Progress,
 ): Promise<string | undefined> {
-  const { client, admin, group } = letters
+  const queue = await readQueue(letters)
+  if (queue === undefined || !readsRetryTopic(letters, queue, found)) return undefined
+  const { setting } = queue
   const source = found[0]!.origin.topic
-  const name = retryTopicOf(group, source)
-  const [described] = await describeGroupDetails(new Routing(client.cluster.env, client.cluster, stepMsMax), [group])
-  if (isNotFound(described!.error) || resultOf(described).type !== "share") return undefined
-  const { configs } = resultOf((await admin.describeConfigs([{ type: "group", name: group }]))[0])
-  const setting = (key: string): string => configs.find((each) => each.name === key)?.value ?? ""
-  // The leader of a retry topic would have a limit of its own.
-  if (hasLimit(queueRulesOf(setting))) return undefined
-  const { subscribedTopics = [] } = resultOf(described).details
-  const isDefined = setting("ottla.queue.topics").split(",").includes(name)
-  const wasRead = isDefined || found.some(({ record }) => letterHeader(record, "retry.topic") === name)
-  // Present members know best: the group may have gone back to an earlier version.
-  if (!(subscribedTopics.includes(source) ? subscribedTopics.includes(name) : wasRead)) return undefined
+  const name = retryTopicOf(letters.group, source)
   await ensureOwnTopic(letters, name, {}, [source])
-  if (!isDefined && setting("share.auto.offset.reset") !== "earliest") await fixStart(letters, name)
+  if (!isDefined(queue, name) && setting("share.auto.offset.reset") !== "earliest") await fixStart(letters, name)
   if (setting("share.isolation.level") !== "read_committed") await closeAborted(letters, name, progress)
   return name
 }

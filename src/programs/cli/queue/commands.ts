@@ -4,7 +4,7 @@ import { type Context, defineCommand } from "../define-command.js"
 import { connection, dryRun, listing, listingAliases, oneName, parsed, text, texts } from "../flags.js"
 import type { Io } from "../../command/io.js"
 import { parseDuration, wholeNumber, within } from "../units.js"
-import type { DescribeFlags, LetterFlags, RedriveFlags } from "./inspect.js"
+import type { DescribeFlags, DropFlags, LetterFlags, RedriveFlags } from "./inspect.js"
 import type { PauseFlags } from "./pause.js"
 import type { WorkFlags } from "./work.js"
 
@@ -131,10 +131,21 @@ const redrive = defineCommand({
   docs: {
     brief: "Give the dead letters of a group to this group again",
     fullDescription:
-      "A queue gets each of them once. For other groups they are appended to their topics, where all groups get them.\nExample: ottla queue redrive resizers",
+      "A queue gets each of them once. For other groups they are appended to their topics, where all groups get them. Letters whose unique jobs are replaced or cancelled, or whose keys have changed in a compacted topic, are closed without being sent; --dry-run names them.\nExample: ottla queue redrive resizers",
   },
   parameters: {
-    flags: { ...listing, deadLetterTopic, id, max: max("Largest number of dead letters; default: all"), dryRun },
+    flags: {
+      ...listing,
+      deadLetterTopic,
+      id,
+      max: max("Largest number of dead letters; default: all"),
+      includeOutdated: {
+        kind: "boolean",
+        brief: "Also send the dead letters that are replaced, cancelled or outdated",
+        default: false,
+      },
+      dryRun,
+    },
     aliases: listingAliases,
     positional: group,
   },
@@ -152,7 +163,7 @@ const drop = defineCommand({
   parameters: { flags: { ...listing, deadLetterTopic, id, dryRun }, aliases: listingAliases, positional: group },
   loader: async () => {
     const { drop } = await import("./inspect.js")
-    return (io: Io, flags: Omit<RedriveFlags, "max">, groupId: string) => drop(io, flags, groupId)
+    return (io: Io, flags: Omit<DropFlags, "max">, groupId: string) => drop(io, flags, groupId)
   },
 })
 

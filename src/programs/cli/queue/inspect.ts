@@ -1,13 +1,13 @@
 /** `ottla queue peek`, `redrive` and `drop`. */
-import { unreadableHeader } from "../../../client/queue/dead-letters.js"
 import { isUtf8 } from "node:buffer"
 import type { DeadLetter, DeadLetters } from "../../../client/index.js"
 import { findLetters } from "../../../client/queue/find-letters.js"
+import { includeOutdatedText } from "../../../client/queue/redrive/left-out.js"
 import { UsageError } from "../../command/errors.js"
 import type { OutputForm } from "../forms.js"
 import type { Io } from "../../command/io.js"
 import { printChanges, printListing } from "../output.js"
-import { runSession, type Session, type SessionFlags } from "../../command/session.js"
+import { commandLogger, runSession, type Session, type SessionFlags } from "../../command/session.js"
 
 export interface DescribeFlags extends SessionFlags {
   readonly output: OutputForm
@@ -19,16 +19,18 @@ export interface LetterFlags extends DescribeFlags {
   readonly id?: readonly string[]
 }
 
-export interface RedriveFlags extends LetterFlags {
+export interface DropFlags extends LetterFlags {
   readonly dryRun: boolean
+}
+
+export interface RedriveFlags extends DropFlags {
+  readonly includeOutdated: boolean
 }
 
 /** Characters of a value in a table. */
 const shownLengthMax = 60
 /** Letters that `peek` shows without --max. */
 const shownLettersDefault = 100
-/** A dry run has its letters in memory. */
-const dryRunLettersMax = 100_000
 
 const encoded = (bytes: Buffer | null): [text: string | null, encoding: "utf8" | "base64"] => {
   const encoding = bytes === null || isUtf8(bytes) ? "utf8" : "base64"
@@ -98,32 +100,27 @@ export const peek = (
     return undefined
   })
 
-export const redrive = (
+export function redrive(
   io: Io,
-  { deadLetterTopic, max, id: ids, dryRun, ...flags }: RedriveFlags,
+  { deadLetterTopic, max, id: ids, dryRun, includeOutdated, ...flags }: RedriveFlags,
   group: string,
-): Promise<number> =>
-  runSession(io, flags, async (session) => {
-    const { say } = session
+): Promise<number> {
+  const command = async (session: Session): Promise<number> => {
     const letters = await lettersOf(session, group, deadLetterTopic)
-    const plan = async () => {
-      const found = await letters.peek({ ids, max: Math.min(max ?? dryRunLettersMax, dryRunLettersMax) })
-      if (found.length === dryRunLettersMax) say(`a dry run counts only the first ${dryRunLettersMax} dead letters`)
-      // A value in the header shows that the record can be read at its offset.
-      const isLost = ({ key, value }: { key: string; value: unknown }) => key === unreadableHeader && value === null
-      const unreadable = found.filter(({ record }) => record.headers.some(isLost)).length
-      return { sent: found.length - unreadable, unreadable }
-    }
-    const { sent, unreadable } = await (dryRun ? plan() : letters.redrive({ max, ids }))
-    if (unreadable > 0) say(`dead letters without content, which cannot be sent back: ${unreadable}`)
+    const result = await letters[dryRun ? "preview" : "redrive"]({ max, ids, includeOutdated })
+    const { sent, unreadable, outdated = 0, replaced = 0, cancelled = 0 } = result
+    if (unreadable > 0) session.say(`dead letters without content, which cannot be sent back: ${unreadable}`)
     const verb = dryRun ? "would be" : sent === 1 ? "was" : "were"
     const done = `${sent} record${sent === 1 ? "" : "s"} of group ${group} ${verb} sent back`
-    return printChanges(io, [{ name: group, done, data: { sent, unreadable, dryRun } }], flags.output)
-  })
+    const data = { sent, unreadable, outdated, replaced, cancelled, dryRun }
+    return printChanges(io, [{ name: group, done, data }], flags.output)
+  }
+  return runSession(io, flags, command, { logger: commandLogger(io, [[includeOutdatedText, "--include-outdated"]]) })
+}
 
 export const drop = (
   io: Io,
-  { deadLetterTopic, id: ids = [], dryRun, ...flags }: RedriveFlags,
+  { deadLetterTopic, id: ids = [], dryRun, ...flags }: DropFlags,
   group: string,
 ): Promise<number> =>
   runSession(io, flags, async (session) => {

@@ -159,11 +159,11 @@ export const queueHandlers: Handlers<QueueCalls> = {
   },
   "letters.redrive": {
     kind: "change",
-    input: v.strictObject({ group: name, topic: name, id: v.optional(name) }),
-    run: ({ client }, { group, topic, id }) =>
+    input: v.strictObject({ group: name, topic: name, id: v.optional(name), includeOutdated: v.optional(v.boolean()) }),
+    run: ({ client }, { group, topic, id, includeOutdated }) =>
       client
         .deadLetters({ group, deadLetterTopic: topic })
-        .redrive(id === undefined ? { max: redrivenLettersMax } : { ids: [id] }),
+        .redrive({ ...(id === undefined ? { max: redrivenLettersMax } : { ids: [id] }), includeOutdated }),
   },
   "letters.drop": {
     kind: "change",

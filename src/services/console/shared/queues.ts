@@ -93,8 +93,14 @@ export interface QueueCalls {
   >
   /** Without `id`: the oldest letters. */
   "letters.redrive": Call<
-    Source & { readonly id?: string | undefined },
-    { readonly sent: number; readonly unreadable: number; readonly outdated?: number }
+    Source & { readonly id?: string | undefined; readonly includeOutdated?: boolean | undefined },
+    {
+      readonly sent: number
+      readonly unreadable: number
+      readonly outdated?: number
+      readonly replaced?: number
+      readonly cancelled?: number
+    }
   >
   "letters.drop": Call<Source & { readonly id: string }, { readonly dropped: number }>
 }
