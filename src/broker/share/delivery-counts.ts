@@ -22,6 +22,8 @@ export interface DeliveryCounts {
   replaced: number
   /** Unique jobs that a tombstone has removed. */
   cancelled: number
+  /** Tombstones of a unique queue, also those that have found no job. */
+  cancellations: number
 }
 
 export const noCounts = (): DeliveryCounts => ({
@@ -35,6 +37,7 @@ export const noCounts = (): DeliveryCounts => ({
   deleted: 0,
   replaced: 0,
   cancelled: 0,
+  cancellations: 0,
 })
 
 /** `partition`: the one that was loaded last. */

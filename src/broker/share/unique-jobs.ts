@@ -65,6 +65,7 @@ export class UniqueJobs {
     const key = nameOf(record.key)
     const hasBegun = notBeforeMs === undefined && this.#isTaken(offset)
     const before = this.#offsets.get(key)
+    if (isTombstone) window.counts.cancellations++
     if (before !== undefined) {
       if (this.#isTaken(before)) this.#precedes(key, before)
       else if (isTombstone || this.stays === "last") this.#drop(before, isTombstone ? "cancelled" : "replaced")

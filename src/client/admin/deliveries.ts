@@ -3,6 +3,9 @@ import { describeDeliveries as describeApi } from "../../core/protocol/messages/
 import { type CallOptions, outcome, results, type Routing } from "./routing.js"
 import type { TopicDeliveries } from "./topic-deliveries.js"
 
+/** They are absent while they are 0. */
+const uniqueCounts: ReadonlySet<string> = new Set(["replaced", "cancelled", "cancellations"])
+
 /** The sums over the running brokers, by the name of the topic. Errors: ClientError if one of them fails. */
 export async function describeDeliveries(
   routing: Routing,
@@ -21,7 +24,7 @@ export async function describeDeliveries(
     for (const { topic, ...counts } of result.topics) {
       const sum = sums.get(topic) ?? {}
       for (const [name, count] of Object.entries(counts))
-        if (count > 0 || (name !== "replaced" && name !== "cancelled")) sum[name] = (sum[name] ?? 0) + count
+        if (count > 0 || !uniqueCounts.has(name)) sum[name] = (sum[name] ?? 0) + count
       sums.set(topic, sum)
     }
   }

@@ -70,7 +70,7 @@ export async function describeJobs(
   const all = places.map(({ topic, partition }, at) => ({ topic, jobs: jobsOf(partition, outcomes[at]!, nowMs) }))
   return [...byTopic(all)].map(([topic, own]) => {
     const partitions = own.map(({ jobs }) => jobs)
-    const { deleted = 0, replaced = 0, cancelled = 0 } = ended.get(topic) ?? {}
+    const { deleted = 0, replaced = 0, cancelled = 0, cancellations = 0 } = ended.get(topic) ?? {}
     return {
       topic,
       ...sumOfJobs(partitions),
@@ -79,7 +79,7 @@ export async function describeJobs(
       deleted,
       partitions,
       ...(rules && { rules }),
-      ...(rules?.unique && { replaced, cancelled }),
+      ...(rules?.unique && { replaced, cancelled, cancellations }),
     }
   })
 }

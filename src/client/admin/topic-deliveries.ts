@@ -24,4 +24,6 @@ export interface TopicDeliveries {
   readonly replaced?: number
   /** Unique jobs that a tombstone has removed. Absent: none. */
   readonly cancelled?: number
+  /** Tombstones of a unique queue, also those that have found no job. Absent: none. */
+  readonly cancellations?: number
 }

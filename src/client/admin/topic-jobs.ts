@@ -42,6 +42,8 @@ export interface TopicJobs extends JobCounts {
   readonly replaced?: number
   /** With unique jobs: those that a tombstone has removed. */
   readonly cancelled?: number
+  /** With unique jobs: the tombstones, also those that have found no job. Brokers of 0.5 report 0. */
+  readonly cancellations?: number
 }
 
 export const deadText = ({ dead, hasMoreDead }: TopicJobs): string => `${dead ?? "?"}${hasMoreDead ? "+" : ""}`

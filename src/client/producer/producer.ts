@@ -34,7 +34,7 @@ import { KeylessTurn } from "./keyless-turn.js"
 import type { PartitionQueue, ReportedLog } from "./partition-queue.js"
 import { type Bytes, type Headers, ProducerBatch } from "./producer-batch.js"
 import { problemOf } from "./record-problems.js"
-import { warnOfUnknownField } from "./unknown-fields.js"
+import { warnOfOmittedValue, warnOfUnknownField } from "./record-warnings.js"
 import { Sender, type SenderEvents, type SenderOptions } from "./sender.js"
 import type { SenderTransactions } from "./sender-transactions.js"
 import { TopicQueues } from "./topic-queues.js"
@@ -47,7 +47,7 @@ import { type ReleasedTimeout, withReleasedNames } from "../options/released-nam
 export interface ProducerRecord {
   readonly topic: string
   readonly key?: Bytes
-  /** null or absent: a tombstone. */
+  /** null: a tombstone. An absent value is one too, with a warning. */
   readonly value?: Bytes
   readonly headers?: Headers
   /**
@@ -320,6 +320,7 @@ export class Producer implements AsyncDisposable {
     const problem = problemOf(record, this.#warnOfField)
     if (problem !== undefined) return new ConfigError(problem)
     const { key, value, headers } = record
+    if (value === undefined) warnOfOmittedValue(this.cluster, record.topic)
     const { requestBytesMax } = this.options
     // A character has at most three bytes in UTF-8.
     const isSmall = headers === undefined && 3 * ((key?.length ?? 0) + (value?.length ?? 0)) + 200 < requestBytesMax

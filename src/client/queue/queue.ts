@@ -27,7 +27,7 @@ import { patiently } from "./patiently.js"
 import { QueueRun, recordsMax } from "./queue-run.js"
 import { receiveFrom } from "./receive.js"
 import { mayRead, permitted, retryTopicOf } from "./retry-topics.js"
-import { checkRules, setsRules } from "./rules.js"
+import { checkRules, setsRules, warnOfStoredRules } from "./rules.js"
 import { type MemberOptions, ShareMember, type Taker } from "./share-member.js"
 import { noShareGroups } from "./share-membership.js"
 import { thrownText } from "../thrown-text.js"
@@ -53,7 +53,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
    */
   isPlainMember = false
   /**
-   * What the queue has logged about the records that it skips.
+   * What the queue has logged at its start: the records that it skips, and the stored rules that it does not name.
    * @internal
    */
   warnings: readonly string[] = []
@@ -266,7 +266,10 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
       )
     if (defined === undefined && !("share.isolation.level" in settings))
       await readCommittedIfNew(this.cluster, this.#admin, group, signal)
-    this.warnings = await warnOfSkippedRecords(this.cluster, this.#admin, this.options, signal)
+    const warning = [warnOfSkippedRecords, warnOfStoredRules].map((warn) =>
+      warn(this.cluster, this.#admin, this.options, signal),
+    )
+    this.warnings = (await Promise.all(warning)).flat()
   }
 
   /**

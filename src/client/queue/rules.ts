@@ -1,13 +1,14 @@
-/** Turns the options `unique` and `limit` into settings of the group, and refuses unsuitable brokers and topics. */
+/** Turns the options `unique` and `limit` into settings of the group, and checks them against the cluster. */
 import { inspect } from "node:util"
 import { isRetryTopic } from "../../core/config/letter-topics.js"
-import { hasLimit, limitNeeds, queueRulesOf, ruleSettings } from "../../core/config/queue-rules.js"
+import { hasLimit, limitNeeds, queueRulesOf, ruleSettings, rulesText } from "../../core/config/queue-rules.js"
 import type { Admin } from "../admin/admin.js"
 import { CapabilityWatch } from "../cluster/capabilities.js"
 import type { Cluster } from "../cluster/cluster.js"
 import { ClientError, ConfigError } from "../errors.js"
 import { refuseUnknownOptions } from "../options/option-names.js"
 import { durationOption } from "../options/released-names.js"
+import { warningStepMs } from "../skipped-records.js"
 import { type GroupSettings, readGroupSettings } from "./group-settings.js"
 import type { CheckedQueueConfig, QueueConfig, QueueLimit } from "./options.js"
 
@@ -79,4 +80,27 @@ export async function checkRules(
   }
   if (found.error === undefined && found.partitions.length > 1)
     throw new ConfigError(`limit: ${limitNeeds}, but ${name} has ${found.partitions.length} partitions`)
+}
+
+/** Returns the lines that it has logged. Says nothing if the settings may not be read, or the brokers respond late. */
+export async function warnOfStoredRules(
+  { env }: Cluster,
+  admin: Admin,
+  { group, settings }: CheckedQueueConfig,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const keys = Object.values(ruleSettings).filter((name) => !(name in settings) && name !== ruleSettings.isPaused)
+  if (keys.length === 0) return []
+  const [own] = await admin
+    .describeConfigs([{ type: "group", name: group, keys }], { signal, timeoutMs: warningStepMs })
+    .catch((error: unknown) => (error instanceof ClientError ? [] : Promise.reject(error)))
+  if (own === undefined || own.error !== undefined) return []
+  const rules = queueRulesOf((key) => own.configs.find(({ name }) => name === key)?.value ?? undefined)
+  if (rules === undefined) return []
+  const options = [rules.unique && "unique: false", hasLimit(rules) && "limit: false"].filter(Boolean).join(" and ")
+  const what = `the queue ${group} has stored rules that this worker does not name, and they hold for it too: ${rulesText(rules)}`
+  const effect = rules.unique ? " Jobs with the same key are dropped, and a record without a value is no job." : ""
+  const line = `${what}.${effect} To end the rules, start a worker with ${options}`
+  env.log.log("warn", line, { groupId: group })
+  return [line]
 }

@@ -70,6 +70,16 @@ test("a record with a value is stored in each way of sending, with one warning f
   )
 })
 
+test("a client warns once of an omitted value, and not of null", async () => {
+  await using broker = await createBroker({ topics: { orders: 1 } })
+  const warnings: string[] = []
+  const client = broker.client({ logger: { warn: (line: string) => void warnings.push(line) } })
+  await client.producer().send({ topic: "orders", key: "a", value: null })
+  assert.deepEqual(warnings, [])
+  for (const key of ["b", "c"]) await client.producer().send({ topic: "orders", key })
+  assert.match(warnings.join("\n"), /^value: a record for orders has none.*value: null[^\n]*$/)
+})
+
 test("something that is not a record is refused by a typed topic and by the test broker", async () => {
   await using broker = await createBroker({ topics: { orders: 1 } })
   const producer = broker.client().producer()

@@ -176,3 +176,23 @@ test("a quick worker does not start a job that the job before it has cancelled",
   await t.broker.clock.advance("5s")
   assert.deepEqual(started, keys.toSpliced(150, 1))
 })
+
+test("a worker logs the stored rules that it does not name", async () => {
+  await using t = await site({ unique: "last", limit: { concurrency: 2 } })
+  const linesOf = async (rules: Partial<QueueConfig<string>>): Promise<string> => {
+    const lines: string[] = []
+    const client = t.broker.client({ logger: { warn: (line) => void lines.push(line) } })
+    await t.during(client.queue({ group: "g", topics: ["jobs"], ...rules }).ready(), "6s")
+    return lines.join()
+  }
+  assert.match(await linesOf({}), /does not name.*: unique last, 2 at once\..*unique: false and limit: false/)
+  assert.match(await linesOf({ unique: "last" }), /does not name.*: 2 at once\./)
+  assert.equal(await linesOf({ unique: false, limit: false }), "")
+})
+
+test("a tombstone counts as a cancellation also if it finds no job", async () => {
+  await using t = await site({ unique: "first" })
+  await t.send("a1 a- b-")
+  const { cancelled, cancellations } = await t.jobs()
+  assert.deepEqual([cancelled, cancellations], [1, 2])
+})

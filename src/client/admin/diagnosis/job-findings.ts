@@ -3,7 +3,7 @@ import { countText, durationText, plural } from "../../../core/base/format.js"
 import { hasLimit, rulesText } from "../../../core/config/queue-rules.js"
 import { sumOfJobs } from "../jobs.js"
 import type { TopicJobs } from "../topic-jobs.js"
-import { deadLettersTitle, type Finding, type OpenLetters } from "./types.js"
+import { deadLettersTitle, type Finding, type OpenLetters, storedRulesTitle } from "./types.js"
 
 const placesMax = 5
 /** A ready job that has waited this long shows a lack of workers. */
@@ -39,7 +39,21 @@ export function jobFindings(jobs: readonly TopicJobs[], hasMembers: boolean): Fi
     .slice(0, placesMax)
   if (records.length > 0 || !hasMembers) findings.push({ ...progressOf(jobs, hasMembers), records })
   else if (!isHeld) findings.push({ title: "Up to date", tone: "good", text: "The group has finished all records." })
-  return findings
+  return [...findings, ...ruleFindings(jobs)]
+}
+
+/** The brokers do not know the options of a worker, so each stored rule is named. */
+function ruleFindings(jobs: readonly TopicJobs[]): Finding[] {
+  const rules = jobs[0]?.rules
+  if (rules === undefined || (rules.unique === null && !hasLimit(rules))) return []
+  const sum = (name: "replaced" | "cancelled" | "cancellations"): number =>
+    jobs.reduce((total, each) => total + (each[name] ?? 0), 0)
+  const sentences = [
+    `The group has the rules: ${rulesText({ ...rules, isPaused: false })}. They hold for all workers, also for those without the option.`,
+    rules.unique &&
+      `Since the brokers started, they have counted ${plural(sum("replaced"), "replaced job")}, ${plural(sum("cancelled"), "cancelled job")} and ${plural(sum("cancellations"), "cancellation")} (records without a value).`,
+  ]
+  return [{ title: storedRulesTitle, tone: null, text: sentences.filter(Boolean).join(" ") }]
 }
 
 export function letterFinding({ topic, count, hasMore }: OpenLetters): Finding {

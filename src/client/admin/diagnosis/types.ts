@@ -41,6 +41,10 @@ export interface GroupEvent {
 
 /** The console replaces this finding with a link. */
 export const deadLettersTitle = "Dead letters"
+/** The page of a queue shows this finding, although it is no problem. */
+export const storedRulesTitle = "Stored rules"
+/** The finding of a group whose trend is not known, or not clear. */
+export const behindTitle = "Behind"
 
 /** The dead letters of a group in one topic that are neither sent back nor dropped. */
 export interface OpenLetters {

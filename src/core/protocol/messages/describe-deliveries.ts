@@ -34,6 +34,8 @@ export const describeDeliveries = api({
       deleted: int64({ taggedVersions: "0+", tag: 0, default: 0 }),
       replaced: int64({ taggedVersions: "0+", tag: 1, default: 0 }),
       cancelled: int64({ taggedVersions: "0+", tag: 2, default: 0 }),
+      // tombstones of a unique queue
+      cancellations: int64({ taggedVersions: "0+", tag: 3, default: 0 }),
     }),
   },
 })

@@ -42,6 +42,7 @@ const columns: readonly Column<Row>[] = [
 ]
 
 const ruleColumns: readonly Column<Row>[] = [
+  { head: "CANCELLATIONS", of: ({ cancellations = 0 }) => `${cancellations}` },
   { head: "REPLACED", of: ({ replaced = 0 }) => `${replaced}` },
   { head: "CANCELLED", of: ({ cancelled = 0 }) => `${cancelled}` },
   { head: "RULES", of: ({ jobs }) => (jobs?.rules === undefined ? "-" : rulesText(jobs.rules)) },

@@ -52,3 +52,14 @@ test("jobs are counted in a retry topic and a partition that no worker has seen"
     assert.deepEqual([retried?.topic, own?.ready], ["g.redriven.t", 1])
     assert.ok(retried!.ready >= 2)
   }))
+
+test("the explanation of a queue names its stored rules, and what they have dropped", () =>
+  inQueue(async (_, client) => {
+    await using queue = client.queue({ group: "g", topics: ["t"], unique: "last" })
+    await queue.ready()
+    await client.producer().sendAll(["1", "2", null, null].map((value) => ({ topic: "t", key: "k", value })))
+    assert.match(
+      textOf("g", await explainGroup(client.admin(), "g"), 0),
+      /Stored rules: .* unique last\. .* 1 replaced job, 1 cancelled job and 2 cancellations/,
+    )
+  }))

@@ -97,7 +97,7 @@ export class QueueMember {
     return this.#attempts.count
   }
 
-  /** What the queue has skipped at its start. Empty once the member has had a record. */
+  /** What the queue has logged at its start. Empty once the member has had a record. */
   get warnings(): readonly string[] {
     return this.#hasReceived ? [] : this.#queue.warnings
   }

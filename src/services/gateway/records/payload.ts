@@ -190,7 +190,7 @@ function isSurely(value: unknown, isInBatch: boolean): boolean {
         if (typeof field !== "string") return false
         break
       case "value":
-        if (typeof field !== "string" || !isBase64(field)) return false
+        if (field !== null && (typeof field !== "string" || !isBase64(field))) return false
         break
       case "headers":
         if (!isObject(field)) return false
@@ -276,7 +276,8 @@ function keepTexts(record: JsonForms, text: string, start: number): void {
 function unsetNulls(fields: unknown): void {
   if (!isObject(fields)) return
   for (const name in fields) {
-    if (fields[name] !== null) continue
+    // The producer warns of an omitted value, but not of null.
+    if (fields[name] !== null || name === "value") continue
     if (name === "keyJson" && !("key" in fields || "keyBase64" in fields)) continue
     if (name === "valueJson" && !("value" in fields || "valueText" in fields || "valueBase64" in fields)) continue
     fields[name] = undefined
@@ -309,8 +310,8 @@ export function toProducerRecord(topic: string, input: RecordInput, at = ""): Pr
   return record
 }
 
-const bytesOf = (text: string | null | undefined): Uint8Array | null =>
-  text === null || text === undefined ? null : base64Value(text)
+const bytesOf = (text: string | null | undefined): Uint8Array | null | undefined =>
+  text === null || text === undefined ? text : base64Value(text)
 
 function chooseOne(
   at: string,

@@ -49,7 +49,7 @@ export class SchemaRecords {
     let record = toProducerRecord(topic, input, at)
     for (const each of parts) {
       // A tombstone and a missing key have no schema.
-      if (!input[each.choice] || record[each.part] === null) continue
+      if (!input[each.choice] || (record[each.part] ?? null) === null) continue
       record = { ...record, [each.part]: await this.#encoded(topic, input, each, at) }
     }
     return record

@@ -1,5 +1,5 @@
 /** Shows a share group whose jobs the brokers count: its problems, its counts, a chart, and lists of its jobs. */
-import { deadLettersTitle } from "../../../../../client/admin/diagnosis/types.js"
+import { deadLettersTitle, storedRulesTitle } from "../../../../../client/admin/diagnosis/types.js"
 import type { TopicJobs } from "../../../../../client/admin/topic-jobs.js"
 import { rulesText } from "../../../../../core/config/queue-rules.js"
 import type { Group } from "../../../shared/groups.js"
@@ -20,7 +20,7 @@ interface Props {
 
 const sumOf = (
   jobs: readonly TopicJobs[],
-  name: "ready" | "delayed" | "retrying" | "running" | "dead" | "replaced" | "cancelled",
+  name: "ready" | "delayed" | "retrying" | "running" | "dead" | "replaced" | "cancelled" | "cancellations",
 ): number => jobs.reduce((sum, each) => sum + (each[name] ?? 0), 0)
 
 const hasMoreDead = (jobs: readonly TopicJobs[]): boolean => jobs.some((each) => each.hasMoreDead)
@@ -28,12 +28,14 @@ const hasMoreDead = (jobs: readonly TopicJobs[]): boolean => jobs.some((each) =>
 /** The counts say what the other findings say. */
 function Problems({ group, jobs }: Props) {
   const { path } = useLocation()
-  const problems = group.findings.filter(({ tone }) => tone === "warn" || tone === "bad")
+  const problems = group.findings.filter(
+    ({ title, tone }) => tone === "warn" || tone === "bad" || title === storedRulesTitle,
+  )
   if (problems.length === 0) return null
   return (
     <section class="stack tight" aria-label="Problems of the queue">
       {problems.map(({ title, tone, text }, index) => (
-        <Note key={index} tone={tone!}>
+        <Note key={index} tone={tone ?? undefined}>
           <p>
             <strong>{title}.</strong>{" "}
             {title === deadLettersTitle ? (
@@ -72,6 +74,7 @@ function Counts({ group, jobs }: Props) {
         ...(rules?.unique && {
           Replaced: countText(sumOf(jobs, "replaced")),
           Cancelled: countText(sumOf(jobs, "cancelled")),
+          Cancellations: countText(sumOf(jobs, "cancellations")),
         }),
         ...(rules && { Rules: rulesText(rules) }),
         "Oldest ready": durationText(ages.length === 0 ? null : Math.max(...ages)),
