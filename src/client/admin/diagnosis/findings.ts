@@ -7,7 +7,7 @@ import { needlesslyIdle } from "../../../core/assignment/idle-members.js"
 import { partitionsText } from "../../../core/base/partitions-text.js"
 import { countText, durationText, plural, rateText } from "../../../core/base/format.js"
 import { gatherAdvice, httpClientId } from "../../../core/protocol/member-mark.js"
-import type { Finding, Place } from "./types.js"
+import { behindTitle, type Finding, type Place } from "./types.js"
 import type { GroupFacts, PartitionFacts, Trend } from "./facts.js"
 import { jobFindings, letterFinding } from "./job-findings.js"
 
@@ -16,11 +16,12 @@ const normalLagMs = 10_000
 const stalledMsMin = 15_000
 /** Kafka Connect commits once a minute. */
 const stuckMsMin = 120_000
-const trendMsMin = 10_000
+export const trendMsMin = 10_000
 /** The lag rises and falls by the records of one commit interval. */
 const noiseMs = 6000
 /** The start of a group causes several rebalances at once, so those within `burstMs` count as one. */
 const rebalances = { countMin: 3, withinMs: 600_000, burstMs: 20_000 }
+const restarts = { countMin: 3, withinMs: 600_000 }
 const skew = { lagMin: 100, shareMin: 0.8 }
 const namesMax = 5
 const placesLengthMax = 200
@@ -40,6 +41,10 @@ const recordsOf = (partitions: readonly PartitionFacts[]) =>
   partitions
     .flatMap(({ topic, partition, next }) => (next === null ? [] : [{ topic, partition, offset: next }]))
     .slice(0, namesMax)
+
+/** A program that fails at a record lets the other partitions advance a little at each start. */
+const oldestRecordsOf = (partitions: readonly PartitionFacts[]) =>
+  recordsOf(partitions.filter(isBehind).sort((a, b) => (b.lagMs ?? 0) - (a.lagMs ?? 0)))
 
 const sumOf = (numbers: readonly number[]): number => numbers.reduce((sum, each) => sum + each, 0)
 const oldestMs = (partitions: readonly PartitionFacts[]): number =>
@@ -115,6 +120,18 @@ const afterEnd: Rule = ({ partitions }) => {
   return found.length > 0 && { title: "Offset after the end", tone: "warn", text }
 }
 
+/** Empty unless members have gone and others have joined after them, several times. */
+function restartsText({ events = [], nowMs }: GroupFacts): string {
+  const changes = events
+    .filter(
+      ({ type, atMs }) => /^member-(joined|left|missed-deadline)$/.test(type) && nowMs - atMs <= restarts.withinMs,
+    )
+    .map(({ type }) => type === "member-joined")
+  const count = changes.filter((isJoin, at) => isJoin && changes[at + 1] === false).length
+  if (count < restarts.countMin) return ""
+  return ` Members have gone and joined again ${count} times in the last ${durationText(restarts.withinMs)}. The application may fail at the first unread record: read its log.`
+}
+
 const noMembers: Rule = (group) => {
   const { state, partitions } = group
   if (state !== "Empty") return false
@@ -125,8 +142,8 @@ const noMembers: Rule = (group) => {
   const lag = lagOf(partitions)
   if (lag === 0) return { title: "No members", tone: null, text: "No consumer is connected to this group." }
   const age = oldestMs(partitions) > 0 ? ` The oldest is ${durationText(oldestMs(partitions))} old.` : ""
-  const text = `No consumer is connected to this group. ${plural(lag, "record")} ${lag === 1 ? "is" : "are"} waiting.${age} Start the application, or read its log to find out why it has stopped.`
-  return { title: "No members", tone: "warn", text }
+  const text = `No consumer is connected to this group. ${plural(lag, "record")} ${lag === 1 ? "is" : "are"} waiting.${age}${restartsText(group) || " Start the application, or read its log to find out why it has stopped."}`
+  return { title: "No members", tone: "warn", text, records: oldestRecordsOf(partitions) }
 }
 
 const rebalancing: Rule = (group) => {
@@ -216,7 +233,7 @@ const speed: Rule = (group) => {
   const trend = trendOf(group)
   if (trend === undefined) {
     const text = `The lag is ${plural(lag, "record")}. Watch it for ${durationText(trendMsMin)} to see whether it grows.`
-    return { title: "Behind", tone: null, text }
+    return { title: behindTitle, tone: null, text: text + restartsText(group), records: oldestRecordsOf(found) }
   }
   const { produced, committed, overMs } = trend
   const rates = `In the last ${durationText(overMs)}, producers wrote ${perSecond(produced, trend)} records per second, and the group committed ${perSecond(committed, trend)}.`
@@ -227,7 +244,9 @@ const speed: Rule = (group) => {
   }
   if (produced - committed > noise && committed > 0)
     return { title: "Slower than the producers", tone: "warn", text: `${rates} The lag grows.` }
-  return { title: "Behind", tone: "warn", text: `${rates} The lag of ${plural(lag, "record")} does not clearly fall.` }
+  const text = `${rates} The lag of ${plural(lag, "record")} does not clearly fall.`
+  if (committed > 0) return { title: behindTitle, tone: "warn", text }
+  return { title: behindTitle, tone: "warn", text: text + restartsText(group), records: oldestRecordsOf(found) }
 }
 
 const onePartition: Rule = (group) => {

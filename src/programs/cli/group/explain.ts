@@ -1,10 +1,13 @@
 /** `ottla group explain`: prints the reasons for the lag of a group, its members, its lag and its latest events. */
 import { rangesText } from "../../../core/base/partitions-text.js"
 import { diagnose } from "../../../client/admin/diagnosis/diagnose.js"
+import { trendMsMin } from "../../../client/admin/diagnosis/findings.js"
 import { withoutResult } from "../../../client/admin/diagnosis/inquirer.js"
-import type { Finding } from "../../../client/admin/diagnosis/types.js"
+import type { LetterReader } from "../../../client/admin/diagnosis/open-letters.js"
+import { behindTitle, type Finding } from "../../../client/admin/diagnosis/types.js"
 import { eventText, generationWord } from "../../../client/admin/group-events.js"
 import type { Admin, GroupExplanation, TopicJobs } from "../../../client/index.js"
+import { pause } from "../../../core/env/waiting.js"
 import { notAwaited } from "../../../core/protocol/messages/explain-group.js"
 import type { Io } from "../../command/io.js"
 import { jobColumns } from "../queue/job-columns.js"
@@ -20,16 +23,41 @@ type Explained = GroupExplanation & {
   readonly jobs?: readonly TopicJobs[] | null
 }
 
-/** Errors: those of the client. */
-export async function explainGroup(admin: Admin, groupId: string): Promise<Explained> {
+/** A longer time shows a smaller difference of the rates. */
+const measurementsMax = 3
+
+/**
+ * Looks at the group again while its trend is unknown or unclear. `say` announces that. Errors: those of the client.
+ */
+export async function explainGroup(
+  admin: Admin,
+  groupId: string,
+  say: (line: string) => void = () => {},
+): Promise<Explained> {
+  const { cluster } = admin
+  const { env } = cluster
+  // The diagnosis remembers its observations with this object.
+  const clients = { env, hasSecurity: cluster.options.security !== undefined, lookup: { cluster }, admin }
+  for (let measurements = 0; ; measurements++) {
+    const explained = await lookAt(clients, groupId)
+    if (measurements === measurementsMax || explained.findings.every(({ title }) => title !== behindTitle))
+      return explained
+    if (measurements === 0)
+      say(
+        `the group is behind. Measuring its speed for ${trendMsMin / 1000} to ${(measurementsMax * trendMsMin) / 1000} s`,
+      )
+    await pause(env.timers, trendMsMin)
+  }
+}
+
+async function lookAt(clients: LetterReader, groupId: string): Promise<Explained> {
+  const { admin } = clients
   const explanation = await admin.explainGroup(groupId)
   const described = (await admin.describeGroupDetails([groupId], { withOperations: true }))[0]!
   if (described.error !== undefined) throw described.error
-  const { cluster } = admin
-  const inquirer = { env: cluster.env, hasSecurity: cluster.options.security !== undefined, lookup: { cluster } }
   const group = { ...described, protocolType: described.details.protocolType, described }
   const counting = group.type === "share" ? admin.describeJobs(groupId).catch(withoutResult) : undefined
-  const { findings } = await diagnose({ ...inquirer, admin }, group, explanation, counting)
+  const { findings } = await diagnose(clients, group, explanation, counting)
   return {
     ...explanation,
     findings: findings.map(({ records = [], transactionalIds = [], ...rest }) => ({
@@ -42,8 +70,8 @@ export async function explainGroup(admin: Admin, groupId: string): Promise<Expla
 }
 
 export const explainGroupCommand = (io: Io, groupId: string, flags: ExplainFlags): Promise<number> =>
-  runSession(io, flags, async ({ admin, env }) => {
-    const explained = await explainGroup(admin, groupId)
+  runSession(io, flags, async ({ admin, env, say }) => {
+    const explained = await explainGroup(admin, groupId, say)
     io.stdout.write(
       flags.output === "json" ? `${jsonOf(groupId, explained)}\n` : textOf(groupId, explained, env.clock.wallMs()),
     )
@@ -66,8 +94,8 @@ export function textOf(groupId: string, explanation: Explained, nowMs: number): 
   const lines = [
     `Group ${groupId}: ${groupState}, ${groupType} protocol${protocol === "" ? "" : ` (${protocol})`}, ${word} ${generation}, ${count(members.length, "member")}`,
     "",
-    ...explanation.findings.flatMap(({ title, text, transactionalIds: ids = [] }) => [
-      `${title}: ${text}${ids.length > 0 ? ` Transactional ids: ${ids.join(", ")}.` : ""}`,
+    ...explanation.findings.flatMap(({ title, text, records = [], transactionalIds: ids = [] }) => [
+      `${title}: ${text}${recordsText(records)}${ids.length > 0 ? ` Transactional ids: ${ids.join(", ")}.` : ""}`,
       "",
     ]),
   ]
@@ -125,6 +153,11 @@ export function textOf(groupId: string, explanation: Explained, nowMs: number): 
     )
   return `${lines.map(visible).join("\n")}\n`
 }
+
+const recordsText = (records: NonNullable<Finding["records"]>): string =>
+  records.length === 0
+    ? ""
+    : ` The group is at ${records.map(({ topic, partition, offset }) => `offset ${offset} of ${topic}-${partition}`).join(", ")}.`
 
 const known = (value: number): string => (value < 0 ? "?" : String(value))
 const count = (number: number, what: string): string => `${number} ${what}${number === 1 ? "" : "s"}`

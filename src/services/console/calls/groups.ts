@@ -1,6 +1,6 @@
 /** Answers the calls for consumer groups. */
 import * as v from "valibot"
-import { quickAdmin } from "../../../client/admin/diagnosis/inquirer.js"
+import { quickAdmin, withoutResult } from "../../../client/admin/diagnosis/inquirer.js"
 import type { Handlers, UserClients } from "../handler.js"
 import type { GroupCalls, ListedGroup } from "../shared/groups.js"
 import type { WithGaps } from "../shared/topics.js"
@@ -8,6 +8,8 @@ import { describeGroup, findGroup } from "./groups/describe.js"
 import { totalLag } from "../../../client/admin/diagnosis/facts.js"
 import { findingsOf } from "../../../client/admin/diagnosis/findings.js"
 import { gather, observationsOf } from "../../../client/admin/diagnosis/gather.js"
+import { openLettersOf } from "../../../client/admin/diagnosis/open-letters.js"
+import { letterFinding } from "../../../client/admin/diagnosis/job-findings.js"
 import { expectAllChanged, expectPlannedTopics, planOffsets } from "./groups/offsets.js"
 import { groupListing } from "./listings.js"
 import { accepted, nameSchema, offsetSchema, partitionSchema } from "./requests.js"
@@ -15,6 +17,34 @@ import { accepted, nameSchema, offsetSchema, partitionSchema } from "./requests.
 /** A list fetches records only where the lag can be the marker of a transaction. */
 const markerLagMax = 2
 const partitionsMax = 100_000
+
+/** By group. A queue whose jobs are all dead has no lag, but it is not up to date. Errors: ClientError. */
+async function letterReasons(
+  clients: UserClients,
+  rows: readonly ListedGroup[],
+): Promise<Map<string, ListedGroup["reason"]>> {
+  const ids = rows.filter(({ type, reason }) => type === "share" && reason.tone === "good").map(({ id }) => id)
+  if (ids.length === 0) return new Map()
+  const described = await quickAdmin(clients).describeGroupDetails(ids, { withOperations: true })
+  const found = await openLettersOf(
+    clients,
+    described.flatMap((each) => (each.error === undefined ? each : [])),
+    1,
+  )
+  return new Map(
+    found.map((each) => {
+      const { title, tone } = letterFinding(each)
+      return [each.group, { title, tone }]
+    }),
+  )
+}
+
+/** Lists the groups for a table that shows their reasons. */
+async function listWithReasons(clients: UserClients, topic: string | undefined): Promise<WithGaps<ListedGroup>> {
+  const { rows, gaps } = await listGroups(clients, topic)
+  const reasons = await letterReasons(clients, rows).catch(withoutResult)
+  return { rows: rows.map((row) => ({ ...row, reason: reasons?.get(row.id) ?? row.reason })), gaps }
+}
 
 export async function listGroups(
   clients: UserClients,
@@ -63,7 +93,7 @@ export const groupHandlers: Handlers<GroupCalls> = {
   "groups.list": {
     kind: "read",
     input: v.strictObject({ topic: v.optional(nameSchema) }),
-    run: (clients, { topic }) => listGroups(clients, topic),
+    run: (clients, { topic }) => listWithReasons(clients, topic),
   },
   "groups.describe": {
     kind: "read",

@@ -179,3 +179,13 @@ for (const kind of ["consumer", "queue"] as const)
         await letters.redrive()
         await expectOpen(0)
       }))
+
+test("a queue whose jobs wait for their next attempt, or are dead, is not listed as good", () =>
+  inWorld(async (c, client) => {
+    await send(client, names("v", 2))
+    void client.queue(options).run(() => assert.fail("declined"), { retry: { attempts: 2, delay: "20s" } })
+    for (const title of ["Jobs are failing", "Dead letters"]) {
+      await c.g.t.passTime(15_000)
+      assert.deepEqual((await c.call("groups.list", {})).rows[0]!.reason, { title, tone: "warn" })
+    }
+  }))
