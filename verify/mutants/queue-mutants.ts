@@ -44,6 +44,13 @@ export const queueMutants: readonly Mutant[] = [
     "false",
   ),
   ofJobs("a tick is sent although another instance was faster", "client/schedule/tick-log.js", "!isFirst || ", ""),
+  ofJobs(
+    "an instance waits for the tick of another rule",
+    "client/schedule/schedule.js",
+    "own?.nextMs ??",
+    "state?.nextMs ??",
+  ),
+  ofJobs("a redrive ignores unique", "client/queue/redrive/outdated.js", "unique === null", "true"),
   ofBroker(
     "retention does not wait",
     "broker/storage/deletion/segment-deletion.js",

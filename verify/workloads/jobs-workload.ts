@@ -2,9 +2,12 @@
  * Tests unique jobs, limits and schedules while workers crash and leaders change. `jobs/model.ts` has the rules.
  *
  * One sender requests, replaces and cancels the jobs of a few keys. Each worker also runs two schedules.
+ * The workers differ, as in a deployment: one has its own topic for a schedule, and a canary starts later with another
+ * rule and without the options of the queue. At the end, its schedule is withdrawn and the dead letters are sent back.
  */
 import { ClientCore } from "../../src/client/core.js"
 import { ClientError } from "../../src/client/errors.js"
+import type { Queue } from "../../src/client/queue/queue.js"
 import { pause } from "../../src/core/env/waiting.js"
 import type { SimulatedNode } from "../../src/core/sim/node.js"
 import { SeededRandom } from "../../src/core/sim/random.js"
@@ -15,11 +18,14 @@ import { Faults } from "../../src/programs/testing/faults.js"
 import { Observer } from "../../src/programs/testing/observer.js"
 import { WorldFaults } from "../../src/programs/testing/world-faults.js"
 import { ViolationError } from "../history.js"
-import { type JobRun, judgeJobs, judgeTicks, type Request, type Rules } from "./jobs/model.js"
+import { type JobRun, judgeJobs, judgeRedrive, judgeTicks, type Request, type Rules } from "./jobs/model.js"
 import type { Workload } from "./workload.js"
 
 const [group, topic] = ["workers", "jobs"]
-const scheduleNames = ["one", "two"]
+/** Seconds between the ticks of the schedule "two". */
+const usualSeconds = 2
+const canaryRules = { 3: "*/3 * * * * *", rare: "0 0 29 2 *" } as const
+const [otherService, canary] = [1, 2]
 const finishesWithinMs = 120_000
 
 interface JobsOptions extends Rules {
@@ -27,6 +33,9 @@ interface JobsOptions extends Rules {
   readonly faults: "calm" | "kills" | "all"
   readonly keys: number
   readonly requests: number
+  readonly canaryRule: keyof typeof canaryRules
+  /** The share of the jobs that become dead letters. */
+  readonly hopeless: number
 }
 
 function drawOptions(random: SeededRandom): JobsOptions {
@@ -36,6 +45,7 @@ function drawOptions(random: SeededRandom): JobsOptions {
     ...{ faults, isPunctual: faults !== "all", brokers: random.chance(0.3) ? 3 : 1 },
     ...{ unique: random.pick(["first", "last"] as const), limit: random.chance(0.4) && limit },
     ...{ keys: random.between(1, 6), requests: random.between(10, 50) },
+    ...{ canaryRule: random.pick([3, "rare"] as const), hopeless: random.pick([0, 0.3, 0.8]) },
   }
 }
 
@@ -45,6 +55,12 @@ class JobsRun {
   readonly #faults: Faults
   readonly #requests: Request[] = []
   readonly #runs: JobRun[] = []
+  /** The ids of the jobs that have run after a redrive. */
+  readonly #redriven = new Set<number>()
+  readonly #withdrawn = new AbortController()
+  /** Wall times between which the canary has run its rule. */
+  readonly #canaryMs = { from: Number.POSITIVE_INFINITY, to: 0 }
+  #canaryQueue: Queue | undefined
   #failure: string | undefined
 
   constructor(
@@ -80,7 +96,7 @@ class JobsRun {
     const cluster = this.#cluster
     const observer = new Observer(cluster, () => cluster.observer.env.network)
     await cluster.start()
-    await observer.createTopics({ [topic]: options.limit ? 1 : 2, ticks: 1 })
+    await observer.createTopics({ [topic]: options.limit ? 1 : 2, ticks: 1, "other-ticks": 1 })
     const client = new ClientCore(cluster.observer.env, { bootstrap: cluster.internalBootstrap })
     const machines = [0, 1, 2].map((index) => {
       // With different clocks, the instances of a schedule meet in their transactions.
@@ -88,49 +104,97 @@ class JobsRun {
       return world.addNode(`worker-${index}`, { clock: { wallSkewMs } })
     })
     cluster.applications.push(...machines)
-    for (const machine of machines) this.#start(machine)
+    const { clock } = cluster.observer.env
+    for (const machine of machines.slice(0, canary)) this.#start(machine)
+    await this.#finished(client)
+    this.#start(machines[canary]!)
+    const hasWarned = (line: string): boolean => line.includes(`unique ${options.unique}`)
+    await this.#eventually("the canary does not log the stored rules", async () =>
+      this.#canaryQueue!.warnings.some(hasWarned),
+    )
+    this.#canaryMs.from = clock.wallMs()
     await Promise.all([this.#send(client), options.faults !== "calm" && this.#disturb(machines)])
-    const calmMs = cluster.observer.env.clock.wallMs()
+    this.#withdrawn.abort()
+    const calmMs = (this.#canaryMs.to = clock.wallMs())
     let ticks: number[][] = []
-    await this.#eventually("jobs are not finished", async () => {
-      const [jobs] = await client.admin().describeJobs(group, { deadMax: 0 })
-      return (
-        jobs?.partitions.every((each) => each.isCounted && each.firstUnfinishedOffset === null && !each.obstacle) ===
-        true
-      )
-    })
+    await this.#finished(client)
     await this.#eventually("the schedules do not continue", async () => {
-      const records = await observer.records("ticks", { isolationLevel: "read_committed" })
-      ticks = scheduleNames.map((name) =>
-        records.filter(({ value }) => `${value}` === name).map(({ timestamp }) => timestamp),
-      )
+      const timesOf = async (from: string, name: string): Promise<number[]> =>
+        (await observer.records(from, { isolationLevel: "read_committed" }))
+          .filter(({ value }) => `${value}` === name)
+          .map(({ timestamp }) => timestamp)
+      ticks = [await timesOf("ticks", "one"), await timesOf("other-ticks", "one"), await timesOf("ticks", "two")]
       return ticks.every((own) => own.at(-1)! > calmMs)
     })
     judgeJobs(options, this.#requests, this.#runs)
-    for (const own of ticks) judgeTicks(own, options.faults === "calm")
-    return { jobRequests: this.#requests.length, jobRuns: this.#runs.length, ticks: ticks.flat().length }
+    const isCalm = options.faults === "calm"
+    for (const own of ticks.slice(0, 2)) judgeTicks(own, [{ seconds: 1 }], isCalm)
+    const canaryRule = options.canaryRule === "rare" ? [] : [{ seconds: options.canaryRule, ...this.#canaryMs }]
+    judgeTicks(ticks[2]!, [{ seconds: usualSeconds }, ...canaryRule], isCalm)
+    const counts = { jobRequests: this.#requests.length, jobRuns: this.#runs.length, ticks: ticks.flat().length }
+    return { ...counts, leftOutLetters: options.hopeless === 0 ? 0 : await this.#redrive(client) }
+  }
+
+  /** Returns the number of jobs whose letters were not sent back. */
+  async #redrive(client: ClientCore): Promise<number> {
+    const letters = client.deadLetters({ group })
+    let dead = new Set<number>()
+    await this.#eventually("the dead letters cannot be read", async () => {
+      dead = new Set((await letters.peek({ max: 10_000 })).map(({ record }) => Number(`${record.value}`)))
+      return true
+    })
+    await this.#eventually("no redrive succeeds", async () => (await letters.redrive()).sent >= 0)
+    await this.#finished(client)
+    judgeRedrive(this.options, this.#requests, dead, this.#redriven)
+    return dead.size - this.#redriven.size
+  }
+
+  #finished(client: ClientCore): Promise<void> {
+    return this.#eventually("jobs are not finished", async () => {
+      const partitions = (await client.admin().describeJobs(group, { deadMax: 0 })).flatMap((each) => each.partitions)
+      return (
+        partitions.length > 0 &&
+        partitions.every((each) => each.isCounted && each.firstUnfinishedOffset === null && !each.obstacle)
+      )
+    })
   }
 
   #start(machine: SimulatedNode): void {
     const { world } = this
-    const { unique, limit } = this.options
+    const { unique, limit, canaryRule } = this.options
+    const [isOtherService, isCanary] = [otherService, canary].map((index) => machine.name === `worker-${index}`)
     if (!machine.alive) machine.restart()
     const env = { ...machine.env, network: this.#cluster.networkFor(machine.env.network) }
     const client = new ClientCore(env, { bootstrap: this.#cluster.bootstrap, requestTimeoutMs: 3000 })
-    const working = client.queue({ group, topics: [topic], from: "earliest", unique, limit }).run(
-      async ({ value }) => {
+    const queue = client.queue({ group, topics: [topic], from: "earliest", ...(!isCanary && { unique, limit }) })
+    if (isCanary) this.#canaryQueue = queue
+    const working = queue.run(
+      async ({ value, headers }) => {
+        if (headers.some(({ key }) => key === "__dlq.errors.group")) return void this.#redriven.add(Number(`${value}`))
         const run: JobRun = { id: Number(`${value}`), startMs: world.nowMs }
         this.#runs.push(run)
         await pause(env.timers, this.#random.magnitude(1, 800))
         run.endMs = world.nowMs
-        run.hasSucceeded = this.#random.chance(0.8)
-        if (!run.hasSucceeded) throw new Error("the job has failed")
+        run.isFinal = this.#random.chance(0.8)
+        if (!run.isFinal) throw new Error("the job has failed")
+        // A letter has the stack, whose paths would make the run of a seed depend on the folder of the checkout.
+        if (this.#random.chance(this.options.hopeless))
+          throw Object.assign(new RangeError("it is hopeless"), { stack: "" })
       },
-      { concurrency: 2, retry: { attempts: 100, delay: 200, maxDelay: 200 } },
+      {
+        concurrency: 2,
+        retry: { attempts: 100, delay: 200, maxDelay: 200, when: (error) => !(error instanceof RangeError) },
+      },
     )
-    const schedules = scheduleNames.map((name) =>
-      client.schedule({ name, cron: "* * * * * *", topic: "ticks", value: name }).run(),
-    )
+    const cron = isCanary ? canaryRules[canaryRule] : `*/${usualSeconds} * * * * *`
+    const schedules = [
+      client
+        .schedule({ name: "one", cron: "* * * * * *", topic: isOtherService ? "other-ticks" : "ticks", value: "one" })
+        .run(),
+      client
+        .schedule({ name: "two", cron, topic: "ticks", value: "two" })
+        .run(isCanary ? { signal: this.#withdrawn.signal } : {}),
+    ]
     Promise.all([working, ...schedules]).catch((error: unknown) => (this.#failure ??= `${machine.name}: ${error}`))
   }
 

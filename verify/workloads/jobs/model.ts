@@ -21,7 +21,8 @@ export interface JobRun {
   readonly startMs: number
   /** Undefined: its worker has crashed. */
   endMs?: number
-  hasSucceeded?: boolean
+  /** It has succeeded, or has failed without a further attempt. */
+  isFinal?: boolean
 }
 
 export interface Rules {
@@ -43,8 +44,8 @@ function judgeKey({ unique, isPunctual }: Rules, requests: readonly Request[], a
   const hasRun = ({ id }: Request): boolean => runs.some((run) => run.id === id)
   const last = requests.at(-1)!
   const since = requests.slice(requests.findLastIndex(({ kind }) => kind === "tombstone") + 1)
-  const serves = ({ id, hasSucceeded, startMs }: JobRun): boolean =>
-    hasSucceeded === true &&
+  const serves = ({ id, isFinal, startMs }: JobRun): boolean =>
+    isFinal === true &&
     (id === last.id || (unique === "first" && since.some((each) => each.id === id) && startMs >= last.sentMs))
   expect(last.kind === "tombstone" || runs.some(serves), "the last request of a key is lost", facts)
   for (const [at, request] of requests.entries()) {
@@ -77,10 +78,44 @@ export function judgeJobs(rules: Rules, requests: readonly Request[], runs: read
   }
 }
 
-/** `ticks`: the planned times of a schedule that ticks each second. Errors: ViolationError. */
-export function judgeTicks(ticks: readonly number[], isComplete: boolean): void {
+/** `dead`, `redriven`: the ids of the jobs with letters, and of those that were sent back. Errors: ViolationError. */
+export function judgeRedrive(
+  { unique }: Rules,
+  requests: readonly Request[],
+  dead: ReadonlySet<number>,
+  redriven: ReadonlySet<number>,
+): void {
+  for (const key of new Set(requests.map((each) => each.key))) {
+    const own = requests.filter((each) => each.key === key && each.kind !== "aborted")
+    const since = own.slice(unique === "last" ? -1 : own.findLastIndex(({ kind }) => kind === "tombstone") + 1)
+    const [due, sent] = [since.filter(({ id }) => dead.has(id)), own.filter(({ id }) => redriven.has(id))]
+    const facts = { requests: own, dead: [...dead], redriven: [...redriven] }
+    const isCurrent = sent.length <= 1 && sent.every((each) => due.includes(each))
+    expect(isCurrent, "a redrive has sent a replaced or cancelled job", facts)
+    expect(due.length === 0 || sent.length > 0, "a redrive has lost the job of a key", facts)
+  }
+}
+
+/** It ticks at each multiple of `seconds`. An instance has surely run it between the wall times `from` and `to`. */
+export interface TickRule {
+  readonly seconds: number
+  readonly from?: number
+  readonly to?: number
+}
+
+/** An instance needs this time to start, or to send a tick. */
+const tickToleranceMs = 1000
+
+/** `ticks`: the planned times of one schedule. Errors: ViolationError. */
+export function judgeTicks(ticks: readonly number[], rules: readonly TickRule[], isComplete: boolean): void {
+  const rulesAt = (ms: number): TickRule[] => rules.filter(({ seconds }) => ms % (seconds * 1000) === 0)
   for (const [at, ms] of ticks.entries()) {
-    expect(ms % 1000 === 0 && ms > (ticks[at - 1] ?? 0), "a tick is doubled", ticks)
-    expect(!isComplete || at === 0 || ms === ticks[at - 1]! + 1000, "a tick is missing", ticks)
+    expect(ms > (ticks[at - 1] ?? 0), "a tick is doubled", ticks)
+    expect(rulesAt(ms).length > 0, "no rule has a tick", { ms, ticks })
+  }
+  for (let ms = ticks[0]!; isComplete && ms < ticks.at(-1)!; ms += 1000) {
+    const isRun = ({ from = 0, to = Number.POSITIVE_INFINITY }: TickRule): boolean =>
+      ms > from + tickToleranceMs && ms < to - tickToleranceMs
+    expect(!rulesAt(ms).some(isRun) || ticks.includes(ms), "a tick is missing", { ms, ticks })
   }
 }
