@@ -53,14 +53,15 @@ test("all who need a new name share one slow lookup", () =>
     assert.equal(resolver.lookups, 1)
   }))
 
-test("a resolver that fails leaves the address, and a name that does not exist loses it", () =>
+test("a lookup that fails leaves the address, whatever its error is", () =>
   inWorld(async (world) => {
     const { resolver, hosts } = resolverIn(world)
     await hosts.find("n")
     resolver.code = "EAI_AGAIN"
     assert.deepEqual((await hosts.find("n")).addresses, at("10.0.0.1"))
     resolver.code = "ENOTFOUND"
-    await assert.rejects(hosts.find("n"), { code: "ENOTFOUND" })
+    assert.deepEqual((await hosts.find("n")).addresses, at("10.0.0.1"))
+    await assert.rejects(hosts.find("unknown"), { code: "ENOTFOUND" })
   }))
 
 test("the number of known names is limited", () =>

@@ -1,5 +1,5 @@
 /**
- * Looks up the addresses of host names, and gives the last known ones while a lookup is slow.
+ * Looks up the addresses of host names, and gives the last known ones while a lookup is slow or fails.
  *
  * Each use begins a lookup, so a changed address is found as soon as the resolver has it. A lookup blocks one of the
  * threads that the disk needs too. Invariant: at most one lookup of a name runs at a time.
@@ -38,7 +38,7 @@ export class HostAddresses {
     private readonly lookUp: (host: string) => Promise<Addresses>,
   ) {}
 
-  /** Rejects with the error of the resolver if no address is known, or if it says that the name does not exist. */
+  /** Rejects with the error of the resolver if no address is known. */
   async find(host: string): Promise<FoundAddresses> {
     const { result, quickResult } = this.#running.get(host) ?? this.#begin(host)
     const quick = await quickResult
@@ -61,10 +61,9 @@ export class HostAddresses {
         if (this.#known.size > knownHostsMax) this.#known.delete(this.#known.keys().next().value!)
         return addresses
       },
-      (error: NodeJS.ErrnoException) => {
+      (error: unknown) => {
         this.#running.delete(host)
-        // The address may belong to another machine now. Other errors are those of the resolver.
-        if (error.code === "ENOTFOUND") this.#known.delete(host)
+        // The address stays also after ENOTFOUND, which some systems report for a resolver that fails.
         throw error
       },
     )
