@@ -175,12 +175,15 @@ export class BatchProcessing {
     const { topic, partition } = assigned
     const { eachBatch, eachMessage, eachBatchAutoResolve = true } = config
     const pause = () => this.parts.pause(topic, partition)
+    const { first } = this.#running.get(assigned)!
     const lastMessage = batch.messages.at(-1)!.offset
     // The last message also resolves the markers and aborted records after it, which would otherwise count as lag.
     const resolve = (offset: string): void => {
       if (assigned.isStale) return
+      const before = assigned.resolved !== undefined && assigned.resolved > first ? assigned.resolved : first
       assigned.resolved = BigInt(String(offset) === lastMessage ? batch.lastOffset() : offset) + 1n
-      assigned.count++
+      // As in kafkajs, an offset counts with all before it. One that leads back must be committed too.
+      assigned.count = Math.max(1, assigned.count + Number(assigned.resolved - before))
     }
     const running = this.#running.get(assigned)!
     const progressed = (): void => {

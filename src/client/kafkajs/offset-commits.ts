@@ -15,7 +15,7 @@ export interface Resolved {
   readonly partition: number
   /** The offset to commit. Undefined: no message was resolved. */
   resolved: bigint | undefined
-  /** Messages that are resolved and not committed. */
+  /** The number of offsets that are resolved and not committed. */
   count: number
 }
 
