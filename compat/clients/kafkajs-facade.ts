@@ -58,7 +58,7 @@ export class Reader {
     const eachMessage = async ({ topic, partition, message }: EachMessagePayload) =>
       console.log(topic + "[" + partition + " | " + message.offset + "] / " + message.timestamp, message.value?.toString())
     const eachBatch = async ({ batch }: EachBatchPayload) => {
-      for (const message of batch.messages) console.log(batch.topic, batch.partition, message.offset)
+      for (const message of batch.messages) console.log(batch.topic, batch.partition, message.offset, message.size ?? 0)
     }
     await this.consumer.run(inBatches ? { eachBatch } : { eachMessage })
   }
@@ -85,7 +85,8 @@ function names(directory: string): string {
   const readme = readFileSync(join(repository, "docs/reference/kafkajs.md"), "utf8")
   const row = readme.split("\n").find((line) => line.startsWith("| other types"))
   const absent = new Set([...(row ?? "").matchAll(/`(\w+)`/g)].map(([, name]) => name))
-  return [...declared.matchAll(/^export (?:const|type|interface|class|enum|var) (\w+)/gm)]
+  // A file of declarations also exports the names that lack the word "export".
+  return [...declared.matchAll(/^(?:export )?(?:const|type|interface|class|enum|var) (\w+)/gm)]
     .map(([, name]) => {
       const line = `export type { ${name} } from "ottla/compat/kafkajs"`
       return absent.has(name)

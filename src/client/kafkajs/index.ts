@@ -188,6 +188,7 @@ export type {
   RequestQueueSizeEvent,
   RequestTimeoutEvent,
   TopicPartition,
+  ValueOf,
 } from "./type-names.js"
 
 /** In kafkajs, programs add codecs here. Ottla has all codecs and ignores these entries. */

@@ -27,6 +27,12 @@ export interface KafkaMessage {
   attributes: number
   offset: string
   headers: IHeaders
+  /**
+   * Never set: kafkajs has it only in the message formats before Kafka 0.11. Programs assign numbers to it, and pass
+   * messages to functions with the types of kafkajs, which forbid it beside `headers`. Only `any` allows both.
+   */
+  // biome-ignore lint/suspicious/noExplicitAny: see above
+  size?: any
   /** kafkajs has these two fields, although its types do not say so. */
   magicByte?: number
   isControlRecord?: boolean

@@ -15,6 +15,7 @@ export type EachBatchHandler = NonNullable<ConsumerRunConfig["eachBatch"]>
 export type ConsumerEachMessagePayload = EachMessagePayload
 export type ConsumerEachBatchPayload = EachBatchPayload
 export type RecordBatchEntry = KafkaMessage
+export type ValueOf<T> = T[keyof T]
 
 export type ConsumerEvents = Consumer["events"]
 export type ProducerEvents = Producer["events"]
