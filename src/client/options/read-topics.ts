@@ -31,17 +31,23 @@ export interface ReadTopics {
   readonly typedTopics: ReadonlyMap<string, DecodingTopic>
 }
 
+/** Errors: ConfigError, which names the `option`. */
+export function nameOfTopic(topic: ReadTopic, option = "topic"): string {
+  if (typeof topic === "string") return topic
+  if (typeof topic?.decode !== "function")
+    throw new ConfigError(`${option}: ${inspect(topic)} is neither the name of a topic nor a typed topic`)
+  return topic.name
+}
+
 /** Errors: ConfigError. */
 export function topicsOption(given: Iterable<ReadTopic>): ReadTopics {
   if (typeof given !== "object" || given === null || !(Symbol.iterator in given))
     throw new ConfigError(`topics: ${inspect(given, { depth: 0 })} is not a list of topics`)
   const typedTopics = new Map<string, DecodingTopic>()
   const names = Array.from(given, (topic) => {
-    if (typeof topic === "string") return topic
-    if (typeof topic?.decode !== "function")
-      throw new ConfigError(`topics: ${inspect(topic)} is neither the name of a topic nor a typed topic`)
-    typedTopics.set(topic.name, topic)
-    return topic.name
+    const name = nameOfTopic(topic, "topics")
+    if (typeof topic !== "string") typedTopics.set(name, topic)
+    return name
   })
   return { topics: [...new Set(names)], typedTopics }
 }

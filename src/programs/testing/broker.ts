@@ -11,6 +11,8 @@ import { ClosedError, ConfigError, notStored } from "../../client/errors.js"
 import type { ClientOptions, ProducerConfig, TransactionalProducerConfig } from "../../client/options/options.js"
 import type { Producer, ProducerRecord, RecordMetadata } from "../../client/producer/producer.js"
 import type { TransactionalProducer } from "../../client/producer/transactional-producer.js"
+import { type DecodingTopic, nameOfTopic, type ReadTopic } from "../../client/options/read-topics.js"
+import type { Topic, TypedProducerRecord } from "../../client/typed/topic.js"
 import type { FetchWaits } from "../../client/queue/fetch-plan.js"
 import type { Env } from "../../core/env/env.js"
 import { defaultDiskOptions, type DiskOptions, type SimulatedDisk } from "../../core/sim/disk.js"
@@ -87,6 +89,8 @@ export interface BrokerClock {
 
 /** A string is a record with this value. */
 export type RecordToStore = string | Omit<ProducerRecord, "topic">
+
+type Records<R> = readonly (R | readonly R[])[]
 
 /** Faults of the disk of one broker or of all brokers. `faults.clear()` ends them. */
 export interface BrokerDisk {
@@ -240,18 +244,32 @@ export class Broker implements AsyncDisposable {
     return this.#observer.topics()
   }
 
-  /** Returns all records of a topic, ordered by partition and offset. */
-  records(topic: string, options: RecordsOptions = {}): Promise<ConsumerRecord[]> {
+  /** Returns all records of a topic, ordered by partition and offset. A typed topic decodes them. */
+  records<R>(topic: DecodingTopic<R>, options?: RecordsOptions): Promise<R[]>
+  records(topic: string, options?: RecordsOptions): Promise<ConsumerRecord[]>
+  records(topic: ReadTopic, options: RecordsOptions = {}): Promise<unknown[]> {
     this.#mustBeOpen()
-    return this.#observer.records(topic, options)
+    return typeof topic === "string" ? this.#observer.records(topic, options) : this.#decoded(topic, options)
+  }
+
+  async #decoded(topic: DecodingTopic, options: RecordsOptions): Promise<unknown[]> {
+    const records = await this.records(nameOfTopic(topic), options)
+    return Promise.all(records.map((record) => topic.decode(record)))
   }
 
   /**
    * Stores records. `faults` do not affect this. A string is a record with this value. Resolves when the records are
-   * stored. Pass many records as an array, which may have any length.
+   * stored. Pass many records as an array, which may have any length. A typed topic takes the records of its `send`.
    */
-  produce(topic: string, ...records: readonly (RecordToStore | readonly RecordToStore[])[]): Promise<RecordMetadata[]> {
+  produce<K, V, SentK, SentV>(
+    topic: Topic<K, V, SentK, SentV>,
+    ...records: Records<TypedProducerRecord<SentK, SentV>>
+  ): Promise<RecordMetadata[]>
+  produce(topic: string, ...records: Records<RecordToStore>): Promise<RecordMetadata[]>
+  produce(topic: string | Topic<unknown, unknown>, ...records: Records<unknown>): Promise<RecordMetadata[]> {
     this.#mustBeOpen()
+    if (typeof topic !== "string")
+      return this.#encoded(topic, records.flat() as TypedProducerRecord<unknown, unknown>[])
     if (this.#own === undefined) {
       const client = this.#clientOn("observer", {
         bootstrap: this.parts.cluster.internalBootstrap,
@@ -260,13 +278,17 @@ export class Broker implements AsyncDisposable {
       this.#own = { client, producer: client.producer({ lingerMs: 0 }) }
     }
     const complete: ProducerRecord[] = []
-    for (const record of records.flat()) {
+    for (const record of records.flat() as RecordToStore[]) {
       const given = typeof record === "string" ? { value: record } : record
       const problem = problemOfShape(given)
       if (problem !== undefined) return Promise.reject(notStored(new ConfigError(problem)))
       complete.push({ ...detailsOf(given), topic, key: given.key ?? null, value: given.value ?? null })
     }
     return this.#own.producer.sendAll(complete)
+  }
+
+  async #encoded<K, V>(topic: Topic<K, V>, records: readonly TypedProducerRecord<K, V>[]): Promise<RecordMetadata[]> {
+    return this.produce(nameOfTopic(topic), await Promise.all(records.map(async (record) => topic.encode(record))))
   }
 
   /** Returns the disk of one broker, to give it faults. */

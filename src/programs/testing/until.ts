@@ -9,6 +9,7 @@ import type { RecordsOptions, Observer, TopicState } from "./observer.js"
 import type { WorldTime } from "./cluster.js"
 import type { RealWorld } from "./real-world.js"
 import { type Duration, durationMs } from "../../client/options/duration.js"
+import { nameOfTopic, type ReadTopic } from "../../client/options/read-topics.js"
 
 export interface UntilOptions {
   /** Default: 10 s, measured by the broker's clock; then the state is also printed after 4 s of real time. */
@@ -66,13 +67,14 @@ export class Until {
   }
 
   /** Waits until the topic contains at least this number of records. */
-  async records(topic: string, count: number, options: UntilOptions & RecordsOptions = {}): Promise<TopicState> {
-    const found = await this.#until(`topic ${topic} holds ${count} records`, options, {
+  async records(topic: ReadTopic, count: number, options: UntilOptions & RecordsOptions = {}): Promise<TopicState> {
+    const name = nameOfTopic(topic)
+    const found = await this.#until(`topic ${name} holds ${count} records`, options, {
       read: async () => {
-        const state = (await this.observer.topics(topic))[0]!
+        const state = (await this.observer.topics(name))[0]!
         // Ends of transactions have offsets too.
         const isPossible = offsetsOf(state) >= count
-        return { state, count: isPossible ? (await this.observer.records(topic, options)).length : offsetsOf(state) }
+        return { state, count: isPossible ? (await this.observer.records(name, options)).length : offsetsOf(state) }
       },
       isThere: (read) => read.count >= count,
       describe: topicText,
