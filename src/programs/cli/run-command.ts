@@ -27,13 +27,15 @@ function calledCommand(routes: Routes, words: readonly string[]): CalledCommand 
   const path = ["ottla"]
   let target: ReturnType<typeof routes.getRoutingTargetForInput> = routes
   let description = ""
+  let flags: string[] = []
   for (const word of words) {
     target = "getRoutingTargetForInput" in target! ? target.getRoutingTargetForInput(word) : undefined
     if (target === undefined) break
     description = target.fullDescription ?? ""
+    flags = "parameters" in target ? Object.keys(target.parameters.flags ?? {}) : []
     path.push(word)
   }
-  return { path: path.join(" "), description, words }
+  return { path: path.join(" "), description, flags, words }
 }
 
 const applicationOf = (routes: Routes, words: readonly string[]): Application<Context> =>

@@ -53,7 +53,9 @@ const sentence = (text: string): string => (/[.?]$/.test(text) ? text : `${text}
 
 const meant = (names: readonly string[]): string => (names.length === 0 ? "" : `; did you mean ${names.join(" or ")}?`)
 
-function unknownFlag({ input, corrections }: FlagNotFoundError, { path, words }: CalledCommand): string {
+function unknownFlag({ input, corrections }: FlagNotFoundError, { path, words, flags }: CalledCommand): string {
+  if (input === "json" && !flags.includes("output"))
+    return "there is no option --json; this command prints no data as JSON"
   if (input === "port" && path === "ottla server start") {
     const port = /--port[= ](\d+)/.exec(words.join(" "))?.[1] ?? "9192"
     return `there is no option --port; use --set listeners=PLAINTEXT://127.0.0.1:${port}`
@@ -86,6 +88,8 @@ export interface CalledCommand {
   readonly path: string
   /** The full description in its help. */
   readonly description: string
+  /** The names of its options. */
+  readonly flags: readonly string[]
   /** All arguments of the process. */
   readonly words: readonly string[]
 }

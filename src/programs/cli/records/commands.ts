@@ -4,6 +4,7 @@
  */
 import { defineCommand } from "../define-command.js"
 import { connection, oneName, parsed, registry, text, texts, toggle } from "../flags.js"
+import { defaultFormat } from "../forms.js"
 import type { Io } from "../../command/io.js"
 import { parseDuration, parsePartitions, parseRate, schemaNumber, wholeNumber } from "../units.js"
 import type { ConsumeFlags, ReadingFlags } from "./consume.js"
@@ -48,8 +49,8 @@ export const produceCommand = defineCommand({
       },
       output: {
         kind: "enum",
-        values: ["none", "jsonl"],
-        brief: "Output for each stored record",
+        values: ["none", "json", "jsonl"],
+        brief: "Output for each stored record; json and jsonl both print one object on each line",
         default: "none",
       },
     },
@@ -75,9 +76,12 @@ const format = {
   parse: String,
   brief:
     "Output format: json, or a text with %t topic, %p partition, %o offset, %k key, %v value, %h headers, %d time, %T milliseconds, %K and %S length of key and value, \\n, \\t",
-  default: "%v\\n",
+  default: defaultFormat,
   placeholder: "format",
 } as const
+
+/** It has no short form, because -o is the offset. */
+const output = { kind: "enum", values: ["json"], brief: "The same as --format json", optional: true } as const
 
 const decoding = {
   schema: toggle("Decode values with the schema registry, and print them as JSON"),
@@ -93,6 +97,7 @@ const decoding = {
 const reading = {
   ...connection,
   format,
+  output,
   ...decoding,
   partition: parsed(parsePartitions, "0,2-4", "Only these partitions"),
   isolation: {
@@ -152,6 +157,7 @@ export const tailCommand = defineCommand({
     flags: {
       ...connection,
       format,
+      output,
       ...decoding,
       partition: reading.partition,
       isolation: reading.isolation,

@@ -11,11 +11,13 @@ import type { DecodingFlags } from "../schema/records.js"
 import { commandLogger, runSession, type Session } from "../../command/session.js"
 import { partitionsOf } from "../topic/change.js"
 import { createIfMissing } from "../topic/missing-topic.js"
+import { defaultFormat } from "../forms.js"
 import { parseFormat } from "./record-format.js"
 import { whenAskedToStop } from "../../command/run-until-stopped.js"
 
 export interface ReadingFlags extends DecodingFlags {
   readonly format: string
+  readonly output?: "json"
   readonly partition?: readonly number[]
   /** Default: "read_uncommitted". */
   readonly isolation?: "read_uncommitted" | "read_committed"
@@ -40,7 +42,9 @@ export const consume = (io: Io, flags: ConsumeFlags, topic: string): Promise<num
   })
 
 async function printTopic(io: Io, session: Session, flags: ConsumeFlags, topic: string): Promise<number> {
-  const format = parseFormat(flags.format, { key: flags.keySchema, value: flags.schema })
+  if (flags.output !== undefined && ![defaultFormat, flags.output].includes(flags.format))
+    throw new UsageError("give either --output json or --format")
+  const format = parseFormat(flags.output ?? flags.format, { key: flags.keySchema, value: flags.schema })
   if (flags.end && flags.follow) throw new UsageError("--end and --follow cannot be used together")
   const hasSchema = flags.schema || flags.keySchema
   if (!hasSchema && flags.registry !== undefined) throw new UsageError("--registry needs --schema or --key-schema")

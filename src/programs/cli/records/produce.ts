@@ -27,7 +27,7 @@ export interface ProduceFlags extends EncodingFlags {
   readonly rate?: number
   readonly acks: "all" | "1"
   readonly compression: "none" | "gzip" | "snappy" | "lz4" | "zstd"
-  readonly output: "none" | "jsonl"
+  readonly output: "none" | "json" | "jsonl"
 }
 
 export const produce = (io: Io, flags: ProduceFlags, topic: string): Promise<number> =>
@@ -173,7 +173,7 @@ class Sending {
     this.#outcome = {
       stored: (metadata) => {
         this.stored++
-        if (output === "jsonl") io.stdout.write(`${jsonText(metadata)}\n`)
+        if (output !== "none") io.stdout.write(`${jsonText(metadata)}\n`)
       },
       failed: (error) => {
         // An error of the brokers is the same for many records.
