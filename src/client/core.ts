@@ -232,7 +232,7 @@ export class ClientCore implements AsyncDisposable {
             options,
             closed,
             () => this.#deadLetterProducer(),
-            () => this.admin({ timeout: "10s" }),
+            () => this.impatientAdmin({ timeout: "10s" }),
           )
         : new Consumer(this.env, cluster, options, closed)
     this.#open.add(consumer)
@@ -351,10 +351,24 @@ export class ClientCore implements AsyncDisposable {
     return this.#open.size
   }
 
-  /** Creates an admin client. Errors: ConfigError. */
+  /** Creates an admin client. Its calls wait for the brokers until their `timeout` is over. Errors: ConfigError. */
   admin(config: AdminConfig = {}): Admin {
+    return this.#admin(config, true)
+  }
+
+  /**
+   * Creates an admin client whose calls fail at once until a broker has responded. Commands and services report that
+   * error, and the parts of the client show it in their status and try again.
+   * @internal
+   */
+  impatientAdmin(config: AdminConfig = {}): Admin {
+    return this.#admin(config, false)
+  }
+
+  #admin(config: AdminConfig, waitsForBrokers: boolean): Admin {
     if (this.#isClosed) throw new ClosedError("the client")
     return new Admin(this.env, this.#cluster, {
+      waitsForBrokers,
       timeoutMs: limitOption("timeoutMs", checkedOptions("admin", config).timeoutMs, 60_000),
       countLetters: async (queue, limits) => this.deadLetters(queue).countByTopic(limits),
     })

@@ -43,6 +43,11 @@ export interface AdminOptions {
   readonly timeoutMs: number
   /** @internal */
   readonly countLetters?: CountLetters
+  /**
+   * See `Routing`.
+   * @internal
+   */
+  readonly waitsForBrokers?: boolean
 }
 
 type Method<A extends unknown[], R> = (routing: Routing, ...rest: A) => Promise<R>
@@ -56,7 +61,7 @@ export class Admin {
 
   constructor(env: Env, cluster: Cluster, options: AdminOptions) {
     this.#countLetters = options.countLetters
-    this.#routing = new Routing(env, cluster, options.timeoutMs)
+    this.#routing = new Routing(env, cluster, options.timeoutMs, options.waitsForBrokers)
   }
 
   #openRouting(): Routing {

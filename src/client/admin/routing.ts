@@ -66,6 +66,8 @@ export class Routing {
     private readonly env: Env,
     readonly cluster: Cluster,
     private readonly timeoutMs: number,
+    /** False: a call fails at once if no broker can be reached, unless one has responded to an earlier request. */
+    private readonly waitsForBrokers = false,
   ) {}
 
   /** An id that is the same in all attempts of a request. Ottla's brokers use it to recognise a repeated request. */
@@ -162,7 +164,7 @@ export class Routing {
 
   #isWorthAnotherTry(error: ClientError | undefined, { beganMs }: Call): boolean {
     if (error === undefined) return false
-    if (error instanceof ConnectionError) return this.#hasAnswer
+    if (error instanceof ConnectionError) return this.waitsForBrokers || this.#hasAnswer
     if (!(error instanceof BrokerError)) return false
     switch (error.errorCode) {
       case Errors.UNKNOWN_TOPIC_OR_PARTITION:

@@ -162,8 +162,9 @@ test("requests go to the leader of each partition, and are retried after a leade
     assert.deepEqual(await ends(), [1n, 1n, 1n])
   }))
 
-test("without a broker, a call fails immediately and names the address", () =>
-  inAdminWorld(async (t, admin) => {
+test("without a broker, a call of an impatient admin client fails immediately and names the address", () =>
+  inAdminWorld(async (t, _, client) => {
+    const admin = client.impatientAdmin()
     await t.broker.stop()
     const began = t.world.nowMs
     assert.match(

@@ -45,7 +45,7 @@ for (const [name, [accept, reason, finalCode]] of Object.entries(places))
       const reads = { ...limits, topics: ["t"] }
       const { clock } = t.clients.env
       for (const [code, call] of [
-        ["CONNECTION_FAILED", () => client.admin().listTopics()],
+        ["CONNECTION_FAILED", () => client.admin({ timeout: "5s" }).listTopics()],
         ["TIMED_OUT", () => client.producer(limits).send({ topic: "t", value: "v" })],
         ["TIMED_OUT", () => client.consumer(reads).poll()],
         ["TIMED_OUT", () => client.consumer({ ...reads, groupId: "g" }).poll()],

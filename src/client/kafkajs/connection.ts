@@ -72,8 +72,8 @@ export class Connection {
     stop.addEventListener("abort", end, { once: true })
     try {
       if (stop.aborted) throw this.#disconnected()
-      // An admin client retries without a connection only after its first response.
-      const admin = client.admin()
+      // The option `retry` decides about the attempts until the first response.
+      const admin = client.impatientAdmin()
       this.clusterId = (await translated(admin.describeCluster())).clusterId ?? undefined
       if (stop.aborted) {
         await client.close()

@@ -21,7 +21,7 @@ export async function clusterOf(client: ClientCore): Promise<ClusterIdentity> {
     return answer
   } catch (error) {
     if (!(error instanceof BrokerError) || error.errorCode !== Errors.UNSUPPORTED_VERSION) throw error
-    return { ...(await client.admin({ timeout: answerMsMax }).describeCluster()), isTemporary: false }
+    return { ...(await client.impatientAdmin({ timeout: answerMsMax }).describeCluster()), isTemporary: false }
   }
 }
 

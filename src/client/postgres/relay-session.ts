@@ -67,7 +67,7 @@ export class RelaySession {
 
   async #start(): Promise<void> {
     const { name, batch } = this.lease
-    const admin = this.client.admin({ timeout: limits.maxBlock })
+    const admin = this.client.impatientAdmin({ timeout: limits.maxBlock })
     if ((await admin.describeTopics([name]))[0]!.error !== undefined) {
       const { error } = (await admin.createTopics([{ name, partitions: 1, configs: markerConfigs }]))[0]!
       if (error !== undefined && error.code !== "TOPIC_ALREADY_EXISTS") throw error

@@ -44,6 +44,6 @@ export class SlowCalls {
     const nowMs = client.cluster.env.clock.monotonicMs()
     const slow = [...this.#calls].filter(([, sinceMs]) => nowMs - sinceMs >= slowMs)
     for (const call of new Map(slow.map(([each]) => [`${each.topicId} ${each.run.group}`, each])).values())
-      await terminateRemoved(database, await layouts.current(), call, client.admin({ timeout: slowMs }))
+      await terminateRemoved(database, await layouts.current(), call, client.impatientAdmin({ timeout: slowMs }))
   }
 }

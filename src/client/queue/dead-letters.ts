@@ -185,7 +185,7 @@ export class DeadLetters {
 
   async #describe(): Promise<LetterTopic> {
     const { client, topic } = this
-    const admin = client.admin()
+    const admin = client.impatientAdmin()
     const { topicId, partitions } = resultOf((await admin.describeTopics([topic]))[0])
     const found = await admin.listOffsets(partitions.map(({ partition }) => ({ topic, partition })))
     return { client, admin, group: this.#group, topic, topicId, ends: found.map((end) => Number(resultOf(end).offset)) }

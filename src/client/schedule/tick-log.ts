@@ -63,7 +63,7 @@ export class TickLog {
 
   /** Creates the topic if it is missing, as durable as `topics`. Errors: ClientError. */
   static async open(client: ClientCore, id: string, topics: readonly string[], signal: AbortSignal): Promise<TickLog> {
-    const admin = client.admin({ timeout: limits.deliveryTimeout })
+    const admin = client.impatientAdmin({ timeout: limits.deliveryTimeout })
     let { error } = (await admin.describeTopics([schedulesTopic], { signal }))[0]!
     if (isNotFound(error))
       error = await createTopicFor(admin, { name: schedulesTopic, partitions: 1, configs }, topics, signal)
@@ -73,7 +73,7 @@ export class TickLog {
 
   /** Reads what is committed. Errors: ClientError. */
   async catchUp(signal: AbortSignal): Promise<void> {
-    const admin = this.client.admin({ timeout: limits.deliveryTimeout })
+    const admin = this.client.impatientAdmin({ timeout: limits.deliveryTimeout })
     const end = (await admin.listOffsets([statePartition], { readCommitted: true, signal }))[0]!
     if (end.error !== undefined) throw end.error
     await this.#readUpTo(end.offset > this.#writtenEnd ? end.offset : this.#writtenEnd, signal)

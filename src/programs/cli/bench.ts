@@ -61,7 +61,7 @@ export const benchProduce = (io: Io, flags: BenchProduceFlags, topic: string): P
   runSession(io, flags, async ({ client, env }) => {
     const { compression, batchRecords, records } = flags
     const config = { ...batchConfigOf(flags), compression, maxRequestBytes: requestBytesMax }
-    const partitions = await partitionsOf({ admin: client.admin() }, topic, undefined)
+    const partitions = await partitionsOf({ admin: client.impatientAdmin() }, topic, undefined)
     const producer = client.producer({ ...config, acks: flags.acks === "all" ? "all" : 1 })
     const values = valuesOf(flags, env.random)
     const latencies: number[] = []

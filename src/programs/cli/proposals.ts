@@ -20,7 +20,7 @@ export async function proposals(io: Io, what: "topic" | "group" | "subject", par
       return (await registry.subjects()).filter((name) => name.startsWith(partial) && /^[\w.:/@+-]+$/.test(name))
     }
     client = new Client({ ...(await clientOptionsFor(io, commandEnv(io), {})), requestTimeoutMs: waitMs, logger: {} })
-    const admin = client.admin({ timeoutMs: waitMs })
+    const admin = client.impatientAdmin({ timeoutMs: waitMs })
     const names =
       what === "topic"
         ? (await admin.listTopics()).map(({ name }) => name)

@@ -32,7 +32,7 @@ export async function findOpenLetter(
   stopped.addEventListener("abort", cutShort)
   try {
     const offset = await client.deadLetters({ group: groupId, deadLetterTopic: topic }).firstOpen(partition, below)
-    const { error } = (await client.admin().describeGroups([groupId]))[0]!
+    const { error } = (await client.impatientAdmin().describeGroups([groupId]))[0]!
     const hasGroup = error?.code !== "GROUP_ID_NOT_FOUND"
     // A closed consumer ends as if there were no more letters.
     return isCutShort ? new Error(`the search has not ended within ${searchMsMax} ms`) : { offset, hasGroup }

@@ -66,7 +66,12 @@ export class RegistryStore {
     const options = { bootstrap, clientId, requestTimeoutMs, allowAutoTopicCreation: false }
     this.#client = new ClientCore(env, options, unobserved, security)
     this.#reader = new RegistryReader(env, this.lookup, topic)
-    this.#writer = new RegistryWriter(env, this.lookup, this.#client.admin({ timeoutMs: requestTimeoutMs }), topic)
+    this.#writer = new RegistryWriter(
+      env,
+      this.lookup,
+      this.#client.impatientAdmin({ timeoutMs: requestTimeoutMs }),
+      topic,
+    )
   }
 
   /** The state without a request to the brokers, for facts that rarely change. Undefined: call `read`. */

@@ -35,7 +35,7 @@ export async function unrecordedTopics(
   group: Group | undefined,
   names: readonly string[],
 ): Promise<string[]> {
-  const admin = client.admin()
+  const admin = client.impatientAdmin()
   const declared = (group?.topology ?? []).flatMap((each) => [...each.changelogTopics, ...each.repartitionSourceTopics])
   const doubtful = names.filter((name) => recordedSuffix.test(name) && !declared.some((each) => each.name === name))
   if (doubtful.length === 0) return []

@@ -114,7 +114,7 @@ export class StreamThread {
       options.security,
     )
     this.env = this.#client.cluster.env
-    this.#admin = this.#client.admin({ timeoutMs: Math.min(settings.taskTimeoutMs, 60_000) })
+    this.#admin = this.#client.impatientAdmin({ timeoutMs: Math.min(settings.taskTimeoutMs, 60_000) })
     this.#globalRetries = new Retries(this.env, settings.taskTimeoutMs, "a global table could not be updated")
     this.#startRetries = new Retries(this.env, settings.taskTimeoutMs, "the application could not start")
     this.#trimming = new Trimming(this.env.log, this.#admin, settings.applicationId)

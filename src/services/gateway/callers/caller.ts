@@ -74,7 +74,7 @@ export class Caller {
     const [client, adminClient] = [newClient(), newClient()]
     this.#clients = [client, adminClient]
     const lookup = new RouteLookup(env, parseBootstrap(bootstrap), requestTimeoutMs, security)
-    const admin = adminClient.admin({ timeoutMs: requestTimeoutMs })
+    const admin = adminClient.impatientAdmin({ timeoutMs: requestTimeoutMs })
     const producing = {
       lingerMs,
       batchBytes,

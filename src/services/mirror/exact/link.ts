@@ -69,7 +69,7 @@ function openSite(
   const options = { bootstrap, clientId: mirrorClientId, allowAutoTopicCreation: false, requestTimeoutMs }
   const client = new ClientCore(env, options, undefined, security)
   const routing = new Routing(env, client.cluster, callTimeoutMs)
-  return { admin: client.admin({ timeoutMs: callTimeoutMs }), routing, close: () => void client.close() }
+  return { admin: client.impatientAdmin({ timeoutMs: callTimeoutMs }), routing, close: () => void client.close() }
 }
 
 const retryMsMax = 10_000

@@ -101,7 +101,7 @@ export async function runQuery(env: Env, { query, author }: StoredQuery, options
   const { login, streams, signal, onReport } = options
   const { bootstrap, security } = login
   const client = new ClientCore(env, { bootstrap, clientId }, unobserved, security)
-  const own: QuerySession = { env, client, admin: client.admin(), say: () => {} }
+  const own: QuerySession = { env, client, admin: client.impatientAdmin(), say: () => {} }
   const store = new LazyStore(env, { ...login, topic: options.schemasTopic })
   const caller = security && new AuthorLookup(own, login, author)
   const ended = new AbortController()

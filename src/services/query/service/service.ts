@@ -54,7 +54,7 @@ export class QueryService {
     const clientOptions = { bootstrap, clientId, requestTimeoutMs, allowAutoTopicCreation: false }
     const client = new ClientCore(env, clientOptions, unobserved, security)
     const newLookup = (): Lookup => new Lookup(env, parseBootstrap(bootstrap), requestTimeoutMs, security, clientId)
-    this.own = { env, client, admin: client.admin({ timeoutMs: requestTimeoutMs }), say: () => {} }
+    this.own = { env, client, admin: client.impatientAdmin({ timeoutMs: requestTimeoutMs }), say: () => {} }
     this.hasSecurity = security !== undefined
     this.#lookup = newLookup()
     this.#progressLookup = newLookup()
