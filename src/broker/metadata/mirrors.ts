@@ -23,6 +23,12 @@ export interface Mirror {
 /** The values of a mirror with this prefix tell the operator what a fail-back has replaced or left. */
 export const failBackNotePrefix = "note:"
 
+/**
+ * The value with this name is the wall time at which the settings of the source's topics were last read. A value with
+ * this prefix and the name of a topic says that the topic was left out then.
+ */
+export const settingsReadKey = "settings-read:"
+
 /** A topic that is mirrored, was mirrored, or is read-only. */
 export interface TopicMirror {
   /** Empty: its mirror was deleted, or it never had one. */

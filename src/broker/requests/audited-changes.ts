@@ -8,6 +8,7 @@ import { invariant } from "../../core/base/assert.js"
 import { configEntry } from "../../core/config/config-tables.js"
 import { isMirrorSecret } from "../../core/config/mirror-configs.js"
 import { quotaKey, resourceTypes } from "../metadata/image.js"
+import { settingsReadKey } from "../metadata/mirrors.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { Api, RequestOf, ResponseInputOf } from "../../core/protocol/message.js"
 import { addRaftVoter } from "../../core/protocol/messages/add-raft-voter.js"
@@ -138,10 +139,12 @@ const table: ReadonlyMap<Api, ChangesOf> = new Map([
       partitions.filter(isDone).map(({ partitionIndex }) => ({ topic: name, partition: partitionIndex })),
     ),
   ),
-  changes(alterMirror, ({ mirror, action: code, settings }, { topics }) => {
+  changes(alterMirror, ({ mirror, action: code, settings, values }, { topics }) => {
     const action = nameIn(mirrorActions, code)
     if (code >= mirrorActions.addTopics)
       return topics.filter(isDone).map(({ name }) => ({ mirror, action, topic: name }))
+    // A link notes each read of its source's settings.
+    if (code === mirrorActions.alter && settings.length === 0 && values.every(({ name }) => name.startsWith(settingsReadKey))) return []
     const shown = settings.map(({ name, value }) => ({
       name,
       value: value && isMirrorSecret(name) ? "[hidden]" : value,

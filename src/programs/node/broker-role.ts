@@ -406,6 +406,11 @@ export class BrokerRole {
     return this.#lifecycle.metadataDoubt
   }
 
+  /** See `MetadataKnowledge.unconfirmed`. */
+  unconfirmedSettings(topic: string, partition: number): readonly string[] {
+    return this.#mirroring.unconfirmedSettings(topic, partition)
+  }
+
   /**
    * Groups are loaded when the log exists, and after this start has given the partition its leader epoch. Otherwise
    * they would be loaded twice.

@@ -330,6 +330,7 @@ export class Node {
           doubt: () => node!.#broker?.metadataDoubt,
           isServed: ({ topic, partition, path }) =>
             node!.#broker?.replicas.partition(topic, partition)?.log.path === path,
+          unconfirmed: ({ topic, partition }) => node!.#broker?.unconfirmedSettings(topic, partition) ?? [],
         },
         cordoned: () => node!.#configs.cordonedDirectories(config.logDirs),
         queuesOf: (topic) => keepingQueues(node!.#machine.head).get(topic) ?? letterOwners(node!.#machine.head, topic),

@@ -46,7 +46,7 @@ export const bytesOf = ({ segment, from, to }: Piece, logStartOffset: Offset): n
  */
 export async function expireRemote(context: TierContext, replica: TieredReplica): Promise<void> {
   const { log, partition } = replica
-  const found = await remoteExpiry(context, replica, log.config, log.local.keptFrom)
+  const found = await remoteExpiry(context, replica, log.retention, log.local.keptFrom)
   // The settings may have changed meanwhile.
   if (
     found !== undefined &&

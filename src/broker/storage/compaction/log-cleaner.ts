@@ -125,7 +125,7 @@ export class LogCleaner {
   async #plan(log: Log): Promise<CleaningPlan | undefined> {
     if (!log.config.cleanupPolicy.compact || log.offlineReason !== undefined || this.options.isClosed())
       return undefined
-    if (log.isCleanupPaused || !log.hasPresentConfig) return undefined
+    if (log.isCleanupPaused || !log.mayCompact) return undefined
     const failed = this.#uncleanable.get(log)
     const isAsBefore = failed?.repairs === log.damage.repairs
     if (isAsBefore && this.env.clock.monotonicMs() - failed.atMs < uncleanableRetryMs) return undefined

@@ -363,7 +363,7 @@ class CleaningRun {
         await cleaned.finish()
         await common.serially(async () => {
           this.check()
-          if (!common.hasPresentConfig) throw new CleaningStopped("the settings may be outdated")
+          if (!common.mayCompact) throw new CleaningStopped("the settings may be outdated")
           if (common.keptFrom < mappedEnd) throw new CleaningStopped("a queue may need the records")
           if (!group.every((segment) => common.segments.includes(segment)))
             throw new CleaningStopped("retention deleted a segment")

@@ -21,7 +21,13 @@ export interface MetadataKnowledge {
   doubt(): string | undefined
   /** Whether the log gets each change of its topic's settings. Other logs have defaults, or an old copy. */
   isServed(log: NamedLog): boolean
+  /** The names of the log's settings that are a copy of settings which may have changed. Default: none. */
+  unconfirmed?(log: NamedLog): readonly string[]
 }
+
+/** The settings by which retention and compaction remove records. */
+export const retentionSettings: readonly string[] = ["retention.ms", "retention.bytes"]
+export const compactionSettings: readonly string[] = ["cleanup.policy", "min.compaction.lag.ms", "delete.retention.ms"]
 
 /** For logs whose settings do not come from a cluster. */
 export const fixedSettings: MetadataKnowledge = { doubt: () => undefined, isServed: () => true }
@@ -43,6 +49,11 @@ export class CleanupGate {
 
   isOpenFor(log: NamedLog): boolean {
     return this.isOpen && this.knowledge.isServed(log)
+  }
+
+  /** Whether none of these settings of the log is an old copy, as in a mirror whose source is away. */
+  confirms(log: NamedLog, ...settings: readonly string[]): boolean {
+    return !this.knowledge.unconfirmed?.(log).some((name) => settings.includes(name))
   }
 
   /** Returns whether the gate is open. If not, `retry` is called once when it opens. */

@@ -10,7 +10,7 @@ import type { BrokerId, Offset, Uuid } from "../../../core/base/ids.js"
 import type { LogConfig } from "../../../core/config/log-config.js"
 import type { ObjectStore } from "../../../core/env/objects.js"
 import type { EpochEndOffset, LeaderEpochCache } from "../log/leader-epoch-cache.js"
-import { hasTieredRetention } from "./retention.js"
+import { hasTieredRetention, type RetentionLimits } from "./retention.js"
 import { type RemoteSegment, segmentStates } from "../tiered/remote-segment.js"
 
 /**
@@ -27,6 +27,8 @@ export interface LogFacts {
   readonly config: LogConfig
   /** False: `config` may be outdated or a default, so it allows no deletion. See `CleanupGate`. */
   readonly hasPresentConfig: boolean
+  /** The limits of `config`. One that is an old copy, as in a mirror whose source is away, is -1. */
+  readonly retention: RetentionLimits
   readonly epochs: LeaderEpochCache
   readonly logStartOffset: Offset
   readonly localStartOffset: Offset
@@ -47,11 +49,10 @@ const isFuture = (log: LogFacts): boolean => log.path.endsWith("-future")
 export const reasons = {
   /** `ageMs`: of the last segment that goes. `keptBytes`: of the segments after it. */
   retention: (ageMs: number, keptBytes: number): Reason => ({
-    start: ({ config, hasPresentConfig }) =>
+    start: ({ config, hasPresentConfig, retention: { retentionMs, retentionBytes } }) =>
       hasPresentConfig &&
       hasTieredRetention(config) &&
-      ((config.retentionMs >= 0 && ageMs > config.retentionMs) ||
-        (config.retentionBytes >= 0 && keptBytes >= config.retentionBytes)),
+      ((retentionMs >= 0 && ageMs > retentionMs) || (retentionBytes >= 0 && keptBytes >= retentionBytes)),
   }),
 
   deleteRecords: (replica: Role): Reason => ({ start: ({ config }) => replica.isLeader && hasTieredRetention(config) }),

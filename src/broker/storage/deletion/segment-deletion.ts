@@ -65,11 +65,11 @@ export class SegmentDeletion {
   }
 
   async #deleteOldSegments(nowMs: number, trustedMs: number): Promise<number> {
-    const { config, hasPresentConfig, logStartOffset, localStartOffset } = this.#common
+    const { config, hasPresentConfig, retention, logStartOffset, localStartOffset } = this.#common
     // Earlier records in the object store may have later timestamps. `replication/tiered` deletes these first.
-    const retentionMs = logStartOffset < localStartOffset ? -1 : config.retentionMs
+    const retentionMs = logStartOffset < localStartOffset ? -1 : retention.retentionMs
     const deleteByPolicy = hasPresentConfig && config.cleanupPolicy.delete
-    const rules = { retentionMs, retentionBytes: config.retentionBytes, deleteByPolicy }
+    const rules = { retentionMs, retentionBytes: retention.retentionBytes, deleteByPolicy }
     const plan = await this.#plan(rules, nowMs, trustedMs, this.#common.keptFrom)
     if (plan.count === 0) return 0
     const going = this.#common.segments.slice(0, plan.count)

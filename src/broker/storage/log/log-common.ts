@@ -4,6 +4,8 @@ import { topicPartitionName, type Uuid } from "../../../core/base/ids.js"
 import type { LogConfig } from "../../../core/config/log-config.js"
 import { DiskError, type File } from "../../../core/env/env.js"
 import { pause } from "../../../core/env/waiting.js"
+import { compactionSettings } from "../deletion/cleanup-gate.js"
+import type { RetentionLimits } from "../deletion/retention.js"
 import type { Journal } from "../journal/journal.js"
 import type { LeaderEpochCache } from "./leader-epoch-cache.js"
 import { type LogHome, type LogListener, type LogState, silentListener, type SyncedLog } from "./log-contract.js"
@@ -83,6 +85,22 @@ export class LogCommon extends LogOffsets {
   /** See `LogFacts`. */
   get hasPresentConfig(): boolean {
     return this.home.gate?.isOpenFor(this) ?? true
+  }
+
+  /** See `LogFacts`. */
+  get retention(): RetentionLimits {
+    const { config, home } = this
+    const confirmed = (name: string, limit: number): number =>
+      limit < 0 || home.gate?.confirms(this, name) === false ? -1 : limit
+    return {
+      retentionMs: confirmed("retention.ms", config.retentionMs),
+      retentionBytes: confirmed("retention.bytes", config.retentionBytes),
+    }
+  }
+
+  /** Whether the settings that decide about compaction are the present ones. */
+  get mayCompact(): boolean {
+    return this.hasPresentConfig && this.home.gate?.confirms(this, ...compactionSettings) !== false
   }
 
   /** Retention and compaction leave the records from here on. */

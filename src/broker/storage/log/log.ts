@@ -48,6 +48,7 @@ import { LogTruncation } from "./log-truncation.js"
 import { LogWriter } from "./log-writer.js"
 import { isProducerReset, type ProducerEntry, type ProducerState } from "../producers/producer-state.js"
 import { ReadPositions } from "./read-positions.js"
+import type { RetentionLimits } from "../deletion/retention.js"
 import { SegmentDeletion } from "../deletion/segment-deletion.js"
 import { SegmentIndexes } from "../segment/segment-indexes.js"
 import { SegmentSeals } from "../segment/segment-seals.js"
@@ -175,6 +176,14 @@ export class Log {
   /** See `LogFacts`. */
   get hasPresentConfig(): boolean {
     return this.#common.hasPresentConfig
+  }
+
+  get retention(): RetentionLimits {
+    return this.#common.retention
+  }
+
+  get mayCompact(): boolean {
+    return this.#common.mayCompact
   }
 
   get logStartOffset(): number {

@@ -3,6 +3,7 @@ import { hasOwnRetention } from "../../../client/admin/mirror-rules.js"
 import { Mirroring, type MirroringOptions } from "../../../broker/replication/mirror/mirroring.js"
 import { ByteBudget } from "../../../core/base/byte-budget.js"
 import type { ConnectionSecurity } from "../../../core/security/connection-security.js"
+import { ConfirmedSettings } from "../../../services/mirror/exact/confirmed-settings.js"
 import { MirrorLinks } from "../../../services/mirror/exact/links.js"
 import { replaceFile } from "../../../broker/storage/files/checkpoint-files.js"
 import type { BrokerPart, PartContext } from "./part.js"
@@ -10,6 +11,8 @@ import type { BrokerPart, PartContext } from "./part.js"
 export interface MirroringPart extends BrokerPart<"mirrorProgress" | "mirrorTasks" | "syncMirror"> {
   /** It must see each change of a replica's role when it happens. */
   readonly copying: Pick<Mirroring, "look" | "apply">
+  /** See `MetadataKnowledge.unconfirmed`. */
+  unconfirmedSettings(topic: string, partition: number): readonly string[]
 }
 
 /** `security`: of connections to the brokers of this cluster. */
@@ -49,8 +52,10 @@ export function mirroringPart(
     saveFile,
     isCutOff: () => services().isCutOff(),
   })
+  const confirmed = new ConfirmedSettings(env)
   return {
     copying,
+    unconfirmedSettings: (topic, partition) => confirmed.unconfirmed(metadata.image, topic, partition),
     services: {
       mirrorProgress: (topic, partition) => copying.progress(topic, partition),
       mirrorTasks: (mirror) => links.tasks(mirror),

@@ -12,9 +12,11 @@ import {
 import type { ClientError } from "../../../client/errors.js"
 import { mirrorText } from "../../../core/config/mirror-configs.js"
 import { configOverrides, resourceTypes } from "../../../broker/metadata/image.js"
+import { settingsReadKey } from "../../../broker/metadata/mirrors.js"
 import { alterAll } from "../setting-changes.js"
 import { sourceSettings } from "../source-settings.js"
-import { activeTopics, change, isAtSource, isPaused, type LinkRun, readSourceTopics } from "./link-run.js"
+import { confirmationPauseMs } from "./confirmed-settings.js"
+import { activeTopics, change, isAtSource, isPaused, type LinkRun, readSourceTopics, remember, remembered } from "./link-run.js"
 
 type Wanted =
   | {
@@ -52,8 +54,10 @@ export async function wantedSettings(run: LinkRun, topics: readonly string[]): P
 }
 
 export async function copySettings(run: LinkRun): Promise<void> {
-  const candidates = activeTopics(run.image(), run.name).filter((topic) => !isPaused(topic))
+  const active = activeTopics(run.image(), run.name)
+  const candidates = active.filter((topic) => !isPaused(topic))
   if (candidates.length === 0) return
+  const readMs = Math.floor(run.env.clock.wallMs())
   const names = candidates.map(({ name }) => name)
   const wanted = await wantedSettings(run, names)
   // Afterwards, because the settings may be those of a new topic with the same name.
@@ -72,5 +76,23 @@ export async function copySettings(run: LinkRun): Promise<void> {
   )
   for (const { name, error } of await alterAll(run.destination.admin, tiered))
     run.skip("setting", `remote.storage.enable of ${name}`, error.message)
-  for (const { error } of [...present, ...results]) if (error !== undefined) throw error
+  const failed = [...present, ...results].filter(({ error }) => error !== undefined)
+  const copied = new Set(present.map(({ name }) => name))
+  for (const { name } of failed) copied.delete(name)
+  const leftOut = active.map(({ name }) => name).filter((name) => !copied.has(name))
+  await noteRead(run, readMs, leftOut)
+  if (failed.length > 0) throw failed[0]!.error
+}
+
+/** Stores what `ConfirmedSettings` reads. The time is last, because it counts for each topic without a mark. */
+async function noteRead(run: LinkRun, readMs: number, leftOut: readonly string[]): Promise<void> {
+  const stored = remembered(run)
+  const marks = new Set(leftOut.map((topic) => settingsReadKey + topic))
+  const isObsolete = (key: string): boolean => key.startsWith(settingsReadKey) && key !== settingsReadKey && !marks.has(key)
+  const isRecent = Math.abs(readMs - Number(stored.get(settingsReadKey))) < confirmationPauseMs
+  await remember(run, [
+    ...[...marks].flatMap((key) => (stored.has(key) ? [] : [[key, "false"] as const])),
+    ...[...stored.keys()].filter(isObsolete).map((key) => [key, null] as const),
+    ...(isRecent ? [] : [[settingsReadKey, String(readMs)] as const]),
+  ])
 }
