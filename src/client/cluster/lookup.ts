@@ -130,6 +130,15 @@ export class Lookup {
     }
   }
 
+  /** Like `find`, but asks a broker, because the cache may have a topic that was deleted since. */
+  async findAnew(topic: string): Promise<TopicView> {
+    if (this.known(topic) !== undefined && !this.#isClosed) {
+      this.cluster.refreshAtOnce()
+      await new Promise<void>((resolve) => this.cluster.onRefreshed(resolve))
+    }
+    return this.find(topic)
+  }
+
   /** Requests the topic again if the partition is missing. Errors: as `find`. */
   async lookFor(topic: string, partition: number): Promise<TopicView> {
     let view = await this.find(topic)

@@ -50,7 +50,7 @@ export class TopicLives {
   }
 
   /** The reader continues at offsets that another reader has reached in this life. Call it before it reads. */
-  continues(topic: string, { topicId, clusterId }: TopicLife): void {
+  continues(topic: string, { topicId, clusterId }: Pick<TopicLife, "topicId" | "clusterId">): void {
     Object.assign(this.of(topic), { topicId, clusterId })
   }
 

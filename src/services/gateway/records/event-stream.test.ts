@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { Buffer } from "node:buffer"
 import { test } from "node:test"
+import { recreate } from "../../../client/fixtures/recreated-topic.js"
 import { type GatewayWorld, inGatewayWorld } from "../fixtures/gateway-world.js"
 
 interface Dispatched {
@@ -42,7 +43,7 @@ test("a page that has received no record has a position, from which a new stream
     await g.t.createTopic("t", 2)
     await g.t.produce("old")
     const { type, id } = (await (await open(g, ""))(1)).events[0]!
-    assert.deepEqual([type, id], ["position", "0:1,1:0"])
+    assert.match(`${type} ${id}`, /^position 0:1,1:0,/)
     await g.t.produce("missed", { partition: 1 })
     assert.equal(await firstValue(g, `from=earliest&last_event_id=${encodeURIComponent(id)}`), "missed")
   }))
@@ -77,7 +78,7 @@ test("a stream begins with its position instead of an event named open, and ends
         events.map(({ type }) => type),
         ["position", "record", "error"],
       )
-      assert.deepEqual([events[2]!.id, events[2]!.data.status], ["0:1", 500])
+      assert.deepEqual([events[2]!.id, events[2]!.data.status], [events[1]!.id, 500])
     },
     { settings: { "ottla.hot.cache.bytes": "0" } },
   ))
@@ -88,4 +89,35 @@ test("a position after the end is refused in the header, and in the URL it conti
     await g.t.produce("of the new topic")
     await g.refused(g.get("/topics/t/stream", { headers: { "last-event-id": "0:9" } }), 400, "header Last-Event-ID")
     assert.equal(await firstValue(g, "last_event_id=0:9"), "of the new topic")
+  }))
+
+test("a page that reconnects reads a topic that was created again from its start, and then continues in it", () =>
+  inGatewayWorld(async (g) => {
+    await recreate(g.t, { name: "old", counts: [2] })
+    const { id } = (await (await open(g, ""))(1)).events[0]!
+    for (const count of [4, 1]) {
+      await recreate(g.t, { name: "new", counts: [count] })
+      assert.equal(await firstValue(g, "", { "last-event-id": id }), "new 0 0")
+      const { events } = await (await open(g, `last_event_id=${id}`))(2)
+      assert.equal(events[1]!.data.valueText, "new 0 0")
+      await g.t.produce("next")
+      assert.equal(await firstValue(g, `last_event_id=${events[1]!.id}`), count === 1 ? "next" : "new 0 1")
+    }
+  }))
+
+test("the ids of an open stream belong to the new topic after it was created again", () =>
+  inGatewayWorld(async (g) => {
+    await recreate(g.t, { name: "old", counts: [2] })
+    const read = await open(g, "")
+    await recreate(g.t, { name: "new", counts: [3] })
+    const { id } = (await read(3)).events.find(({ type }) => type === "record")!
+    assert.equal(await firstValue(g, `last_event_id=${id}`), "new 0 1")
+  }))
+
+test("the id of an event of another cluster keeps its offsets, and has the form that earlier versions accept", () =>
+  inGatewayWorld(async (g) => {
+    await recreate(g.t, { name: "copy", counts: [3] })
+    const { events } = await (await open(g, "last_event_id=0:2,4294967297:5"))(2)
+    assert.equal(events[1]!.data.valueText, "copy 0 2")
+    assert.match(events[1]!.id, /^0:3,\d{10}:\d{1,15}$/)
   }))

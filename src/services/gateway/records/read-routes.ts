@@ -18,6 +18,7 @@ import { BodyWriter, movable } from "../../../core/http/body-bytes.js"
 import { streamHeaders } from "../../../core/http/streams.js"
 import { type RecordText, writeRecord } from "./record-text.js"
 import { type Cursor, cursorOf, StreamFeeds } from "./stream-feeds.js"
+import { addMark, isOfEarlierTopic, type TopicIds } from "./topic-mark.js"
 
 export const offsetMax = Number.MAX_SAFE_INTEGER
 const limitDefault = 100
@@ -160,7 +161,7 @@ export function readRoutes(services: Services): Route[] {
       tag: "Read",
       summary: "Follow a topic",
       description:
-        "Sends server-sent events. The first is `position`, each `record` has a record as data, and `error` has a problem as data and ends the stream. The id of an event contains the position of every partition, and Last-Event-ID or last_event_id continues there. New partitions of the topic are read from their start. A comment is sent every 15 seconds. With Accept: application/x-ndjson the response has one record per line instead.",
+        "Sends server-sent events. The first is `position`, each `record` has a record as data, and `error` has a problem as data and ends the stream. The id of an event contains the position of every partition, and Last-Event-ID or last_event_id continues there. New partitions, and a topic that was created again, are read from their start. A comment is sent every 15 seconds. With Accept: application/x-ndjson the response has one record per line instead.",
       params: v.strictObject({ topic: topicNameSchema }),
       query: v.strictObject({
         from: v.optional(v.picklist(["earliest", "latest"], "from: write earliest or latest"), "latest"),
@@ -191,8 +192,10 @@ export function readRoutes(services: Services): Route[] {
         503: "no broker can be reached",
       },
       async handle({ context, params: { topic }, query }) {
-        const { partitions } =
-          query.partition === undefined ? await lookup.find(topic) : await lookup.findPartition(topic, query.partition)
+        const present = await lookup.findAnew(topic)
+        const { partitions, topicId, clusterId } =
+          query.partition === undefined ? present : await lookup.findPartition(topic, query.partition)
+        const life = { topicId, clusterId }
         const wanted = query.partition === undefined ? partitions.map((_, index) => index) : [query.partition]
         // An EventSource that reconnects sends its first URL again, and the newest id in the header.
         const header = context.req.header("last-event-id") ?? ""
@@ -200,14 +203,14 @@ export function readRoutes(services: Services): Route[] {
           header === ""
             ? { id: query.last_event_id ?? "", field: "last_event_id" }
             : { id: header, field: "header Last-Event-ID" }
-        const cursor = await startOf(services, topic, wanted, lastEvent, query)
+        const cursor = await startOf(services, topic, life, wanted, lastEvent, query)
         if (services.hasSecurity) await checkMayRead(services, topic, cursor)
         services.occupancy.takeStream()
         const asLines = accepts(context, ndjson)
         const { partition, isolation, value, key, logical_types } = query
         const kind = { topic, isWhole: partition === undefined, isolation, value, key, logical_types, asLines }
         return new Response(
-          feeds.open(kind, cursor, () => services.occupancy.endStream()),
+          feeds.open(kind, cursor, () => services.occupancy.endStream(), life),
           { headers: { "content-type": asLines ? ndjson : "text/event-stream", ...streamHeaders } },
         )
       },
@@ -232,15 +235,17 @@ async function checkMayRead({ lookup }: Services, topic: string, [first]: Cursor
 async function startOf(
   { lookup }: Services,
   topic: string,
+  life: TopicIds,
   partitions: readonly number[],
   lastEvent: LastEvent,
   { from, isolation }: { readonly from: "earliest" | "latest"; readonly isolation: Isolation },
 ): Promise<Cursor> {
   const cursor = lastEvent.id === "" ? new Map<number, number>() : parseCursor(lastEvent)
   const timestamp = from === "earliest" ? earliestTimestamp : latestTimestamp
+  const isNewTopic = isOfEarlierTopic(cursor, life)
   const starts = await Promise.all(
     partitions.map(async (partition) => {
-      const offset = cursor.get(partition)
+      const offset = isNewTopic ? undefined : cursor.get(partition)
       if (offset === undefined) {
         // The reader has seen nothing of a partition that is new to the cursor.
         const start = await lookup.offsetAt(
@@ -255,13 +260,15 @@ async function startOf(
         lookup.offsetAt(topic, partition, earliestTimestamp),
         lookup.offsetAt(topic, partition, latestTimestamp),
       ])
-      // The topic may have been created again. A page cannot read an error, and would repeat its URL without end.
+      // The log may have lost records. A page cannot read an error, and would repeat its URL without end.
       if (offset > end && lastEvent.field !== "last_event_id")
         throw offsetOutOfRange(lastEvent.field, offset, first, end)
       return [partition, offset > end ? first : Math.max(first, offset)] as const
     }),
   )
-  return new Map(starts)
+  const start = new Map(starts)
+  addMark(start, life)
+  return start
 }
 
 function parseCursor({ id, field }: LastEvent): Cursor {

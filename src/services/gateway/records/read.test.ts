@@ -118,7 +118,7 @@ test("a stream sends new records and continues after the last received one", () 
       first.map(({ data }) => data.valueText),
       ["a", "b"],
     )
-    assert.equal(first[0]!.id, "0:1,1:0")
+    assert.match(first[0]!.id, /^0:1,1:0,/)
     await store(g, ["c"])
     assert.deepEqual(
       (await follow(g, "/topics/t/stream?value=text", 2, first[0]!.id)).map(({ data }) => data.valueText),

@@ -13,6 +13,7 @@ import { defect } from "../../../core/http/problem.js"
 import { streamOf } from "../../../core/http/streams.js"
 import type { OutputForms } from "./payload.js"
 import { writeRecord } from "./record-text.js"
+import { isPartition, renewMark, type TopicIds } from "./topic-mark.js"
 import type { Reader, ReaderOptions, Services } from "../services.js"
 
 /** Time between comments that keep an event stream open. Proxies end a response after 30 to 60 silent seconds. */
@@ -25,7 +26,7 @@ const chunkOverheadBytes = 400
 /** A stream that is behind takes several chunks at a time, up to this size. */
 const takenBytesMax = 64 << 10
 
-/** The next offset of each partition. Each event contains it, because the client may continue there. */
+/** The next offset of each partition, and a `topic-mark`. Each event contains it, because the client may continue there. */
 export type Cursor = Map<number, number>
 
 function cursorText(cursor: Cursor): string {
@@ -75,13 +76,14 @@ class Feed {
     private readonly sources: Sources,
     private readonly kind: StreamKind,
     private readonly cursor: Cursor,
-    life: TopicLife | undefined,
+    life: TopicIds | undefined,
   ) {
-    this.#reader = sources.reader(kind.topic, [...cursor.keys()], kind)
+    const partitions = [...cursor.keys()].filter(isPartition)
+    this.#reader = sources.reader(kind.topic, partitions, kind)
     const { consumer } = this.#reader
     if (life !== undefined) consumer.lives.continues(kind.topic, life)
     this.life = consumer.lives.of(kind.topic)
-    for (const [partition, offset] of cursor) consumer.seek(kind.topic, partition, BigInt(offset))
+    for (const partition of partitions) consumer.seek(kind.topic, partition, BigInt(cursor.get(partition)!))
   }
 
   /** The number of the next chunk. */
@@ -119,6 +121,7 @@ class Feed {
       const records = await this.#reader.consumer.poll({ max: chunkRecordsMax, timeoutMs: heartbeatIntervalMs, signal })
       const isNewTopic = this.life.isOver
       if (isNewTopic) this.#beginAgain()
+      renewMark(cursor, this.life)
       const texts = await this.sources.schemaRecords.outputTexts(records, kind)
       const bytes = BodyWriter.bytesOf((body) => {
         if (isNewTopic && !kind.asLines) body.ascii(positionEvent(cursorText(cursor)))
@@ -143,7 +146,7 @@ class Feed {
     const { cursor, kind } = this
     const { consumer } = this.#reader
     this.life = consumer.lives.of(kind.topic)
-    for (const partition of cursor.keys())
+    for (const partition of [...cursor.keys()].filter(isPartition))
       if (consumer.reads(kind.topic, partition)) cursor.set(partition, 0)
       else cursor.delete(partition)
   }
@@ -160,8 +163,8 @@ interface Stream {
   readonly kind: StreamKind
   readonly kindText: string
   position: string
-  /** The topic that the position belongs to. Undefined: the stream has had no chunk. */
-  life?: TopicLife
+  /** The topic that the position belongs to. Undefined: it is known after the first chunk. */
+  life: TopicIds | undefined
   feed: Feed | undefined
   /** The number of its next chunk in the feed. */
   next: number
@@ -176,9 +179,9 @@ export class StreamFeeds {
   constructor(private readonly sources: Sources) {}
 
   /** Returns the body of a response. `gone` is called once, when it has ended or the client has disconnected. */
-  open(kind: StreamKind, cursor: Cursor, gone: () => void): ReadableStream<Uint8Array> {
+  open(kind: StreamKind, cursor: Cursor, gone: () => void, life?: TopicIds): ReadableStream<Uint8Array> {
     const position = cursorText(cursor)
-    const stream: Stream = { kind, kindText: JSON.stringify(kind), position, feed: undefined, next: 0, isGone: false }
+    const stream: Stream = { kind, kindText: JSON.stringify(kind), position, life, feed: undefined, next: 0, isGone: false }
     return streamOf(this.#follow(stream), () => {
       stream.isGone = true
       stream.feed?.leave()

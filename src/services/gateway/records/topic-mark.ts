@@ -1,0 +1,42 @@
+/**
+ * Marks the cursor of an event stream with its topic, so that a reader that returns can tell a topic that was created
+ * again.
+ *
+ * The mark is one more entry, for a partition that cannot exist. Gateways of 0.5 and earlier accept and ignore it. Its
+ * key is a checksum of the cluster's id, and its value is a part of the topic's id.
+ */
+import { Buffer } from "node:buffer"
+import type { TopicLife } from "../../../client/consumer/topic-lives.js"
+import { crc32c } from "../../../core/base/crc32c.js"
+import { zeroUuid } from "../../../core/base/ids.js"
+
+const firstKey = 2 ** 32
+/** They are random, and their number is exact in JavaScript. */
+const topicIdBytes = 6
+
+export type TopicIds = Pick<TopicLife, "topicId" | "clusterId">
+
+export const isPartition = (key: number): boolean => key < firstKey
+
+/** Undefined: the brokers have no topic ids. */
+function markOf({ topicId = zeroUuid, clusterId }: TopicIds): readonly [key: number, value: number] | undefined {
+  if (topicId === zeroUuid) return undefined
+  return [firstKey + crc32c(Buffer.from(clusterId ?? "")), Buffer.from(topicId, "base64url").readUIntBE(0, topicIdBytes)]
+}
+
+export function addMark(cursor: Map<number, number>, topic: TopicIds): void {
+  const mark = markOf(topic)
+  if (mark !== undefined) cursor.set(...mark)
+}
+
+/** Replaces the mark, if the cursor has one. */
+export function renewMark(cursor: Map<number, number>, topic: TopicIds): void {
+  const key = [...cursor.keys()].find((each) => !isPartition(each))
+  if (key !== undefined && cursor.delete(key)) addMark(cursor, topic)
+}
+
+/** As in `TopicLives`, a topic of another cluster counts as a copy, whose offsets stay valid. */
+export function isOfEarlierTopic(cursor: ReadonlyMap<number, number>, topic: TopicIds): boolean {
+  const mark = markOf(topic)
+  return mark !== undefined && (cursor.get(mark[0]) ?? mark[1]) !== mark[1]
+}
