@@ -44,6 +44,14 @@ export function restoreOf(image: MetadataImage): RestorePoint {
   return { generation: Math.min(Number(generation), 2 ** 31 - 1), backup }
 }
 
+/** Whether the partition has had no leader since a restore. Until then the operator can correct its settings. */
+export function awaitsRecovery(image: MetadataImage, topic: string, partition: number): boolean {
+  const state = image.topics.get(topic)?.partitions[partition]
+  if (state?.leader !== -1) return false
+  const { generation } = restoreOf(image)
+  return generation > 0 && state.leaderEpoch <= generation
+}
+
 /** Where restored metadata continues. */
 export interface Continuation {
   readonly endOffset: number

@@ -20,6 +20,7 @@ import { letterOwners } from "../../broker/queues/letter-owners.js"
 import { keepingQueues } from "../../broker/metadata/copied-queues.js"
 import { decodeRecord, encodeRecord, type MetadataRecord } from "../../broker/metadata/records.js"
 import { replayBatch } from "../../broker/metadata/replay.js"
+import { awaitsRecovery } from "../../broker/metadata/restored.js"
 import { snapshotRecords } from "../../broker/metadata/snapshot.js"
 import type { Budget } from "../../core/observe/budget.js"
 import type { Condition } from "../../core/observe/conditions.js"
@@ -329,7 +330,8 @@ export class Node {
         knowledge: {
           doubt: () => node!.#broker?.metadataDoubt,
           isServed: ({ topic, partition, path }) =>
-            node!.#broker?.replicas.partition(topic, partition)?.log.path === path,
+            node!.#broker?.replicas.partition(topic, partition)?.log.path === path &&
+            !awaitsRecovery(node!.image, topic, partition),
           unconfirmed: ({ topic, partition }) => node!.#broker?.unconfirmedSettings(topic, partition) ?? [],
         },
         cordoned: () => node!.#configs.cordonedDirectories(config.logDirs),

@@ -100,7 +100,7 @@ export class Tiering {
       const { partition, log, version, isInformedLeader } = replica
       const mayRemove = gate.passes(this.#repeatRound)
       if (!log.config.remoteStorage && isSwitchedOff(partition.topic)) {
-        if (!mayRemove) continue
+        if (!mayRemove || !partition.log.hasPresentConfig) continue
         partition.offsets.deleteBefore(log.localStartOffset, reasons.tieringOff())
         if (log.durableStartOffset < log.logStartOffset)
           void this.#alone(

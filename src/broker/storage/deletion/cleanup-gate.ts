@@ -19,7 +19,7 @@ interface NamedLog {
 export interface MetadataKnowledge {
   /** Why the metadata of this node may be outdated. Undefined: it is current. */
   doubt(): string | undefined
-  /** Whether the log gets each change of its topic's settings. Other logs have defaults, or an old copy. */
+  /** Whether the log has its topic's settings. Other logs have defaults, or an old copy such as that of a backup. */
   isServed(log: NamedLog): boolean
   /** The names of the log's settings that are a copy of settings which may have changed. Default: none. */
   unconfirmed?(log: NamedLog): readonly string[]

@@ -118,11 +118,12 @@ async function restoreHere(io: Io, { from, logs, ...settings }: RestoreFlags): P
     const { former } = await allowMetadataFetch(options)
     return [...formerLines(former), `node ${node} reads the metadata from the running controllers when it starts`]
   }
-  const { clusterId, topics, partitions, hasTieredStorage, former } = await restoreMetadata({ ...options, from })
+  const { clusterId, topics, partitions, hasTieredStorage, former, cleanupNotes } = await restoreMetadata({ ...options, from })
   return [
     ...formerLines(former),
     `node ${node} starts the metadata quorum of cluster ${clusterId} again in ${home}, with ${some(topics, "topic")} and ${some(partitions, "partition")}`,
     ...(hasTieredStorage ? [`the restored cluster deletes no objects of tiered storage; ${allowDeletions}`] : []),
+    ...cleanupNotes,
     "start this node, and the others when it is ready; then run: ottla cluster recover",
   ]
 }

@@ -8,6 +8,7 @@ import type { ServerConfig } from "../../../core/config/server-config.js"
 import { type TieredStorageConfig, tieredStorageOf } from "../../../core/config/tiered-storage.js"
 import { deletesObjects } from "../../../broker/metadata/restored.js"
 import { type RestoreOptions, restoreMetadata } from "../../node/restore/restore-metadata.js"
+import { cleanupNotes } from "../../node/restore/restored-cleanup.js"
 import { readStoreCopy } from "../../node/restore/store-copy.js"
 import { CommandError, UsageError } from "../../command/errors.js"
 import { table } from "../../command/text.js"
@@ -73,7 +74,7 @@ export async function restoreFromStore(
     String(partitions),
     typeof completeUpTo === "string" ? `NOT complete: ${completeUpTo}` : (new Date(completeUpTo).toJSON() ?? "unknown"),
   ])
-  const lines = [...table(["TOPIC", "PARTITIONS", "COMPLETE UP TO"], rows), ...copy.notes]
+  const lines = [...table(["TOPIC", "PARTITIONS", "COMPLETE UP TO"], rows), ...copy.notes, ...cleanupNotes(copy.image, config, env.clock.wallMs())]
   if (flags.dryRun) return lines
   await restoreMetadata({ ...options, from: store.name, copy })
   const replicas = [...copy.image.topics.values()].flatMap(({ partitions }) =>

@@ -119,6 +119,36 @@ test("after all controllers have lost their metadata, an older backup continues 
     await client.close()
   }))
 
+test("a restore names what its settings remove, and nothing is removed before the recovery", () =>
+  inClusterWorld(ids, async (t) => {
+    const often = { ...settings(t), "log.retention.check.interval.ms": "500" }
+    const keepAll = (client: ClientCore) =>
+      client.admin().incrementalAlterConfigs([{ type: "topic", name: "orders", changes: [{ name: "retention.ms", value: "-1" }] }])
+    await t.startAll(often)
+    let client = connectTo(t)
+    await client.admin().createTopics([{ name: "orders", partitions: 1, configs: { "retention.ms": "1000" } }])
+    await backUp(t, client, "/backup")
+    await keepAll(client)
+    await client.producer().send({ topic: "orders", value: "kept" })
+    await t.passTime(1000)
+    await client.close()
+    for (const id of ids) await t.stop(id)
+    const { cleanupNotes } = await onStopped(t, 1, async (options) => {
+      await bring(t, 1, "/backup")
+      return restoreMetadata({ ...options, from: "/backup" })
+    })
+    for (const id of ids) await t.start(id, often)
+    await t.passTime(3000)
+    client = connectTo(t)
+    await keepAll(client)
+    const session = { admin: client.admin(), env: t.clients.env, say() {} }
+    assert.equal((await recover(session, { dryRun: false, acceptMissing: false })).exitCode, 0)
+    await client.producer().send({ topic: "orders", value: "restored" })
+    assert.equal((await valuesOf(client, "orders", 1))[0], "kept")
+    assert.match(cleanupNotes.join("\n"), /records before 20\S+: orders\n.*before recover: ottla topic alter/)
+    await client.close()
+  }))
+
 test("partitions whose first replica was on a machine that is lost continue on the others", () =>
   inClusterWorld(ids, async (t) => {
     await t.startAll(settings(t))

@@ -36,6 +36,7 @@ import { lockDirectory, promisedDirectoryId } from "../../../broker/storage/dire
 import { folderName } from "../../../broker/storage/directory/folder-names.js"
 import { answerTimeoutMs, introductionOf, quorumServers } from "../formation/quorum-servers.js"
 import { expectCopy, type MetadataCopy, readCopy } from "./metadata-copy.js"
+import { cleanupNotes } from "./restored-cleanup.js"
 
 /** Number of topics that an error lists. */
 const topicsNamedMax = 10
@@ -66,6 +67,8 @@ export interface Restored {
   readonly topics: number
   readonly partitions: number
   readonly hasTieredStorage: boolean
+  /** Lines for the operator. */
+  readonly cleanupNotes: readonly string[]
   /** The new place of the former metadata log. Undefined: there was none. */
   readonly former: string | undefined
 }
@@ -118,7 +121,7 @@ export async function restoreMetadata(options: RestoreFromOptions): Promise<Rest
     const { topics } = image
     const partitions = [...topics.values()].reduce((sum, topic) => sum + topic.partitions.length, 0)
     const hasTieredStorage = topics.has(remoteLogMetadataTopic)
-    return { clusterId, id, topics: topics.size, partitions, hasTieredStorage, former }
+    return { clusterId, id, topics: topics.size, partitions, hasTieredStorage, former, cleanupNotes: cleanupNotes(image, config, env.clock.wallMs()) }
   } finally {
     await lock.release()
   }
