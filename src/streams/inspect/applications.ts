@@ -88,11 +88,22 @@ export async function describeGroups(admin: Admin, groupIds: readonly string[]):
 
 export const internalSuffix = /.-(?:changelog|repartition|subscription-(?:registration|response)-(?:\d+-)?topic)$/i
 
+/** The part of a name that Kafka Streams generates, up to its end. */
+const generatedName = /(?:(?:COGROUP)?KSTREAM|KTABLE)-.*$|-STATE-STORE-\d{10}$/
+
+/** Another id that the name of this internal topic can begin with. Undefined: there is none. */
+function longerIdIn(name: string, applicationId: string): string | undefined {
+  const own = name.slice(applicationId.length + 1, name.search(internalSuffix) + 1).replace(generatedName, "_")
+  return own.includes("-") ? `${applicationId}-${own.slice(0, own.indexOf("-"))}` : undefined
+}
+
 export interface ApplicationTopics {
   readonly sources: readonly string[]
   readonly internal: readonly { readonly name: string; readonly partitions: number }[]
   /** Their names could be those of internal topics, but they may belong to this other application. */
   readonly foreign: readonly { readonly name: string; readonly owner: string }[]
+  /** For internal topics whose name also fits another application: the id of one, which need not exist. */
+  readonly rivals: ReadonlyMap<string, string>
 }
 
 /**
@@ -132,7 +143,13 @@ export async function topicsOf(
   })
   const internal = candidates.flatMap(({ owner, ...topic }) => (owner === undefined ? topic : []))
   const existing = new Set(topics.map(({ name }) => name))
+  const undeclared = shorter.find(({ isApplication, topology }) => isApplication && topology === undefined)
+  const rivals = internal.flatMap(({ name }) => {
+    const rival = longerIdIn(name, applicationId) ?? undeclared?.applicationId
+    return rival === undefined ? [] : [[name, rival] as const]
+  })
   return {
+    rivals: new Map(rivals),
     sources: group?.inputs.filter((topic) => existing.has(topic) && !internal.some(({ name }) => name === topic)) ?? [],
     internal,
     foreign: candidates.flatMap(({ name, owner }) => (owner === undefined ? [] : { name, owner })),

@@ -7,7 +7,7 @@ import { session, tumbling } from "../dsl/windows.js"
 import { type AppWorld, inAppWorld } from "../runtime/fixtures/app-world.js"
 import { copy, texts } from "../runtime/fixtures/topologies.js"
 import { describeGroups, topicsOf } from "./applications.js"
-import { unrecordedTopics } from "./recorded-topics.js"
+import { unprovenTopics } from "./recorded-topics.js"
 
 const usersTopic = "app-prices-changelog"
 const story = {
@@ -15,15 +15,11 @@ const story = {
   options: { groupProtocol: "classic" },
 } as const
 
-async function unrecorded(t: AppWorld): Promise<string[]> {
+async function unrecorded(t: AppWorld): Promise<readonly string[]> {
   const [group] = await describeGroups(t.admin, ["app"])
   const { internal } = await topicsOf(t.admin, "app", group)
-  return unrecordedTopics(
-    t.client,
-    "app",
-    group,
-    internal.map(({ name }) => name),
-  )
+  const names = internal.map(({ name }) => name)
+  return (await unprovenTopics(t.client, "app", group, names)).unrecorded
 }
 
 function withEachKindOfTopic(): Topology {

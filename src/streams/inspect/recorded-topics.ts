@@ -25,28 +25,36 @@ async function topicsWithFormats(client: ClientCore, topic: string): Promise<str
   }
 }
 
-/**
- * Returns those of `names` that are in no record of the application. There are none if it has no records that the user
- * can read: Kafka Streams keeps none, and reserves all these names. Errors: those of the client.
- */
-export async function unrecordedTopics(
+export interface UnprovenTopics {
+  /** The application keeps a record of such topics, which lacks these. */
+  readonly unrecorded: readonly string[]
+  /** Only their name speaks for the application: Kafka Streams keeps no record, or the user may not read it. */
+  readonly onlyNamed: readonly string[]
+}
+
+/** Returns those of `names` that nothing shows to be topics of the application. Errors: those of the client. */
+export async function unprovenTopics(
   client: ClientCore,
   applicationId: string,
   group: Group | undefined,
   names: readonly string[],
-): Promise<string[]> {
+): Promise<UnprovenTopics> {
   const admin = client.impatientAdmin()
   const declared = (group?.topology ?? []).flatMap((each) => [...each.changelogTopics, ...each.repartitionSourceTopics])
-  const doubtful = names.filter((name) => recordedSuffix.test(name) && !declared.some((each) => each.name === name))
-  if (doubtful.length === 0) return []
+  const undeclared = names.filter((name) => !declared.some((each) => each.name === name))
+  if (undeclared.length === 0) return { unrecorded: [], onlyNamed: [] }
   const existing = new Set((await admin.listTopics()).map(({ name }) => name))
   const formats = formatsTopic(applicationId)
   // An application without state has only the copies of its offsets.
-  if (!existing.has(formats) && !existing.has(offsetCopiesTopic(applicationId))) return []
-  const recorded = existing.has(formats) ? await topicsWithFormats(client, formats) : []
-  if (recorded === undefined) return []
+  const withoutFormats = existing.has(offsetCopiesTopic(applicationId)) ? [] : undefined
+  const recorded = existing.has(formats) ? await topicsWithFormats(client, formats) : withoutFormats
   const offsets = await admin.listGroupOffsets(applicationId)
-  return doubtful.filter(
-    (name) => !recorded.includes(name) && !offsets.some(({ metadata }) => hasWritten(metadata, name)),
+  const doubtful = undeclared.filter(
+    (name) => !recorded?.includes(name) && !offsets.some(({ metadata }) => hasWritten(metadata, name)),
   )
+  const unrecorded = recorded === undefined ? [] : doubtful.filter((name) => recordedSuffix.test(name))
+  // A store has the name of the repartition topic that fills it.
+  const isRead = (name: string): boolean =>
+    offsets.some(({ topic }) => topic === name.replace(/-changelog$/, "-repartition"))
+  return { unrecorded, onlyNamed: doubtful.filter((name) => !unrecorded.includes(name) && !isRead(name)) }
 }

@@ -50,6 +50,7 @@ const reset = defineCommand({
       },
       topic: texts("topic", "A further source topic, which the application has not read yet"),
       keep: texts("topic", "Do not delete this topic"),
+      delete: texts("topic", "Delete this internal topic, although only its name speaks for the application"),
       yes,
       dryRun,
     },

@@ -12,13 +12,14 @@ import { runSession } from "../../command/session.js"
 import { effectText, locateTarget, movesOf } from "../target.js"
 import { partitionsOf } from "../topic/change.js"
 import { describeGroups, topicsOf } from "../../../streams/inspect/applications.js"
-import { unrecordedTopics } from "../../../streams/inspect/recorded-topics.js"
+import { unprovenTopics } from "../../../streams/inspect/recorded-topics.js"
 import { noApplication, type ShowFlags } from "./show.js"
 
 export interface ResetFlags extends ShowFlags {
   readonly to: string
   readonly topic?: readonly string[]
   readonly keep?: readonly string[]
+  readonly delete?: readonly string[]
   readonly yes: boolean
   readonly dryRun: boolean
 }
@@ -32,16 +33,18 @@ const isRunning = (applicationId: string): CommandError =>
       "A process that was killed stays a member until its session ends, by default after 45 s",
   )
 
+const choices = (topics: readonly string[]): string =>
+  `To keep that, add ${topics.map((topic) => `--keep ${topic}`).join(" ")}. ` +
+  `If it is state, add ${topics.map((topic) => `--delete ${topic}`).join(" ")}`
+
 const mayBeOfUser = (applicationId: string, topics: readonly string[]): CommandError =>
   new CommandError(
-    `the application ${applicationId} has no record of ${topics.join(", ")}, so only the name looks like its state. ` +
-      `To keep that, add ${topics.map((topic) => `--keep ${topic}`).join(" ")}. ` +
-      `If it is state, first run: ottla topic delete ${topics.join(" ")}`,
+    `the application ${applicationId} has no record of ${topics.join(", ")}, so only the name looks like its state. ${choices(topics)}`,
   )
 
 export const reset = (io: Io, flags: ResetFlags, applicationId: string): Promise<number> =>
   runSession(io, flags, async ({ admin, client, env, say }) => {
-    const { dryRun, keep = [], topic: further = [] } = flags
+    const { dryRun, keep = [], delete: named = [], topic: further = [] } = flags
     const position = parsePosition(io, flags.to, env.clock.wallMs())
     const [group] = await describeGroups(admin, [applicationId])
     const topics = await topicsOf(admin, applicationId, group)
@@ -55,8 +58,19 @@ export const reset = (io: Io, flags: ResetFlags, applicationId: string): Promise
     const unknown = keep.find((name) => !internal.includes(name) && !topics.foreign.some((each) => each.name === name))
     if (unknown !== undefined) throw new UsageError(`--keep: ${unknown} is not an internal topic of ${applicationId}`)
     const deleted = internal.filter((name) => !keep.includes(name) && !further.includes(name))
-    const unrecorded = await unrecordedTopics(client, applicationId, group, deleted)
+    const stray = named.find((name) => listed.some((each) => each.name === name) && !deleted.includes(name))
+    if (stray !== undefined) throw new UsageError(`--delete: ${stray} is kept, or is not an internal topic of ${applicationId}`)
+    const unnamed = deleted.filter((name) => !named.includes(name))
+    const { unrecorded, onlyNamed } = await unprovenTopics(client, applicationId, group, unnamed)
     if (unrecorded.length > 0) throw mayBeOfUser(applicationId, unrecorded)
+    const ambiguous = onlyNamed.filter((name) => topics.rivals.has(name))
+    if (ambiguous.length > 0) {
+      const owners = ambiguous.map((name) => `${name} can also belong to an application ${topics.rivals.get(name)}`)
+      const doubt = `${owners.join("; ")}. ${choices(ambiguous)}`
+      // With --yes, nobody has read the list.
+      if (flags.yes && !dryRun) throw new CommandError(doubt)
+      say(doubt)
+    }
     for (const { name, owner } of topics.foreign) say(`the topic ${name} is kept, because it may belong to ${owner}`)
 
     const sources = [...new Set([...topics.sources, ...further])]
