@@ -14,9 +14,10 @@
  *   they reach the disk, but not in newly allocated blocks: these stay lost. Each descriptor reports a failed write
  *   once (`write-errors.ts`).
  * - Reads and writes may fail by range, space and handles may run out, calls may be slow, and bits may flip silently.
+ * - A page may become unreadable until it is written again.
  *
- * There are no other faults: synced data is lost only by `flipBit` and `zero`. A file whose name is not synced is lost
- * with its name. A sync of the file system covers data and names.
+ * There are no other faults: synced data is lost only by `flipBit`, `zero` and `makeUnreadable`. A file whose name is
+ * not synced is lost with its name. A sync of the file system covers data and names.
  */
 import { invariant } from "../base/assert.js"
 import { DiskError } from "../env/env.js"
@@ -244,6 +245,11 @@ export class SimulatedDisk {
 
   flipBit(path: string, position: number, bit = 0): void {
     this.#inode(path).corrupt(position, (byte) => byte ^ (1 << bit))
+  }
+
+  /** Reads of the page with this byte fail, and so do writes of a part of it, until all of it is written. */
+  makeUnreadable(path: string, position: number): void {
+    this.#inode(path).unreadable.add(Math.floor(position / pageBytes))
   }
 
   zero(path: string, from: number, to: number): void {

@@ -50,6 +50,8 @@ export class Inode {
    * zeros for them, whatever is written, until they are truncated or the machine restarts.
    */
   readonly #unwritten = new Set<number>()
+  /** Pages that the disk cannot read until they are written as a whole. The cache does not have them. */
+  readonly unreadable = new Set<number>()
   #version = 0
   #truncations = 0
   /** Bytes on the disk after the new end of the file, while the truncation is not synced. */
@@ -69,6 +71,12 @@ export class Inode {
     const count = Math.max(0, Math.min(length, this.#size - position))
     if (count > 0) target.set(this.#cached.subarray(position, position + count), offset)
     return count
+  }
+
+  /** Whether an unreadable page has bytes of this range. With equal positions: whether this position divides one. */
+  hasUnreadable(from: number, to: number): boolean {
+    for (const page of this.unreadable) if (page * pageBytes < to && from < (page + 1) * pageBytes) return true
+    return false
   }
 
   /** Returns a copy of the contents that programs read. */
@@ -110,6 +118,8 @@ export class Inode {
     if (position < this.#size) this.rewrites += 1
     if (end > this.#cached.length) this.#cached = grown(this.#cached, end)
     this.#cached.set(bytes, position)
+    for (const page of this.unreadable)
+      if (position <= page * pageBytes && (page + 1) * pageBytes <= end) this.unreadable.delete(page)
     this.#touch(Math.min(position, this.#size), end)
     this.#size = Math.max(this.#size, end)
   }
@@ -127,7 +137,7 @@ export class Inode {
     this.#truncations += 1
     const firstGone = Math.ceil(size / pageBytes)
     for (const page of this.#dirty.keys()) if (page >= firstGone) this.#dirty.delete(page)
-    for (const pages of [this.#lost, this.#unwritten])
+    for (const pages of [this.#lost, this.#unwritten, this.unreadable])
       for (const page of pages) if (page >= firstGone) pages.delete(page)
     if (size >= this.#durableSize) return
     const earlier = this.#cutOff

@@ -99,6 +99,11 @@ export class SimulatedFile implements File, ShrinkableFile {
       () => {
         const fault = this.disk.faultOf("read", this.path, position, position + length)
         if (fault !== undefined) throw new DiskError(fault, "read", this.path)
+        if (
+          this.inode.hasUnreadable(position, Math.min(position + length, this.inode.size)) &&
+          position < this.inode.size
+        )
+          throw new DiskError("EIO", "read", this.path)
         return this.inode.read(target, offset, Math.min(length, target.length - offset), position)
       },
       { payload: position, abandon: () => {} },
@@ -135,6 +140,10 @@ export class SimulatedFile implements File, ShrinkableFile {
           applyPart()
           throw new DiskError(fault, "write", this.path)
         }
+        // The kernel reads a page before it changes a part of it.
+        const end = position + length
+        if (this.inode.hasUnreadable(position, position) || this.inode.hasUnreadable(end, end))
+          throw new DiskError("EIO", "write", this.path)
         const growth = Math.max(0, position + length - this.inode.size)
         const lacking = growth - this.disk.take(growth)
         if (lacking > 0) {

@@ -80,6 +80,7 @@ export class IncarnationDisk implements Disk {
       if (named instanceof Folder) throw new DiskError("EISDIR", "readFile", path)
       const fault = this.disk.faultOf("read", path, 0, named.size)
       if (fault !== undefined) throw new DiskError(fault, "readFile", path)
+      if (named.unreadable.size > 0) throw new DiskError("EIO", "readFile", path)
       if (named.size > maxBytes) throw new DiskError("EFBIG", "readFile", path)
       return named.contents()
     })
@@ -203,6 +204,7 @@ export class IncarnationDisk implements Disk {
       if (!(named instanceof Inode)) throw new DiskError("ENOENT", "read", path)
       const fault = this.disk.faultOf("read", path, position, position + length)
       if (fault !== undefined) throw new DiskError(fault, "read", path)
+      if (named.hasUnreadable(position, position + length)) throw new DiskError("EIO", "read", path)
       return named.medium(position, position + length)
     })
   }
