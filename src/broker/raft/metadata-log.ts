@@ -345,6 +345,8 @@ export class MetadataLog {
       },
       onAppendsLost: (endOffset) => this.#changes.onAppendsLost(endOffset),
       onDamaged: () => {},
+      // Nothing repairs this log, and a leader that cannot read it would keep other nodes from catching up.
+      onUnreadable: (error) => this.log.unreadable(error),
       onOffline: (reason) => this.#onOffline(reason),
     }
     this.#changes.updateVoters()

@@ -371,7 +371,7 @@ export class RaftLog implements LogView {
     try {
       return Buffer.concat(await Promise.all(read.payloads.map(bytesOf)))
     } catch (error) {
-      this.#unreadable(error)
+      this.unreadable(error)
       return undefined
     } finally {
       read.release()
@@ -390,7 +390,7 @@ export class RaftLog implements LogView {
     try {
       return await this.#snapshots.piece(id, position, maxBytes)
     } catch (error) {
-      this.#unreadable(error)
+      this.unreadable(error)
       return undefined
     }
   }
@@ -401,7 +401,7 @@ export class RaftLog implements LogView {
   }
 
   /** A read error of the disk fails the directory. Other errors end by themselves. */
-  #unreadable(error: unknown): void {
+  unreadable(error: unknown): void {
     if (!(error instanceof DiskError)) throw error
     this.env.log.log("error", "the metadata log cannot be read", { error: error.message })
     if (error.code === "EIO") this.directory.fail(error)

@@ -246,6 +246,12 @@ export interface ShrinkableFile extends Pick<File, "size" | "truncate" | "close"
 export interface File {
   readonly path: string
   /**
+   * The file of the environment that this one wraps. The network may send it without a copy. If that fails, it calls
+   * `read` of this file.
+   * @internal
+   */
+  readonly underlying?: File
+  /**
    * Reads up to `length` bytes at `position` into `target`, starting at `offset`. Resolves with the number of bytes,
    * which is less than `length` only at the end of the file.
    */

@@ -108,6 +108,21 @@ tiered("a damaged local segment is not copied and not removed", async (t) => {
   assert.deepEqual([t.bucket.segments.length, (await t.describe()).localStartOffset], [0, 0])
 })
 
+tiered("an upload reports an unreadable block as damage, and its segment stays", async (t) => {
+  t.bucket.faults.refuseWrites = "full"
+  await t.write(20, 100)
+  t.site.machines.get(1)!.disk.makeUnreadable(`/data/${topic}-0/${"0".repeat(20)}.log`, 0)
+  t.bucket.faults.refuseWrites = undefined
+  await t.site.until("the damage is reported", () =>
+    t.site.nodes
+      .get(1)!
+      .conditions()
+      .some(({ kind }) => kind === "damaged-data"),
+  )
+  await t.world.sleep(5000)
+  assert.deepEqual([t.bucket.segments.length, (await t.describe()).localStartOffset], [0, 0])
+})
+
 tiered("a store that cannot be used is reported before a segment is full", async (t) => {
   t.bucket.faults.refuse = "no-bucket"
   await t.restart()

@@ -5,6 +5,7 @@
  */
 import type { Offset } from "../../../core/base/ids.js"
 import { type ErrorCode, Errors } from "../../../core/protocol/errors.js"
+import { UnreadableBlock } from "../../storage/files/resource-errors.js"
 import type { Batches } from "../../storage/tiered/object-reader.js"
 import type { RemoteObject } from "../../storage/tiered/remote-segment.js"
 import type { TimestampedOffset } from "../../storage/segment/timestamp-search.js"
@@ -145,6 +146,7 @@ export class RemoteReads {
       return await this.#unchanged(replica, search, () => {})
     } catch (error) {
       if (error instanceof LogChanged) return Errors.OFFSET_NOT_AVAILABLE
+      if (error instanceof UnreadableBlock) return Errors.KAFKA_STORAGE_ERROR
       this.context.failed(replica, error instanceof MetadataError ? "metadata" : "read", error)
       return error instanceof MetadataError ? Errors.OFFSET_NOT_AVAILABLE : Errors.UNKNOWN_SERVER_ERROR
     }

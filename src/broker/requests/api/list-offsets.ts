@@ -18,6 +18,7 @@ import { Errors, type ErrorCode } from "../../../core/protocol/errors.js"
 import { listOffsets } from "../../../core/protocol/messages/list-offsets.js"
 import type { Partition } from "../../replication/partition.js"
 import type { Isolation } from "../../replication/partition-reads.js"
+import { UnreadableBlock } from "../../storage/files/resource-errors.js"
 import type { TimestampedOffset } from "../../storage/segment/timestamp-search.js"
 import { accessOf } from "../access/access.js"
 import { locateLeader, locateReplica } from "../leader-lookup.js"
@@ -126,6 +127,12 @@ const failed = (partitionIndex: number, errorCode: ErrorCode): Answer => ({
 
 const timedOut = (): ErrorCode => Errors.REQUEST_TIMED_OUT
 
+/** The log has reported the block as damage, and clients ask again. */
+function storageErrorOf(error: unknown): ErrorCode {
+  if (!(error instanceof UnreadableBlock)) throw error
+  return Errors.KAFKA_STORAGE_ERROR
+}
+
 export async function lookUpOffset(
   { tiered, env }: Services,
   partition: Partition,
@@ -168,9 +175,9 @@ export async function lookUpOffset(
     }
   }
   let found: TimestampedOffset | ErrorCode | undefined
-  if (timestamp === maxTimestamp) found = await log.maxTimestampOffset()
+  if (timestamp === maxTimestamp) found = await log.maxTimestampOffset().catch(storageErrorOf)
   else if (log.logStartOffset === log.localStartOffset && (tiered === undefined || !log.config.remoteStorage))
-    found = await log.offsetForTimestamp(timestamp)
+    found = await log.offsetForTimestamp(timestamp).catch(storageErrorOf)
   else if (tiered === undefined) found = Errors.UNKNOWN_SERVER_ERROR
   else {
     const search = tiered.tiering.reads.offsetForTimestamp(tiered.tiering.replicaOf(partition), timestamp)

@@ -37,7 +37,7 @@ test("a log that could not be read is compacted an hour later", () =>
   inLogWorld(async (t) => {
     const log = new KeyedLog(t, t.world.random.fork("records"))
     await log.appendMany(40)
-    t.disk.failRange(firstFile, "read")
+    t.disk.failRange(firstFile, "read", 0, Number.POSITIVE_INFINITY, "EACCES")
     await t.manager.cleaner.run()
     assert.deepEqual(t.manager.cleaner.uncleanable, [t.log])
     assert.equal(t.log.offlineReason, undefined)

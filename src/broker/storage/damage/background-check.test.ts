@@ -68,10 +68,10 @@ test("the rate 0 pauses the check", () =>
 test("a file that cannot be read is reported, and the check does not count as complete", () =>
   inLogWorld(async (t) => {
     await fill(t)
-    t.disk.failRange(`${t.path}/${"0".repeat(20)}.log`, "read")
+    t.disk.failRange(`${t.path}/${"0".repeat(20)}.log`, "read", 0, Number.POSITIVE_INFINITY, "EACCES")
     const check = started(t)
     await t.world.sleep(2 * startDelayMsMax)
-    assert.match(check.unreadable!, /^t-0 cannot be checked from offset 0 on: .*EIO/)
+    assert.match(check.unreadable!, /^t-0 cannot be checked from offset 0 on: .*EACCES/)
     assert.deepEqual([check.completeMs, t.log.offlineReason], [-1, undefined])
     await check.stop()
   }))

@@ -19,6 +19,7 @@ import {
   magicEndBytes,
 } from "../../../core/protocol/batch-header.js"
 import { oldChecksummedFrom, oldChecksumOf } from "../../../core/protocol/old-formats.js"
+import { readAhead, UnreadableBlock } from "../files/resource-errors.js"
 import type { LeaderEpochCache } from "../log/leader-epoch-cache.js"
 import type { Boundary } from "../segment/batch-run.js"
 import { headerChunkBytes, headerProblem } from "../segment/batch-scan.js"
@@ -68,7 +69,7 @@ export function epochProblem(epochs: LeaderEpochCache, bytes: Buffer, at: number
 
 /**
  * Checks the batches that begin in `[from, until)`. `from` is the start of a batch. Without `readsRecords` it checks
- * only headers, and the place of a problem is not exact. Rejects only if a read fails.
+ * only headers, and the place of a problem is not exact. An unreadable block is a problem; other errors of a read reject.
  */
 export async function checkBatches(
   segment: CheckedSegment,
@@ -80,10 +81,19 @@ export async function checkBatches(
   const memory = env.buffers.take(Math.min(checkStepBytes, Math.max(headerChunkBytes, until - from + batchHeaderBytes)))
   let chunkStart = 0
   let chunkEnd = 0
+  /** The chunk ends at a block that the disk cannot read. */
+  let isUnreadable = false
   const fill = async (position: number, wantedEnd: number): Promise<void> => {
     const length = Math.min(memory.length, Math.min(end, wantedEnd + batchHeaderBytes) - position)
     chunkStart = position
-    chunkEnd = position + (await file.read(memory, 0, length, position))
+    isUnreadable = false
+    try {
+      chunkEnd = position + (await file.read(memory, 0, length, position))
+    } catch (error) {
+      if (!(error instanceof UnreadableBlock)) throw error
+      chunkEnd = error.position
+      isUnreadable = true
+    }
     if (length === checkStepBytes && env.longWork.mustPause()) await env.longWork.pause()
   }
   let position = from
@@ -96,6 +106,8 @@ export async function checkBatches(
   const found = (problem: string, isMisplaced = false): Checked => {
     return { position, nextOffset, problem, isMisplaced, following: position + size, previous }
   }
+  const cutShort = (): Checked =>
+    isUnreadable ? found(`the disk cannot read byte ${chunkEnd} (EIO)`, true) : found("the file ends inside a batch")
   try {
     for (let count = 1; ; count++) {
       if (count % batchesPerStep === 0 && env.longWork.mustPause()) await env.longWork.pause()
@@ -111,7 +123,7 @@ export async function checkBatches(
       if (headerEnd > chunkEnd)
         await fill(position, readsRecords || size < headerChunkBytes ? Math.max(until, position) : position)
       size = 0
-      if (headerEnd > chunkEnd || headerEnd < position + magicEndBytes) return found("the file ends inside a batch")
+      if (headerEnd > chunkEnd || headerEnd < position + magicEndBytes) return cutShort()
       const at = position - chunkStart
       const unusable = headerProblem(memory, at, end - position, anyOffset, false)
       const baseOffset = batchBaseOffset(memory, at)
@@ -136,7 +148,7 @@ export async function checkBatches(
         for (let done = position + (isOld ? oldChecksummedFrom : batchChecksummedFrom); done < position + size; ) {
           if (done >= chunkEnd) await fill(done, Math.max(until, position + size))
           const to = Math.min(chunkEnd, position + size)
-          if (to <= done) return found("the file ends inside a batch")
+          if (to <= done) return cutShort()
           checksum = (isOld ? oldChecksumOf : crc32c)(memory, done - chunkStart, to - chunkStart, checksum)
           done = to
         }
@@ -192,7 +204,7 @@ async function nextBatch(segment: CheckedSegment, damaged: Checked): Promise<Bou
   const isBatchAt = async (position: number): Promise<boolean> =>
     position > damaged.position &&
     position < last.position &&
-    (await file.read(header, 0, batchHeaderBytes, position)) === batchHeaderBytes &&
+    (await readAhead(file, header, batchHeaderBytes, position, 0)) === batchHeaderBytes &&
     headerProblem(header, 0, end - position, damaged.nextOffset + 1, false) === undefined &&
     batchLastOffset(header) < last.nextOffset
   const { following = -1 } = damaged

@@ -50,7 +50,8 @@ export class CheckAhead {
     const check = async (): Promise<void> => {
       const stepEnd = await index.batchStartAtMost(from + checkStepBytes - 1024)
       until = Math.min(stepEnd > from ? stepEnd : await index.batchStartAfter(from), segment.writtenBytes)
-      if (segment.rewinds === rewinds) await this.damage.check(segment, pooled.file, from, until)
+      if (segment.rewinds === rewinds)
+        await this.damage.check(segment, this.common.fileOf(segment, pooled.file), from, until)
     }
     runningIn.set(home, running + 1)
     const done = check()

@@ -4,8 +4,9 @@
  * A check runs beside truncations, deletions and compaction, which can make it fail. So a problem counts only when a
  * second check in the log's queue of background work has confirmed it. All methods reject with DiskError.
  */
-import type { File } from "../../../core/env/env.js"
+import { DiskError, type File } from "../../../core/env/env.js"
 import { batchLastOffset, batchMaxTimestamp } from "../../../core/protocol/batch-header.js"
+import { UnreadableBlock } from "../files/resource-errors.js"
 import { isMissing, type LogCommon } from "../log/log-common.js"
 import type { ReadPositions } from "../log/read-positions.js"
 import { floorSegment, type Segment, segmentSuffixes } from "../segment/segment.js"
@@ -14,6 +15,7 @@ import { type Checked, type CheckedSegment, checkBatches, locateDamage } from ".
 import { mediumFile } from "./medium-file.js"
 import { originalBatches } from "./original-batches.js"
 import type { Damage } from "./segment-checks.js"
+import type { SegmentFile } from "./segment-file.js"
 
 /** Damaged places of one segment. The last one reaches to the segment's end. */
 export const damagesPerSegmentMax = 64
@@ -41,12 +43,44 @@ export class LogDamage {
   /** The first batch that the start has passed in spite of its checksum. Its segment lacks its timestamp. */
   passedOffset: number | undefined
   readonly #damaged = new Set<Segment>()
+  readonly #locating = new Map<Segment, { readonly positions: Set<number>; readonly done: Promise<void> }>()
 
   constructor(
     private readonly common: LogCommon,
     private readonly indexes: SegmentIndexes,
     private readonly positions: ReadPositions,
-  ) {}
+  ) {
+    common.foundUnreadable = (segment, position) => void this.locateUnreadable(segment, position)
+  }
+
+  /**
+   * Notes the damage around a byte that the disk cannot read. Never rejects. A search that is waiting or running serves
+   * all blocks of its segment, also those that it finds itself.
+   */
+  locateUnreadable(segment: Segment, position: number): Promise<void> {
+    const running = this.#locating.get(segment)
+    if (running !== undefined) {
+      running.positions.add(position)
+      return running.done
+    }
+    const positions = new Set([position])
+    const locate = async (): Promise<void> => {
+      const { checks } = segment
+      const isUnknown = (at: number): boolean =>
+        checks.hasUnreadable(at, at + 1) && !checks.damages.some((each) => each.position <= at && at < each.end)
+      for (const at of positions)
+        while (isUnknown(at)) if ((await this.#confirm(segment, at, at + 1, false)) === undefined) break
+    }
+    const done = this.common
+      .serially(() => locate().finally(() => this.#locating.delete(segment)))
+      .catch((error: unknown) => {
+        if (!(error instanceof DiskError)) return this.common.home.fail(error)
+        const fields = { log: this.common.name, error: error.message }
+        this.common.home.env.log.log("error", "the records in an unreadable block cannot be determined", fields)
+      })
+    this.#locating.set(segment, { positions, done })
+    return done
+  }
 
   /** The known damage in records that are not deleted, in the order of the offsets. */
   list(): LocatedDamage[] {
@@ -75,7 +109,7 @@ export class LogDamage {
   }
 
   /** Checks the batches that begin in `[from, until)`, and trusts them or notes their first damage. */
-  async check(segment: Segment, file: File, from: number, until: number): Promise<void> {
+  async check(segment: Segment, file: SegmentFile, from: number, until: number): Promise<void> {
     const { generation } = this.positions
     const { problem, position, previous = from } = await checkBatches(await this.#view(segment, file), from, until)
     if (problem !== undefined) await this.common.serially(() => this.#confirm(segment, from, until, false))
@@ -137,7 +171,7 @@ export class LogDamage {
     const afterSegment = followingOffset === undefined ? {} : { next: { offset: followingOffset } }
     if (segment.size >= 0 && segment.writtenBytes === 0 && segment.size > 0) return { bytes: 0 }
     const { generation } = this.positions
-    const check = async (file: File): Promise<{ bytes: number; next?: CheckCursor }> => {
+    const check = async (file: SegmentFile): Promise<{ bytes: number; next?: CheckCursor }> => {
       const view = await this.#view(segment, file)
       const isSame = cursor.segment === segment && cursor.generation === generation && cursor.offset === offset
       const from = isSame ? cursor.position! : await view.index.positionFor(offset - 1)
@@ -178,19 +212,24 @@ export class LogDamage {
       if (damage.end === damage.position) return false
       const isWritten = await common.withFile(segment, async (file) => {
         const stored = Buffer.alloc(Math.min(damage.end - damage.position, copies.length))
-        await file.read(stored, 0, stored.length, damage.position)
+        await file.readRemains(stored, damage.position)
         const originals = originalBatches(
           { ...damage, stored, epochs: common.epochs, isGapless: common.gapless },
           copies,
         )
-        if (originals.length === 0) return false
+        // To write a part of a block, the system would have to read the rest of it.
+        const dividesBlock = (at: number): boolean => segment.checks.hasUnreadable(at, at)
+        let end = originals.reduce((sum, { length }) => sum + length, damage.position)
+        while (originals.length > 0 && dividesBlock(end)) end -= originals.pop()!.length
+        if (originals.length === 0 || dividesBlock(damage.position)) return false
         try {
-          await file.write(originals, damage.position)
+          await file.write([Buffer.concat(originals)], damage.position)
           await file.sync()
         } catch (error) {
           common.workFailed(error)
           throw error
         }
+        segment.checks.forgetUnreadable(damage.position, end)
         for (const batch of originals) segment.noteTimestamp(batchMaxTimestamp(batch), batchLastOffset(batch))
         return true
       })
@@ -222,7 +261,7 @@ export class LogDamage {
   /** To be called in the log's queue. Returns the new damage. */
   async #confirm(segment: Segment, from: number, until: number, onMedium: boolean): Promise<Damage | undefined> {
     if (!this.#isServed(segment)) return undefined
-    const locate = async (file: File): Promise<Damage | undefined> => {
+    const locate = async (file: SegmentFile): Promise<Damage | undefined> => {
       const view = await this.#view(segment, file)
       const damage = await locateDamage(onMedium ? this.#onMedium(view, segment, file) : view, from, until)
       if (damage === undefined || view.damages.length < damagesPerSegmentMax - 1) return damage
@@ -230,12 +269,17 @@ export class LogDamage {
       return { ...damage, end: view.end, endOffset: view.endOffset }
     }
     const damage = await this.common.withFile(segment, locate).catch((error: unknown): Damage | undefined => {
-      if (!isMissing(error)) throw error
+      // Such a block ends the check only if the index must be built again. Then no batch can be found.
+      const isUnindexed = error instanceof UnreadableBlock
+      if (!isMissing(error) && !isUnindexed) throw error
+      const problem = isUnindexed
+        ? `the index is missing, and the disk cannot read byte ${error.position}`
+        : missingFile
       const [offset, endOffset] = [segment.baseOffset, this.#endOffsetOf(segment)]
       if (segment.checks.damages.some((each) => each.offset === offset && each.endOffset === endOffset))
         return undefined
       segment.checks.truncatedTo(0)
-      return { position: 0, end: 0, offset, endOffset, problem: missingFile, isMisplaced: true, isLost: false }
+      return { position: 0, end: 0, offset, endOffset, problem, isMisplaced: true, isLost: false }
     })
     if (damage !== undefined) this.#add(segment, damage)
     return damage
@@ -259,8 +303,11 @@ export class LogDamage {
     return { env: home.env, file, index, epochs, damages, baseOffset, end, endOffset, isGapless }
   }
 
-  #onMedium(view: CheckedSegment, segment: Segment, file: File): CheckedSegment {
-    return { ...view, file: mediumFile(this.common.home.env, this.pathOf(segment), file) }
+  #onMedium(view: CheckedSegment, segment: Segment, file: SegmentFile): CheckedSegment {
+    return {
+      ...view,
+      file: file.readingFrom((cached) => mediumFile(this.common.home.env, this.pathOf(segment), cached)),
+    }
   }
 
   #endOffsetOf(segment: Segment): number {

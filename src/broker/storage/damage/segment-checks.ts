@@ -1,5 +1,5 @@
 /** What this process knows about the bytes of one segment: which it has recently written or checked, and the damage. */
-import type { File } from "../../../core/env/env.js"
+import { type File, mediumBlockBytes } from "../../../core/env/env.js"
 import { type ScanOptions, type ScanResult, scanBatches } from "../segment/batch-scan.js"
 
 /** For this time, bytes that were written or checked are read without a check. They are usually still in the cache. */
@@ -20,7 +20,7 @@ export interface Damage {
   /** Exclusive. */
   readonly endOffset: number
   readonly problem: string
-  /** A batch has wrong offsets and a right checksum, or none can be found. A client could not notice this. */
+  /** A batch has wrong offsets and a right checksum, or none can be found or read. So no client may get the bytes. */
   readonly isMisplaced: boolean
   /** No replica has an intact copy, so readers do not wait for a repair. */
   isLost: boolean
@@ -39,6 +39,24 @@ export class SegmentChecks {
   damages: readonly Damage[] = none
   /** In the order of their times. */
   #trusted: TrustedRange[] | undefined
+
+  /** Where the blocks begin that the disk could not read. */
+  #unreadable: readonly number[] = none
+
+  addUnreadable(block: number): void {
+    this.#unreadable = [...this.#unreadable, block]
+  }
+
+  /** Whether such a block has bytes of `[from, to)`. With equal positions: whether this position divides one. */
+  hasUnreadable(from: number, to: number): boolean {
+    for (const block of this.#unreadable) if (block < to && from < block + mediumBlockBytes) return true
+    return false
+  }
+
+  /** The blocks that begin in `[from, to)` were written again or removed. */
+  forgetUnreadable(from: number, to: number): void {
+    this.#unreadable = this.#unreadable.filter((block) => block < from || block >= to)
+  }
 
   /** Both positions are boundaries of batches. `nowMs` is monotonic time. */
   trust(from: number, to: number, nowMs: number): void {

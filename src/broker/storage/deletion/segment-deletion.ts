@@ -5,6 +5,7 @@
  * exist again, but they are below this offset, so the log has no gap. `retention.ts` decides which segments expire.
  */
 import { allowsDeletion, checkDeletion, type Reason, reasons } from "./deletion-reasons.js"
+import { UnreadableBlock } from "../files/resource-errors.js"
 import { isMissing, type LogCommon } from "../log/log-common.js"
 import type { LogWriter } from "../log/log-writer.js"
 import type { ReadPositions } from "../log/read-positions.js"
@@ -58,7 +59,8 @@ export class SegmentDeletion {
       try {
         return await this.#deleteOldSegments(nowMs, trustedMs)
       } catch (error) {
-        this.#common.workFailed(error)
+        // An unreadable block is reported as damage, and nothing is deleted until its repair.
+        if (!(error instanceof UnreadableBlock)) this.#common.workFailed(error)
         return 0
       }
     })

@@ -7,6 +7,7 @@
  */
 import type { Uuid } from "../../../core/base/ids.js"
 import { DiskError, type Env } from "../../../core/env/env.js"
+import { UnreadableBlocks } from "../damage/segment-file.js"
 import {
   cleanerOffsetFile,
   cleanShutdownFile,
@@ -70,6 +71,7 @@ export interface SharedByDirectories {
 }
 
 export class LogDirectory implements LogHome, JournalHome {
+  readonly unreadableBlocks = new UnreadableBlocks((error) => this.fail(error))
   readonly files: FilePool
   readonly hotCache: HotCache
   readonly indexCache: IndexCache

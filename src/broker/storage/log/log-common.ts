@@ -4,6 +4,7 @@ import { topicPartitionName, type Uuid } from "../../../core/base/ids.js"
 import type { LogConfig } from "../../../core/config/log-config.js"
 import { DiskError, type File } from "../../../core/env/env.js"
 import { pause } from "../../../core/env/waiting.js"
+import { SegmentFile } from "../damage/segment-file.js"
 import { compactionSettings } from "../deletion/cleanup-gate.js"
 import type { RetentionLimits } from "../deletion/retention.js"
 import type { Journal } from "../journal/journal.js"
@@ -22,6 +23,8 @@ export class LogCommon extends LogOffsets {
   readonly epochs: LeaderEpochCache
   readonly producers: ProducerState
   listener: LogListener = silentListener
+  /** Set by `LogDamage`. */
+  foundUnreadable: (segment: Segment, position: number) => void = nothing
 
   readonly journal: Journal | undefined
   path!: string
@@ -144,11 +147,20 @@ export class LogCommon extends LogOffsets {
     return this.home.env.disk.open(`${this.path}/${segment.fileName(segmentSuffixes.log)}`, { create })
   }
 
-  async withFile<T>(segment: Segment, use: (file: File) => Promise<T>): Promise<T> {
+  /** The open file of a segment, for reads. Each block that the disk cannot read becomes known as damage. */
+  fileOf(segment: Segment, file: File): SegmentFile {
+    return new SegmentFile(file, segment.checks, (error, isNew) => {
+      if (isNew) this.home.unreadableBlocks.add(error)
+      this.listener.onUnreadable?.(error)
+      this.foundUnreadable(segment, error.position)
+    })
+  }
+
+  async withFile<T>(segment: Segment, use: (file: SegmentFile) => Promise<T>): Promise<T> {
     const mayBeMissing = segment === this.active || segment.writtenBytes < segment.size
     const pooled = await this.home.files.acquire(segment, () => this.open(segment, mayBeMissing))
     try {
-      return await use(pooled.file)
+      return await use(this.fileOf(segment, pooled.file))
     } finally {
       pooled.release()
     }

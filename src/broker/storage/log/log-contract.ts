@@ -12,6 +12,7 @@ import type { HotCache } from "./hot-cache.js"
 import type { IndexCache } from "../segment/index-cache.js"
 import type { Journal } from "../journal/journal.js"
 import type { LeaderEpochCache } from "./leader-epoch-cache.js"
+import type { UnreadableBlocks } from "../damage/segment-file.js"
 import type { CleanupGate } from "../deletion/cleanup-gate.js"
 import type { LogHolds } from "./log-holds.js"
 import type { ProducerState } from "../producers/producer-state.js"
@@ -29,6 +30,7 @@ export interface LogHome {
   readonly space: DiskSpace
   readonly removals: Removals
   readonly writePath: WritePath
+  readonly unreadableBlocks: UnreadableBlocks
   readonly holds?: LogHolds | undefined
   readonly gate?: CleanupGate | undefined
   /** The log has bytes that are not synced. */
@@ -63,6 +65,8 @@ export interface LogListener {
   onDamaged(problem: string, offset?: number): void
   /** `Log.damage` has a new entry. True: another replica may have the records, so their readers wait. */
   seeksRepair?(): boolean
+  /** The disk cannot read a block of a segment. `Log.damage` gets an entry for it. */
+  onUnreadable?(error: DiskError): void
   /** The log does not serve requests any more. Called once. */
   onOffline(reason: string): void
 }

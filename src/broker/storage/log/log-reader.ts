@@ -16,12 +16,12 @@ import { CheckAhead } from "../damage/check-ahead.js"
 import type { LogDamage } from "../damage/log-damage.js"
 import type { Damage } from "../damage/segment-checks.js"
 import type { PooledFile } from "../files/file-pool.js"
+import { UnreadableBlock } from "../files/resource-errors.js"
 import { isMissing, type LogCommon, nothing } from "./log-common.js"
 import type { ReadResult } from "./log-contract.js"
 import type { ReadPositions } from "./read-positions.js"
 import { floorSegment, type Segment, segmentName } from "../segment/segment.js"
 import type { SegmentIndexes } from "../segment/segment-indexes.js"
-import { plainFile } from "../space/repeating-disk.js"
 
 interface FoundBatch {
   readonly size: number
@@ -80,7 +80,8 @@ export class LogReader {
       try {
         pooled =
           home.files.acquireOpen(segment) ?? (await home.files.acquire(segment, () => this.#common.open(segment)))
-        const index = this.#indexes.inMemory(segment) ?? (await this.#indexes.offsetIndex(segment, pooled.file))
+        const file = this.#common.fileOf(segment, pooled.file)
+        const index = this.#indexes.inMemory(segment) ?? (await this.#indexes.offsetIndex(segment, file))
         this.#damage.fileIsPresent(segment)
         const { damages } = segment.checks
         const obstacle = nextObstacle(damages, wanted)
@@ -91,13 +92,13 @@ export class LogReader {
         const end = obstacle?.position ?? segment.writtenBytes
         const limits = { end, maxOffset: limit, maxBytes, minOneMessage: minOne }
         let position = this.#positions.find(segment, wanted)
-        let run = position === undefined ? undefined : await endOfRunAt(pooled.file, index, position, wanted, limits)
+        let run = position === undefined ? undefined : await endOfRunAt(file, index, position, wanted, limits)
         let checkedFrom = position ?? 0
         let scan: ScanResult | undefined
         let isMisled = false
         if (run === undefined) {
           const from = Math.max(await index.positionFor(wanted), endOfDamageBefore(damages, wanted))
-          const search = await findBatch(pooled.file, { from, end, fromOffset: segment.baseOffset }, wanted)
+          const search = await findBatch(file, { from, end, fromOffset: segment.baseOffset }, wanted)
           const { first } = search
           scan = search.scan
           position = scan.position
@@ -106,7 +107,7 @@ export class LogReader {
           // A batch with a wrong header may have hidden the offset from the search.
           checkedFrom = await index.positionFor(wanted - 1)
           if (first !== undefined)
-            run = await endOfRunAfter(pooled.file, index, position, first.size, first.nextOffset, limits)
+            run = await endOfRunAfter(file, index, position, first.size, first.nextOffset, limits)
         }
         // A first batch that is refused for its offsets, and not for its size, may have a wrong header.
         const until = run !== undefined && "position" in run ? run.position : minOne || !run ? position! + 1 : 0
@@ -117,7 +118,7 @@ export class LogReader {
           if (running === undefined) break
           await running
         }
-        if (checkedFrom < until) await this.#damage.check(segment, pooled.file, checkedFrom, until)
+        if (checkedFrom < until) await this.#damage.check(segment, file, checkedFrom, until)
         if (segment.checks.damages !== damages) {
           pooled.release()
           continue
@@ -132,12 +133,12 @@ export class LogReader {
             log: this.#common.name,
             segment: segment.baseOffset,
           })
-          await this.#indexes.rebuild(segment, pooled.file)
+          await this.#indexes.rebuild(segment, file)
           pooled.release()
           continue
         }
         if (!isDoubted && scan === undefined) this.#ahead.follow(segment, index, position!, until)
-        if (run !== undefined) return await this.#found(run, offset, segment, position!, pooled, generation)
+        if (run !== undefined) return await this.#found(run, offset, segment, position!, pooled, file, generation)
         pooled.release()
         if (scan!.problem !== undefined) return this.#corrupt(segment, scan!.position, scan!.problem, wanted)
         const next = this.#common.segments[this.#common.segments.indexOf(segment) + 1]
@@ -150,6 +151,15 @@ export class LogReader {
         wanted = next.baseOffset
       } catch (error) {
         pooled?.release()
+        if (error instanceof UnreadableBlock) {
+          await this.#damage.locateUnreadable(segment, error.position)
+          if (this.#common.closing || this.#common.offlineReason !== undefined) return storageError(error.message)
+          // The block is known as damage now, or it is gone.
+          if (generation !== this.#positions.generation) continue
+          const obstacle = nextObstacle(segment.checks.damages, wanted)
+          const isReached = obstacle !== undefined && obstacle.offset <= wanted
+          return isReached ? this.#refused(segment, obstacle) : storageError(error.message)
+        }
         if (isMissing(error) && this.#common.segments.includes(segment))
           await this.#damage.checkPresence(segment).catch(nothing)
         if (isMissing(error) && !this.#common.segments.includes(segment)) continue
@@ -174,6 +184,7 @@ export class LogReader {
     segment: Segment,
     position: number,
     pooled: PooledFile,
+    file: File,
     generation: number,
   ): ReadResult | Promise<ReadResult> {
     if ("firstBatchBytes" in run) {
@@ -183,10 +194,11 @@ export class LogReader {
     }
     this.#positions.remember(generation, segment, run.nextOffset, run.position)
     const bytes = run.position - position
-    if (pooled.pool.isCrowded) return copiedRead(this.#common.home.env.buffers, pooled, position, bytes, run.nextOffset)
+    if (pooled.pool.isCrowded)
+      return copiedRead(this.#common.home.env.buffers, pooled, file, position, bytes, run.nextOffset)
     return {
       ok: true,
-      payloads: [{ file: plainFile(pooled.file), position, length: bytes }],
+      payloads: [{ file, position, length: bytes }],
       bytes,
       nextOffset: run.nextOffset,
       fromMemory: false,
@@ -196,7 +208,7 @@ export class LogReader {
 
   #readFailed(error: unknown): void {
     this.#common.home.env.log.log("error", "reading a log failed", { log: this.#common.name, error: String(error) })
-    // A lack of file handles ends by itself. A read error of the disk does not.
+    // A lack of file handles ends by itself. Any EIO but that of an unreadable block does not.
     if (error instanceof DiskError && error.code === "EIO") this.#common.home.fail(error)
     else if (!(error instanceof DiskError)) throw error
   }
@@ -237,13 +249,14 @@ async function findBatch(
 async function copiedRead(
   buffers: BufferPool,
   pooled: PooledFile,
+  file: File,
   position: number,
   bytes: number,
   nextOffset: number,
 ): Promise<ReadResult> {
   const memory = buffers.take(bytes)
   const copy = memory.subarray(0, bytes)
-  const count = await pooled.file.read(copy, 0, bytes, position)
+  const count = await file.read(copy, 0, bytes, position)
   pooled.release()
   if (count < bytes) return storageError("the log was truncated meanwhile")
   return { ok: true, payloads: [copy], bytes, nextOffset, fromMemory: false, release: once(() => buffers.give(memory)) }

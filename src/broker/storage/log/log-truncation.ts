@@ -90,6 +90,7 @@ export class LogTruncation {
         segment.rewind({ ...kept.mark(), abortedEntries: Number.POSITIVE_INFINITY })
         segment.writtenBytes = end.position
         segment.checks.truncatedTo(end.position)
+        segment.checks.forgetUnreadable(end.position, Number.POSITIVE_INFINITY)
         this.#positions.clear()
         segment.timestampKnown = true
         segment.indexesDurable = false

@@ -77,6 +77,15 @@ test("a damaged index of aborted transactions is built again", () =>
     assert.deepEqual(await abortedFrom(t, 0), all())
   }))
 
+test("an unreadable index of aborted transactions is built again", () =>
+  inLogWorld(async (t) => {
+    await fill(t)
+    await t.manager.close()
+    for (const name of t.names()) if (name.endsWith(".txnindex")) t.disk.makeUnreadable(`${t.path}/${name}`, 0)
+    await t.open()
+    assert.deepEqual(await abortedFrom(t, 0), all())
+  }))
+
 test("a truncation removes markers, and their transactions are open again", () =>
   inLogWorld(async (t) => {
     await fill(t, 20)

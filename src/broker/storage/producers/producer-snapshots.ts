@@ -6,6 +6,7 @@
  * appended.
  */
 import type { Disk, Env, File } from "../../../core/env/env.js"
+import { unlessUnreadable } from "../files/resource-errors.js"
 import { batchLastOffset, batchProducerId } from "../../../core/protocol/batch-header.js"
 import { scanBatches } from "../segment/batch-scan.js"
 import { isProducerReset, ProducerState } from "./producer-state.js"
@@ -29,8 +30,12 @@ export async function hasValidSnapshot(
 ): Promise<boolean> {
   const name = `${segmentName(offset)}${segmentSuffixes.snapshot}`
   if (!names.includes(name)) return false
-  return ProducerState.decodeSnapshot(await disk.readFile(`${path}/${name}`, snapshotFileBytesMax), 0) !== undefined
+  return ProducerState.decodeSnapshot(await readSnapshot(disk, `${path}/${name}`), 0) !== undefined
 }
+
+/** An unreadable file gives no bytes, which are no valid snapshot. */
+const readSnapshot = async (disk: Disk, file: string): Promise<Buffer> =>
+  (await unlessUnreadable(() => disk.readFile(file, snapshotFileBytesMax))) ?? Buffer.alloc(0)
 
 /**
  * Deletes snapshots of offsets above `offset` durably, and resolves with the remaining ones. `names`: the files in the
@@ -69,7 +74,7 @@ export async function loadProducers(
   let from = 0
   for (const offset of offsets) {
     const file = `${path}/${segmentName(offset)}${segmentSuffixes.snapshot}`
-    const bytes = await env.disk.readFile(file, snapshotFileBytesMax)
+    const bytes = await readSnapshot(env.disk, file)
     const state = ProducerState.decodeSnapshot(bytes, nowMs)
     if (state === undefined) {
       env.log.log("warn", "a producer snapshot is damaged and ignored", { file })
@@ -123,10 +128,7 @@ export async function producerSnapshotAt(
   let producers = new ProducerState(nowMs)
   let from = 0
   for (const each of offsets.reverse()) {
-    const bytes = await env.disk.readFile(
-      `${path}/${segmentName(each)}${segmentSuffixes.snapshot}`,
-      snapshotFileBytesMax,
-    )
+    const bytes = await readSnapshot(env.disk, `${path}/${segmentName(each)}${segmentSuffixes.snapshot}`)
     const state = ProducerState.decodeSnapshot(bytes, nowMs)
     if (state === undefined) continue
     if (each === offset) return bytes

@@ -5,6 +5,7 @@
  * committed records get them with a fetch, and skip the records.
  */
 import { type Disk, DiskError } from "../../../core/env/env.js"
+import { unlessUnreadable } from "../files/resource-errors.js"
 import { setInt64 } from "../../../core/protocol/batch-header.js"
 
 export interface AbortedTransaction {
@@ -152,7 +153,7 @@ export class TransactionIndex {
   }
 }
 
-/** Undefined: the file is missing or invalid. */
+/** Undefined: the file is missing, unreadable or invalid. */
 export async function readTransactionIndex(
   disk: Disk,
   path: string,
@@ -160,7 +161,8 @@ export async function readTransactionIndex(
 ): Promise<TransactionIndex | undefined> {
   try {
     const file = `${path}/${segment.fileName(".txnindex")}`
-    return TransactionIndex.parse(await disk.readFile(file, indexFileBytesMax))
+    const bytes = await unlessUnreadable(() => disk.readFile(file, indexFileBytesMax))
+    return bytes && TransactionIndex.parse(bytes)
   } catch (error) {
     if (error instanceof DiskError && error.code === "ENOENT") return undefined
     throw error

@@ -3,7 +3,8 @@
  *
  * All records below the recovery point were synced. Damage there is never removed: unless another replica can repair
  * it, the log stays offline and reports the reason.
- * Above the recovery point, a crash may leave an incomplete batch, where the log is truncated.
+ * Above the recovery point, a crash may leave an incomplete batch, where the log is truncated. A block that the disk
+ * cannot read is no such batch: if the start needs it, the log stays offline.
  * After a clean stop the recovery point is the log's end, so almost nothing is scanned.
  */
 import { isMissing } from "../log/log-common.js"
@@ -20,6 +21,7 @@ import {
   replaceFile,
 } from "../files/checkpoint-files.js"
 import { finishReplacement } from "../compaction/interrupted-replacement.js"
+import { SegmentFile } from "../damage/segment-file.js"
 import { ComparedReads } from "./compared-reads.js"
 import { damagedHeaders } from "./damaged-headers.js"
 import type { Journal } from "../journal/journal.js"
@@ -50,7 +52,7 @@ import {
   segmentName,
   segmentSuffixes,
 } from "../segment/segment.js"
-import { isShortage } from "../files/resource-errors.js"
+import { isFailedRead, isShortage, unlessUnreadable } from "../files/resource-errors.js"
 import { persistAborted, persistIndexes } from "../segment/segment-files.js"
 import { copyToNewFile, endsInZeroBlock, syncEarlierWrites, writeAgain } from "./tail.js"
 import type { LocalStart } from "../tiered/local-start.js"
@@ -96,8 +98,8 @@ class TailMoved extends Error {}
 class Unrecoverable extends Error {}
 
 /**
- * Returns the log: online, or offline with a reason if the folder has damage that must not be removed. Rejects if the
- * disk fails. If it is unknown which records above the recovery point are on the disk, they are written again but not
+ * Returns the log: online, or offline with a reason if the folder has damage that must not be removed. Rejects if a
+ * write fails. If it is unknown which records above the recovery point are on the disk, they are written again but not
  * synced: the caller calls `flush` when its directory knows the log.
  */
 export async function openLog(home: LogHome, options: OpenLogOptions): Promise<Log> {
@@ -114,7 +116,7 @@ async function open(home: LogHome, options: OpenLogOptions, moved: Set<number>):
       const { names: _, ...others } = options
       return open(home, others, moved)
     }
-    if (!(error instanceof Unrecoverable)) throw error
+    if (!(error instanceof Unrecoverable || isFailedRead(error))) throw error
     const reason = `${options.topic}-${options.partition}: ${error.message}`
     home.env.log.log("error", "a log cannot be opened without losing records", {
       path: options.path,
@@ -370,7 +372,8 @@ class LogOpening {
   }
 
   async #readEpochs(): Promise<boolean> {
-    const bytes = await readSmallFile(this.home.env.disk, `${this.options.path}/${leaderEpochFile}`)
+    const path = `${this.options.path}/${leaderEpochFile}`
+    const bytes = await unlessUnreadable(() => readSmallFile(this.home.env.disk, path))
     const entries = bytes && decodeLeaderEpochs(bytes)
     this.#epochs = new LeaderEpochCache(entries)
     return entries !== undefined
@@ -610,7 +613,10 @@ class LogOpening {
       this.home.env.disk.open(`${this.options.path}/${segment.fileName(segmentSuffixes.log)}`, { create }),
     )
     try {
-      return await use(pooled.file)
+      const file = new SegmentFile(pooled.file, segment.checks, (error, isNew) => {
+        if (isNew) this.home.unreadableBlocks.add(error)
+      })
+      return await use(file)
     } finally {
       pooled.release()
     }

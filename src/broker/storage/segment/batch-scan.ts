@@ -19,6 +19,7 @@ import {
   magicEndBytes,
 } from "../../../core/protocol/batch-header.js"
 import { oldChecksummedFrom, oldChecksumOf } from "../../../core/protocol/old-formats.js"
+import { readAhead } from "../files/resource-errors.js"
 
 /** Bytes of the file in memory during a scan that reads everything. */
 export const scanChunkBytes = 1024 * 1024
@@ -82,7 +83,7 @@ export async function scanBatches(
   const stop = (problem: string): ScanResult => ({ position, nextOffset, problem })
   const fill = async (from: number): Promise<void> => {
     chunkStart = from
-    chunkEnd = from + (await file.read(chunk, 0, Math.min(readBytes, end - from), from))
+    chunkEnd = from + (await readAhead(file, chunk, Math.min(readBytes, end - from), from, visibleBytes))
   }
 
   while (position < end) {

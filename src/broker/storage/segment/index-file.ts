@@ -2,6 +2,7 @@
 import { DiskError } from "../../../core/env/env.js"
 import { batchHeaderBytes } from "../../../core/protocol/batch-header.js"
 import { readSmallFile } from "../files/checkpoint-files.js"
+import { unlessUnreadable } from "../files/resource-errors.js"
 import type { LogHome } from "../log/log-contract.js"
 import type { IndexEntries, IndexFile } from "./index-entries.js"
 
@@ -32,9 +33,9 @@ export function indexFile({ env, indexCache }: LogHome, path: () => string): Ind
 export const mayHaveLongIndex = ({ indexCache }: LogHome, bytes: number, intervalBytes: number): boolean =>
   bytes > endPages * indexCache.pageEntries * Math.max(batchHeaderBytes, intervalBytes)
 
-/** `parse` gives the valid beginning of some entries. Undefined: there is no file. */
+/** `parse` gives the valid beginning of some entries. Undefined: there is no file, or it is unreadable. */
 export async function readIndex<I>(home: LogHome, path: string, parse: (bytes: Buffer) => I): Promise<I | undefined> {
-  const bytes = await readSmallFile(home.env.disk, path)
+  const bytes = await unlessUnreadable(() => readSmallFile(home.env.disk, path))
   return bytes && parse(bytes)
 }
 

@@ -6,6 +6,7 @@ import {
   batchLastOffset,
   batchMaxTimestamp,
 } from "../../../core/protocol/batch-header.js"
+import { readAhead } from "../files/resource-errors.js"
 import type { Boundary } from "./batch-run.js"
 import type { Indexes, Segment } from "./segment.js"
 
@@ -26,11 +27,12 @@ export async function resumeFromIndexes(
   if (timeIndex === undefined) return start
   const position = offsetIndex.lastPosition
   const header = Buffer.alloc(batchHeaderBytes)
-  if ((await file.read(header, 0, batchHeaderBytes, position)) < batchHeaderBytes) return start
+  const readsHeader = async (at: number): Promise<boolean> =>
+    (await readAhead(file, header, batchHeaderBytes, at, 0)) === batchHeaderBytes
+  if (!(await readsHeader(position))) return start
   if (batchLastOffset(header) !== offsetIndex.lastOffset || batchBaseOffset(header) < segment.baseOffset) return start
   const nextOffset = batchBaseOffset(header)
-  await file.read(header, 0, batchHeaderBytes, 0)
-  segment.rollTimestamp = batchMaxTimestamp(header)
+  if (await readsHeader(0)) segment.rollTimestamp = batchMaxTimestamp(header)
   segment.offsetIndex = offsetIndex
   segment.timeIndex = timeIndex
   segment.persistedOffsetEntries = offsetIndex.entries.count

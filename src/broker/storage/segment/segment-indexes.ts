@@ -6,6 +6,7 @@
  */
 import { DiskError, type File } from "../../../core/env/env.js"
 import { batchHeaderBytes, batchMaxTimestamp } from "../../../core/protocol/batch-header.js"
+import { unlessUnreadable } from "../files/resource-errors.js"
 import type { LogCommon } from "../log/log-common.js"
 import type { IndexFile } from "./index-entries.js"
 import { indexFile } from "./index-file.js"
@@ -121,8 +122,9 @@ export class SegmentIndexes {
   }
 
   async #readFile(segment: Segment, suffix: string): Promise<Buffer | undefined> {
+    const { disk } = this.#common.home.env
     try {
-      return await this.#common.home.env.disk.readFile(this.#pathOf(segment, suffix), indexFileBytesMax)
+      return await unlessUnreadable(() => disk.readFile(this.#pathOf(segment, suffix), indexFileBytesMax))
     } catch (error) {
       if (error instanceof DiskError && (error.code === "ENOENT" || error.code === "EFBIG")) return undefined
       throw error

@@ -6,6 +6,7 @@ import { batchLastOffset } from "../../../core/protocol/batch-header.js"
 import type { AbortedTransactions } from "../producers/aborted-transactions.js"
 import { scanBatches } from "../segment/batch-scan.js"
 import { checkDeletion, reasons } from "../deletion/deletion-reasons.js"
+import { UnreadableBlock } from "../files/resource-errors.js"
 import type { EpochEntry } from "../log/leader-epoch-cache.js"
 import type { LogCommon } from "../log/log-common.js"
 import { producerSnapshotAt } from "../producers/producer-snapshots.js"
@@ -175,7 +176,8 @@ export class LocalSegments {
         common.remoteBelow = offset
         await this.parts.deletion.removeSegments(going)
       } catch (error) {
-        common.workFailed(error)
+        // An unreadable block is reported as damage, and the segments stay until its repair.
+        if (!(error instanceof UnreadableBlock)) common.workFailed(error)
       }
     })
   }

@@ -361,7 +361,7 @@ export class NodeConnection implements Connection, Deferred {
     this.#busy = true
     const native = this.#native
     const fd = this.#fd
-    const { file } = region
+    const file = region.file.underlying ?? region.file
     if (native !== undefined && fd !== undefined && file instanceof NodeFile && file.hold()) {
       const position = region.position + head.done
       const count = Math.min(left, bytesPerCallMax)
