@@ -3,10 +3,12 @@
  *
  * A batch is changed on one replica only, while two others have it. Different batches are changed on all replicas. The
  * node is down meanwhile, because a process trusts what it has just written or checked.
+ *
+ * Blocks become unreadable at any time, in one replica of a partition. Its node runs on, and is repaired (D2).
  */
 import { decodeOffsetCheckpoint, recoveryPointFile } from "../../../src/broker/storage/files/checkpoint-files.js"
 import { batchChecksummedFrom } from "../../../src/core/protocol/batch-header.js"
-import { Inode } from "../../../src/core/sim/inode.js"
+import { Inode, pageBytes } from "../../../src/core/sim/inode.js"
 import { Folder } from "../../../src/core/sim/names.js"
 import type { SeededRandom } from "../../../src/core/sim/random.js"
 import { type ChangedBatch, isStillChanged, noteChange } from "../../changed-batches.js"
@@ -34,13 +36,23 @@ export function withChangedBytes(options: ClusterOptionsDrawn, seed: SeededRando
   const random = seed.fork("changed bytes")
   if (options.nodes.filter(({ isBroker }) => isBroker).length < 3 || !random.chance(seedsChance)) return options
   const first = options.topics[0]!
-  const configs = { ...first.configs, "ottla.flush.policy": "flush" }
+  const changedBytesGapMs = random.magnitude(500, 8000)
+  const hasUnreadableBlocks = random.chance(0.5)
+  const minInsyncReplicas = hasUnreadableBlocks ? 2 : first.minInsyncReplicas
+  const configs = { ...first.configs, "ottla.flush.policy": "flush", "min.insync.replicas": String(minInsyncReplicas) }
   return {
     ...options,
-    topics: options.topics.with(0, { ...first, replicationFactor: 3, flushPolicy: "flush", configs }),
+    topics: options.topics.with(0, {
+      ...first,
+      replicationFactor: 3,
+      flushPolicy: "flush",
+      minInsyncReplicas,
+      configs,
+    }),
     faults: options.faults.filter((fault) => !losesReplica(fault)),
     lasting: undefined,
-    changedBytesGapMs: random.magnitude(500, 8000),
+    changedBytesGapMs,
+    hasUnreadableBlocks,
   }
 }
 
@@ -51,14 +63,25 @@ interface Change extends ChangedBatch {
   readonly baseOffset: number
 }
 
+interface BadBlock {
+  readonly member: ClusterMember
+  readonly topic: ClusterTopic
+  readonly partition: number
+  readonly file: Inode
+  readonly page: number
+  /** Of the last batch with bytes in it. */
+  readonly baseOffset: number
+}
+
 const keyOf = (topic: ClusterTopic, partition: number): string => `${topic.topicId}/${partition}`
-const nameOf = ({ topic, partition, baseOffset, member }: Change): string =>
+const nameOf = ({ topic, partition, baseOffset, member }: Change | BadBlock): string =>
   `the batch at offset ${baseOffset} of ${topic.partitionName(partition)} on ${member.name}`
 
 export class ChangedBytes {
   readonly #changes: Change[] = []
   /** By partition: the only node with changes that its start can find. It then gives up its whole replica. */
   readonly #changedAtEnd = new Map<string, ClusterMember>()
+  readonly #blocks: BadBlock[] = []
   #isOver = false
   #restart: Promise<void> | undefined
 
@@ -81,7 +104,12 @@ export class ChangedBytes {
     while (options.changedBytesGapMs !== undefined) {
       await world.sleep(this.random.between(1, 2 * options.changedBytesGapMs))
       if (this.#isOver) return
-      this.#restart = this.#changeOn(this.random.pick(this.members.filter(({ spec }) => spec.isBroker)))
+      const member = this.random.pick(this.members.filter(({ spec }) => spec.isBroker))
+      if (options.hasUnreadableBlocks) {
+        for (const topic of this.#topics) this.#breakBlock(member, topic, this.random.int(topic.partitions))
+        continue
+      }
+      this.#restart = this.#changeOn(member)
       await this.#restart
     }
   }
@@ -96,18 +124,56 @@ export class ChangedBytes {
     const { world } = this.model
     const untilMs = world.nowMs + repairedWithinMs
     for (;;) {
-      const left = this.#changes.find((change) => this.#isInUse(change) && isStillChanged(change))
+      const left =
+        this.#changes.find((change) => this.#isInUse(change) && isStillChanged(change)) ??
+        this.#blocks.find((block) => this.#isInUse(block) && block.file.unreadable.has(block.page))
       if (left === undefined) return
       this.model.verify()
       if (world.nowMs > untilMs)
-        throw new ViolationError(`damage is repaired (D2): ${nameOf(left)} is changed after ${repairedWithinMs} ms`)
+        throw new ViolationError(`damage is repaired (D2): ${nameOf(left)} is damaged after ${repairedWithinMs} ms`)
       await world.sleep(100)
     }
   }
 
-  #isInUse({ member, topic, partition, baseOffset, file }: Change): boolean {
+  #isInUse({ member, topic, partition, baseOffset, file }: Change | BadBlock): boolean {
     if (!topic.isLive || baseOffset < new DiskLogs(member.node.disk).durableStartOf(topic.name, partition)) return false
     return logOf(member, topic, partition)?.batches.some((batch) => inSegment(batch).file === file) === true
+  }
+
+  get #topics(): ClusterTopic[] {
+    return this.model.liveTopics.filter(
+      ({ options, flushPolicy }) => options.replicationFactor >= 3 && flushPolicy === "flush",
+    )
+  }
+
+  /** The number of other in-sync replicas that have the batch on their disks. */
+  #copiesOf(member: ClusterMember, topic: ClusterTopic, partition: number, baseOffset: number): number {
+    const isr = this.watch.states.isrOf(keyOf(topic, partition))
+    return this.members.filter((other) => {
+      const copy = logOf(other, topic, partition)?.at(baseOffset)
+      return other !== member && isr.includes(other.spec.id) && copy && isDurable(copy)
+    }).length
+  }
+
+  #breakBlock(member: ClusterMember, topic: ClusterTopic, partition: number): void {
+    const key = keyOf(topic, partition)
+    const all = logOf(member, topic, partition)?.batches.map(inSegment) ?? []
+    if (all.length === 0 || (this.#changedAtEnd.get(key) ?? member) !== member) return
+    const { file, from, to } = this.random.pick(all)
+    const page = Math.floor(this.random.between(from, to - 1) / pageBytes)
+    const [start, end] = [page * pageBytes, (page + 1) * pageBytes]
+    const last = all.findLast((batch) => batch.file === file && batch.from < end)!
+    // A write to a part of the block would fail: an append, or the replay of the journal above the recovery point.
+    const safeEnd = Math.min(this.watch.committed.endOf(key), recoveryPointOf(member, topic, partition))
+    if (last.nextOffset >= safeEnd || !file.isDurable(start, Math.min(end, file.size))) return
+    if (topic.options.minInsyncReplicas < 2 || this.#copiesOf(member, topic, partition, last.baseOffset) < 2) return
+    // The node may give up its whole replica.
+    this.#changedAtEnd.set(key, member)
+    file.unreadable.add(page)
+    const block = { member, topic, partition, file, page, baseOffset: last.baseOffset }
+    this.#blocks.push(block)
+    this.model.counts.unreadableBlocks += 1
+    this.model.remark(() => `FAULT unreadable block: ${nameOf(block)}, at byte ${start} of its file`)
   }
 
   async #changeOn(member: ClusterMember): Promise<void> {
@@ -116,9 +182,7 @@ export class ChangedBytes {
     member.holds += 1
     if (wasUp && random.chance(0.3)) member.kill(random.chance(0.5))
     await member.stop().catch((error: unknown) => model.violated(String(error)))
-    const topics = model.liveTopics.filter(({ options, flushPolicy }) => {
-      return options.replicationFactor >= 3 && flushPolicy === "flush"
-    })
+    const topics = this.#topics
     if (member.state === "down" && topics.length > 0)
       for (let left = random.between(1, changesAtOnceMax); left > 0; left--) {
         const topic = random.pick(topics)
@@ -137,14 +201,10 @@ export class ChangedBytes {
     const batches = log?.batches.filter(({ nextOffset }) => nextOffset <= end).map(inSegment) ?? []
     if (batches.length === 0) return
     const { file, from, to, baseOffset } = random.pick(batches)
-    const copies = this.members.filter((other) => {
-      const copy = logOf(other, topic, partition)?.at(baseOffset)
-      return other !== member && watch.states.isrOf(key).includes(other.spec.id) && copy && isDurable(copy)
-    })
     const isChanged = this.#changes.some(
       (each) => each.topic === topic && each.partition === partition && each.baseOffset === baseOffset,
     )
-    if (copies.length < 2 || isChanged) return
+    if (this.#copiesOf(member, topic, partition, baseOffset) < 2 || isChanged) return
     if (file === batches.at(-1)!.file) {
       // It could become the only in-sync replica before its start. Its offline log would then wait for an operator.
       if (topic.options.minInsyncReplicas < 2 && watch.states.isrOf(key).includes(member.spec.id)) return

@@ -88,6 +88,7 @@ export class ClusterModel {
     lastingFaults: 0,
     healthChecks: 0,
     changedBatches: 0,
+    unreadableBlocks: 0,
     records: 0,
     acknowledged: 0,
     retries: 0,

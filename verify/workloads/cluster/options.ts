@@ -229,6 +229,7 @@ export function drawClusterOptions(random: SeededRandom) {
     hasLongEnding: true,
     /** Mean time between changes of stored bytes. Undefined: there are none. */
     changedBytesGapMs: undefined as number | undefined,
+    hasUnreadableBlocks: false,
     balancer: undefined as BalancerOptions | undefined,
   }
 }
