@@ -11,6 +11,7 @@ import { probingShare } from "../../core/config/timing-checks.js"
 import type { Env, Timer } from "../../core/env/env.js"
 import { pause } from "../../core/env/waiting.js"
 import type { BrokerRegistration, MetadataImage } from "../metadata/image.js"
+import { machineOf } from "../metadata/machines.js"
 import type { ProbeResult } from "./probe.js"
 import type { BrokerSessions } from "./rules/broker-sessions.js"
 
@@ -131,9 +132,7 @@ export class UnreachableBrokers {
 }
 
 /** A rack if the cluster has several, otherwise a machine. */
-type Place = string | BrokerId
-
-const machineOf = ({ machineId, brokerId }: BrokerRegistration): Place => machineId ?? brokerId
+type Place = string
 
 const isSameProcess = (a: BrokerRegistration, b: BrokerRegistration): boolean =>
   a.brokerId === b.brokerId && a.brokerEpoch === b.brokerEpoch

@@ -7,7 +7,7 @@
  * get too few replicas. During this delay there is no coordinator, and clients retry.
  */
 import type { BrokerId } from "../../core/base/ids.js"
-import { machinesOf } from "../controller/rules/replica-placer.js"
+import { machinesOf } from "../metadata/machines.js"
 import { isLeaving } from "../controller/rules/topic-assignment.js"
 import { hasOpenDirectory } from "../metadata/cordons.js"
 import type { Env } from "../../core/env/env.js"

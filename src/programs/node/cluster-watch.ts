@@ -1,5 +1,5 @@
 /** Reports what only the active controller knows: too few voters, absent and slow nodes, and clocks that differ. */
-import { machineOf } from "../../broker/controller/rules/controller-view.js"
+import { machinesOf } from "../../broker/metadata/machines.js"
 import type { Probation } from "../../broker/controller/rules/slow-brokers.js"
 import type { MetadataImage } from "../../broker/metadata/image.js"
 import type { MetadataLog } from "../../broker/raft/metadata-log.js"
@@ -13,7 +13,7 @@ import { describeQuorum } from "../../core/protocol/messages/describe-quorum.js"
 
 /** Counts machines, because a further voter on the same machine stops together with the first. */
 export function noVoterToSpare({ brokers }: Pick<MetadataImage, "brokers">, voters: readonly BrokerId[]): Condition[] {
-  const machines = new Set([...brokers.values()].map(machineOf)).size + voters.filter((id) => !brokers.has(id)).length
+  const machines = machinesOf(brokers.values()) + voters.filter((id) => !brokers.has(id)).length
   if (voters.length >= votersMin || machines < votersMin) return []
   const count = voters.length === 1 ? "1 voter" : `${voters.length} voters`
   return [

@@ -6,7 +6,7 @@
  */
 import type { BrokerId } from "../../../core/base/ids.js"
 import type { BrokerRegistration } from "../../metadata/image.js"
-import { machineOf } from "./controller-view.js"
+import { machineOf } from "../../metadata/machines.js"
 
 /** Racks and machines have numbers, which are faster to compare than their names. */
 export interface OrderedBroker {

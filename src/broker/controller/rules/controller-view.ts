@@ -6,13 +6,7 @@
  * creates a new view of the newest image, which includes records that are not committed yet.
  */
 import { type BrokerId, type Uuid, zeroUuid } from "../../../core/base/ids.js"
-import {
-  type BrokerRegistration,
-  lostDirectory,
-  type MetadataImage,
-  type PartitionImage,
-  type TopicImage,
-} from "../../metadata/image.js"
+import { lostDirectory, type MetadataImage, type PartitionImage, type TopicImage } from "../../metadata/image.js"
 import { isDemotedByOperator } from "../../metadata/demotions.js"
 import type { MetadataRecord } from "../../metadata/records.js"
 import { rankOfTopic, ranks } from "../../storage/space/rules.js"
@@ -59,10 +53,6 @@ export function isActive(image: MetadataImage, brokerId: BrokerId): boolean {
   const broker = image.brokers.get(brokerId)
   return broker !== undefined && !broker.fenced && !broker.inControlledShutdown
 }
-
-/** A broker that reports no machine id counts as a machine of its own. */
-export const machineOf = ({ machineId, brokerId }: Pick<BrokerRegistration, "machineId" | "brokerId">): string =>
-  machineId ?? `broker ${brokerId}`
 
 export function hasDirectory(image: MetadataImage, brokerId: BrokerId, directoryId: Uuid | undefined): boolean {
   if (directoryId === undefined || directoryId === zeroUuid || directoryId === migratingDirectory) return true

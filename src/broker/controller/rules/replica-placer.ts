@@ -11,9 +11,7 @@
  * Source: the aims of Kafka's StripedReplicaPlacer; KIP-36.
  */
 import type { BrokerId } from "../../../core/base/ids.js"
-import type { BrokerRegistration } from "../../metadata/image.js"
 import type { OrderedBroker } from "./broker-order.js"
-import { machineOf } from "./controller-view.js"
 import { type Inherited, noHeirs, ReplicaLoad } from "./replica-load.js"
 
 /** "Old" counts are those of the cluster before the call, and "new" ones are those of the call. */
@@ -24,8 +22,6 @@ interface Candidate extends OrderedBroker {
   readonly oldReplicas: number
   newReplicas: number
 }
-
-export const machinesOf = (brokers: readonly BrokerRegistration[]): number => new Set(brokers.map(machineOf)).size
 
 /**
  * `factor` must not exceed the number of machines, and at least one broker must be active. `existing`: the replicas

@@ -11,10 +11,11 @@ import type { BrokerRegistration, MetadataImage } from "../../metadata/image.js"
 import type { MetadataRecord } from "../../metadata/records.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { inTurn, type OrderedBroker } from "./broker-order.js"
-import { directoryFor, isActive, machineOf } from "./controller-view.js"
+import { machineOf, machinesOf } from "../../metadata/machines.js"
+import { directoryFor, isActive } from "./controller-view.js"
 import { failure, type Outcome } from "./outcome.js"
 import type { ReplicaLoad } from "./replica-load.js"
-import { machinesOf, placeReplicas } from "./replica-placer.js"
+import { placeReplicas } from "./replica-placer.js"
 import type { CreatableTopic, TopicDefaults } from "./topics.js"
 
 /** Partitions that one request may create (Kafka's MAX_PARTITIONS_PER_BATCH). */

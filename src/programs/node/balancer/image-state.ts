@@ -1,5 +1,5 @@
 /** Converts a broker's metadata to the state that the planner reads. This needs no request. */
-import { machineOf } from "../../../broker/controller/rules/controller-view.js"
+import { machineOf } from "../../../broker/metadata/machines.js"
 import type { BrokerRegistration, MetadataImage } from "../../../broker/metadata/image.js"
 import type { ClusterState, PartitionState } from "../../../client/admin/cluster-state.js"
 
