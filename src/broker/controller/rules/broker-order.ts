@@ -2,7 +2,7 @@
  * Puts brokers in the order in which they get new replicas.
  *
  * Racks in turn, in each rack machines in turn, on each machine brokers in turn: neighbours rarely share a rack or
- * machine.
+ * machine. Each machine begins with another lane, so that a few partitions do not all get the same one.
  */
 import type { BrokerId } from "../../../core/base/ids.js"
 import type { BrokerRegistration } from "../../metadata/image.js"
@@ -13,6 +13,11 @@ export interface OrderedBroker {
   readonly brokerId: BrokerId
   readonly rack: number
   readonly machine: number
+  /**
+   * The n-th brokers of all machines form one lane. If the machines differ in their numbers of brokers, all are in
+   * lane 0: lanes of different sizes would load the brokers of one machine unevenly.
+   */
+  readonly lane: number
   readonly fenced: boolean
 }
 
@@ -22,12 +27,20 @@ export function inTurn(brokers: readonly BrokerRegistration[]): OrderedBroker[] 
   const sorted = [...brokers].sort((a, b) => a.brokerId - b.brokerId)
   const racks = numbered(sorted.map(rackOf))
   const machines = numbered(sorted.map(machineOf))
-  return interleave(groups(sorted, rackOf).map((rack) => interleave(groups(rack, machineOf)))).map((broker) => ({
-    brokerId: broker.brokerId,
-    rack: racks.get(rackOf(broker))!,
-    machine: machines.get(machineOf(broker))!,
-    fenced: broker.fenced,
-  }))
+  const hasLanes = new Set(groups(sorted, machineOf).map(({ length }) => length)).size === 1
+  const ordered = (ofMachine: readonly BrokerRegistration[]): OrderedBroker[] => {
+    const machine = machines.get(machineOf(ofMachine[0]!))!
+    const own = ofMachine.map((broker, index) => ({
+      brokerId: broker.brokerId,
+      rack: racks.get(rackOf(broker))!,
+      machine,
+      lane: hasLanes ? index : 0,
+      fenced: broker.fenced,
+    }))
+    const start = Math.floor((machine * own.length) / machines.size)
+    return [...own.slice(start), ...own.slice(0, start)]
+  }
+  return interleave(groups(sorted, rackOf).map((rack) => interleave(groups(rack, machineOf).map(ordered))))
 }
 
 const numbered = (names: readonly string[]): Map<string, number> =>

@@ -91,6 +91,52 @@ test("with equal brokers, replicas are balanced too, and the partitions of a bro
   }
 })
 
+const machinesWith = (sizes: readonly number[]): BrokerRegistration[] =>
+  sizes.flatMap((size, machine) =>
+    Array.from({ length: size }, (_, lane) => broker(lane * 1000 + machine + 1, { machineId: `m${machine}` })),
+  )
+
+test("a broker shares partitions with one broker of each other machine, however many they have", () => {
+  for (const [machines, each] of [
+    [3, 4],
+    [3, 8],
+    [5, 6],
+  ] as const) {
+    const brokers = machinesWith(Array(machines).fill(each))
+    const placed = placeReplicas(inTurn(brokers), 0, 960, 3, seededInt(each))
+    for (const { brokerId } of brokers) {
+      const partners = new Set(placed.filter((replicas) => replicas.includes(brokerId)).flat())
+      assert.equal(partners.size, machines, `${machines} x ${each}`)
+    }
+  }
+})
+
+test("on machines with several brokers, the replicas of small topics and of many topics are balanced", () => {
+  for (const sizes of [
+    [4, 4, 4],
+    [8, 8, 8],
+    [6, 6, 6, 6, 6],
+    [8, 8, 4],
+    [4, 4, 4, 1],
+  ]) {
+    const brokers = machinesWith(sizes)
+    for (const count of [1, 3, 6, 30]) {
+      const load = new ReplicaLoad()
+      const below = seededInt(count)
+      for (let topic = 1; topic <= 40; topic++) {
+        for (const replicas of placeReplicas(inTurn(brokers), 0, count, 3, below, load)) load.count(replicas)
+        for (const machine of sizes.keys()) {
+          const counts = brokers
+            .filter(({ machineId }) => machineId === `m${machine}`)
+            .map(({ brokerId }) => load.replicas(brokerId))
+          const allowed = topic === 1 && count <= sizes[0]! ? 2 : 3 + Math.min(...counts) / 4
+          assert.ok(Math.max(...counts) - Math.min(...counts) <= allowed, `${sizes}, ${topic} x ${count}: ${counts}`)
+        }
+      }
+    }
+  }
+})
+
 const defaults = (below: (count: number) => number): TopicDefaults => ({
   numPartitions: 1,
   replicationFactor: 3,

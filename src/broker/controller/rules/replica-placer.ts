@@ -3,9 +3,11 @@
  *
  * The first replicas go to all active brokers in turn, beginning with those that have the fewest in the cluster. The
  * second replicas are chosen so that, if a broker fails, many other brokers take over its partitions. All further
- * replicas go to the brokers with the fewest replicas. Brokers in other racks are preferred, then active brokers. An
- * even spread of the partitions of one call counts more than that of the cluster, so a new broker does not get a whole
- * large topic. It does lead all new topics with one partition until it has as many leaderships as the others.
+ * replicas go to the brokers with the fewest replicas. Brokers in other racks are preferred, then active brokers, then
+ * those in the lane of the first replica. So a broker fetches from one broker of each other machine, and not from all
+ * of them: the requests and syncs for a record do not grow with the brokers of a machine.
+ * An even spread of the partitions of one call counts more than that of the cluster, so a new broker does not get a
+ * whole large topic. It does lead all new topics with one partition until it has as many leaderships as the others.
  * Each further replica is found in one pass over the brokers, which only compares numbers.
  * The invariant: two replicas of a partition are never on one broker, nor on one machine.
  * Source: the aims of Kafka's StripedReplicaPlacer; KIP-36.
@@ -36,10 +38,11 @@ export function placeReplicas(
   existing: ReplicaLoad = new ReplicaLoad(),
 ): BrokerId[][] {
   const candidates = brokers.map(
-    ({ brokerId, rack, machine, fenced }, turn): Candidate => ({
+    ({ brokerId, rack, machine, lane, fenced }, turn): Candidate => ({
       brokerId,
       rack,
       machine,
+      lane,
       fenced,
       turn,
       oldFirsts: existing.firsts(brokerId),
@@ -80,6 +83,7 @@ function best(
   newHeirs: Inherited,
   oldHeirs: Inherited,
 ): Candidate {
+  const { lane } = chosen[0]!
   let found: Candidate | undefined
   let foundOnRack = 0
   let foundNewHeirs = 0
@@ -93,6 +97,7 @@ function best(
       const difference =
         onRack - foundOnRack ||
         Number(candidate.fenced) - Number(found.fenced) ||
+        Number(found.lane === lane) - Number(candidate.lane === lane) ||
         newHeirs(candidate.brokerId) - foundNewHeirs ||
         candidate.newReplicas - found.newReplicas ||
         oldHeirs(candidate.brokerId) - foundOldHeirs ||

@@ -18,7 +18,9 @@ for (const [size, racks] of everyNth(4, [
 ] as const))
   test(`a 61st broker causes at most 1.1 times the necessary copies: topics of ${size}, ${racks} racks`, (t) => {
     const brokers = Array.from({ length: 61 }, (_, id) => broker(id, { rack: `r${id % racks}` }))
-    const old = brokers.slice(0, 60).map(({ id }) => ({ brokerId: id, rack: id % racks, machine: id, fenced: false }))
+    const old = brokers
+      .slice(0, 60)
+      .map(({ id }) => ({ brokerId: id, rack: id % racks, machine: id, lane: 0, fenced: false }))
     const [random, load] = [new SeededRandom("large plan"), new ReplicaLoad()]
     const partitions = Array.from({ length: 10_000 / size }, (_, topic) =>
       placeReplicas(old, 0, size, 3, (below) => random.int(below), load).map((replicas, index) => {
