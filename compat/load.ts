@@ -16,11 +16,14 @@ export interface LoadOptions {
   readonly recordsPerBatchMax: number
   /** One of this many batches is large enough to bypass the journal. */
   readonly largeBatchEvery?: number | undefined
+  /** Most batches have a size that bypasses the journal only while the disk is busy. */
+  readonly isFlood?: boolean
   /** The longest pause after an acknowledgement. It leaves time for other requests. */
   readonly pauseMs?: number
 }
 
 const largeBatch = { records: 3, valueBytes: 100_000 } as const
+const floodBatch = { records: 5, valueBytes: 20_000, smallEvery: 7 } as const
 const outOfOrderSequenceNumber = 45
 const duplicateSequenceNumber = 46
 
@@ -47,8 +50,10 @@ export class Load {
   }
 
   #nextBatch(ledger: PartitionLedger): SentBatch {
-    const { largeBatchEvery, recordsPerBatchMax } = this.options
+    const { largeBatchEvery, recordsPerBatchMax, isFlood } = this.options
     const number = ++this.#batches
+    if (isFlood && number % floodBatch.smallEvery !== 0)
+      return ledger.nextBatch(floodBatch.records, floodBatch.valueBytes)
     return largeBatchEvery !== undefined && number % largeBatchEvery === 0
       ? ledger.nextBatch(largeBatch.records, largeBatch.valueBytes)
       : ledger.nextBatch(1 + (number % recordsPerBatchMax))

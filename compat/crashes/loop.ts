@@ -22,6 +22,7 @@ const topicsMax = 10
 const writerPausesMs = [0, 50, 150, 150] as const
 const roundsPerInterruptedDeletion = 4
 const roundsPerCrashedStart = 5
+const roundsPerFlood = 4
 
 export const killLoop = (options: Options): Promise<boolean> =>
   crashLoop("kill-loop", positive(options, "rounds", 200), options)
@@ -103,7 +104,8 @@ async function loadAndCrash(
     largeBatchEvery: random.int(2) === 0 ? 30 : undefined,
     pauseMs: writerPausesMs[random.int(writerPausesMs.length)]!,
   }
-  await Promise.all(topics.map((topic) => topic.startLoad(client, pace)))
+  const flooded = random.int(roundsPerFlood) === 0 ? topics[random.int(topics.length)] : undefined
+  await Promise.all(topics.map((topic) => topic.startLoad(client, topic === flooded ? { isFlood: true } : pace)))
   const sometimes = async (change: (topic: Topic) => Promise<void>): Promise<void> => {
     if (random.int(2) === 0) return
     const topic = topics[random.int(topics.length)]!

@@ -48,7 +48,10 @@ export class Topic {
     this.#state = "present"
   }
 
-  async startLoad(client: WireClient, pace: Pick<LoadOptions, "largeBatchEvery" | "pauseMs">): Promise<void> {
+  async startLoad(
+    client: WireClient,
+    pace: Pick<LoadOptions, "largeBatchEvery" | "pauseMs" | "isFlood">,
+  ): Promise<void> {
     const ledgers = this.#partitions.map(({ ledger }) => ledger)
     this.#load = await Load.start(client, ledgers, {
       topic: this.name,
