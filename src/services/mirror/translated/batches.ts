@@ -4,6 +4,7 @@
  * A large batch keeps its bytes and gets only a new header. Records are decoded if their batch is small, has gaps, has
  * an old format or the broker's time, or is too large for the destination.
  */
+import { thrownText } from "../../../client/thrown-text.js"
 import {
   attributeBits,
   batchAttributes,
@@ -15,7 +16,7 @@ import {
   compressionTypes,
   isOldFormat,
 } from "../../../core/protocol/batch-header.js"
-import { buildBatch, type RecordInput, recordsOf } from "../../../core/protocol/record-batch.js"
+import { buildBatch, type RecordInput, type RecordView, recordsOf } from "../../../core/protocol/record-batch.js"
 
 /** Consecutive offsets of the source. */
 export interface Span {
@@ -42,7 +43,28 @@ const sizeOf = ({ key, value, headers = [] }: RecordInput): number =>
     recordOverheadBytes + (key?.length ?? 0) + (value?.length ?? 0),
   )
 
-/** Returns batches with the records from offset `from` to before `to`. Errors: MalformedError. */
+export class UnreadableBatch extends Error {
+  override name = "UnreadableBatch"
+  constructor(
+    readonly offset: number,
+    readonly nextOffset: number,
+    cause: unknown,
+  ) {
+    super(thrownText(cause), { cause })
+  }
+}
+
+function* readRecords(batch: Buffer): Generator<RecordView> {
+  try {
+    yield* recordsOf(batch)
+  } catch (error) {
+    const offset = batchBaseOffset(batch)
+    // The header of an old format has only the offset of its last record.
+    throw new UnreadableBatch(offset, offset + (isOldFormat(batch) ? 0 : batchLastOffsetDelta(batch)) + 1, error)
+  }
+}
+
+/** Returns batches with the records from offset `from` to before `to`. Errors: UnreadableBatch. */
 export function outgoingOf(batches: readonly Buffer[], from: number, to: number, bytesMax = Infinity): Outgoing[] {
   const outgoing: Outgoing[] = []
   let records: RecordInput[] = []
@@ -54,6 +76,7 @@ export function outgoingOf(batches: readonly Buffer[], from: number, to: number,
     ;[records, spans, bytes] = [[], [], 0]
   }
   for (const batch of batches) {
+    if (!isOldFormat(batch) && batchBaseOffset(batch) >= to) break
     const type = compressionTypes[batchCompression(batch)] ?? "none"
     const isWorthKeeping =
       batches.length === 1 || batch.length >= keptBytesMin[type === "none" ? "plain" : "compressed"]
@@ -62,7 +85,7 @@ export function outgoingOf(batches: readonly Buffer[], from: number, to: number,
       outgoing.push({ bytes: batch, spans: [{ source: batchBaseOffset(batch), count: batchRecordCount(batch) }] })
       continue
     }
-    for (const record of recordsOf(batch)) {
+    for (const record of readRecords(batch)) {
       const { offset, key, value, headers, timestamp } = record
       if (offset < from || offset >= to) continue
       const size = sizeOf(record)

@@ -10,7 +10,7 @@ import { thrownText } from "../../../client/thrown-text.js"
 import { deferred, Pauses } from "../../../core/env/waiting.js"
 import { batchMaxTimestamp, batchRecordCount } from "../../../core/protocol/batch-header.js"
 import { type BatchWriter, type Delivery, DeliveryError } from "./batch-writer.js"
-import { outgoingOf } from "./batches.js"
+import { outgoingOf, UnreadableBatch } from "./batches.js"
 import type { Copy, Fetched } from "./copy.js"
 import type { Link } from "./link.js"
 import { replacedOffsets } from "./replaced-copies.js"
@@ -151,8 +151,12 @@ export class Copier {
       const batches = outgoingOf(fetched.batches, fetched.from, fetched.next, obstacle.batchBytesMax)
       return { ...copy.destination, copy, fetched, batches, offsets: [] }
     } catch (error) {
-      const reason = `the source's records after offset ${progress.next} cannot be read: ${thrownText(error)}`
-      copy.fail({ reason }, registry.end)
+      if (error instanceof UnreadableBatch) stopBefore(copy, error)
+      else
+        copy.fail(
+          { reason: `the source's records after offset ${progress.next} cannot be copied: ${thrownText(error)}` },
+          registry.end,
+        )
       return undefined
     }
   }
@@ -209,6 +213,14 @@ export class Copier {
     this.#storedSkipped = skipped
     return [...entries, [keys.runner, json(this.report(this.#applied))]]
   }
+}
+
+/** The records before the batch are fetched again and copied. Then the partition fails. */
+function stopBefore(copy: Copy, { offset, nextOffset, message }: UnreadableBatch): void {
+  const trim = `ottla topic trim ${copy.source.topic} -p ${copy.source.partition} --before ${nextOffset}`
+  const reason = `the source's batch at offset ${offset} cannot be read: ${message}. To continue without it, delete it and all older records of the source with "${trim}", and run ottla mirror recover`
+  copy.obstacle.refused = { offset: Math.max(offset, copy.progress.next), reason }
+  copy.rewind()
 }
 
 const pagesOf = ({ key, runs }: Copy): Entries =>

@@ -1,8 +1,10 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import { malformedBatch } from "../../../core/protocol/fixtures/malformed-batches.js"
 import type { RequestInputOf } from "../../../core/protocol/message.js"
 import { endTxn } from "../../../core/protocol/messages/end-txn.js"
+import { produce } from "../../../core/protocol/messages/produce.js"
 import type { FaultAction } from "../../../programs/testing/faults.js"
 import { withTwoClusters } from "./fixtures/two-clusters.js"
 import { offsetSyncOf } from "./mirror-maker.js"
@@ -110,6 +112,24 @@ test("a large batch is split, and a record that is too large fails its partition
     all(await b.admin.incrementalAlterConfigs([{ type: "topic", name: "t", changes }]))
     await b.mirrors.recover("m")
     await b.has("t", [...small, large, "after"])
+  }))
+
+test("a malformed batch fails its partition by name, and the copy continues when the source is trimmed", () =>
+  withTwoClusters(async (a, b) => {
+    await a.create("t", 1, { "ottla.batch.validation": "header", "retention.ms": "-1" })
+    await a.send("t", ["a", "b"])
+    const records = malformedBatch("a cut record", Array(3).fill({ value: Buffer.from("bad") }), "zstd", 1_000_000)
+    const topicData = [
+      { name: "t", topicId: a.client.cluster.topic("t")!.topicId, partitionData: [{ index: 0, records }] },
+    ]
+    await a.client.cluster.askAny(produce, { acks: -1, timeoutMs: 1000, topicData })
+    await a.send("t", ["after"])
+    await b.mirror("m", a)
+    await b.reports("m", "FAILED", /batch at offset 2 .*ottla topic trim t -p 0 --before 5/)
+    assert.deepEqual(await b.values("t"), ["a", "b"])
+    all(await a.admin.deleteRecords([{ topic: "t", partition: 0, before: 5n }]))
+    await b.mirrors.recover("m")
+    await b.has("t", ["a", "b", "after"])
   }))
 
 test("before transaction version 2, a commit that arrives late does not commit the next transaction", () =>
