@@ -5,7 +5,7 @@ import type { ConsumerRecord } from "../../consumer/record.js"
 import type { ClientCore } from "../../core.js"
 import { ClientError, ConfigError } from "../../errors.js"
 import { originOf } from "../retry-topics.js"
-import type { OffsetSet } from "./offset-set.js"
+import { OffsetSet } from "./offset-set.js"
 import { untraced } from "../../options/options.js"
 
 export interface DeadLetter {
@@ -105,6 +105,13 @@ export async function* openLetters(
     if (lastOffset >= end - 1) spans.delete(partition)
     if (left === 0 || spans.size === 0) return
   }
+}
+
+/** Reads the letters that follow in the same partition, also closed ones. Errors: those of a consumer. */
+export function lettersAfter(letters: LetterTopic, { record }: DeadLetter, max: number): AsyncGenerator<LetterBatch> {
+  const ends = letters.ends.map((end, at) => (at === record.partition ? end : 0))
+  const passed = ends.map(() => new OffsetSet([[0, Number(record.offset) + 1]]))
+  return openLetters({ ...letters, ends }, passed, { max, ids: undefined, signal: undefined })
 }
 
 /** Undefined: the record is not a dead letter of this group. */

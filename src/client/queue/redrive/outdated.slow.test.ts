@@ -1,4 +1,6 @@
 import assert from "node:assert/strict"
+import { mock } from "node:test"
+import { Consumer } from "../../consumer/consumer.js"
 import { type QueueWorld, sleep, until } from "../fixtures/scenarios.js"
 import { fails, story } from "../fixtures/story.js"
 
@@ -80,6 +82,27 @@ story(
     assert.match(warnings.join(), /q no longer has the records of some dead letters/)
   },
 )
+
+for (const isTrimmed of [false, true])
+  story(`a redrive does not read the topics again for each batch, trimmed: ${isTrimmed}`, async (world) => {
+    await failInTurn(world, "last", "a1")
+    const { headers } = (await world.deadLetters.peek())[0]!.record
+    const jobs = Array.from({ length: 3000 }, (_, at) => ({ key: `${at % 2900}`, value: `${at}` }))
+    await world.send(...jobs)
+    await world.client.producer().sendAll(
+      jobs.map((job, at) => ({
+        ...job,
+        topic: "q.dead-letters",
+        headers: [...headers, { key: "__dlq.errors.offset", value: `${at + 1}` }],
+      })),
+    )
+    if (isTrimmed) await trim(world, 3001n)
+    const seek = mock.method(Consumer.prototype, "seek")
+    const result = await world.deadLetters.redrive().finally(() => seek.mock.restore())
+    assert.deepEqual(result, { sent: 2901, unreadable: 0, replaced: 100 })
+    const passes = seek.mock.calls.filter(({ arguments: [topic] }) => topic === "q" || topic === "q.dead-letters")
+    assert.ok(passes.length <= 3, `${passes.length} passes`)
+  })
 
 const cleanedSoon = { "segment.ms": "100", "min.cleanable.dirty.ratio": "0", "delete.retention.ms": "0" }
 

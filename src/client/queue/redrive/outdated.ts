@@ -6,10 +6,9 @@
 import { queueRulesOf } from "../../../core/config/queue-rules.js"
 import { isNotFound } from "../../admin/routing.js"
 import { redrivenOf } from "../retry-topics.js"
-import { type KeyHistory, keyHistories } from "./key-history.js"
+import { KeyHistories, type KeyHistory } from "./key-history.js"
 import type { LeftOutReason } from "./left-out.js"
-import { type DeadLetter, isForbidden, type LetterTopic, openLetters, resultOf } from "./letters.js"
-import { OffsetSet } from "./offset-set.js"
+import { type DeadLetter, isForbidden, type LetterTopic, lettersAfter, resultOf } from "./letters.js"
 import { readQueue } from "./retry-route.js"
 import { digestOf } from "./sent-jobs.js"
 import { waitingJobs } from "./waiting-jobs.js"
@@ -31,11 +30,18 @@ export class OutdatedLetters {
   #unique: "first" | "last" | null | undefined
   /** With "first": the job that this call sends, by its key. */
   readonly #firstJobs = new Map<string, string>()
+  /** Undefined: `unique` is not read yet. */
+  #queueHistories: KeyHistories | undefined
+  readonly #compactedHistories: KeyHistories
+  /** By the partition of the letters. */
+  readonly #lastLetters = new Map<number, LastLetters>()
 
   constructor(
     private readonly letters: LetterTopic,
     private readonly warn: (line: string) => void,
-  ) {}
+  ) {
+    this.#compactedHistories = new KeyHistories(letters, { isForQueue: false })
+  }
 
   /** `found`: letters from one topic and one batch. Errors: those of the admin client and of a consumer. */
   async among(found: readonly DeadLetter[], isAppended: boolean): Promise<Map<DeadLetter, LeftOutReason>> {
@@ -82,9 +88,10 @@ export class OutdatedLetters {
     const unique = this.#unique
     if (unique === null) return []
     const waiting = unique === "first" ? waitingJobs.bind(undefined, letters) : undefined
+    this.#queueHistories ??= new KeyHistories(letters, { isForQueue: true, waiting })
     const leftOut: [DeadLetter, LeftOutReason][] = []
     const unproven: DeadLetter[] = []
-    for (const [letter, history] of await keyHistories(letters, keyed, { isForQueue: true, waiting })) {
+    for (const [letter, history] of await this.#queueHistories.of(keyed)) {
       const reason = reasons[unique](history)
       if (reason !== undefined) leftOut.push([letter, reason])
       else if (!history.isComplete) unproven.push(letter)
@@ -92,15 +99,27 @@ export class OutdatedLetters {
     if (unproven.length === 0) return leftOut
     this.#warnOfUnproven(unproven)
     if (unique === "last")
-      for (const letter of await withLaterLetter(letters, unproven)) leftOut.push([letter, "replaced"])
+      for (const letter of await this.#withLaterLetter(unproven)) leftOut.push([letter, "replaced"])
     return leftOut
+  }
+
+  /** `found`: letters of one partition, in their order. Returns those whose key has the letter of a later job. */
+  async #withLaterLetter(found: readonly DeadLetter[]): Promise<DeadLetter[]> {
+    const { partition, offset } = found[0]!.record
+    let last = this.#lastLetters.get(partition)
+    if (last === undefined || last.after > offset) last = await lastLettersAfter(this.letters, found[0]!)
+    this.#lastLetters.set(partition, last)
+    return found.filter((each) => {
+      const later = last.byKey.get(keyIdOf(each))
+      return later !== undefined && later.letter > each.record.offset && later.job > each.origin.offset
+    })
   }
 
   async #inCompacted(keyed: readonly DeadLetter[]): Promise<DeadLetter[]> {
     const resource = { type: "topic", name: keyed[0]!.origin.topic, keys: ["cleanup.policy"] } as const
     const [described] = await this.letters.admin.describeConfigs([resource])
     if (isNotFound(described!.error) || !resultOf(described).configs[0]?.value?.includes("compact")) return []
-    const histories = await keyHistories(this.letters, keyed, { isForQueue: false })
+    const histories = await this.#compactedHistories.of(keyed)
     const isOutdated = (letter: DeadLetter): boolean => histories.get(letter)!.newest !== undefined
     const unproven = keyed.filter((letter) => !isOutdated(letter) && !histories.get(letter)!.isComplete)
     if (unproven.length > 0) this.#warnOfUnproven(unproven)
@@ -113,24 +132,20 @@ export class OutdatedLetters {
   }
 }
 
-/** `found`: letters of one partition, in their order. Returns those whose key has the letter of a later job. */
-async function withLaterLetter(letters: LetterTopic, found: readonly DeadLetter[]): Promise<DeadLetter[]> {
-  const { partition, offset } = found[0]!.record
-  const ends = letters.ends.map((end, at) => (at === partition ? end : 0))
-  const passed = ends.map(() => new OffsetSet([[0, Number(offset) + 1]]))
-  const last = new Map<string, { letter: bigint; job: bigint } | undefined>(
-    found.map((each) => [keyIdOf(each), undefined]),
-  )
-  const all = { max: Number.POSITIVE_INFINITY, ids: undefined, signal: undefined }
-  for await (const batch of openLetters({ ...letters, ends }, passed, all))
+interface LastLetters {
+  readonly after: bigint
+  /** The offsets of the last letter of each key, and of its job. */
+  readonly byKey: ReadonlyMap<string, { readonly letter: bigint; readonly job: bigint }>
+}
+
+async function lastLettersAfter(letters: LetterTopic, first: DeadLetter): Promise<LastLetters> {
+  const byKey = new Map<string, { letter: bigint; job: bigint }>()
+  for await (const batch of lettersAfter(letters, first, Number.POSITIVE_INFINITY))
     for (const letter of batch.letters) {
       const key = keyIdOf(letter)
       // A job that was sent back before is older than its letter shows.
-      if (last.has(key) && redrivenOf(letter.record) === undefined)
-        last.set(key, { letter: letter.record.offset, job: letter.origin.offset })
+      if ((byKey.size < keysMax || byKey.has(key)) && redrivenOf(letter.record) === undefined)
+        byKey.set(key, { letter: letter.record.offset, job: letter.origin.offset })
     }
-  return found.filter((each) => {
-    const later = last.get(keyIdOf(each))
-    return later !== undefined && later.letter > each.record.offset && later.job > each.origin.offset
-  })
+  return { after: first.record.offset, byKey }
 }
