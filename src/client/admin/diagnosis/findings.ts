@@ -120,7 +120,7 @@ const afterEnd: Rule = ({ partitions }) => {
   return found.length > 0 && { title: "Offset after the end", tone: "warn", text }
 }
 
-/** Empty unless members have gone and others have joined after them, several times. */
+/** Empty unless members have gone and joined again several times. A broker keeps only the last events. */
 function restartsText({ events = [], nowMs }: GroupFacts): string {
   const changes = events
     .filter(
@@ -129,7 +129,7 @@ function restartsText({ events = [], nowMs }: GroupFacts): string {
     .map(({ type }) => type === "member-joined")
   const count = changes.filter((isJoin, at) => isJoin && changes[at + 1] === false).length
   if (count < restarts.countMin) return ""
-  return ` Members have gone and joined again ${count} times in the last ${durationText(restarts.withinMs)}. The application may fail at the first unread record: read its log.`
+  return ` Members have gone and joined again at least ${count} times in the last ${durationText(restarts.withinMs)}. The application may fail at the first unread record: read its log.`
 }
 
 const noMembers: Rule = (group) => {

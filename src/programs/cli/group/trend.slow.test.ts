@@ -64,5 +64,5 @@ test("one call says that a group catches up", async () => {
 
 test("one call names the record at which a member fails again and again", async () => {
   const text = await explain({ backlog: 9, writtenPerSecond: 1, handle: (offset) => assert.notEqual(offset, 5n) })
-  assert.match(text, /joined again \d+ times .* The group is at offset 5 of t-0\./)
+  assert.match(text, /joined again at least \d+ times .* The group is at offset 5 of t-0\./)
 })
