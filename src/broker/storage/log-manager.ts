@@ -65,6 +65,8 @@ export interface LogManagerOptions {
   readonly hotCacheBytes?: number
   readonly indexCacheBytes?: number
   readonly backlogBytes?: number
+  /** See `BudgetSizes`. Default: 1. */
+  readonly brokersPerDisk?: number
   /** Default: a pool of `openFilesMax`. */
   readonly files?: FilePool
   readonly openFilesMax?: number
@@ -165,7 +167,8 @@ export class LogManager {
     const options = { ...logManagerDefaults, ...given } as LogManagerOptions & typeof logManagerDefaults
     const shared = {
       reserveBytes: options.reserveBytes,
-      directories: options.directories.length * (env.resources?.nodes ?? 1),
+      directories: options.directories.length * (options.brokersPerDisk ?? 1),
+      brokersPerDisk: options.brokersPerDisk,
       files: options.files ?? new FilePool(options.openFilesMax),
       backlogBytes: options.backlogBytes,
       hotCache: new HotCache(options.hotCacheBytes, env.buffers),

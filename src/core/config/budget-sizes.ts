@@ -23,6 +23,8 @@ export interface BudgetSizes {
   readonly cleanerBytes: number
   readonly producerEntries: number
   readonly idempotencyKeyBytes: number
+  /** The brokers of a process have a folder on each of its disks, and share its reserve and its `diskBudgets`. */
+  readonly brokersPerDisk: number
 }
 
 const KiB = sizeUnits.kib!
@@ -88,6 +90,7 @@ export function budgetSizes(
     filesInUse,
     connections: least(ofSockets, Math.max(wanted, memory / bytesPerConnection)),
     spareConnections,
+    brokersPerDisk: nodes,
     httpConnections,
     httpBodyBytes: least(64 * MiB, Math.max((memory * nodes) / 8, config.int("ottla.http.body.bytes.max"))),
     requestBytes: positive("queued.max.request.bytes") ?? least(256 * MiB, memory / 8),

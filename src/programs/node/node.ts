@@ -325,6 +325,7 @@ export class Node {
         hotCacheBytes: sizes.hotCacheBytes,
         indexCacheBytes: sizes.indexCacheBytes,
         backlogBytes: sizes.backlogBytes,
+        brokersPerDisk: sizes.brokersPerDisk,
         ...(newClusterId !== undefined && { newClusterId }),
         configOf: (topic) => node!.#configs.logConfig(topic),
         knowledge: {

@@ -39,7 +39,7 @@ export class BackgroundCheck {
   #wait: { readonly timer: Timer; readonly end: () => void } | undefined
   #running: Promise<void> | undefined
 
-  /** `bytesPerSecond`: 0 pauses the check. */
+  /** `bytesPerSecond`: for the whole disk. 0 pauses the check. */
   constructor(
     readonly directory: LogDirectory,
     private readonly bytesPerSecond: () => number,
@@ -119,7 +119,8 @@ export class BackgroundCheck {
       try {
         const { bytes, next }: { bytes: number; next?: CheckCursor } = await log.damage.checkFrom(cursor, true)
         this.checkedBytes += bytes
-        this.#paidMs = beganMs + (Math.max(bytes, pieceBytesMin) / Math.max(1, this.bytesPerSecond())) * 1000
+        const costBytes = Math.max(bytes, pieceBytesMin) / this.directory.budgets.checkShare
+        this.#paidMs = beganMs + (costBytes / Math.max(1, this.bytesPerSecond())) * 1000
         cursor = next
         failures = 0
       } catch (error) {

@@ -30,6 +30,7 @@ import type { FilePool } from "../files/file-pool.js"
 import type { Latency } from "../../../core/observe/latency.js"
 import { FileSystemSync } from "./file-system-sync.js"
 import { ignoresCase } from "../../../core/env/letter-case.js"
+import { type DiskBudgets, diskBudgets } from "./disk-budgets.js"
 import { FolderHolders } from "./folder-holders.js"
 import { Flusher } from "./flusher.js"
 import { WritePath } from "./write-path.js"
@@ -51,7 +52,7 @@ import {
 import { LogFolders } from "./log-folders.js"
 import { isFailedSync, isShortage, whenHandlesAllow } from "../files/resource-errors.js"
 import { DiskSpace } from "../space/disk-space.js"
-import { Removals, removalLimits, smallRemovalLimits } from "../space/removals.js"
+import { Removals, smallRemovalLimits } from "../space/removals.js"
 import { ranks } from "../space/rules.js"
 
 /** Logs that are closed at the same time. */
@@ -68,6 +69,8 @@ export interface SharedByDirectories {
   /** The number of log directories in this process. */
   readonly directories?: number
   readonly backlogBytes?: number | undefined
+  /** See `BudgetSizes`. */
+  readonly brokersPerDisk?: number | undefined
 }
 
 export class LogDirectory implements LogHome, JournalHome {
@@ -87,6 +90,7 @@ export class LogDirectory implements LogHome, JournalHome {
   whileFull: () => void = () => {}
   readonly removals: Removals
   readonly writePath: WritePath
+  readonly budgets: DiskBudgets
 
   readonly #flusher: Flusher
   readonly #folders: LogFolders
@@ -130,10 +134,11 @@ export class LogDirectory implements LogHome, JournalHome {
     this.writePath = new WritePath(env.clock)
     this.#flusher = new Flusher(env, fileSystem, (error) => this.fail(error), this.writePath)
     const { backlogBytes = journalLimits.backlogBytes } = shared
-    const limits = env.buggify?.("small journal", 0.8) ? smallJournalLimits : { ...journalLimits, backlogBytes }
+    const { journal, removal } = (this.budgets = diskBudgets(shared.brokersPerDisk ?? 1))
+    const limits = env.buggify?.("small journal", 0.8) ? smallJournalLimits : { ...journal, backlogBytes }
     this.journal = env.disk.isInMemory ? undefined : new Journal(this, limits)
     this.#folders = new LogFolders(env, path, fileSystem, (error) => this.fail(error))
-    this.removals = new Removals(this, env.buggify?.("small removal steps", 0.8) ? smallRemovalLimits : removalLimits)
+    this.removals = new Removals(this, env.buggify?.("small removal steps", 0.8) ? smallRemovalLimits : removal)
     space.watch({
       unwrittenBytes: () => [...this.logs].reduce((sum, log) => sum + log.unwrittenBytes, 0),
       whileFull: () => {

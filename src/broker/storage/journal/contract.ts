@@ -10,6 +10,7 @@ export const journalLimits = {
   fileBytesMax: 8 * MiB,
   /** All files together. This also limits the time of a replay. */
   bytesMax: 256 * MiB,
+  diskShareMax: 0.03,
   roundBytesMax: 2 * MiB,
   /** A checkpoint begins when the full files have this size for each log with entries, or the maximum. */
   checkpointBytesPerLog: MiB,
@@ -31,6 +32,7 @@ export const smallJournalLimits: JournalLimits = {
   fileBytesMin: 16 * KiB,
   fileBytesMax: 32 * KiB,
   bytesMax: 160 * KiB,
+  diskShareMax: 0.03,
   roundBytesMax: 8 * KiB,
   checkpointBytesPerLog: 32 * KiB,
   checkpointBytesMax: 64 * KiB,

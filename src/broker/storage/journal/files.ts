@@ -14,8 +14,6 @@ import { markJournal, removeJournal, renewFile } from "./presence.js"
 /** Zeros of one write. Rounds wait for it on a disk that is at its limit. */
 const zeroBytesMax = 512 * 1024
 
-const diskShareMax = 0.03
-
 export interface JournalFile {
   readonly id: Buffer
   readonly file: File
@@ -77,7 +75,7 @@ export class JournalFiles {
 
   /** Size of the next new file. 0: the journal may not grow. */
   get growthBytes(): number {
-    const { fileBytesMin, fileBytesMax, bytesMax } = this.limits
+    const { fileBytesMin, fileBytesMax, bytesMax, diskShareMax } = this.limits
     const total = bytesOf(this.#all)
     const bytes = Math.min(fileBytesMax, Math.max(fileBytesMin, total))
     return total + bytes <= Math.min(bytesMax, Math.max(2 * fileBytesMin, this.diskBytes * diskShareMax)) ? bytes : 0

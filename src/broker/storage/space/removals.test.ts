@@ -172,3 +172,17 @@ for (const [name, remove] of Object.entries(deletions))
       },
       { config: { segmentBytes: 5_000_000, retentionBytes: 1 } },
     ))
+
+test("the brokers of a node share the pace of deletion", () =>
+  inLogWorld(
+    async (t) => {
+      for (let count = 0; count < 5; count++) t.append(1, { records: [{ key: null, value: Buffer.alloc(900_000) }] })
+      await t.log.flush()
+      const sizes = watchSizes(t.node, `${t.path}/${"0".repeat(20)}.log`)
+      await t.manager.delete(t.log, anyReason)
+      while (sizes.length === 0) await pause(t.node.env.timers, 5)
+      await pause(t.node.env.timers, 200)
+      assert.deepEqual(sizes, [shrinkUnitBytes])
+    },
+    { config: { segmentBytes: 5_000_000 }, manager: { brokersPerDisk: 16 } },
+  ))

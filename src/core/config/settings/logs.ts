@@ -45,7 +45,7 @@ export const logSettings = [
     text: "Largest read and write rate of the log cleaner.",
   }),
   live("ottla.log.check.bytes.per.second", "long", "5000000", {
-    text: "Rate at which the broker checks the stored records of each log directory for damage. 0 pauses the check.",
+    text: "Rate at which a node checks the stored records of each log directory for damage. Its brokers get equal shares. 0 pauses the check.",
     valid: "[0,...]",
   }),
   live("log.cleaner.max.compaction.lag.ms", "long", "9223372036854775807", {
