@@ -1,6 +1,7 @@
 /** Stores the dead letters of queues at the leader of their topic, and creates this topic if it is missing. */
 import { letterTopicFor, type TopicDurability } from "../../core/config/letter-topics.js"
 import { resourceTypes } from "../metadata/image.js"
+import { machinesIn } from "../metadata/machines.js"
 import { groupOverrides, queueTopics } from "../metadata/queues.js"
 import type { BrokerPeers } from "../../core/net/broker-peers.js"
 import { PeerError } from "../../core/net/peer.js"
@@ -75,7 +76,7 @@ export class RoutingLetterWriter implements LetterWriter {
     const topic = {
       name,
       numPartitions: -1,
-      replicationFactor: Math.min(replicas, image().brokers.size),
+      replicationFactor: Math.min(replicas, machinesIn(image()).count),
       assignments: [],
       configs: Object.entries(settings).map(([setting, value]) => ({ name: setting, value })),
     }

@@ -32,6 +32,7 @@ import { removeRaftVoter } from "../../core/protocol/messages/remove-raft-voter.
 import { unregisterBroker } from "../../core/protocol/messages/unregister-broker.js"
 import { updateFeatures } from "../../core/protocol/messages/update-features.js"
 import type { Sender } from "./access/access.js"
+import { machinesIn } from "../metadata/machines.js"
 import type { ControllerChannel } from "./controller-channel.js"
 import { checkConfigRequest } from "./config-request-check.js"
 import { encodeSender } from "./envelope-sender.js"
@@ -88,7 +89,7 @@ const cutOffWaitMs = 6000
 export function forwarding(options: ForwardingOptions): Forwarding {
   const { env, nodeId, channel, metadata, applied, timeoutMs } = options
   const givesUp = (waitedMs: number): boolean =>
-    metadata.image.brokers.size > 1 && Math.min(waitedMs, options.withoutControllerMs()) > cutOffWaitMs
+    machinesIn(metadata.image).count > 1 && Math.min(waitedMs, options.withoutControllerMs()) > cutOffWaitMs
   const forward = async (request: Buffer, connection: RequestConnection): Promise<Buffer | undefined> => {
     // With this id the controller recognizes a repeated request.
     const requestId = env.random.uuid()

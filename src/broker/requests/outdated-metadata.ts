@@ -2,7 +2,7 @@
  * Sends clients to other brokers while this broker gets no metadata, because of its disk or its link to the controller.
  *
  * Such a broker would not learn that it has lost its leaderships, and its clients would wait for their time limits. So
- * it asks the other brokers. In a cluster without a controller none knows more, and all go on serving. If none answers,
+ * it asks other machines. In a cluster without a controller none knows more, and all go on serving. If none answers,
  * this broker is either cut off or the last survivor. So it sends its clients away for a moment, again and again, and
  * serves those that stay. This only refuses requests. No acknowledgement depends on it.
  */
@@ -14,6 +14,7 @@ import { PeerError } from "../../core/net/peer.js"
 import { RareWarning } from "../../core/observe/rare-warning.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
 import { describeLeaderships } from "../../core/protocol/messages/describe-leaderships.js"
+import { machinesIn } from "../metadata/machines.js"
 import type { Partition } from "../replication/partition.js"
 import type { PublishedMetadata } from "./published-metadata.js"
 
@@ -67,18 +68,18 @@ export class OutdatedMetadata {
   }
 
   get isInDoubt(): boolean {
-    return this.options.metadata.image.brokers.size > 1 && this.options.isInDoubt()
+    return machinesIn(this.options.metadata.image).count > 1 && this.options.isInDoubt()
   }
 
   get isOutdated(): boolean {
     return this.#isAssumed || this.options.metadata.image.offset < this.#newestOffset
   }
 
-  /** No other broker answers, although this one has been asking them for a while. */
+  /** No other machine answers, although this one has been asking them for a while. */
   get isAlone(): boolean {
     const { env, metadata } = this.options
     const silentMs = env.clock.monotonicMs() - this.#answeredMs
-    return this.#isWatching && metadata.image.brokers.size > 1 && silentMs > 2 * answerMs
+    return this.#isWatching && machinesIn(metadata.image).count > 1 && silentMs > 2 * answerMs
   }
 
   /**
@@ -92,7 +93,7 @@ export class OutdatedMetadata {
 
   /** To be called regularly. */
   check(): void {
-    if (!this.#isWatching && this.options.isInDoubt()) this.#watch().catch(this.options.onBroken)
+    if (!this.#isWatching && this.isInDoubt) this.#watch().catch(this.options.onBroken)
   }
 
   /** A new image is published. */
@@ -106,11 +107,11 @@ export class OutdatedMetadata {
   }
 
   async #watch(): Promise<void> {
-    const { env, nodeId, metadata, isInDoubt, peers, onBroken } = this.options
+    const { env, isInDoubt, peers, onBroken } = this.options
     this.#isWatching = true
     this.#answeredMs = env.clock.monotonicMs()
     for (let round = 1; !this.#pauses.isOver && isInDoubt(); round++) {
-      const others = [...metadata.image.brokers.keys()].filter((id) => id !== nodeId)
+      const others = this.#others()
       this.#assume(this.#sendsAway(others))
       for (let turn = 0; turn < Math.min(askedMax, others.length); turn++)
         this.#ask(others[(round * askedMax + turn) % others.length]!).catch(onBroken)
@@ -121,6 +122,15 @@ export class OutdatedMetadata {
     this.#isWatching = false
     peers.close()
     if (!this.#pauses.isOver) this.#forget()
+  }
+
+  /** One broker of each other machine. Those of this machine would answer although it is cut off. */
+  #others(): BrokerId[] {
+    const { metadata, nodeId } = this.options
+    const machines = machinesIn(metadata.image)
+    return [...machines.brokersByName]
+      .filter(([name]) => name !== machines.of(nodeId))
+      .map(([, brokers]) => (brokers.find(({ fenced }) => !fenced) ?? brokers[0]!).brokerId)
   }
 
   async #ask(brokerId: BrokerId): Promise<void> {

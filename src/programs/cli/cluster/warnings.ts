@@ -68,7 +68,7 @@ export async function stalledTranslatedMirrors(
 export function tooFewReplicas({ partitions, brokers }: ClusterState): string[] {
   // The brokers create these topics with as many replicas as they can, and with the minimum for three.
   const isAtItsBest = (topic: string, replicas: number) =>
-    [remoteMetadataTopic, shareStateTopic, transactionStateTopic].includes(topic) && replicas >= brokers.length
+    [remoteMetadataTopic, shareStateTopic, transactionStateTopic].includes(topic) && replicas >= machineCount(brokers)
   const topics = new Map<string, string>()
   for (const { topic, replicas, adding, wantedMinIsr } of partitions) {
     const count = replicas.length - adding.length
@@ -104,12 +104,14 @@ function fewCopies({ brokers, partitions }: ClusterState, name: string, content:
   const own = partitions.filter(({ topic }) => topic === name)
   const fewest = Math.min(...own.map(({ replicas }) => replicas.length))
   // Two replicas on one machine are refused.
-  const wanted = Math.min(offsetsReplicas, new Set(brokers.map(({ machine }) => machine)).size)
+  const wanted = Math.min(offsetsReplicas, machineCount(brokers))
   if (fewest >= wanted) return []
   return [
     `${name}, ${content}, has ${fewest === 1 ? "1 replica" : `${fewest} replicas`} on ${brokers.length} brokers; groups stop when these brokers stop. Add replicas: ottla cluster reassign --topic ${name} --replication-factor ${wanted}`,
   ]
 }
+
+const machineCount = (brokers: ClusterState["brokers"]): number => new Set(brokers.map(({ machine }) => machine)).size
 
 const topicList = (topics: readonly string[]): string =>
   topics.slice(0, topicsNamedMax).join(", ") + (topics.length > topicsNamedMax ? ", ..." : "")

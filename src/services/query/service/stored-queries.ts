@@ -102,11 +102,8 @@ export class StoredQueries {
     const json = stored && JSON.stringify(stored)
     if (json !== null && Buffer.byteLength(json) > entryBytesMax)
       throw new ClientError("QUERY_LIMIT", `the query and its definitions have more than ${entryBytesMax} bytes`, false)
-    if ((await seenTopics(this.lookup.cluster, [queriesTopic])).get(queriesTopic)!.errorCode !== Errors.NONE) {
-      const replicationFactor = Math.min(replicasMax, await this.lookup.brokers())
-      const configs = { "cleanup.policy": "compact" }
-      await createTopic(this.own, { name: queriesTopic, partitions: 1, replicationFactor, configs })
-    }
+    if ((await seenTopics(this.lookup.cluster, [queriesTopic])).get(queriesTopic)!.errorCode !== Errors.NONE)
+      await this.#createTopic(Math.min(replicasMax, await this.lookup.brokers()))
     const producer = this.own.client.producer({ lingerMs: 0, deliveryTimeoutMs: 2 * requestTimeoutMs })
     try {
       await producer.send({
@@ -117,6 +114,18 @@ export class StoredQueries {
       })
     } finally {
       await producer.close()
+    }
+  }
+
+  /** Takes the most replicas that the controller accepts. Only it knows which brokers share a machine. */
+  async #createTopic(replicationFactor: number): Promise<void> {
+    const configs = { "cleanup.policy": "compact" }
+    try {
+      await createTopic(this.own, { name: queriesTopic, partitions: 1, replicationFactor, configs })
+    } catch (error) {
+      const isTooMany = error instanceof BrokerError && error.code === "INVALID_REPLICATION_FACTOR"
+      if (!isTooMany || replicationFactor <= 1) throw error
+      await this.#createTopic(replicationFactor - 1)
     }
   }
 }
