@@ -147,7 +147,9 @@ export class QuorumClient {
         if (core.onFetchAnswer(request, read.answer, this.#nowMs)) this.parts.appendFetched(records, request)
       }
     } catch (error) {
-      core.onFetchFailed(request, failureOf(error), this.#nowMs)
+      const failure = failureOf(error)
+      if (asked !== undefined && (failure === "timed out" || failure === "unreachable")) peers.onSilent(asked)
+      core.onFetchFailed(request, failure, this.#nowMs)
     }
     if (!hasSucceeded && asked !== undefined) peers.onFailed(asked)
     perform()

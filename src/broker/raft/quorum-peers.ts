@@ -9,12 +9,16 @@ import type { ConnectPeer, Peer, PeerAddress } from "../../core/net/peer.js"
 import { type AddressSearch, sameAddress } from "./address-search.js"
 import type { VoterSet } from "./voter-set.js"
 
+/** A node that has not answered a fetch is left out this many times in the search for the leader. */
+const skippedTurnsMax = 4
+
 export class QuorumPeers {
   readonly #voters = new Map<BrokerId, Peer>()
   #fetchPeer: Peer | undefined
   #fetchInFlight = false
   #leader: { readonly id: BrokerId; readonly epoch: number; readonly address: PeerAddress } | undefined
   #nextServer = 0
+  #silent: { readonly address: PeerAddress; turnsLeft: number } | undefined
   #closed = false
 
   constructor(
@@ -47,6 +51,11 @@ export class QuorumPeers {
     for (const id of new Set([...this.voters().ids, this.#leader?.id ?? this.self]))
       if (id !== this.self && sameAddress(this.addressOf(id), address))
         void this.addresses.search(id, this.#announcedBy(id)!)
+  }
+
+  /** A fetch got no response in time. */
+  onSilent(address: PeerAddress): void {
+    this.#silent = { address, turnsLeft: skippedTurnsMax }
   }
 
   #announcedBy(id: BrokerId): PeerAddress | undefined {
@@ -96,7 +105,10 @@ export class QuorumPeers {
     }
   }
 
-  /** Voters and bootstrap servers in turn. */
+  /**
+   * Voters and bootstrap servers in turn. The former leader is often silent, and each question to it would cost a whole
+   * time limit. Of many brokers on a machine, one would always draw it.
+   */
   #nextCandidate(): PeerAddress | undefined {
     const known = this.voters()
       .ids.filter((id) => id !== this.self)
@@ -104,7 +116,11 @@ export class QuorumPeers {
     const candidates = [...known]
     for (const server of this.bootstrapServers)
       if (!candidates.some((each) => sameAddress(each, server))) candidates.push(server)
-    return candidates[this.#nextServer++ % Math.max(1, candidates.length)]
+    const next = (): PeerAddress | undefined => candidates[this.#nextServer++ % Math.max(1, candidates.length)]
+    const [address, silent] = [next(), this.#silent]
+    if (silent === undefined || silent.turnsLeft === 0 || !sameAddress(address, silent.address)) return address
+    silent.turnsLeft--
+    return next()
   }
 
   close(): void {
