@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { zeroUuid } from "../../core/base/ids.js"
 import { simulate, type World } from "../../core/sim/world.js"
 import type { PartitionImage } from "../metadata/image.js"
 import { CommitWaits, watchedPartitionsMax } from "./commit-waits.js"
@@ -21,7 +22,13 @@ async function measure(replicas: Record<number, Replica>, partitions = 1, stalls
   let result = { waits: {} as Record<number, number>, reads: 0 }
   await simulate(1, async (world: World) => {
     const { env } = world.addNode("node-1")
-    const waits = new CommitWaits({ env, nodeId: 1, brokers: { eligibleEpoch: () => 7 }, stallsMs: () => stallsMs })
+    const waits = new CommitWaits({
+      env,
+      nodeId: 1,
+      brokers: { eligibleEpoch: () => 7 },
+      isHeldBack: () => false,
+      stallsMs: () => stallsMs,
+    })
     const leadership = new LeaderState(1, state, 0, 0)
     const [log, safe] = [{ logEndOffset: 0, config: { minInsyncReplicas: 2 } }, [0, 0, 0, 0]]
     let reads = 0
@@ -83,4 +90,44 @@ test("the work does not grow with the number of partitions", async () => {
   const few = await measure({ 3: { roundMs: 300 } }, watchedPartitionsMax)
   assert.deepEqual(await measure({ 3: { roundMs: 300 } }, 10 * watchedPartitionsMax), few)
   assert.deepEqual(Object.keys(few.waits), ["3"])
+})
+
+/** Broker 3 asks for the same offset every 100 ms, while the others advance. Returns the brokers named after the time. */
+async function reportedWhileStuck(forMs: number, isr: number[], unreadableOffset = -1): Promise<number[]> {
+  let named: number[] = []
+  await simulate(1, async (world: World) => {
+    const { env } = world.addNode("node-1")
+    const brokers = { eligibleEpoch: () => 7, slowBrokers: new Set(isr.includes(3) ? [] : [3]) }
+    const waits = new CommitWaits({ env, nodeId: 1, brokers, isHeldBack: () => false, stallsMs: () => [] })
+    const leadership = new LeaderState(1, { ...state, isr }, 0, 0)
+    Object.assign(leadership.follower(3)!, { unreadableOffset })
+    const log = { logEndOffset: 0, config: { minInsyncReplicas: 2 } }
+    const led = { leadership, log, servesAsLeader: true, locallySafeOffset: 0 }
+    for (; world.nowMs < forMs; await world.sleep(100)) {
+      led.locallySafeOffset = ++log.logEndOffset
+      for (const follower of leadership.followers) {
+        const safeOffset = follower.brokerId === 3 ? 0 : log.logEndOffset
+        const fetch = {
+          replicaId: follower.brokerId,
+          brokerEpoch: 7,
+          safeOffset,
+          logStartOffset: 0,
+          directoryId: zeroUuid,
+        }
+        leadership.onFetch(follower, fetch, log.logEndOffset, env.clock.monotonicMs())
+      }
+      waits.watch(led)
+    }
+    named = waits.report().map(({ brokerId }) => brokerId)
+    waits.stop()
+  })
+  return named
+}
+
+test("a follower is not named for records that its leader cannot read", async () => {
+  assert.deepEqual([await reportedWhileStuck(1000, [1, 2, 3]), await reportedWhileStuck(1000, [1, 2, 3], 0)], [[3], []])
+})
+
+test("a broker that is out is not named for ever because of a partition that cannot advance", async () => {
+  assert.deepEqual([await reportedWhileStuck(2000, [1, 2]), await reportedWhileStuck(9000, [1, 2])], [[3], []])
 })

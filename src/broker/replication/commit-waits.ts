@@ -28,7 +28,7 @@ export const blockedMs = 1000
 const turnBytes = 8 * 1024 * 1024
 /** A step that is this late shows that this process stood still. */
 const stallMsMin = 100
-/** A replica outside the in-sync set that has not fetched for this time may be offline, and is not measured. */
+/** A replica outside the in-sync set that has not advanced for this time is offline or cannot, and is not measured. */
 const absentMs = 5000
 
 export interface CommitWait {
@@ -60,18 +60,20 @@ type Waits = Map<BrokerId, Wait>
 /** Stands for the replicas that are enough for a commit. */
 const enough: BrokerId = -1
 
-export interface CommitWaitsOptions {
+export interface CommitWaitsOptions<Led> {
   readonly env: Pick<Env, "clock" | "timers">
   readonly nodeId: BrokerId
   readonly brokers: Pick<ReplicaBrokers, "eligibleEpoch" | "slowBrokers">
+  /** Whether the broker's replica is new, or a throttle may delay it while it is not in sync. */
+  readonly isHeldBack: (partition: Led, brokerId: BrokerId) => boolean
   /** The lengths of the times in which this process has stood still, within this time. */
   readonly stallsMs: (withinMs: number) => readonly number[]
 }
 
-export class CommitWaits {
+export class CommitWaits<Led extends LedPartition = LedPartition> {
   /** Called when `report` has a further broker, or a much longer wait. */
   onNews: () => void = () => {}
-  readonly #watched = new Map<LedPartition, Waits | undefined>()
+  readonly #watched = new Map<Led, Waits | undefined>()
   readonly #recent = new Map<BrokerId, { readonly brokerEpoch: BrokerEpoch; readonly waits: RecentWaits }>()
   #usual = new RecentWaits()
   #blockedMs = 0
@@ -83,10 +85,10 @@ export class CommitWaits {
   #steppedMs = 0
   #isStopped = false
 
-  constructor(private readonly options: CommitWaitsOptions) {}
+  constructor(private readonly options: CommitWaitsOptions<Led>) {}
 
   /** The replica has appended records, as a leader or a follower. */
-  watch(partition: LedPartition): void {
+  watch(partition: Led): void {
     const watched = this.#watched
     this.#hasAppended = true
     if (watched.size >= watchedPartitionsMax || (partition.leadership?.followers.length ?? 0) < 2) return
@@ -180,11 +182,11 @@ export class CommitWaits {
     if (isLong) this.#announce()
   }
 
-  #waitsOf(partition: LedPartition, before: Waits | undefined, nowMs: number): Waits {
+  #waitsOf(partition: Led, before: Waits | undefined, nowMs: number): Waits {
     const { leadership, locallySafeOffset, log } = partition
     const waits: Waits = new Map()
     if (!partition.servesAsLeader) return waits
-    const followers = leadership!.followers.filter((follower) => this.#isMeasured(leadership!, follower, nowMs))
+    const followers = leadership!.followers.filter((follower) => this.#isMeasured(partition, follower, nowMs))
     const needed = copiesWithoutSlowReplica(log.config.minInsyncReplicas)
     if (followers.length < needed) return waits
     const offsets = [locallySafeOffset, ...followers.map(({ safeOffset }) => safeOffset)].sort((a, b) => b - a)
@@ -202,12 +204,16 @@ export class CommitWaits {
   }
 
   /**
-   * A follower that has not fetched in this leadership may still be creating its log. A broker that was taken out is
-   * measured further, so that it returns only when it is well.
+   * A follower is measured only where it could have advanced. One that has not fetched in this leadership may still be
+   * creating its log. A broker that was taken out is measured further, so that it returns only when it is well.
    */
-  #isMeasured(leadership: LeaderState, { brokerId, safeOffset, lastFetchMs }: Follower, nowMs: number): boolean {
-    if (leadership.isInSync(brokerId)) return safeOffset >= 0
-    return this.options.brokers.slowBrokers?.has(brokerId) === true && nowMs - lastFetchMs < absentMs
+  #isMeasured(partition: Led, follower: Follower, nowMs: number): boolean {
+    const { brokerId, safeOffset, unreadableOffset, advancedMs } = follower
+    const { brokers, isHeldBack } = this.options
+    if (safeOffset < 0 || safeOffset === unreadableOffset) return false
+    if (partition.leadership!.isInSync(brokerId)) return true
+    if (brokers.slowBrokers?.has(brokerId) !== true) return false
+    return nowMs - advancedMs < absentMs && !isHeldBack(partition, brokerId)
   }
 
   /** Those of an earlier process of the broker are dropped. */

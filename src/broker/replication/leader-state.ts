@@ -72,6 +72,10 @@ export class Follower {
    */
   lastFetchMs = longAgo
   lastFetchLogEndOffset: Offset = Number.POSITIVE_INFINITY
+  /** When it last reported a higher position, or the first one after it had all records. */
+  advancedMs = longAgo
+  /** The last offset from which this leader could not read its own log for it. */
+  unreadableOffset: Offset = -1
   /** How often the controller has refused it since it was in sync, and when it may be proposed again. */
   refusals = 0
   refusedUntilMs = longAgo
@@ -91,6 +95,7 @@ export class Follower {
   fallOut(): void {
     this.caughtUpMs = longAgo
     this.lastFetchMs = longAgo
+    this.advancedMs = longAgo
     this.lastFetchLogEndOffset = Number.POSITIVE_INFINITY
   }
 
@@ -196,6 +201,8 @@ export class LeaderState {
     // The follower has restarted. That it had all records before does not show how far it is behind now, and the high
     // watermark must not wait for it.
     if (fetch.brokerEpoch !== follower.brokerEpoch && !this.isInSync(follower.brokerId)) follower.fallOut()
+    if (fetch.safeOffset > follower.safeOffset || follower.safeOffset >= follower.lastFetchLogEndOffset)
+      follower.advancedMs = nowMs
     if (fetch.safeOffset >= logEndOffset) follower.caughtUpMs = Math.max(follower.caughtUpMs, nowMs)
     else if (fetch.safeOffset >= follower.lastFetchLogEndOffset)
       follower.caughtUpMs = Math.max(follower.caughtUpMs, follower.lastFetchMs)

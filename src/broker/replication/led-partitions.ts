@@ -28,6 +28,10 @@ export class LedPartitions {
     private readonly lagTimeMaxMs: number,
   ) {}
 
+  get underReplicated(): ReadonlySet<Partition> {
+    return this.#underReplicated
+  }
+
   /** The role or the in-sync set of the partition may have changed. */
   look(partition: Partition): void {
     const isReplicated = partition.isLeader && partition.state.replicas.length > 1

@@ -38,6 +38,7 @@ import { ReplicaFetchers } from "./replica-fetchers.js"
 import { hostRetryMs, type MissingReplica, ReplicaHosting } from "./replica-hosting.js"
 import { inParallel, ReplicaLogs } from "./replica-logs.js"
 import { ReplicationQuota, type ThrottleSettings } from "./replication-quota.js"
+import { type Backlog, SlowBacklogs } from "./slow-backlogs.js"
 
 /** What replication with other brokers needs. */
 export interface ClusterOptions {
@@ -84,7 +85,8 @@ export class ReplicaManager implements PartitionHome {
   readonly #partitions = new Map<string, (Partition | undefined)[]>()
   /** What the logs of partitions must wait for that this broker does not have yet. */
   readonly absentPartitions = new AbsentPartitions()
-  readonly commitWaits: CommitWaits
+  readonly commitWaits: CommitWaits<Partition>
+  readonly #backlogs: SlowBacklogs
   /** The bytes that this broker has stored, and a share of those sent to consumers and returning replicas. */
   workBytes = 0
   #slowBrokers: ReadonlySet<BrokerId> = new Set()
@@ -112,7 +114,14 @@ export class ReplicaManager implements PartitionHome {
     this.#refusedLeaderships = new RefusedLeaderships(env)
     this.#promises = new FlushPromises({ logs, configOf: options.configOf })
     this.#led = new LedPartitions(env, this.lagTimeMaxMs)
-    this.commitWaits = new CommitWaits({ env, nodeId, brokers: this, stallsMs: cluster?.stallsMs ?? (() => []) })
+    this.commitWaits = new CommitWaits({
+      env,
+      nodeId,
+      brokers: this,
+      isHeldBack: (partition, brokerId) => this.#isHeldBack(partition, brokerId),
+      stallsMs: cluster?.stallsMs ?? (() => []),
+    })
+    this.#backlogs = new SlowBacklogs(env.clock)
     this.#moves = new DirectoryMoves({
       env,
       logs,
@@ -224,7 +233,13 @@ export class ReplicaManager implements PartitionHome {
   onSlowBrokers(brokerIds: readonly BrokerId[]): void {
     if (brokerIds.length === this.#slowBrokers.size && brokerIds.every((id) => this.#slowBrokers.has(id))) return
     this.#slowBrokers = new Set(brokerIds)
+    this.#backlogs.follow(this.#slowBrokers)
     this.#led.brokersChanged()
+  }
+
+  /** What the slow brokers lack in the partitions that this one leads. */
+  slowBacklogs(): Backlog[] {
+    return this.#backlogs.report(this.#led.underReplicated)
   }
 
   appended(partition: Partition, bytes: number): void {
@@ -478,12 +493,22 @@ export class ReplicaManager implements PartitionHome {
     return follower !== undefined && !leadership!.waitsFor(follower, log.writtenOffset, this)
   }
 
-  /** Counts bytes that were sent to a follower. */
-  replicated(partition: Partition, replicaId: BrokerId, bytes: number): void {
+  #isHeldBack(partition: Partition, replicaId: BrokerId): boolean {
+    return (
+      partition.state.addingReplicas.includes(replicaId) ||
+      this.#leaderQuota?.names(partition, this.nodeId) === true ||
+      this.#followerQuota?.names(partition, replicaId) === true
+    )
+  }
+
+  /** Counts what was sent to a follower. */
+  replicated(partition: Partition, replicaId: BrokerId, bytes: number, records: number): void {
     this.#leaderQuota?.budgetFor(partition, replicaId)?.spend(bytes)
     if (bytes === 0) return
     this.commitWaits.sent(replicaId, bytes)
-    if (!partition.state.isr.includes(replicaId)) this.workBytes += sendingWeight * bytes
+    if (partition.state.isr.includes(replicaId)) return
+    this.workBytes += sendingWeight * bytes
+    this.#backlogs.sent(partition, replicaId, bytes, records)
   }
 
   /** Counts bytes that were sent to a consumer. */

@@ -69,9 +69,15 @@ export class ReplicationQuota {
     else this.#topics.set(topic, new ThrottledReplicas(setting))
   }
 
+  /** Whether the topic's setting names the replica of this broker. */
+  names({ topic, partition }: Place, brokerId: BrokerId): boolean {
+    return this.#topics.size > 0 && this.#topics.get(topic)?.has(partition, brokerId) === true
+  }
+
   /** The budget for the records that this follower copies. Undefined: it has no limit. */
-  budgetFor({ topic, partition, state }: Place, followerId: BrokerId): ByteBudget | undefined {
-    if (this.#topics.size > 0 && this.#topics.get(topic)?.has(partition, this.nodeId) === true) return this.#budget
+  budgetFor(place: Place, followerId: BrokerId): ByteBudget | undefined {
+    if (this.names(place, this.nodeId)) return this.#budget
+    const { state } = place
     const isNew = state.addingReplicas.length > 0 && state.addingReplicas.includes(followerId)
     return isNew && this.newReplicaRate() !== undefined ? this.#newReplicaBudget : undefined
   }

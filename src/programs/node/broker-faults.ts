@@ -10,6 +10,7 @@ import type { Condition } from "../../core/observe/conditions.js"
 import type { CommitWait } from "../../broker/replication/commit-waits.js"
 import { recentMs, rememberedMs } from "../../broker/replication/recent-waits.js"
 import type { ReplicaManager } from "../../broker/replication/replica-manager.js"
+import type { Backlog } from "../../broker/replication/slow-backlogs.js"
 import type { LogManager } from "../../broker/storage/log-manager.js"
 import { ranks } from "../../broker/storage/space/rules.js"
 import { LoadGrace } from "./load-grace.js"
@@ -34,6 +35,7 @@ export interface FaultReport {
   readonly commitWaits: CommitWait[]
   readonly graceMs: number
   readonly slowBrokers: BrokerId[]
+  readonly backlogs: Backlog[]
 }
 
 export interface BrokerFaultsOptions {
@@ -43,7 +45,10 @@ export interface BrokerFaultsOptions {
   readonly metadataEnd: () => Offset
   /** How long the settings of followers can delay a commit on purpose. */
   readonly fetchDelayMs: number
-  readonly replicas: Pick<ReplicaManager, "commitWaits" | "leadershipGainedMs" | "slowBrokers" | "workBytes">
+  readonly replicas: Pick<
+    ReplicaManager,
+    "commitWaits" | "leadershipGainedMs" | "slowBacklogs" | "slowBrokers" | "workBytes"
+  >
   /** The lengths of the delays of the event loop within this time. */
   readonly stallsMs: (withinMs: number) => readonly number[]
 }
@@ -111,6 +116,7 @@ export class BrokerFaults {
       commitWaits: replicas.commitWaits.report(),
       graceMs: this.grace.measure(replicas.leadershipGainedMs) + this.options.fetchDelayMs,
       slowBrokers: [...replicas.slowBrokers],
+      backlogs: replicas.slowBacklogs(),
     }
   }
 

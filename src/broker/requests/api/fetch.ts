@@ -166,13 +166,14 @@ class FetchRound extends Expiring implements Deferred {
     context.respond(response)
   }
 
-  #countSent({ watched, asked, partition, recordBytes }: Check): void {
+  #countSent({ watched, asked, partition, read, recordBytes }: Check): void {
     const replica = partition as Partition
     if (this.#reading.replicaId < 0) {
       this.services.replicas.consumed(replica, recordBytes)
       return
     }
-    this.services.replicas.replicated(replica, this.#reading.replicaId, recordBytes)
+    const records = read.records!.nextOffset - asked.fetchOffset
+    this.services.replicas.replicated(replica, this.#reading.replicaId, recordBytes, records)
     if (this.session === undefined || recordBytes === 0) return
     watched.sentIn = this.#number
     watched.sentOffset = asked.fetchOffset

@@ -168,6 +168,8 @@ export class Reading implements Locator {
     // A reader with a backlog does not wait. A follower with an empty response does: a quota holds its records back.
     if (hasMore && (this.replicaId < 0 || this.availableBytes > 0)) this.isFinal = true
     if (this.replicaId >= 0) {
+      if (read.errorCode === Errors.KAFKA_STORAGE_ERROR || read.errorCode === Errors.CORRUPT_MESSAGE)
+        this.#noteUnreadable(check)
       const hadOnlyRest = this.#bytes > 0 && this.maxBytes - this.#bytes < partitionMaxBytes
       if (hadOnlyRest && read.records !== undefined) {
         // Consumers get Kafka's order. Two partitions can almost fill each of the small responses to a follower.
@@ -176,6 +178,12 @@ export class Reading implements Locator {
       }
     }
     this.#bytes += bytes
+  }
+
+  /** The follower cannot advance here, so it must not count as slow. */
+  #noteUnreadable({ partition, asked }: Check): void {
+    const follower = typeof partition === "number" ? undefined : partition.leadership?.follower(this.replicaId)
+    if (follower !== undefined) follower.unreadableOffset = asked.fetchOffset
   }
 
   /** Otherwise each response to a follower that is behind would read a header of each partition. */

@@ -49,6 +49,11 @@ export const brokerHeartbeat = api({
     graceMs: int32({ taggedVersions: "0+", tag: 10_007, default: 0 }),
     // those of the last response, for a new controller
     slowBrokers: array(int32(), { taggedVersions: "0+", tag: 10_008 }),
+    // what each of them lacks in the partitions that this one leads, and whether a commit may come to need it
+    backlogs: array(
+      { brokerId: int32(), records: int64(), bytes: int64(), bytesPerSecond: int64(), isNeeded: bool() },
+      { taggedVersions: "0+", tag: 10_009 },
+    ),
   },
   response: {
     throttleTimeMs: int32(),
