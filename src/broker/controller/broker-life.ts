@@ -22,11 +22,13 @@ import {
   staleEpoch,
 } from "./rules/heartbeat.js"
 import { type RegistrationRequest, registerBroker } from "./rules/registration.js"
-import { type Probation, SlowBrokers } from "./rules/slow-brokers.js"
+import { ReturningLeaders } from "./rules/returning-leaders.js"
+import { type Evidence, type Probation, SlowBrokers } from "./rules/slow-brokers.js"
 import type { Env, Timer } from "../../core/env/env.js"
 import type { SilentLeader } from "../raft/leading.js"
 import { isDemotedByOperator } from "../metadata/demotions.js"
 import { type BrokerRegistration, type Endpoint, isAlive, type MetadataImage } from "../metadata/image.js"
+import { machinesIn } from "../metadata/machines.js"
 import type { MetadataRecord } from "../metadata/records.js"
 import { RareWarning } from "../../core/observe/rare-warning.js"
 import { Errors, type ErrorCode } from "../../core/protocol/errors.js"
@@ -62,6 +64,10 @@ export interface BrokerLifeOptions {
   readonly later: (run: () => void) => void
   /** Extra time for sessions, because this process is late itself. Absent: none. */
   readonly patienceMs?: () => number
+  /** `ottla.broker.probation.enable` */
+  readonly judgesSlowness: () => boolean
+  /** `auto.leader.rebalance.enable` */
+  readonly returnsLeaders: boolean
   readonly interBrokerListenerName: string
   /** The incarnation of the broker on this node, if there is one. An earlier one with the same id has ended. */
   readonly ownIncarnationId: Uuid | undefined
@@ -111,6 +117,7 @@ export class BrokerLife {
   #unreachable: UnreachableBrokers | undefined
   #handicaps = new Handicaps()
   #slow = new SlowBrokers()
+  #returning = new ReturningLeaders()
   #activeSinceMs = 0
   /** The last record of earlier controllers. Until it is committed here, the committed image may be outdated. */
   #inheritedOffset = -1
@@ -156,7 +163,7 @@ export class BrokerLife {
     // A broken link is the better explanation.
     const slow = new Map([...this.slow].filter(([id, { evidence }]) => evidence && !this.#handicaps.cutOff.has(id)))
     return [
-      ...slowBrokerConditions(head, slow, this.#nowMs()),
+      ...slowBrokerConditions(head, slow, (id) => this.#slow.backlogOf(head, id), this.#nowMs()),
       ...demotionConditions(head),
       ...this.#handOvers.conditions(head, (id) => slow.has(id) || isDemotedByOperator(head, id)),
     ]
@@ -182,8 +189,11 @@ export class BrokerLife {
     this.#inheritedOffset = head.offset
     this.#handOvers = new HandOvers(this.#env.log)
     sessions.begin(head, this.#nowMs())
-    // The last leader has been silent for this time, also as a broker.
-    if (silent !== undefined) sessions.wasSilent(silent.id, silent.silentMs)
+    this.#returning = new ReturningLeaders()
+    this.#returning.begin(this.#decisions.view(head), this.#nowMs())
+    // The machine of the last leader has been silent for this time.
+    if (silent !== undefined)
+      for (const { brokerId } of machinesIn(head).beside(silent.id)) sessions.wasSilent(brokerId, silent.silentMs)
     this.#arm()
     this.#watchReachability(sessions)
     for (const { brokerId, brokerEpoch, fenced } of head.brokers.values())
@@ -306,7 +316,8 @@ export class BrokerLife {
 
   /** The difference of the broker's wall clock from most others. */
   #compareClock({ brokerId, wallMs }: HeartbeatRequest): number {
-    const aheadMs = wallMs < 0 ? 0 : this.#clocks.reported(brokerId, wallMs, this.#nowMs())
+    const machine = machinesIn(this.#decisions.head).of(brokerId)
+    const aheadMs = wallMs < 0 ? 0 : this.#clocks.reported(brokerId, wallMs, this.#nowMs(), machine)
     const isNew = aheadMs !== 0 && !this.#wrongClocks.has(brokerId)
     if (isNew)
       this.#env.log.log(
@@ -343,8 +354,10 @@ export class BrokerLife {
     this.#noteFault(view, brokerId)
     this.#logChange(view, request, result, records)
     if (records.length === changesPerHeartbeat) this.options.later(() => void this.#handOverMore(sessions, request))
-    // The heartbeat of a slow broker may come much later.
-    for (const id of slowNow) {
+    if (records.length === 0 && result.state === "unfenced") records.push(...this.#returnLeaders(view, brokerId))
+    // The heartbeat of a slow broker may come much later. This node's own broker is last, because it gives up the quorum.
+    const isOwn = (id: BrokerId): number => Number(id === this.options.nodeId)
+    for (const id of slowNow.sort((a, b) => isOwn(a) - isOwn(b))) {
       this.#noteFault(view, id)
       const broker = view.image.brokers.get(id)!
       this.options.later(() => void this.#handOverMore(sessions, broker))
@@ -356,6 +369,13 @@ export class BrokerLife {
     return { records, response: result, isSettled }
   }
 
+  #returnLeaders(view: ControllerView, brokerId: BrokerId): MetadataRecord[] {
+    if (!this.options.returnsLeaders) return []
+    const records = this.#returning.elect(view, view.image.brokers.get(brokerId)!, this.#nowMs())
+    logMoves(this.#env.log, view.image, records, { brokerId, reason: "the fault of a broker has ended" })
+    return records
+  }
+
   /** Stores what the heartbeat reports about its broker and about others. Returns the newly slow brokers. */
   #judge(sessions: BrokerSessions, image: MetadataImage, request: HeartbeatRequest, nowMs: number): BrokerId[] {
     const { brokerId, brokerEpoch, syncMs } = request
@@ -363,14 +383,20 @@ export class BrokerLife {
     const isOutdated = image.brokers.get(brokerId)!.fenced || sessions.wasAway(brokerId, nowMs)
     sessions.heard(brokerId, brokerEpoch, nowMs, request.currentMetadataOffset)
     // If this process is constantly late, the others are late too, and their heartbeats may be in flight.
-    if (sessions.paceReported(brokerId, request, nowMs) && syncMs >= this.#patienceMs) sessions.demote(brokerId, nowMs)
+    if (sessions.paceReported(image, brokerId, request, nowMs) && syncMs >= this.#patienceMs)
+      sessions.demote(brokerId, nowMs)
     const commitWaits = request.commitWaits.filter((wait) => !isOutdated || wait.brokerId === brokerId)
-    this.#slow.reported(brokerId, commitWaits)
-    const patienceMs = (id: BrokerId): number => (id === this.options.nodeId ? 0 : this.#patienceMs)
+    const isJudging = this.options.judgesSlowness()
+    if (isJudging) this.#slow.reported(brokerId, commitWaits, request.backlogs)
+    else this.#slow = new SlowBrokers()
+    const machines = machinesIn(image)
+    const patienceMs = (id: BrokerId): number =>
+      machines.of(id) === machines.of(this.options.nodeId) ? 0 : this.#patienceMs
     const slowLinks = this.#slow.links(image, sessions, nowMs, patienceMs)
     const handicap = isOutdated ? { ...request, unreachableBrokers: [] } : request
     this.#handicaps.reported(image, brokerId, handicap, slowLinks, this.slow)
-    for (const id of this.#handicaps.isolated) sessions.demote(id, nowMs)
+    for (const id of this.#handicaps.cutOff) sessions.demote(id, nowMs)
+    if (!isJudging) return []
     const isNew = nowMs - this.#activeSinceMs < this.options.timing.sessionTimeoutMs
     // Each counts once. Brokers that name different ones would otherwise cause a relapse with each heartbeat.
     const isNews = (id: BrokerId): boolean => isAlive(image, id) && !this.#slow.knows(id)
@@ -404,11 +430,15 @@ export class BrokerLife {
     const evidence = this.slow.get(brokerId)?.evidence
     const { fullLogDirs = [], exhaustedLogDirs = [] } = this.handicaps.get(brokerId) ?? {}
     const { stalledMs, syncMs } = this.#sessions!.paceOf(brokerId)
-    if (view.image.brokers.get(brokerId)!.fenced) this.#handOvers.forget(brokerId)
+    const broker = view.image.brokers.get(brokerId)!
+    const isFull = fullLogDirs.length + exhaustedLogDirs.length > 0
+    if (broker.fenced ? this.#returning.has(broker) : isFull) this.#returning.faulty(broker, this.#nowMs())
+    else if (view.isDemoted(brokerId)) this.#returning.waits(broker)
+    if (broker.fenced) this.#handOvers.forget(brokerId)
     if (this.#handicaps.cutOff.has(brokerId)) this.#handOvers.impaired(brokerId, "link", {})
     else if (view.stuck.has(brokerId)) this.#handOvers.impaired(brokerId, "stalled", { stalledMs, syncMs })
-    else if (evidence !== undefined) this.#handOvers.impaired(brokerId, "slow", { ...evidence })
-    else if (fullLogDirs.length + exhaustedLogDirs.length > 0) this.#handOvers.impaired(brokerId, "full", {})
+    else if (evidence !== undefined) this.#handOvers.impaired(brokerId, "slow", fieldsOf(evidence))
+    else if (isFull) this.#handOvers.impaired(brokerId, "full", {})
     else if (isDemotedByOperator(view.image, brokerId)) this.#handOvers.impaired(brokerId, "demoted", {})
     else if (!view.isDemoted(brokerId)) this.#handOvers.recovered(view.image, brokerId)
   }
@@ -536,6 +566,7 @@ export class BrokerLife {
         const broker = view.image.brokers.get(brokerId)
         isMore = false
         if (broker?.brokerEpoch !== brokerEpoch) return { records: [], response: { isFenced: false } }
+        this.#returning.faulty(broker, this.#nowMs())
         const records = fenceBroker(view, brokerId, changesMax)
         changes += records.length
         isMore = records.length === changesMax
@@ -615,6 +646,13 @@ export class BrokerLife {
     else this.#arm()
   }
 }
+
+const fieldsOf = ({ brokerId, leaderId, waitMs, syncMs }: Evidence): Record<string, number> => ({
+  slowBrokerId: brokerId,
+  leaderId,
+  waitMs,
+  syncMs,
+})
 
 const heartbeatFailure = (errorCode: ErrorCode): ResponseInputOf<typeof brokerHeartbeat> => ({
   throttleTimeMs: 0,

@@ -8,6 +8,7 @@ import type { Logger } from "../../core/env/env.js"
 import type { Condition } from "../../core/observe/conditions.js"
 import { type MetadataImage, topicById } from "../metadata/image.js"
 import type { MetadataRecord } from "../metadata/records.js"
+import { isLackedBy } from "./rules/returning-leaders.js"
 
 const handOverCauses = {
   link: { reason: "its link to another broker is broken", check: "the network between the brokers" },
@@ -73,7 +74,7 @@ export class HandOvers {
     this.log.log("warn", message, { brokerId, reason: handOverCauses[cause].reason, ...fields })
   }
 
-  /** The broker may lead again. It gets its leaderships back only at the next election of preferred leaders. */
+  /** The broker may lead again. */
   recovered(image: MetadataImage, brokerId: BrokerId): void {
     const handOver = this.#byBroker.get(brokerId)
     if (handOver === undefined) return
@@ -104,6 +105,6 @@ export class HandOvers {
 /** Whether another broker leads a partition whose preferred leader is this one. */
 function lacksLeaderships({ topics }: MetadataImage, brokerId: BrokerId): boolean {
   for (const [, { partitions }] of topics.entries())
-    if (partitions.some(({ replicas, leader }) => replicas[0] === brokerId && leader !== brokerId)) return true
+    if (partitions.some((partition) => isLackedBy(partition, brokerId))) return true
   return false
 }

@@ -83,6 +83,8 @@ export interface ControllerOptions {
   readonly later: (run: () => void) => void
   /** See `BrokerLifeOptions`. */
   readonly patienceMs?: () => number
+  /** See `BrokerLifeOptions`. */
+  readonly judgesSlowness: () => boolean
   readonly topicDefaults: () => TopicDefaults
   readonly topicSettings: TopicSettingsOf
   readonly configRules: ConfigRules
@@ -128,7 +130,12 @@ export class MetadataController {
       slow: () => new Set(this.#brokers.slow.keys()),
     })
     this.#decisions = decisions
-    this.#brokers = new BrokerLife({ ...options, decisions, timing: options.brokerTiming })
+    this.#brokers = new BrokerLife({
+      ...options,
+      decisions,
+      timing: options.brokerTiming,
+      returnsLeaders: options.periodicTiming.balanceIntervalMs !== undefined,
+    })
     this.#periodic = new PeriodicDecisions(env, decisions, options.periodicTiming)
   }
 

@@ -25,6 +25,9 @@ export const votersMin = 3
 /** A shorter wait of a commit never makes a broker slow. */
 export const slowWaitMsMin = 75
 
+/** The load of a machine lets commits wait at most this much longer for it. */
+export const graceMsMax = 800
+
 const voterSilentMsMax = 5000
 const voterLagMax = 1000
 

@@ -1,3 +1,6 @@
-/** Names the setting that `ottla cluster demote` stores for a broker. */
+/** Names the settings with which operators decide which brokers give up their roles. */
 
+/** `ottla cluster demote` stores it for a broker. */
 export const demotedSetting = "ottla.broker.demoted"
+
+export const probationSetting = "ottla.broker.probation.enable"

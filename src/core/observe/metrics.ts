@@ -272,7 +272,7 @@ export const metrics = {
   ottla_slow_broker_wait_seconds: metric(
     "gauge",
     ["node", "id"],
-    "How long commits have waited for a broker that is on probation for that, and otherwise 0. Only the active controller reports it.",
+    "How long commits have waited, or would have waited, for the machine of a broker that is on probation for that, and otherwise 0. Only the active controller reports it.",
   ),
   ottla_group_state: metric("gauge", ["node", "group", "type", "state"], "1 for the current state of a group."),
   ottla_group_members: metric("gauge", ["node", "group"], "Members of a group."),

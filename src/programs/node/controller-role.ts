@@ -6,6 +6,7 @@
  * records of a new cluster and missing feature levels.
  */
 import type { Uuid } from "../../core/base/ids.js"
+import { probationSetting } from "../../core/config/demoted-brokers.js"
 import type { ServerConfig } from "../../core/config/server-config.js"
 import { type MetadataImage, resourceTypes } from "../../broker/metadata/image.js"
 import type { MetadataRecord } from "../../broker/metadata/records.js"
@@ -73,6 +74,7 @@ export class ControllerRole {
       patienceMs: options.patienceMs,
       handOverQuorum: options.handOverQuorum,
       mayBeReplaced: () => options.majoritySilenceMs() > config.int("controller.quorum.fetch.timeout.ms"),
+      judgesSlowness: () => node.configs.brokerText(probationSetting)?.trim().toLowerCase() === "true",
       topicSettings: node.configs.topicSettings,
       featureRules: {
         nodeId: node.nodeId,

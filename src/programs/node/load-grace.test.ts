@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { graceMsMax, LoadGrace, takeOverMs, warmUpGraceMs, warmUpMs } from "./load-grace.js"
+import { graceMsMax } from "../../core/base/thresholds.js"
+import { LoadGrace, takeOverMs, warmUpGraceMs, warmUpMs } from "./load-grace.js"
 
 test("a broker has a grace while it warms up, takes over or is busy, and none when it has been idle for a while", () => {
   let [nowMs, bytes] = [0, 0]

@@ -2,9 +2,9 @@
  * Computes how much longer commits may wait for this broker before it counts as slow, because it is busy, or has just
  * started or taken over. Its heartbeat reports that.
  */
+import { graceMsMax } from "../../core/base/thresholds.js"
 import type { Clock } from "../../core/env/env.js"
 
-export const graceMsMax = 800
 /**
  * Code is not compiled and caches are empty during this time after the start. The grace falls in its second half: a
  * report has the waits of the last seconds, which a sudden end would count without their grace.

@@ -126,7 +126,7 @@ test("health and the metrics name the slow node and the evidence", () =>
     assert.match(
       warnings.find(({ kind }) => kind === "slow-broker")!.text,
       new RegExp(
-        `broker ${id} is slow: commits on broker \\d have waited [\\d.]+ s for it, and its syncs took [\\d.]+ m?s`,
+        `broker ${id} is slow: commits on broker \\d would have waited [\\d.]+ s for it, and its syncs took [\\d.]+ m?s`,
       ),
     )
     const metrics = exposition(await t.of(cluster.controller).node!.metrics()).toString()

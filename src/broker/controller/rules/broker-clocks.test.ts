@@ -23,3 +23,9 @@ test("of two brokers, the one that is ahead receives the difference, and stopped
   assert.equal(clocks.reported(1, startMs + skewMs, 0), skewMs)
   assert.equal(clocks.reported(1, startMs + skewMs + clockKnownForMs + 1, clockKnownForMs + 1), 0)
 })
+
+test("a machine has one vote, however many brokers it has", () => {
+  const clocks = new BrokerClocks()
+  for (const id of [2, 3]) clocks.reported(id, startMs, 0, `machine-${id}`)
+  for (const id of [1, 1001, 2001]) assert.equal(clocks.reported(id, startMs + skewMs, 0, "machine-1"), skewMs)
+})

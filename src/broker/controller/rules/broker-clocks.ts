@@ -1,10 +1,10 @@
 /**
- * Finds brokers whose wall clock differs from those of most brokers.
+ * Finds brokers whose wall clock differs from those of most machines.
  *
  * Stores the last wall time that each broker reported, relative to the monotonic clock of this controller, and compares
- * it with the median. Logs nothing. The controller cannot know which clock is right: if most clocks are behind, it
- * reports the correct ones as ahead. With only two brokers, the one that is ahead is reported, because it would delete
- * records too early. A broker whose clock is behind deletes records late, which loses nothing.
+ * it with the median of the machines. Logs nothing. The controller cannot know which clock is right: if most clocks are
+ * behind, it reports the correct ones as ahead. With only two machines, the one that is ahead is reported, because it
+ * would delete records too early. A broker whose clock is behind deletes records late, which loses nothing.
  */
 import type { BrokerId } from "../../../core/base/ids.js"
 import { clockSkewMsMax } from "../../../core/base/thresholds.js"
@@ -14,7 +14,10 @@ export const clockKnownForMs = 300_000
 
 export class BrokerClocks {
   /** For each broker: the reported wall time minus the monotonic time here, and the time of the report. */
-  readonly #reports = new Map<BrokerId, { readonly offsetMs: number; readonly atMs: number }>()
+  readonly #reports = new Map<
+    BrokerId,
+    { readonly machine: string; readonly offsetMs: number; readonly atMs: number }
+  >()
   /** All offsets, and so their median, are between these. If they are close, the median need not be computed. */
   #leastMs = Number.POSITIVE_INFINITY
   #mostMs = Number.NEGATIVE_INFINITY
@@ -23,17 +26,19 @@ export class BrokerClocks {
    * Stores the time that a broker reports. Returns by how much it is ahead of the median (negative: behind), or 0 if
    * they agree.
    */
-  reported(brokerId: BrokerId, wallMs: number, nowMs: number): number {
+  reported(brokerId: BrokerId, wallMs: number, nowMs: number, machine: string = String(brokerId)): number {
     const offsetMs = wallMs - nowMs
     const isKnown = this.#reports.has(brokerId)
-    this.#reports.set(brokerId, { offsetMs, atMs: nowMs })
+    this.#reports.set(brokerId, { machine, offsetMs, atMs: nowMs })
     this.#leastMs = Math.min(this.#leastMs, offsetMs)
     this.#mostMs = Math.max(this.#mostMs, offsetMs)
     if (isKnown && this.#mostMs - this.#leastMs <= clockSkewMsMax) return 0
     this.#forget(nowMs)
-    const offsets = [...this.#reports.values()].map((each) => each.offsetMs).sort((a, b) => a - b)
-    this.#leastMs = offsets[0]!
-    this.#mostMs = offsets.at(-1)!
+    const reports = [...this.#reports.values()].sort((a, b) => a.atMs - b.atMs)
+    this.#leastMs = Math.min(...reports.map((each) => each.offsetMs))
+    this.#mostMs = Math.max(...reports.map((each) => each.offsetMs))
+    // The last report of each machine counts.
+    const offsets = [...new Map(reports.map((each) => [each.machine, each.offsetMs])).values()].sort((a, b) => a - b)
     const aheadMs = offsetMs - offsets[(offsets.length - 1) >> 1]!
     return Math.abs(aheadMs) > clockSkewMsMax ? Math.round(aheadMs) : 0
   }

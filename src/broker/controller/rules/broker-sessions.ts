@@ -6,7 +6,9 @@
  * it was stuck. This state is in no log, and a new controller gives most brokers a full session. Times are monotonic.
  */
 import type { BrokerEpoch, BrokerId, Offset } from "../../../core/base/ids.js"
+import { graceMsMax } from "../../../core/base/thresholds.js"
 import type { BrokerRegistration, MetadataImage } from "../../metadata/image.js"
+import { machinesIn } from "../../metadata/machines.js"
 
 interface Session {
   readonly brokerEpoch: BrokerEpoch
@@ -31,6 +33,27 @@ export interface Pace {
 
 const unknownPace: Pace = { syncMs: 0, stalledMs: 0, graceMs: 0 }
 
+export interface MachinePaces {
+  /** That of the broker's machine. */
+  of(brokerId: BrokerId): Pace
+  /** Whether half or most of the other machines are much faster than this delay. If not, moving roles does not help. */
+  areOthersFaster(brokerId: BrokerId, delayMs: number, share: "half" | "most"): boolean
+}
+
+/**
+ * The brokers of a machine share its disks, so the slowest sync counts, and their loads add up. Each has its own event
+ * loop, so a stall counts only if most of them have it.
+ */
+function paceOfMachine(paces: readonly Pace[]): Pace {
+  const graces = paces.map(({ graceMs }) => graceMs)
+  const sumMs = graces.reduce((sum, ms) => sum + ms)
+  return {
+    syncMs: Math.max(...paces.map(({ syncMs }) => syncMs)),
+    stalledMs: paces.map(({ stalledMs }) => stalledMs).sort((a, b) => a - b)[(paces.length - 1) >> 1]!,
+    graceMs: Math.max(...graces, Math.min(graceMsMax, sumMs)),
+  }
+}
+
 export interface SessionTiming {
   readonly sessionTimeoutMs: number
   /** A broker whose disk has completed nothing for this time is stuck. */
@@ -41,7 +64,7 @@ export interface SessionTiming {
   readonly demotionMs: number
 }
 
-/** Another broker is faster if its syncs and its stalls are this many times shorter than a delay. */
+/** Another machine is faster if its syncs and its stalls are this many times shorter than a delay. */
 const fasterFactor = 4
 
 /** A broker is quiet if it was silent for a session divided by this: two heartbeats of the usual four. */
@@ -143,11 +166,12 @@ export class BrokerSessions {
   }
 
   /** Stores what a heartbeat says about the speed of its broker. True: the broker is stuck. */
-  paceReported(brokerId: BrokerId, { syncMs, stalledMs, graceMs }: Pace, nowMs: number): boolean {
+  paceReported(image: MetadataImage, brokerId: BrokerId, { syncMs, stalledMs, graceMs }: Pace, nowMs: number): boolean {
     const session = this.#sessions.get(brokerId)
     if (session === undefined) return false
     session.pace = { syncMs, stalledMs, graceMs }
-    const isStuck = syncMs >= this.timing.handOverStallMs && this.areOthersFaster(brokerId, syncMs, nowMs, "half")
+    const isStuck =
+      syncMs >= this.timing.handOverStallMs && this.machinePaces(image, nowMs).areOthersFaster(brokerId, syncMs, "half")
     if (isStuck) this.#stuck.add(brokerId)
     else this.#stuck.delete(brokerId)
     return isStuck
@@ -157,14 +181,27 @@ export class BrokerSessions {
     return this.#sessions.get(brokerId)?.pace ?? unknownPace
   }
 
-  /** Whether half or most of the other brokers are much faster than this delay. If not, moving roles does not help. */
-  areOthersFaster(brokerId: BrokerId, delayMs: number, nowMs: number, share: "half" | "most"): boolean {
-    let lead = 0
-    for (const [id, { lastContactMs, pace }] of this.#sessions) {
-      if (id === brokerId || lastContactMs + this.timing.sessionTimeoutMs < nowMs) continue
-      lead += fasterFactor * Math.max(pace.syncMs, pace.stalledMs) <= delayMs ? 1 : -1
+  /** The paces of the machines whose brokers have a session now. */
+  machinePaces(image: MetadataImage, nowMs: number): MachinePaces {
+    const machines = machinesIn(image)
+    const paces = new Map<string, Pace>()
+    for (const [name, brokers] of machines.brokersByName) {
+      const reported = brokers.flatMap(({ brokerId }) => {
+        const session = this.#sessions.get(brokerId)
+        return session === undefined || session.lastContactMs + this.timing.sessionTimeoutMs < nowMs ? [] : session.pace
+      })
+      if (reported.length > 0) paces.set(name, paceOfMachine(reported))
     }
-    return share === "half" ? lead >= 0 : lead > 0
+    return {
+      of: (brokerId) => paces.get(machines.of(brokerId)) ?? this.paceOf(brokerId),
+      areOthersFaster(brokerId, delayMs, share) {
+        const own = machines.of(brokerId)
+        let lead = 0
+        for (const [name, { syncMs, stalledMs }] of paces)
+          if (name !== own) lead += fasterFactor * Math.max(syncMs, stalledMs) <= delayMs ? 1 : -1
+        return share === "half" ? lead >= 0 : lead > 0
+      },
+    }
   }
 
   /** Brokers whose disk has completed nothing for `handOverStallMs`, while others work. */

@@ -11,6 +11,7 @@ import type { MetadataRecord } from "../../metadata/records.js"
 import { Errors, type ErrorCode } from "../../../core/protocol/errors.js"
 import type { ControllerView } from "./controller-view.js"
 import { noLeader } from "./partition-change.js"
+import type { Place } from "./partition-index.js"
 
 export interface ElectionResult {
   readonly errorCode: ErrorCode
@@ -98,9 +99,9 @@ export interface ElectionPass {
 /**
  * Returns partitions to their preferred leaders (`auto.leader.rebalance.enable`). A demoted broker gets none.
  */
-export function balanceLeaders(view: ControllerView): ElectionPass {
+export function balanceLeaders(view: ControllerView, places: Iterable<Place> = view.index.notPreferred): ElectionPass {
   const records: MetadataRecord[] = []
-  for (const place of view.index.notPreferred) {
+  for (const place of places) {
     if (records.length >= electionsPerPassMax) return { records, isMore: true }
     const [preferred] = view.partition(place).replicas
     if (!view.isActive(preferred!) || view.isDemoted(preferred!)) continue

@@ -115,3 +115,71 @@ test("brokers that tell a new controller of different slow brokers cause no rela
     await t.passTime(probationMs + 100)
     assert.equal(t.controller.slowBrokers().size, 0)
   }))
+
+const onMachines = (machines: number[][], story: (t: ControllerWorld) => Promise<void>) =>
+  inControllerWorld(async (t) => {
+    for (const brokerIds of machines) await t.startMachine(...brokerIds)
+    await story(t)
+  })
+
+const pairs = [
+  [1, 11],
+  [2, 12],
+  [3, 13],
+]
+const slowTexts = (t: ControllerWorld): string[] =>
+  t.controller.conditions().flatMap(({ kind, text }) => (kind === "slow-broker" ? text : []))
+
+test("all brokers of a slow machine leave, also if it has most brokers of the cluster", () =>
+  onMachines([[1], [2, 12, 22, 32], [3]], async (t) => {
+    await t.topic("a", [32, 1, 3])
+    for (const id of [2, 12, 22]) await t.heartbeat(id, { syncMs: 400 })
+    assert.deepEqual(await report(t, 1, 600, 2), [2, 12, 22, 32])
+    assert.equal(state(t), "1 of 1,3")
+    assert.match(slowTexts(t).at(-1)!, /^broker 32 is on the machine of the slow broker 2\./)
+  }))
+
+test("no machine is slow while another one that commits need is nearly as slow, however few brokers that has", () =>
+  onMachines([[1, 11, 21, 31], [2], [3]], async (t) => {
+    await t.heartbeat(3, { syncMs: 200 })
+    assert.deepEqual(await report(t, 1, 600, 2), [])
+  }))
+
+test("at most half of the machines are out", () =>
+  onMachines(pairs, async (t) => {
+    await report(t, 1, 600, 2)
+    await t.heartbeat(1)
+    assert.deepEqual(await report(t, 11, 600, 13), [3, 13])
+  }))
+
+test("the loads of a machine's brokers add up to its grace", () =>
+  onMachines(pairs, async (t) => {
+    for (const id of [2, 12]) await t.heartbeat(id, { graceMs: 250 })
+    assert.deepEqual(await report(t, 1, 600, 2), [])
+  }))
+
+test("a closed port takes out only its own broker", () =>
+  onMachines(pairs, async (t) => {
+    assert.deepEqual((await t.heartbeat(1, { unreachableBrokers: [12] })).slowBrokers, [12])
+  }))
+
+test("without the judgement a probation ends, and none begins", () =>
+  inThree(async (t) => {
+    await report(t, 1, 600, 2)
+    t.judgesSlowness = false
+    assert.deepEqual(await report(t, 1, 600, 2), [])
+    await t.join("a")
+    await t.passTime(heartbeatIntervalMs + 20)
+    assert.equal(state(t), "2 of 2,1,3")
+  }))
+
+test("the condition has the backlog at all leaders, and names only waits that have happened as such", () =>
+  inThree(async (t) => {
+    await report(t, 1, 600, 2)
+    assert.match(slowTexts(t)[0]!, /commits on broker 1 have waited 600 ms for it.* more$/)
+    await report(t, 1, 900, 2)
+    const backlog = { brokerId: 2, records: 1000, bytes: 80e6, bytesPerSecond: 4e6, isNeeded: true }
+    for (const id of [1, 3]) await t.heartbeat(id, { backlogs: [backlog] })
+    assert.match(slowTexts(t)[0]!, /commits on broker 1 would have waited 900 ms for it/)
+    assert.match(slowTexts(t)[0]!, /lacks 2,000 records, about 160 MB, and copies 8 MB\/s\. .* stop for about 20 s$/)
+  }))

@@ -63,6 +63,9 @@ export const nodeSettings = [
     text: "The broker leads only partitions that no other broker can lead. `ottla cluster demote` sets it. It has no effect in a file.",
     updateMode: "per-broker",
   }),
+  live("ottla.broker.probation.enable", "boolean", "true", {
+    text: "The active controller takes slow nodes out of the in-sync replicas and moves their leaderships. `false` also ends the running probations. Set it for all brokers.",
+  }),
   restart("ottla.broker.unreachable.timeout.ms", "int", "900", {
     text: "A broker is fenced after this time without a heartbeat if its address does not respond either. 0: only `broker.session.timeout.ms` counts; this is the default if that setting or `broker.heartbeat.interval.ms` is set.",
     valid: "[0,...]",

@@ -11,7 +11,7 @@ export const replicationSettings = [
     valid: "[1,...]",
   }),
   restart("auto.leader.rebalance.enable", "boolean", "true", {
-    text: "Returns partitions to their preferred leaders regularly.",
+    text: "Returns partitions to their preferred leaders regularly, and when a fault of their node has ended.",
   }),
   live("follower.replication.throttled.rate", "long", "9223372036854775807", {
     text: "Bytes per second that the broker receives as a follower of throttled replicas.",
