@@ -31,6 +31,7 @@ const shares: Readonly<Record<string, number>> = {
   cluster: 5,
   lasting: 1,
   slow: 1,
+  healing: 1,
   balancer: 2,
   mirror: 1,
   "fail-back": 1,

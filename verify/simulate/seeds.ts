@@ -10,6 +10,7 @@ import { batchesWorkload } from "../workloads/batches-workload.js"
 import { cleanupWorkload } from "../workloads/cleanup-workload.js"
 import { balancerWorkload, clusterWorkload, lastingWorkload, slowWorkload } from "../workloads/cluster-workload.js"
 import { groupWorkload } from "../workloads/group-workload.js"
+import { healingWorkload } from "../workloads/healing-workload.js"
 import { jobsWorkload } from "../workloads/jobs-workload.js"
 import { journalWorkload } from "../workloads/journal-workload.js"
 import { logWorkload } from "../workloads/log-workload.js"
@@ -71,6 +72,7 @@ export const workloads: readonly Workload[] = [
   jobsWorkload,
   cleanupWorkload(tools),
   batchesWorkload,
+  healingWorkload(tools),
 ]
 
 const logLinesShown = 40
