@@ -20,7 +20,7 @@ import { runWave, type TrialPlan, wavesOf } from "./waves.js"
 type Options = Readonly<Record<string, string>>
 type CommonPlan = Omit<TrialPlan, "row" | "logFile">
 
-const optionNames = ["rows", "runs", "jobs", "seconds", "build", "slack", "logs"]
+const optionNames = ["rows", "runs", "jobs", "seconds", "brokers", "build", "slack", "logs"]
 const faultSeconds = 14
 
 /** Errors: `Skip`. */
@@ -34,6 +34,7 @@ async function install(names: readonly string[], options: Options): Promise<Comm
   expect(existsSync(join(build, "dist/ottla.js")), `--build ${build} has no dist/ottla.js`)
   return {
     build,
+    brokers: positive(options, "brokers", 1),
     faultMs: 1000 * positive(options, "seconds", faultSeconds),
     slowSyncs: await buildSlowSyncs(),
     delayLine: needs.includes("delay line") ? await compiled("partial/delay-line.c") : "",

@@ -131,7 +131,7 @@ async function killWithSlowNames({ stage, faulty, over }: Scene): Promise<void> 
 async function damage({ stage, faulty }: Cast): Promise<Fault> {
   const node = stage.cluster.node(faulty)
   const damaged = new Damage(stage.connect(damagedTopic), node.directory)
-  await stage.createTopic(damagedTopic, [faulty], damagedTopicConfigs)
+  await stage.createTopic(damagedTopic, [faulty], { configs: damagedTopicConfigs })
   await damaged.fill()
   await node.stop()
   damaged.changeBit()

@@ -13,6 +13,7 @@ import { succeeded } from "../upgrade/stage.js"
 import { expect } from "../work.js"
 import { type CallKind, Calls } from "./calls.js"
 import { LoadBalancer } from "./load-balancer.js"
+import { nodeOf } from "./placement.js"
 import { SentRecords } from "./sent-records.js"
 import { nodeIds, type Stage } from "./stage.js"
 
@@ -48,7 +49,7 @@ export class Load {
 
   /** Resolves when all applications have been started. */
   async start(coordinator: number): Promise<void> {
-    await Promise.all(this.#topics.map(({ topic }) => this.stage.createTopic(topic, nodeIds)))
+    await Promise.all(this.#topics.map(({ topic }, at) => this.stage.createTopic(topic, nodeIds, { nth: at + 1 })))
     const [group, queue, committer, transactionalId] = await Promise.all([
       this.#idAt(coordinator, "group", "readers"),
       this.#idAt(coordinator, "group", "jobs"),
@@ -95,7 +96,7 @@ export class Load {
     const request = { key: "", keyType: keyTypes[type], coordinatorKeys }
     return eventually(`node ${node} coordinates an id for ${prefix}`, async () => {
       const { coordinators } = await this.stage.view.ask((client) => client.request(findCoordinator, 4, request))
-      const found = coordinators.find(({ errorCode, nodeId }) => errorCode === 0 && nodeId === node)
+      const found = coordinators.find(({ errorCode, nodeId }) => errorCode === 0 && nodeOf(nodeId) === node)
       expect(found !== undefined, JSON.stringify(coordinators[0]))
       return found.key
     })

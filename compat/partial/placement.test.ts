@@ -13,6 +13,10 @@ test("a node is removed if it leaves an in-sync set, or loses a leadership or th
   assert.deepEqual([...removedNodes(placed(1), placed(1, [1, 2, 3], 2))], [3])
 })
 
+test("a further broker counts for its node", () => {
+  assert.deepEqual([...removedNodes(placed(1, [1, 1002, 3]), placed(1, [1, 3]))], [2])
+})
+
 test("the return of a node and of its leadership removes no node", () => {
   assert.deepEqual([...removedNodes(placed(2, [2, 3]), placed(1))], [])
 })

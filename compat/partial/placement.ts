@@ -1,4 +1,5 @@
 /** Reads the leaders and in-sync replicas of all partitions, and finds the nodes that have lost a role. */
+import { brokerIdStride } from "../../src/core/config/node-brokers.js"
 import { metadata } from "../../src/core/protocol/messages/metadata.js"
 import type { ClusterView, PartitionView } from "../cluster/view.js"
 
@@ -14,6 +15,8 @@ const allTopics = {
   includeClusterAuthorizedOperations: false,
   includeTopicAuthorizedOperations: false,
 }
+
+export const nodeOf = (brokerId: number): number => brokerId % brokerIdStride
 
 export async function readPlacement(view: ClusterView): Promise<Placement> {
   const { topics } = await view.ask((client) => client.request(metadata, 12, allTopics, askMs))
@@ -40,8 +43,8 @@ export function removedNodes(before: Placement, after: Placement): Set<number> {
   const removed = new Set(before.controller === after.controller ? [] : [before.controller])
   for (const [name, was] of before.partitions) {
     const { leader, replicas, isr } = after.partitions.get(name) ?? was
-    for (const id of was.isr) if (!isr.includes(id)) removed.add(id)
-    if (was.leader >= 0 && leader !== was.leader && leader !== replicas[0]) removed.add(was.leader)
+    for (const id of was.isr) if (!isr.includes(id)) removed.add(nodeOf(id))
+    if (was.leader >= 0 && leader !== was.leader && leader !== replicas[0]) removed.add(nodeOf(was.leader))
   }
   return removed
 }

@@ -7,6 +7,7 @@ import { appendFileSync } from "node:fs"
 import { get } from "node:http"
 import { join } from "node:path"
 import type * as library from "../../src/client/index.js"
+import { brokerIdStride, brokersSetting } from "../../src/core/config/node-brokers.js"
 import { eventually } from "../../verify/harness/until.js"
 import { importFrom } from "../../verify/promises/releases.js"
 import { Cluster } from "../cluster/cluster.js"
@@ -30,12 +31,19 @@ const commandMsMax = 10_000
 export interface StagePlan {
   /** The root of a built checkout, for nodes, commands and clients. */
   readonly build: string
+  /** The number of brokers in each node. */
+  readonly brokers: number
   /** The compiled `slow-syncs.c`. */
   readonly slowSyncs: string
   /** A folder for each node. Undefined: each gets a tmpfs. */
   readonly directories: readonly string[] | undefined
   /** Gets the output of nodes, commands and clients. */
   readonly logFile: string
+}
+
+interface TopicPlan {
+  readonly configs?: Record<string, string>
+  readonly nth?: number
 }
 
 export class Stage {
@@ -64,6 +72,7 @@ export class Stage {
         "advertised.listeners": `PLAINTEXT://${this.#brokerOf(id)},CONTROLLER://${controllerOf(id)}`,
         "controller.quorum.voters": nodeIds.map((voter) => `${voter}@${controllerOf(voter)}`).join(","),
         "ottla.http.listeners": `http://${this.addressOf(id)}:${httpPort}`,
+        ...(plan.brokers > 1 && { [brokersSetting]: String(plan.brokers) }),
       }),
     })
     this.view = new ClusterView(this.cluster.bootstrap)
@@ -96,10 +105,19 @@ export class Stage {
     return new this.Client({ bootstrap, logger: { info: log, warn: log, error: log } })
   }
 
-  /** Creates a topic with one partition for each of the leaders, and a replica on each node. */
-  async createTopic(name: string, leaders: readonly number[], configs: Record<string, string> = {}): Promise<void> {
+  /**
+   * Creates a topic with one partition for each of the leading nodes, and a replica on each node. `nth`: which broker
+   * of a node leads. The followers are the next brokers of their nodes.
+   */
+  async createTopic(
+    name: string,
+    leaders: readonly number[],
+    { configs = {}, nth = 0 }: TopicPlan = {},
+  ): Promise<void> {
     await using client = this.connect("admin")
-    const assignments = leaders.map((leader) => nodeIds.map((_, index) => ((leader - 1 + index) % nodeIds.length) + 1))
+    const replicaOf = (leader: number, index: number): number =>
+      ((leader - 1 + index) % nodeIds.length) + 1 + ((nth + index) % this.plan.brokers) * brokerIdStride
+    const assignments = leaders.map((leader) => nodeIds.map((_, index) => replicaOf(leader, index)))
     succeeded(await client.admin().createTopics([{ name, assignments, configs }]))
   }
 

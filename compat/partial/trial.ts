@@ -10,7 +10,7 @@ import { ClusterView } from "../cluster/view.js"
 import { expect } from "../work.js"
 import { type CallKind, callKinds } from "./calls.js"
 import { Load } from "./load.js"
-import { isInSync, isPreferred, type Placement, readPlacement, removedNodes } from "./placement.js"
+import { isInSync, isPreferred, nodeOf, type Placement, readPlacement, removedNodes } from "./placement.js"
 import { isAtController, rows } from "./rows.js"
 import type { Cast, Scene } from "./scene.js"
 import { nodeIds, Stage, type StagePlan } from "./stage.js"
@@ -91,8 +91,10 @@ async function askHealth({ stage, faulty, second }: Cast): Promise<Measured["hea
     problems: { text: string; affected: string[] }[]
     warnings: string[]
   }
-  const names = (text: string): boolean => new RegExp(`\\b(node|broker) ${faulty}\\b`).test(text)
-  if (problems.some(({ text, affected }) => affected.includes(String(faulty)) || names(text))) return "yes"
+  const isFaulty = (id: string | undefined): boolean => nodeOf(Number(id)) === faulty
+  const names = (text: string): boolean =>
+    [...text.matchAll(/\b(?:node|broker) (\d+)\b/g)].some(([, id]) => isFaulty(id))
+  if (problems.some(({ text, affected }) => affected.some(isFaulty) || names(text))) return "yes"
   return warnings.some(names) ? "warns" : "no"
 }
 
