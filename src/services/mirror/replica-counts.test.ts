@@ -17,3 +17,15 @@ test("copies get the number of replicas that the brokers set, also if their cont
       assert.deepEqual([...counts], [["copy", 2]])
     }
   }))
+
+test("a copy gets one replica on each machine, if there are too few for the number of its original", () =>
+  inClusterWorld([1, 2], async (t) => {
+    const starts = [1, 2].flatMap((id) => {
+      const settings = { "controller.quorum.voters": t.voters([1, 2]), "ottla.machine.id": `machine-${id}` }
+      return [t.start(id, settings), t.startBeside(id, 1, settings)]
+    })
+    await Promise.all(starts)
+    await using client = new ClientCore(t.clients.env, { bootstrap: `${t.addressOf(1)}:${clientPort}` })
+    const originals = [2, 3, 5].map((replicationFactor) => ({ name: `of-${replicationFactor}`, replicationFactor }))
+    assert.deepEqual([...(await replicaCounts(client.admin(), originals, undefined)).values()], [2, 2, 2])
+  }))

@@ -11,7 +11,7 @@ export interface Original {
 
 /**
  * Returns the numbers by name. A topic without one gets the destination's default. If neither the mirror nor the
- * destination sets a number, a copy gets as many replicas as its original, or one on each broker.
+ * destination sets a number, a copy gets as many replicas as its original, or one on each machine.
  * `given`: the value of `mirror.replication.factor`.
  */
 export async function replicaCounts(
@@ -29,15 +29,32 @@ export async function replicaCounts(
   if (setting === undefined) return new Map()
   // Without a number, CreateTopics takes the controller's setting, and a separate controller may have another one.
   if (!setting.isDefault) return new Map(originals.map(({ name }) => [name, Number(setting.value ?? -1)]))
-  const replicated = originals.filter(({ replicationFactor }) => replicationFactor > 1)
-  const topics = replicated.map(({ name, replicationFactor }) => ({
-    name,
-    partitions: 1,
-    replicationFactor: Math.min(replicationFactor, brokers.length),
-  }))
-  // A policy or a cordoned broker can forbid the number.
-  const tried = await inRequests(topics, (part) => destination.createTopics(part, { validateOnly: true }))
-  for (const { error } of tried) if (error?.retriable === true) throw error
-  const possible = topics.filter((_, index) => tried[index]!.error === undefined)
-  return new Map(possible.map(({ name, replicationFactor }) => [name, replicationFactor]))
+  return mostAccepted(
+    destination,
+    originals.map(({ name, replicationFactor }) => ({
+      name,
+      replicationFactor: Math.min(replicationFactor, brokers.length),
+    })),
+  )
+}
+
+/**
+ * Lowers each number until the controller accepts it. Only it knows which brokers share a machine or are cordoned. A
+ * topic is left out if a policy forbids its number, or if only one replica is possible.
+ */
+async function mostAccepted(destination: Admin, wanted: readonly Original[]): Promise<Map<string, number>> {
+  const counts = new Map<string, number>()
+  for (let open = wanted; open.length > 0; ) {
+    const topics = open
+      .filter(({ replicationFactor }) => replicationFactor > 1)
+      .map((each) => ({ ...each, partitions: 1 }))
+    const tried = await inRequests(topics, (part) => destination.createTopics(part, { validateOnly: true }))
+    open = topics.flatMap(({ name, replicationFactor }, index) => {
+      const { error } = tried[index]!
+      if (error?.retriable === true) throw error
+      if (error === undefined) counts.set(name, replicationFactor)
+      return error?.code === "INVALID_REPLICATION_FACTOR" ? { name, replicationFactor: replicationFactor - 1 } : []
+    })
+  }
+  return counts
 }
