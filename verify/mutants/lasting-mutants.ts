@@ -1,4 +1,4 @@
-/** Lists deliberate faults that show only when a disk or a link does not heal. */
+/** Lists deliberate faults that show only when a disk or a link does not heal, or when it has healed. */
 import type { Mutant } from "./mutants.js"
 
 const one = (
@@ -36,4 +36,19 @@ export const lastingMutants: readonly Mutant[] = [
     "void 0",
     "slow",
   ),
+  one(
+    "a throttled replica keeps its broker out",
+    "broker/replication/commit-waits",
+    "nowMs - advancedMs < absentMs && !isHeldBack(partition, brokerId)",
+    "nowMs - follower.lastFetchMs < absentMs",
+    "healing",
+  ),
+  one(
+    "leaderships wait for the periodic election",
+    "broker/controller/broker-life",
+    "!this.options.returnsLeaders",
+    "true",
+    "healing",
+  ),
+  one("each broker counts as a machine", "broker/metadata/machines", "machineId ?? ", "null ?? ", "healing"),
 ]

@@ -41,6 +41,7 @@ export interface Mutant {
     | "journal"
     | "lasting"
     | "slow"
+    | "healing"
     | "groups"
     | "reading"
     | "cluster"
