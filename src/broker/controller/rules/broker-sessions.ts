@@ -22,6 +22,7 @@ interface Session {
   metadataOffset: Offset
   shutdownOffset: Offset | undefined
   pace: Pace
+  paceReportedMs: number
 }
 
 /** What a broker has last reported about its own speed. The fields are those of BrokerHeartbeat. */
@@ -170,6 +171,7 @@ export class BrokerSessions {
     const session = this.#sessions.get(brokerId)
     if (session === undefined) return false
     session.pace = { syncMs, stalledMs, graceMs }
+    session.paceReportedMs = nowMs
     const isStuck =
       syncMs >= this.timing.handOverStallMs && this.machinePaces(image, nowMs).areOthersFaster(brokerId, syncMs, "half")
     if (isStuck) this.#stuck.add(brokerId)
@@ -181,15 +183,12 @@ export class BrokerSessions {
     return this.#sessions.get(brokerId)?.pace ?? unknownPace
   }
 
-  /** The paces of the machines whose brokers have a session now. */
+  /** The paces of the machines whose brokers are active or send heartbeats. */
   machinePaces(image: MetadataImage, nowMs: number): MachinePaces {
     const machines = machinesIn(image)
     const paces = new Map<string, Pace>()
     for (const [name, brokers] of machines.brokersByName) {
-      const reported = brokers.flatMap(({ brokerId }) => {
-        const session = this.#sessions.get(brokerId)
-        return session === undefined || session.lastContactMs + this.timing.sessionTimeoutMs < nowMs ? [] : session.pace
-      })
+      const reported = brokers.flatMap((broker) => this.#paceNow(broker, nowMs) ?? [])
       if (reported.length > 0) paces.set(name, paceOfMachine(reported))
     }
     return {
@@ -202,6 +201,17 @@ export class BrokerSessions {
         return share === "half" ? lead >= 0 : lead > 0
       },
     }
+  }
+
+  /**
+   * An active broker without a recent report counts as stalled. If all machines are overloaded, their heartbeats are
+   * late, and the controller's own broker would seem to be the only slow one.
+   */
+  #paceNow({ brokerId, fenced }: BrokerRegistration, nowMs: number): Pace | undefined {
+    const session = this.#sessions.get(brokerId)
+    if (session === undefined) return undefined
+    if (nowMs - session.paceReportedMs < this.timing.sessionTimeoutMs / quietParts) return session.pace
+    return fenced ? undefined : { ...session.pace, stalledMs: Number.POSITIVE_INFINITY }
   }
 
   /** Brokers whose disk has completed nothing for `handOverStallMs`, while others work. */
@@ -288,6 +298,7 @@ export class BrokerSessions {
       metadataOffset: -1,
       shutdownOffset: undefined,
       pace: unknownPace,
+      paceReportedMs: Number.NEGATIVE_INFINITY,
     }
     this.#sessions.set(brokerId, session)
     this.#stuck.delete(brokerId)

@@ -1,6 +1,11 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { type ControllerWorld, heartbeatIntervalMs, inControllerWorld } from "../fixtures/controller-world.js"
+import {
+  type ControllerWorld,
+  heartbeatIntervalMs,
+  inControllerWorld,
+  sessionTimeoutMs,
+} from "../fixtures/controller-world.js"
 import { distanceMs, persistentMs, probationMs, relapseWithinMs } from "./slow-brokers.js"
 
 const inThree = (story: (t: ControllerWorld) => Promise<void>) =>
@@ -183,3 +188,22 @@ test("the condition has the backlog at all leaders, and names only waits that ha
     assert.match(slowTexts(t)[0]!, /commits on broker 1 would have waited 900 ms for it/)
     assert.match(slowTexts(t)[0]!, /lacks 2,000 records, about 160 MB, and copies 8 MB\/s\. .* stop for about 20 s$/)
   }))
+
+const unheard: Record<string, (t: ControllerWorld) => Promise<unknown>> = {
+  "have not reported to a new controller": async (t) => {
+    t.controller.onResigned()
+    t.controller = t.newController()
+    t.controller.onLeadership(2)
+  },
+  "are late with their heartbeats": (t) => t.passTime(0.6 * sessionTimeoutMs),
+}
+
+for (const [name, begin] of Object.entries(unheard))
+  test(`machines that ${name} do not count as faster`, () =>
+    onMachines(pairs, async (t) => {
+      await t.topic("a", [1, 2, 3])
+      for (const id of [2, 12, 3, 13]) t.silence(id)
+      await begin(t)
+      await t.heartbeat(1, { syncMs: 1500 })
+      assert.deepEqual([await report(t, 1, 900, 1), state(t)], [[], "1 of 1,2,3"])
+    }))
