@@ -144,7 +144,12 @@ const table: ReadonlyMap<Api, ChangesOf> = new Map([
     if (code >= mirrorActions.addTopics)
       return topics.filter(isDone).map(({ name }) => ({ mirror, action, topic: name }))
     // A link notes each read of its source's settings.
-    if (code === mirrorActions.alter && settings.length === 0 && values.every(({ name }) => name.startsWith(settingsReadKey))) return []
+    if (
+      code === mirrorActions.alter &&
+      settings.length === 0 &&
+      values.every(({ name }) => name.startsWith(settingsReadKey))
+    )
+      return []
     const shown = settings.map(({ name, value }) => ({
       name,
       value: value && isMirrorSecret(name) ? "[hidden]" : value,

@@ -69,7 +69,7 @@ export function epochProblem(epochs: LeaderEpochCache, bytes: Buffer, at: number
 
 /**
  * Checks the batches that begin in `[from, until)`. `from` is the start of a batch. Without `readsRecords` it checks
- * only headers, and the place of a problem is not exact. An unreadable block is a problem; other errors of a read reject.
+ * only headers, and the place of a problem is not exact. An unreadable block is a problem. Other read errors reject.
  */
 export async function checkBatches(
   segment: CheckedSegment,

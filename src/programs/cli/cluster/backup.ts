@@ -118,7 +118,10 @@ async function restoreHere(io: Io, { from, logs, ...settings }: RestoreFlags): P
     const { former } = await allowMetadataFetch(options)
     return [...formerLines(former), `node ${node} reads the metadata from the running controllers when it starts`]
   }
-  const { clusterId, topics, partitions, hasTieredStorage, former, cleanupNotes } = await restoreMetadata({ ...options, from })
+  const { clusterId, topics, partitions, hasTieredStorage, former, cleanupNotes } = await restoreMetadata({
+    ...options,
+    from,
+  })
   return [
     ...formerLines(former),
     `node ${node} starts the metadata quorum of cluster ${clusterId} again in ${home}, with ${some(topics, "topic")} and ${some(partitions, "partition")}`,

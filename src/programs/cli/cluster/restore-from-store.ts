@@ -74,7 +74,11 @@ export async function restoreFromStore(
     String(partitions),
     typeof completeUpTo === "string" ? `NOT complete: ${completeUpTo}` : (new Date(completeUpTo).toJSON() ?? "unknown"),
   ])
-  const lines = [...table(["TOPIC", "PARTITIONS", "COMPLETE UP TO"], rows), ...copy.notes, ...cleanupNotes(copy.image, config, env.clock.wallMs())]
+  const lines = [
+    ...table(["TOPIC", "PARTITIONS", "COMPLETE UP TO"], rows),
+    ...copy.notes,
+    ...cleanupNotes(copy.image, config, env.clock.wallMs()),
+  ]
   if (flags.dryRun) return lines
   await restoreMetadata({ ...options, from: store.name, copy })
   const replicas = [...copy.image.topics.values()].flatMap(({ partitions }) =>

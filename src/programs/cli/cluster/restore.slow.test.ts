@@ -123,7 +123,9 @@ test("a restore names what its settings remove, and nothing is removed before th
   inClusterWorld(ids, async (t) => {
     const often = { ...settings(t), "log.retention.check.interval.ms": "500" }
     const keepAll = (client: ClientCore) =>
-      client.admin().incrementalAlterConfigs([{ type: "topic", name: "orders", changes: [{ name: "retention.ms", value: "-1" }] }])
+      client
+        .admin()
+        .incrementalAlterConfigs([{ type: "topic", name: "orders", changes: [{ name: "retention.ms", value: "-1" }] }])
     await t.startAll(often)
     let client = connectTo(t)
     await client.admin().createTopics([{ name: "orders", partitions: 1, configs: { "retention.ms": "1000" } }])

@@ -23,7 +23,12 @@ test("without a question, a reset deletes no topic whose name also fits another 
   await broker.start("ottla.http.listeners=", "offsets.topic.num.partitions=1")
   t.after(() => broker.stop())
   await using client = new Client({ bootstrap: broker.bootstrap })
-  const own = ["a-KSTREAM-REDUCE-STATE-STORE-0000000003-changelog", "a-by-key-changelog", "a-by-key-repartition", "a-sums-changelog"]
+  const own = [
+    "a-KSTREAM-REDUCE-STATE-STORE-0000000003-changelog",
+    "a-by-key-changelog",
+    "a-by-key-repartition",
+    "a-sums-changelog",
+  ]
   const others = ["a-b-sums-changelog", "a-c-sums-changelog"]
   await client.admin().createTopics([...own, ...others].map((name) => ({ name, partitions: 1 })))
   const asKafkaStreams = { topic: "a-by-key-repartition", partition: 0, offset: 0n, metadata: "AgAAAAAAAAAB" }

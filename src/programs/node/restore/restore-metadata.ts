@@ -121,7 +121,15 @@ export async function restoreMetadata(options: RestoreFromOptions): Promise<Rest
     const { topics } = image
     const partitions = [...topics.values()].reduce((sum, topic) => sum + topic.partitions.length, 0)
     const hasTieredStorage = topics.has(remoteLogMetadataTopic)
-    return { clusterId, id, topics: topics.size, partitions, hasTieredStorage, former, cleanupNotes: cleanupNotes(image, config, env.clock.wallMs()) }
+    return {
+      clusterId,
+      id,
+      topics: topics.size,
+      partitions,
+      hasTieredStorage,
+      former,
+      cleanupNotes: cleanupNotes(image, config, env.clock.wallMs()),
+    }
   } finally {
     await lock.release()
   }

@@ -27,7 +27,9 @@ function removedBy(config: LogConfig, nowMs: number): string {
 export function cleanupNotes(image: MetadataImage, { nodeId, values }: ServerConfig, nowMs: number): string[] {
   const configs = new ConfigView(nodeId, values, () => image)
   const topics = [...image.topics.keys()].filter((name) => !isInternalTopic(name)).sort()
-  const rules = [...groupBy(topics, (name) => removedBy(configs.logConfig(name), nowMs))].filter(([rule]) => rule !== "")
+  const rules = [...groupBy(topics, (name) => removedBy(configs.logConfig(name), nowMs))].filter(
+    ([rule]) => rule !== "",
+  )
   if (rules.length === 0) return []
   return [
     "the restored settings lack later changes. After ottla cluster recover they remove:",

@@ -26,7 +26,7 @@ const chunkOverheadBytes = 400
 /** A stream that is behind takes several chunks at a time, up to this size. */
 const takenBytesMax = 64 << 10
 
-/** The next offset of each partition, and a `topic-mark`. Each event contains it, because the client may continue there. */
+/** The next offset of each partition, and a `topic-mark`. Each event contains it: the client may continue there. */
 export type Cursor = Map<number, number>
 
 function cursorText(cursor: Cursor): string {
@@ -181,7 +181,15 @@ export class StreamFeeds {
   /** Returns the body of a response. `gone` is called once, when it has ended or the client has disconnected. */
   open(kind: StreamKind, cursor: Cursor, gone: () => void, life?: TopicIds): ReadableStream<Uint8Array> {
     const position = cursorText(cursor)
-    const stream: Stream = { kind, kindText: JSON.stringify(kind), position, life, feed: undefined, next: 0, isGone: false }
+    const stream: Stream = {
+      kind,
+      kindText: JSON.stringify(kind),
+      position,
+      life,
+      feed: undefined,
+      next: 0,
+      isGone: false,
+    }
     return streamOf(this.#follow(stream), () => {
       stream.isGone = true
       stream.feed?.leave()

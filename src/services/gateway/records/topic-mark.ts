@@ -21,7 +21,10 @@ export const isPartition = (key: number): boolean => key < firstKey
 /** Undefined: the brokers have no topic ids. */
 function markOf({ topicId = zeroUuid, clusterId }: TopicIds): readonly [key: number, value: number] | undefined {
   if (topicId === zeroUuid) return undefined
-  return [firstKey + crc32c(Buffer.from(clusterId ?? "")), Buffer.from(topicId, "base64url").readUIntBE(0, topicIdBytes)]
+  return [
+    firstKey + crc32c(Buffer.from(clusterId ?? "")),
+    Buffer.from(topicId, "base64url").readUIntBE(0, topicIdBytes),
+  ]
 }
 
 export function addMark(cursor: Map<number, number>, topic: TopicIds): void {

@@ -5,7 +5,13 @@
  * last read in the metadata. Without a recent one, a copy removes only what the source has removed.
  */
 import type { MetadataImage } from "../../../broker/metadata/image.js"
-import { type Mirror, mirrorByName, partitionMirror, settingsReadKey, topicMirror } from "../../../broker/metadata/mirrors.js"
+import {
+  type Mirror,
+  mirrorByName,
+  partitionMirror,
+  settingsReadKey,
+  topicMirror,
+} from "../../../broker/metadata/mirrors.js"
 import { compactionSettings, retentionSettings } from "../../../broker/storage/deletion/cleanup-gate.js"
 import { matching, patternsOf } from "../../../client/admin/mirror-rules.js"
 import { ConfigError } from "../../../client/errors.js"

@@ -16,7 +16,16 @@ import { settingsReadKey } from "../../../broker/metadata/mirrors.js"
 import { alterAll } from "../setting-changes.js"
 import { sourceSettings } from "../source-settings.js"
 import { confirmationPauseMs } from "./confirmed-settings.js"
-import { activeTopics, change, isAtSource, isPaused, type LinkRun, readSourceTopics, remember, remembered } from "./link-run.js"
+import {
+  activeTopics,
+  change,
+  isAtSource,
+  isPaused,
+  type LinkRun,
+  readSourceTopics,
+  remember,
+  remembered,
+} from "./link-run.js"
 
 type Wanted =
   | {
@@ -88,7 +97,8 @@ export async function copySettings(run: LinkRun): Promise<void> {
 async function noteRead(run: LinkRun, readMs: number, leftOut: readonly string[]): Promise<void> {
   const stored = remembered(run)
   const marks = new Set(leftOut.map((topic) => settingsReadKey + topic))
-  const isObsolete = (key: string): boolean => key.startsWith(settingsReadKey) && key !== settingsReadKey && !marks.has(key)
+  const isObsolete = (key: string): boolean =>
+    key.startsWith(settingsReadKey) && key !== settingsReadKey && !marks.has(key)
   const isRecent = Math.abs(readMs - Number(stored.get(settingsReadKey))) < confirmationPauseMs
   await remember(run, [
     ...[...marks].flatMap((key) => (stored.has(key) ? [] : [[key, "false"] as const])),
