@@ -415,6 +415,15 @@ export class RaftCore {
     this.#advance(nowMs)
   }
 
+  /** A node has answered a fetch of `CommittedReader`. Only the leader does so without an error. */
+  onReadAnswer({ errorCode, leaderId, epoch }: FetchAnswer, nowMs: number): void {
+    this.#node.learn(leaderId, epoch, nowMs)
+    const { role } = this.#node
+    if (errorCode === Errors.NONE && epoch === this.#node.epoch && role.kind === "follower")
+      this.#following.heardFromLeader(role, nowMs)
+    this.#advance(nowMs)
+  }
+
   /** Bytes of the snapshot arrive, so the leader is alive. */
   onSnapshotProgress(nowMs: number): void {
     if (this.#node.role.kind === "follower") this.#following.heardFromLeader(this.#node.role, nowMs)

@@ -65,6 +65,8 @@ export interface MetadataLogEvents {
   /** This node no longer leads. */
   onResigned(): void
   onLeaderChanged(leader: LeaderInfo): void
+  /** Called again and again while `MetadataLog.isFull` holds. */
+  onFull?(): void
   /** This node can no longer append to its metadata log. */
   onFailed(reason: string): void
 }

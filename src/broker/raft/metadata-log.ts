@@ -11,6 +11,7 @@ import type { PeerAddress } from "../../core/net/peer.js"
 import type { Api, RequestOf, ResponseInputOf } from "../../core/protocol/message.js"
 import { readDurableFile } from "../storage/files/checkpoint-files.js"
 import type { LogDirectory } from "../storage/directory/log-directory.js"
+import { type CommittedEnd, type CommittedPart, CommittedReader } from "./committed-reader.js"
 import { RaftCore } from "./core.js"
 import { CoreTimer } from "./core-timer.js"
 import type { Effects } from "./effects.js"
@@ -57,6 +58,7 @@ export class MetadataLog {
   readonly #client: QuorumClient
   readonly #waiters: FetchWaiters
   readonly #download: SnapshotDownload
+  readonly #reader: CommittedReader
   readonly #server: QuorumServer
   readonly #voterChanges: VoterChanges
   readonly #troubles: Troubles
@@ -159,6 +161,17 @@ export class MetadataLog {
       },
       onChange: perform,
       onFailed,
+    })
+    this.#reader = new CommittedReader({
+      env,
+      core,
+      client: this.#client,
+      peers: this.#peers,
+      download: this.#download,
+      troubles: this.#troubles,
+      sender,
+      learnLeader: (leader, at) => this.#learnLeader(leader, at),
+      perform,
     })
     this.#voterChanges = new VoterChanges({
       env,
@@ -306,6 +319,18 @@ export class MetadataLog {
     return this.log.takesAppends
   }
 
+  /** Other nodes can commit metadata that this one has no room for. */
+  get isFull(): boolean {
+    if (!this.log.isFull || this.#isStopped) return false
+    const core = this.#core
+    return !core.isLeader && !core.isBusy && !core.voters.isOnly(selfOf(this.options))
+  }
+
+  /** See `CommittedReader.read`. To be called only while `isFull` holds, because it uses the connection for fetches. */
+  readCommitted(from: CommittedEnd): Promise<CommittedPart | undefined> {
+    return this.#reader.read(from)
+  }
+
   get logStartOffset(): Offset {
     return this.log.logStartOffset
   }
@@ -429,6 +454,7 @@ export class MetadataLog {
     this.#core.halt()
     this.#perform()
     this.#timer.stop()
+    this.#reader.stop()
     this.#peers.close()
     this.#waiters.wakeAll()
   }
@@ -487,6 +513,7 @@ export class MetadataLog {
     }
     this.#timer.schedule()
     this.#waiters.check()
+    if (this.isFull) this.#events.onFull?.()
   }
 
   #do(effects: Effects): void {

@@ -28,6 +28,7 @@ import type { EpochEndOffset } from "../storage/log/leader-epoch-cache.js"
 import type { Log } from "../storage/log/log.js"
 import type { LogDirectory } from "../storage/directory/log-directory.js"
 import { openLog } from "../storage/recovery/open-log.js"
+import { ranks } from "../storage/space/rules.js"
 import type { LogView } from "./log-view.js"
 import { bootstrapFile, decodeSnapshot, encodeSnapshot, type SnapshotId } from "./snapshot-file.js"
 import { Snapshots } from "./snapshots.js"
@@ -174,6 +175,16 @@ export class RaftLog implements LogView {
 
   get takesAppends(): boolean {
     return this.log.takesAppends
+  }
+
+  /** The disk has no room for metadata, also not in its reserve. */
+  get isFull(): boolean {
+    const { space } = this.directory
+    return space.lacksSpace && !space.takes(ranks.metadata)
+  }
+
+  reportFull(error: DiskError): void {
+    this.directory.reportFull(error, 0)
   }
 
   get diskStalledMs(): number {

@@ -9,7 +9,7 @@ import type { Env, File } from "../../core/env/env.js"
 import { type Peer, PeerError } from "../../core/net/peer.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { fetchSnapshot } from "../../core/protocol/messages/fetch-snapshot.js"
-import { isShortage } from "../storage/files/resource-errors.js"
+import { isLackOfSpace, isShortage } from "../storage/files/resource-errors.js"
 import type { RaftCore } from "./core.js"
 import type { RaftLog } from "./raft-log.js"
 import { snapshotBytesMax, type SnapshotContent, snapshotFileName, type SnapshotId } from "./snapshot-file.js"
@@ -61,6 +61,7 @@ export class SnapshotDownload {
       content = isWanted() ? await this.#download(id, leaderId, epoch, isWanted) : undefined
     } catch (error) {
       if (!(error instanceof PeerError) && !isShortage(error)) throw error
+      if (isLackOfSpace(error)) this.log.reportFull(error)
       this.env.log.log("info", "reading a snapshot failed", { reason: error.message })
     }
     if (!isWanted()) return this.log.snapshots.abandon(id)
@@ -105,7 +106,7 @@ export class SnapshotDownload {
   ): Promise<boolean> {
     let position = 0
     for (;;) {
-      const piece = await this.#piece(id, position, leaderId, epoch)
+      const piece = await this.piece(id, position, leaderId, epoch)
       if (piece === undefined || !isWanted()) return false
       await file.write([piece.bytes], position)
       if (!isWanted()) return false
@@ -116,7 +117,7 @@ export class SnapshotDownload {
   }
 
   /** Undefined: the leader no longer has the snapshot, or does not lead. */
-  async #piece(
+  async piece(
     id: SnapshotId,
     position: number,
     leaderId: BrokerId,

@@ -200,7 +200,7 @@ export const preferredCandidatesOf = (partition: {
     : partition.preferredSuccessors.map((id) => ({ id, directoryId: zeroUuid }))
 
 export const fetchRequest = (
-  request: OutgoingFetch,
+  request: Pick<OutgoingFetch, "epoch" | "fetchOffset" | "lastFetchedEpoch" | "highWatermark">,
   limits: { readonly maxWaitMs: number; readonly maxBytes: number },
   sender: Sender,
 ): RequestInputOf<typeof fetch> => ({

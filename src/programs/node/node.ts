@@ -48,6 +48,7 @@ import { ControllerMembership } from "./controller-membership.js"
 import { ControllerRole } from "./controller-role.js"
 import { findCluster } from "./formation/cluster-formation.js"
 import { watchForForeignCluster } from "./formation/foreign-cluster.js"
+import { KnownMetadata, metadataRecordsPerTurn } from "./known-metadata.js"
 import { cleanerSettingsOf, findMetadataDirectory, knownTopic, openDirectories } from "./log-directories.js"
 import { directoryConditions } from "./directory-conditions.js"
 import { collectCleaner, collectDirectories } from "./node-metrics.js"
@@ -95,11 +96,6 @@ export interface NodeOptions {
 
 /** Metadata decisions that are not committed yet. */
 export const pendingDecisionsMax = 10_000
-/**
- * Metadata records that are applied in one turn of the event loop, so that heartbeats, votes and fetches do not wait
- * longer.
- */
-export const metadataRecordsPerTurn = 200
 
 const securityProtocolCodes: Readonly<Record<ListenerEndpoint["protocol"], number>> = {
   PLAINTEXT: 0,
@@ -113,6 +109,7 @@ export class Node {
   readonly #authorizer: Authorizer
   readonly #peerNames: PeerNames
   readonly #machine: StateMachine<MetadataImage, MetadataRecord>
+  readonly #known: KnownMetadata
   readonly #controller: ControllerRole | undefined
   readonly #membership: ControllerMembership | undefined
   readonly #broker: BrokerRole | undefined
@@ -174,17 +171,23 @@ export class Node {
       {
         initial: emptyImage,
         replay: replayBatch,
-        onCommitted: (image) => this.#onCommitted(image),
+        onCommitted: () => this.#onCommitted(),
         pendingMax: pendingDecisionsMax,
         steps: { records: metadataRecordsPerTurn, later },
       },
     )
-    security.useMetadata(this.#machine, bootstrapRecords)
-    this.#configs = new ConfigView(config.nodeId, values, () => this.#machine.committed)
-    this.#authorizer = new Authorizer(config.security.policy, () => this.#machine.committed)
+    const decode = (stored: readonly Buffer[]): MetadataRecord[] => this.#decode(stored)
+    const onRead = (): void => {
+      this.#authorizer.onLoaded()
+      this.#onCommitted()
+    }
+    this.#known = new KnownMetadata({ env, stored: this.#machine, log: metadataLog, decode, onRead })
+    security.useMetadata(this.#known, bootstrapRecords)
+    this.#configs = new ConfigView(config.nodeId, values, () => this.image)
+    this.#authorizer = new Authorizer(config.security.policy, () => this.image)
     const mutationBurstMs =
       config.int("controller.quota.window.num") * config.int("controller.quota.window.size.seconds") * 1000
-    this.#quotas = new ClientQuotas(env.clock, () => this.#machine.committed, mutationBurstMs)
+    this.#quotas = new ClientQuotas(env.clock, () => this.image, mutationBurstMs)
     const node: NodeServices = {
       env,
       authorizer: this.#authorizer,
@@ -201,7 +204,7 @@ export class Node {
       tokens: security.tokens,
       audit: security.audit,
       internalErrors,
-      image: () => this.#machine.committed,
+      image: () => this.image,
       kraftVersion: () => metadataLog.kraftVersion,
       conditions: () => this.conditions(),
       quotas: this.#quotas,
@@ -244,7 +247,7 @@ export class Node {
         connect: peers.connectController,
         local: this.#controller.local,
         endpoints: () => this.#controllerEndpoints(),
-        image: () => this.#machine.committed,
+        image: () => this.image,
         quorum: metadataLog,
         configuredVoters: config.quorum.voters.map(({ id }) => id),
         // A listed voter should vote, also with a new disk instead of a lost one.
@@ -336,14 +339,14 @@ export class Node {
           unconfirmed: ({ topic, partition }) => node!.#broker?.unconfirmedSettings(topic, partition) ?? [],
         },
         cordoned: () => node!.#configs.cordonedDirectories(config.logDirs),
-        queuesOf: (topic) => keepingQueues(node!.#machine.head).get(topic) ?? letterOwners(node!.#machine.head, topic),
-        topicNameOf: (topicId) => topicById(node!.#machine.head, topicId)?.name,
-        topicOf: (name) => knownTopic(node!.#machine.head, name),
+        queuesOf: (topic) => keepingQueues(node!.#known.head).get(topic) ?? letterOwners(node!.#known.head, topic),
+        topicNameOf: (topicId) => topicById(node!.#known.head, topicId)?.name,
+        topicOf: (name) => knownTopic(node!.#known.head, name),
         cleanerSettings: () => cleanerSettingsOf(config, node!.#configs, sizes.cleanerBytes),
         producerIdExpirationMs: () => node!.#configs.brokerNumber("producer.id.expiration.ms"),
         // The logs are opened before the quorum reports what is committed.
         recoveriesPerDirectory: () =>
-          node!.#configs.brokerNumber("num.recovery.threads.per.data.dir", node!.#machine.head),
+          node!.#configs.brokerNumber("num.recovery.threads.per.data.dir", node!.#known.head),
         onDirectoryFailed: (_directory, reason) => {
           if (node !== undefined) node.#onDirectoryFailed(reason)
         },
@@ -428,7 +431,7 @@ export class Node {
 
   /** The committed metadata, as far as this node has read it. */
   get image(): MetadataImage {
-    return this.#machine.committed
+    return this.#known.committed
   }
 
   /** Addresses for clients, or for other nodes if it is only a controller. */
@@ -523,7 +526,7 @@ export class Node {
         isOk: leaderId >= 0,
         detail: leaderId >= 0 ? `led by node ${leaderId} in epoch ${epoch}` : "no controller is known",
       },
-      ...(this.#broker?.readiness(this.#machine.committed) ?? []),
+      ...(this.#broker?.readiness(this.image) ?? []),
     ]
   }
 
@@ -555,7 +558,7 @@ export class Node {
     await this.logs.loadLogs()
     this.#logsAreOpen = true
     await joining
-    this.#onCommitted(this.#machine.committed)
+    this.#onCommitted()
     if (this.#broker !== undefined) {
       this.#endpoints = await this.#listen((listener) => !isControllers(listener))
       await this.#broker.start(this.#endpoints)
@@ -587,11 +590,15 @@ export class Node {
   }
 
   #replicated(values: readonly Buffer[], baseOffset: number, nextOffset: number, epoch: number): void {
+    this.#machine.replicated(this.#decode(values), baseOffset, nextOffset, epoch)
+  }
+
+  #decode(values: readonly Buffer[]): MetadataRecord[] {
     this.env.work?.("replayed", values.length)
     const records = values.map(decodeRecord)
     if (this.#removedTopicIds !== undefined)
       for (const { type, value } of records) if (type === "RemoveTopicRecord") this.#removedTopicIds.add(value.topicId)
-    this.#machine.replicated(records, baseOffset, nextOffset, epoch)
+    return records
   }
 
   #loadSnapshot(values: readonly Buffer[], { endOffset, epoch }: { endOffset: number; epoch: number }): void {
@@ -623,7 +630,7 @@ export class Node {
     }
     this.#metadataEvents.add(0, () => {
       this.#machine.load({ ...image, offset: endOffset - 1, epoch }, endOffset)
-      this.#onCommitted(this.#machine.committed)
+      this.#onCommitted()
     })
   }
 
@@ -650,6 +657,7 @@ export class Node {
         this.#membership?.onLeaderChanged(leader)
         this.#broker?.onLeaderChanged(leader)
       },
+      onFull: () => this.#broker && this.#known.readWhileFull().catch((error: unknown) => this.#fatal(stackOf(error))),
       onFailed: (reason) => {
         // Nothing will be committed any more, so all waits must end, for example of a stop.
         this.#machine.lostLeadership(this.metadataLog.logEndOffset)
@@ -692,7 +700,8 @@ export class Node {
     return this.security.authenticator.handle(frame, connection) ?? dispatch.handle(frame, connection)
   }
 
-  #onCommitted(image: MetadataImage): void {
+  #onCommitted(): void {
+    const { image } = this
     this.env.work?.("acted on", Math.max(0, image.offset - this.#actedOnOffset))
     this.#actedOnOffset = image.offset
     this.#authorizer.updatedIndex()
@@ -700,7 +709,7 @@ export class Node {
     if (this.#logsAreOpen) this.#broker?.onMetadata(image)
     this.#logOverruledSettings()
     if (this.metadataLog.bytesSinceSnapshot > this.config.long("metadata.log.max.record.bytes.between.snapshots"))
-      this.#snapshot(image)
+      this.#snapshot(this.#machine.committed)
   }
 
   #snapshotRegularly(): void {

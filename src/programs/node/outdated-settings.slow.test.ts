@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { resourceTypes } from "../../broker/metadata/image.js"
+import { takeFreeSpace } from "../../broker/storage/fixtures/other-program.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { incrementalAlterConfigs } from "../../core/protocol/messages/incremental-alter-configs.js"
 import { buildBatch } from "../../core/protocol/record-batch.js"
@@ -120,3 +121,47 @@ story(
     assert.equal(segments(t, 1, "unknown-0"), count)
   },
 )
+
+for (const [when, restarts, file] of [
+  ["while it runs", false, {}],
+  ["at its start", true, {}],
+  ["at its start, after an election", true, {}],
+  ["at its start, behind a snapshot", true, { "metadata.log.max.record.bytes.between.snapshots": "1" }],
+] as const)
+  story(
+    `a broker without room for metadata frees its disk ${when}, and only by the present retention`,
+    2,
+    { "ottla.log.dir.reserve.bytes": "0", ...file },
+    { "internal.segment.bytes": "500000", "retention.ms": "5000" },
+    async (t) => {
+      const machine = t.machines.get(1)!
+      for (let left = 4; left > 0; left--) {
+        const records = [{ key: null, value: Buffer.alloc(400_000) }]
+        await t.write(0, buildBatch({ timestamp: machine.clock.wallMs(), records }))
+      }
+      await t.world.sleep(1000)
+      if (restarts) await t.nodes.get(1)!.stop()
+      if (restarts) t.crash(1)
+      takeFreeSpace(machine.disk)
+      // Without a rate these lists have no effect. They make the metadata larger than the room that is freed below.
+      const list = Array(8000).fill("0:9").join()
+      for (const role of ["leader", "follower"]) await alter(t, 2, { [`${role}.replication.throttled.replicas`]: list })
+      for (const value of ["6000", "7000", "-1"]) await alter(t, 2, { "retention.ms": value })
+      if (when.includes("election")) {
+        t.crash(controller)
+        await t.start(controller)
+      }
+      if (restarts) void t.start(1)
+      await t.world.sleep(500)
+      // This is room for checkpoints, but too little to accept appends again.
+      takeFreeSpace(machine.disk, 40_000)
+      await t.world.sleep(6000)
+      assert.deepEqual([t.nodes.has(1), segments(t, 1)], [true, 4])
+      await alter(t, 2, { "retention.ms": "1" })
+      await t.until("the disk is freed", () => segments(t, 1) === 0)
+      await t.until("both are in sync", () => t.nodes.has(1) && t.partition(0).isr.length === 2)
+      const hasSetting = (path: string): boolean =>
+        path.includes("/__cluster_metadata-0/") && machine.disk.peek(path)!.includes("retention.ms\x021")
+      await t.until("the metadata is stored", () => machine.disk.paths().some(hasSetting))
+    },
+  )
