@@ -157,13 +157,16 @@ export class ChangedBytes {
 
   #breakBlock(member: ClusterMember, topic: ClusterTopic, partition: number): void {
     const key = keyOf(topic, partition)
-    const all = logOf(member, topic, partition)?.batches.map(inSegment) ?? []
+    const stored = logOf(member, topic, partition)?.batches ?? []
+    const all = stored.map(inSegment)
     if (all.length === 0 || (this.#changedAtEnd.get(key) ?? member) !== member) return
     const { file, from, to } = this.random.pick(all)
     const page = Math.floor(this.random.between(from, to - 1) / pageBytes)
     const [start, end] = [page * pageBytes, (page + 1) * pageBytes]
     const last = all.findLast((batch) => batch.file === file && batch.from < end)!
-    // A write to a part of the block would fail: an append, or the replay of the journal above the recovery point.
+    // A write to a part of the block would fail the directory: an append, or a replay of the journal. The journal also
+    // has records below the recovery point.
+    if (stored.some(({ inSegment: twin }) => twin?.file === file && twin.from < end && start < twin.to)) return
     const safeEnd = Math.min(this.watch.committed.endOf(key), recoveryPointOf(member, topic, partition))
     if (last.nextOffset >= safeEnd || !file.isDurable(start, Math.min(end, file.size))) return
     if (topic.options.minInsyncReplicas < 2 || this.#copiesOf(member, topic, partition, last.baseOffset) < 2) return
