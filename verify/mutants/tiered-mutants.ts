@@ -51,8 +51,8 @@ export const tieredMutants: readonly Mutant[] = [
     "refusing-store",
     edit(
       "broker/storage/deletion/segment-deletion",
-      "retentionBytes: config.retentionBytes",
-      "retentionBytes: config.remoteStorage ? -1 : config.retentionBytes",
+      "retentionBytes: retention.retentionBytes",
+      "retentionBytes: config.remoteStorage ? -1 : retention.retentionBytes",
     ),
   ),
   mutant(
