@@ -34,10 +34,10 @@ for (const [when, wasRead] of [
 
 story("a search by time waits for the repair of an unreadable block", { keyBytes }, async (site, t) => {
   const index = 7
-  const records = []
-  for await (const record of site.client.consumer({ topics: ["t"], until: "latest" })) records.push(record)
-  const search = () =>
-    site.client.admin().listOffsets([{ topic: "t", partition: 0, at: new Date(Number(records[index]!.timestamp)) }])
+  const times: number[] = []
+  for await (const record of site.client.consumer({ topics: ["t"], until: "latest" }))
+    times.push(Number(record.timestamp))
+  const search = () => site.client.admin().listOffsets([{ topic: "t", partition: 0, at: { timestamp: times[index]! } }])
   const before = await search()
   diskOf(site, 1).makeUnreadable(file, site.written.indexOf(values[index]!))
   assert.deepEqual(await search(), before)
