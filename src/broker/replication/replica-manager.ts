@@ -444,15 +444,24 @@ export class ReplicaManager implements PartitionHome {
         this.#stopPartition(partition, Errors.NOT_LEADER_OR_FOLLOWER)
         return [{ topic, index }]
       }
+      const isReassigned = this.#assignedDirectory(partition.state) !== this.#assignedDirectory(state)
       partition.update(state)
       this.#logs.follow(partition.log, state)
       this.#followRole(partition)
-      if (partition.log.offlineReason === undefined && !partition.log.isIncomplete) return []
+      if (partition.log.offlineReason === undefined && !partition.log.isIncomplete) {
+        // An old report can arrive late. While the metadata names a wrong directory, the replica cannot come into sync.
+        if (isReassigned) this.#assignments.report([partition])
+        return []
+      }
       const missing = this.#hosting.startAgain(partition)
       // Other replicas may have joined the in-sync set since the damage was found.
       if (missing.length === 0) this.#assignments.report([partition])
       return missing
     })
+  }
+
+  #assignedDirectory({ directories, replicas }: PartitionImage): Uuid | undefined {
+    return directories[replicas.indexOf(this.nodeId)]
   }
 
   /** Returns the topics whose settings may have changed. */
