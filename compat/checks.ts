@@ -55,6 +55,7 @@ import { flink } from "./neighbours/flink.js"
 import { partialSample } from "./partial/command.js"
 import { platformChecks } from "./platforms/checks.js"
 import { postgresDrivers } from "./postgres/drivers.js"
+import { postgresFailOver } from "./postgres/fail-over.js"
 import { postgresHotRow } from "./postgres/hot-row.js"
 import { postgresKills } from "./postgres/kills.js"
 import { queryServiceChecks } from "./query-service.js"
@@ -92,6 +93,7 @@ export const clientChecks: readonly Check[] = [
   shop,
   postgresKills,
   postgresDrivers,
+  postgresFailOver,
   postgresHotRow,
   ...platformChecks,
   kcat,

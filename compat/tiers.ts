@@ -50,6 +50,7 @@ const releaseChecks: readonly string[] = [
   "tiered-storage-minio",
   "postgres-kills",
   "postgres-drivers",
+  "postgres-fail-over",
   "partial-sample",
   // The package and its promises.
   "examples",
@@ -72,6 +73,7 @@ export const timedChecks: readonly string[] = [
   "alerts",
   ...releasedTests,
   "mirror-rate",
+  "postgres-fail-over",
   "security-quotas",
   "share-answers",
   "shop",

@@ -29,10 +29,15 @@ model effects {
 }`
 
 /** For each heading of the manual: the lines that a project has, and an insert with the driver's own methods. */
-const drivers: Readonly<Record<string, readonly [setup: string, insert: string]>> = {
+export const drivers: Readonly<Record<string, readonly [setup: string, insert: string]>> = {
+  pg: [
+    'const store = postgres(client, pool, { schema: "ottla" })',
+    'tx.query("INSERT INTO effects (name) VALUES ($1)", [name])',
+  ],
   "postgres.js": [
     `import connect from "postgres"
-    const sql = connect(url, { prepare: false })`,
+    const createSql = () => connect(url, { prepare: false })
+    const sql = createSql()`,
     'tx.unsafe("INSERT INTO effects (name) VALUES ($1)", [name])',
   ],
   Drizzle: [
@@ -57,7 +62,8 @@ const drivers: Readonly<Record<string, readonly [setup: string, insert: string]>
   Prisma: [
     `import { PrismaPg } from "@prisma/adapter-pg"
     import { type Prisma, PrismaClient } from "./generated/client.js"
-    const prisma = new PrismaClient({ adapter: new PrismaPg(pool) })`,
+    const createPrisma = () => new PrismaClient({ adapter: new PrismaPg({ connectionString: url }) })
+    const prisma = createPrisma()`,
     "tx.effects.create({ data: { name } })",
   ],
 }
@@ -104,30 +110,38 @@ function linesOf(heading: string): string {
   return page.split(`# ${heading}\n`)[1]?.split(/```(?:ts)?\n/)[1] ?? ""
 }
 
+/** Installs the drivers, and compiles one program for each. Its file is named by the driver's index. */
+export async function compileForDrivers(
+  programOf: (lines: string, insert: string) => string,
+): Promise<{ readonly cwd: string; readonly node: string }> {
+  const cwd = temporaryDirectory("drivers")
+  // Some of these libraries need a newer Node than Ottla does.
+  const node = await condaNode("node-26", "bin/node", "nodejs=26")
+  await installPackage(cwd)
+  await runOk("npm", ["pkg", "set", "type=module"], { cwd })
+  await runOk("npm", ["install", "--ignore-scripts", "--no-audit", "--no-fund", ...packages], { cwd })
+  writeFileSync(join(cwd, "schema.prisma"), prismaSchema)
+  // Prisma would download the program for migrations, which this check does not use.
+  const env = { PRISMA_SCHEMA_ENGINE_BINARY: "/bin/true", CHECKPOINT_DISABLE: "1" }
+  await runOk(node, ["node_modules/.bin/prisma", "generate"], { cwd, env })
+  const files = Object.entries(drivers).map(([name, [setup, insert]], index) => {
+    writeFileSync(
+      join(cwd, `${index}.ts`),
+      programOf(`${linesOf("Other drivers")}\n${setup}\n${linesOf(name)}`, insert),
+    )
+    return `${index}.ts`
+  })
+  const flags = ["--strict", "--skipLibCheck", "--module", "nodenext"]
+  const compiled = await run(node, [join(repository, "node_modules/typescript/bin/tsc"), ...flags, ...files], { cwd })
+  expect(compiled.code === 0, tail(compiled.stdout, 40))
+  return { cwd, node }
+}
+
 export const postgresDrivers: Check = {
   name: "postgres-drivers",
   about: Object.keys(drivers).join(", "),
   async run({ bootstrap, topic }) {
-    const cwd = temporaryDirectory("drivers")
-    // Some of these libraries need a newer Node than Ottla does.
-    const node = await condaNode("node-26", "bin/node", "nodejs=26")
-    await installPackage(cwd)
-    await runOk("npm", ["pkg", "set", "type=module"], { cwd })
-    await runOk("npm", ["install", "--ignore-scripts", "--no-audit", "--no-fund", ...packages], { cwd })
-    writeFileSync(join(cwd, "schema.prisma"), prismaSchema)
-    // Prisma would download the program for migrations, which this check does not use.
-    const env = { PRISMA_SCHEMA_ENGINE_BINARY: "/bin/true", CHECKPOINT_DISABLE: "1" }
-    await runOk(node, ["node_modules/.bin/prisma", "generate"], { cwd, env })
-    const files = Object.entries(drivers).map(([name, [setup, insert]], index) => {
-      writeFileSync(
-        join(cwd, `${index}.ts`),
-        programOf(`${linesOf("Other drivers")}\n${setup}\n${linesOf(name)}`, insert),
-      )
-      return `${index}.ts`
-    })
-    const flags = ["--strict", "--skipLibCheck", "--module", "nodenext"]
-    const compiled = await run(node, [join(repository, "node_modules/typescript/bin/tsc"), ...flags, ...files], { cwd })
-    expect(compiled.code === 0, tail(compiled.stdout, 40))
+    const { cwd, node } = await compileForDrivers(programOf)
     await using server = await PostgresServer.start()
     const url = await server.startBouncer()
     for (const [index, name] of Object.keys(drivers).entries()) {

@@ -39,26 +39,45 @@ export class PostgresServer implements AsyncDisposable {
 
   private constructor(
     private readonly programs: string,
-    private readonly port: number,
+    readonly port: number,
     private readonly options: SpawnOptions & { readonly cwd: string },
   ) {
     atEnd(() => this.signal("SIGKILL"))
   }
 
-  static async start(): Promise<PostgresServer> {
+  /** `command` creates the data directory. */
+  static async #create(command: string, args: readonly string[]): Promise<PostgresServer> {
     const [programs, cwd] = [await installPostgres(), temporaryDirectory("postgres")]
     // Both programs refuse to run as root.
     const uid = process.getuid!() || Number(await runOk("id", ["-u", "nobody"]))
     chownSync(cwd, uid, -1)
     const options = { cwd, uid, env: { LC_ALL: "C" } }
-    const args = ["-D", "data", "-U", "postgres", "-A", "trust", "-E", "UTF8", "--no-sync"]
-    const initdb = new RunningTool("initdb", start(join(programs, "initdb"), args, options))
-    if ((await initdb.ended()) !== 0) throw new Error(initdb.lastLines)
+    const all = ["-D", "data", "-U", "postgres", "--no-sync", ...args]
+    const tool = new RunningTool(command, start(join(programs, command), all, options))
+    if ((await tool.ended()) !== 0) throw new Error(tool.lastLines)
     const server = new PostgresServer(programs, await freePort(), options)
     await server.#start()
+    return server
+  }
+
+  static async start(): Promise<PostgresServer> {
+    const server = await PostgresServer.#create("initdb", ["-A", "trust", "-E", "UTF8"])
     for (const text of ["CREATE ROLE app LOGIN", "CREATE DATABASE app OWNER app"])
       await query(urlAt(server.port, "postgres"), text)
     return server
+  }
+
+  /** From now on, each commit waits for the standby. */
+  async startStandby(): Promise<PostgresServer> {
+    const args = ["-R", "-c", "fast", "-h", "127.0.0.1", "-p", `${this.port}`]
+    const standby = await PostgresServer.#create("pg_basebackup", args)
+    for (const text of ["ALTER SYSTEM SET synchronous_standby_names = '*'", "SELECT pg_reload_conf()"])
+      await query(urlAt(this.port, "postgres"), text)
+    return standby
+  }
+
+  async promote(): Promise<void> {
+    await query(urlAt(this.port, "postgres"), "SELECT pg_promote()")
   }
 
   get url(): string {
@@ -94,7 +113,7 @@ export class PostgresServer implements AsyncDisposable {
     const args = ["-D", "data", "-p", `${this.port}`, "-h", "127.0.0.1", "-k", ""]
     await eventually("PostgreSQL starts", () => {
       this.#server = new RunningTool("PostgreSQL", start(join(this.programs, "postgres"), args, this.options))
-      return this.#server.printed(/ready to accept connections/)
+      return this.#server.printed(/ready to accept (read.only )?connections/)
     })
   }
 

@@ -13,6 +13,7 @@ import type { Layout, Layouts } from "./layout.js"
 import type { Positions, Step } from "./positions.js"
 import { terminate, terminateEarlier } from "./terminate.js"
 import { isPostgresJs, type Transaction, type Transactions } from "./transactions.js"
+import { answerMsMax, LostConnection } from "./watch.js"
 
 /** The database counts as away if it does not respond within this time. */
 const probeMsMax = 2000
@@ -103,6 +104,7 @@ export class Attempt {
       await transactions.run((transaction) => this.#inTransaction(transaction, layout, step), givenUp)
       this.#step?.committed(this.#claimed!)
     } catch (error) {
+      if (error instanceof LostConnection) this.#leaveBehind(error)
       const { lock } = this.#claim
       if (
         this.#state === "locked" &&
@@ -115,6 +117,12 @@ export class Attempt {
     }
   }
 
+  /** In the transaction of another library, the handler may still run, or not have begun. */
+  #leaveBehind(error: LostConnection): void {
+    if (this.#transaction !== undefined) this.#transaction.isEnded = true
+    this.call.aborter.abort(error)
+  }
+
   #endStep(): void {
     this.#step?.end()
     this.#step = undefined
@@ -123,11 +131,13 @@ export class Attempt {
   async #inTransaction(transaction: Transaction, names: Layout, move: Step | undefined): Promise<void> {
     const { call } = this
     const { env, transactions, keepMs } = this.parts
-    const { connection, tx } = (this.#transaction = transaction)
+    const { connection, tx, wait } = (this.#transaction = transaction)
     const { signal } = call.aborter
     const beganMs = env.clock.monotonicMs()
     signal.throwIfAborted()
+    wait?.limit(answerMsMax)
     const claimed = (this.#claimed = await this.#claim.run(transactions.driver, connection, { names, keepMs, move }))
+    if (claimed !== undefined) wait?.allow(claimed.backend)
     this.#state = claimed === undefined ? "locked" : move?.fits(claimed) === false ? "in doubt" : "begin"
     if (claimed === undefined) throw new Error("the transaction of an earlier attempt is still open")
     if (this.#state === "in doubt") throw new Error("the position of its partition has changed")
@@ -139,11 +149,11 @@ export class Attempt {
     this.#state = "handler"
     try {
       await this.work(tx, claimed.areNew)
-      if (this.#excuse !== undefined || call.isPutOff) throw new Error("the attempt has ended before its handler")
+      if (transaction.isEnded || call.isPutOff) throw new Error("the attempt has ended before its handler")
       await confirmOpen(transactions.driver, connection)
       this.#state = "commit"
     } catch (error) {
-      if (this.#excuse === undefined)
+      if (!transaction.isEnded)
         this.#state = await this.#probe(connection).then(
           () => "failed" as const,
           () => "lost" as const,

@@ -5,12 +5,15 @@ import { incarnationSql, type Move, moveSql } from "./position-rows.js"
 import { eventId, recordIds } from "./record-ids.js"
 import { durably, type Names } from "./tables.js"
 import { memberLock, ownTransactionSql } from "./terminate.js"
+import { ownBackendSql } from "./watch.js"
 
 export interface Claimed {
   /** For each record of the call. False: the group has handled it before. */
   readonly areNew: readonly boolean[]
   /** For `terminate`. */
   readonly transaction: string
+  /** For the watch. */
+  readonly backend: string
   /** The database ends the transaction if it is idle for this time. */
   readonly idleMs: number
   readonly commits: number
@@ -31,6 +34,7 @@ const claimSql = (names: Names, moves: boolean): string => `WITH claim AS (
     SELECT unnest($3::text::uuid[]), now() + $4::text::float8 * interval '1 millisecond' FROM claim WHERE is_free
     ON CONFLICT DO NOTHING RETURNING id)
   SELECT is_free::text, ARRAY(TABLE added)::text AS added, ${ownTransactionSql} AS transaction, ${durably},
+    ${ownBackendSql} AS backend,
     ${moves ? `(TABLE moved)::text AS commits, ${incarnationSql(names)} AS incarnation,` : ""}
     extract(epoch FROM coalesce(nullif(current_setting('idle_in_transaction_session_timeout'), '0'),
       set_config('idle_in_transaction_session_timeout', '5min', true))::interval)::text AS idle_seconds
@@ -79,6 +83,7 @@ export class Claim {
     return {
       areNew: ids.map((own) => own.filter((id) => added.delete(id)).length === own.length),
       transaction: row!.transaction!,
+      backend: row!.backend!,
       idleMs: 1000 * Number(row!.idle_seconds),
       commits: Number(row!.commits),
       incarnation: row!.incarnation!,

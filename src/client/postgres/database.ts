@@ -9,6 +9,13 @@ export interface Database<Tx> {
   transaction(work: (tx: Tx) => Promise<void>): PromiseLike<unknown>
   /** Runs one statement with the parameters `$1`, `$2` and so on. Without `tx`, it is committed by itself. */
   rows(text: string, values: SqlValue[], tx?: Tx): PromiseLike<readonly unknown[]>
+  /** Creates another pool with the same options. A store needs it if lost connections fill its pool. */
+  newPool?(): NewPool<Tx>
+}
+
+export interface NewPool<Tx> extends Database<Tx> {
+  /** Closes its connections. */
+  end(): PromiseLike<unknown>
 }
 
 export interface Queryable {

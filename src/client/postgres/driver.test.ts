@@ -5,7 +5,7 @@ import type { Queryable } from "./database.js"
 import { driverOf } from "./driver.js"
 import { Transactions } from "./transactions.js"
 
-const env = { log: { log() {} }, timers: { after: () => ({ cancel() {} }) } } as never
+const env = { clock: { monotonicMs: () => 0 }, log: { log() {} }, timers: { after: () => ({ cancel() {} }) } } as never
 
 function fakePool() {
   const calls: string[] = []
@@ -51,11 +51,10 @@ test("a single connection of pg is refused, because transactions would share it"
 
 test("a wrapped tx uses the connection of its transaction, and other statements use the pool", async () => {
   const { calls, pool } = fakePool()
-  pool.query = async (text) => ({ rows: [calls.push(`pool: ${text}`)] })
   const [driver, library] = [driverOf(pool as never, env), { wrap: (connection: Queryable) => ({ connection }) }]
   await driver.rows("A", [])
   await new Transactions(driver, (connection) => library.wrap(connection)).run(async ({ tx }) => {
     await (tx as { connection: Queryable }).connection.query("B")
   })
-  assert.deepEqual(calls, ["pool: A", "BEGIN", "B", "COMMIT", "released"])
+  assert.deepEqual(calls, ["A", "released", "BEGIN", "B", "COMMIT", "released"])
 })

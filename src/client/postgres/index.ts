@@ -1,5 +1,5 @@
 /** `ottla/postgres`: sends and handles records exactly once, together with the changes in a PostgreSQL database. */
-export type { Database, PgClient, PGliteDatabase, PgPool, Queryable, SqlValue } from "./database.js"
+export type { Database, NewPool, PgClient, PGliteDatabase, PgPool, Queryable, SqlValue } from "./database.js"
 export type { OnceHandler } from "./once.js"
 export type { Outbox } from "./outbox.js"
 export type { Relay, RelayStatus } from "./relay.js"

@@ -15,9 +15,9 @@ import { reasonOf, sqlStateOf } from "./driver-errors.js"
 import type { Layout, Layouts } from "./layout.js"
 import type { ClusterIdentity } from "./relay-cluster.js"
 import { checkVersion, durably, tablesVersion } from "./tables.js"
+import { noAnswerWithin, statementMsMax } from "./watch.js"
 
 const leaseEnd = "clock_timestamp() + interval '5 seconds'"
-const statementMsMax = 15_000
 /** With "serializable" as the default, statements that change the row of the relay at the same time fail. */
 const conflictsMax = 10
 /** A batch takes no further row above this size. */
@@ -131,10 +131,7 @@ export class RelayTables {
     const awaited = kind === "poll" ? this.timers.expectPollEnd?.(running) : this.timers.expectEnd?.(running)
     awaited?.catch(() => {})
     const rows = await resultWithin(this.timers, statementMsMax, running)
-    if (rows === undefined)
-      throw new TimeoutError(
-        `the database has not responded within ${statementMsMax} ms, or the pool has no free connection`,
-      )
+    if (rows === undefined) throw new TimeoutError(noAnswerWithin(statementMsMax))
     return rows
   }
 

@@ -6,8 +6,8 @@ import type { Call } from "../handlers/call.js"
 import { reasonOf } from "./driver-errors.js"
 import type { PositionsParts } from "./positions.js"
 import { terminateRemoved } from "./terminate.js"
+import { slowMs } from "./watch.js"
 
-const slowMs = 5000
 const lookMsMax = 60_000
 
 export class SlowCalls {

@@ -101,7 +101,7 @@ export function postgres(
   const { env } = client.cluster
   const bytesMax = limitOption("maxRequestBytes", maxRequestBytes, 1 << 20, 1, recordBytesMax)
   const keepMs = limitOption("keep", durationOption("keep", keep), 0, 1, keepMsMax)
-  const database = driverOf(given, env)
+  const database = driverOf(given, env, (part) => client.closeWithMembers(part))
   const transactions = new Transactions(database, wrap)
   const layouts = new Layouts(env, database, schema)
   const parts = { client, database, layouts, recordBytesMax: bytesMax, newEventId: eventIds(env) }

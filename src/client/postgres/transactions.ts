@@ -1,7 +1,9 @@
 /** Begins the transactions of a store, creates their `tx`, and knows which of them have ended. */
 import { ConfigError } from "../errors.js"
-import { type Driver, hasMethod, unless } from "./driver.js"
+import { type Driver, hasMethod } from "./driver.js"
 import { guarded, guardedFunction, guardIfDrizzle, savepoints } from "./guards.js"
+import { unless } from "./pool.js"
+import type { Wait } from "./watch.js"
 
 export interface Transaction {
   /** What the driver needs for a statement. */
@@ -9,6 +11,8 @@ export interface Transaction {
   /** What the program gets. */
   tx: unknown
   isEnded: boolean
+  /** Undefined: it is not watched. */
+  readonly wait?: Wait | undefined
   /** The id of the record that `once` handles in it. */
   cause?: string | undefined
 }
@@ -32,8 +36,8 @@ export class Transactions {
 
   /** Commits when `work` resolves. Rolls back when it rejects, or without waiting for it when `givenUp` does. */
   async run(work: (transaction: Transaction) => Promise<void>, givenUp?: Promise<never>): Promise<void> {
-    await this.driver.transaction(async (connection) => {
-      const transaction: Transaction = { connection, tx: connection, isEnded: false }
+    await this.driver.transaction(async (connection, wait) => {
+      const transaction: Transaction = { connection, tx: connection, isEnded: false, wait }
       if (this.driver.givesConnections) this.#guard(transaction)
       else if (isPostgresJs(connection))
         transaction.tx = guardedFunction(connection as never, () => transaction.isEnded)
