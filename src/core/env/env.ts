@@ -315,8 +315,8 @@ export interface Network {
     accept: (connection: Connection) => void,
   ): Promise<Listener>
   /**
-   * Rejects with a `NetworkError`. While the lookup of a name is slow or fails, it uses the last known address. `signal`
-   * lets it give up the attempt; it may succeed nevertheless.
+   * Rejects with a `NetworkError`. While the lookup of a name is slow or fails, it uses the last known address.
+   * `signal` lets it give up the attempt; it may succeed nevertheless.
    */
   connect(address: { host: string; port: number }, signal?: AbortSignal): Promise<Connection>
   /**
