@@ -28,6 +28,7 @@ import { javaToolChecks, ownToolChecks } from "./clients/own-tools.js"
 import { platformaticKafka } from "./clients/platformatic-kafka.js"
 import { shareToolsCompared } from "./clients/share-tools-compared.js"
 import { shop } from "./clients/shop.js"
+import { shopCanary } from "./clients/shop-canary.js"
 import { streamsHandover } from "./clients/streams-handover.js"
 import { streamsKafka } from "./clients/streams-kafka.js"
 import { streamsVersions } from "./clients/streams-versions.js"
@@ -91,6 +92,7 @@ export const clientChecks: readonly Check[] = [
   examplesOfReleases,
   ...releasedTestChecks,
   shop,
+  shopCanary,
   postgresKills,
   postgresDrivers,
   postgresFailOver,

@@ -20,7 +20,7 @@ const orderEveryMs = 50
 const waitMsMax = 8_000
 const reminderDelayMs = 3_000
 /** For the last mails and counts. */
-const settleMs = 60_000
+export const settleMs = 60_000
 const scriptMsMax = 300_000
 
 interface Order {
@@ -38,7 +38,7 @@ async function readinessOf(url: string): Promise<{ ready: boolean; parts: { stat
   return (await fetch(`${url}/ready`)).json() as never
 }
 
-class Deployment {
+export class Deployment {
   /** By id. */
   readonly orders: Order[] = []
   /** The ready instances, oldest first. */
@@ -53,7 +53,8 @@ class Deployment {
     private readonly databaseUrl: string,
   ) {}
 
-  async add(): Promise<void> {
+  /** `build`: the folder of the compiled shop. */
+  async add(build = "build"): Promise<Instance> {
     const port = await freePort()
     const env = {
       BOOTSTRAP: this.bootstrap,
@@ -61,25 +62,29 @@ class Deployment {
       PORT: `${port}`,
       REMINDER_DELAY: `${reminderDelayMs}ms`,
     }
-    const child = start(process.execPath, ["build/main.js"], { cwd: this.project, env })
+    const child = start(process.execPath, [`${build}/main.js`], { cwd: this.project, env })
     const tool = new RunningTool(`instance ${this.#started.length + 1}`, child)
     this.#started.push(tool)
     tool.onLine((line, stream) => (stream === "stdout" ? this.#read(line) : this.warnings.push(line)))
     const url = `http://127.0.0.1:${port}`
     await tool.until("it is ready", async () => (await readinessOf(url).catch(() => undefined))?.ready)
     this.serving.push({ tool, url })
+    return this.serving.at(-1)!
   }
 
   /** Like a load balancer, it first stops sending requests to the instance. */
-  async removeOldest(): Promise<void> {
-    const { tool } = this.serving.shift()!
+  async remove(instance = this.serving[0]!): Promise<void> {
+    const { tool } = this.serving.splice(this.serving.indexOf(instance), 1)[0]!
     await this.#request
     const code = await tool.end("SIGTERM")
     expect(code === 0, `${tool.name} ended with ${code ?? tool.child.signalCode}:\n${tool.lastLines}`)
   }
 
-  async order(): Promise<void> {
-    const id = this.orders.push({ sentMs: Date.now(), confirmedMs: [], remindedMs: [] }) - 1
+  newOrder(): number {
+    return this.orders.push({ sentMs: Date.now(), confirmedMs: [], remindedMs: [] }) - 1
+  }
+
+  async place(id: number): Promise<void> {
     const { url, tool } = this.serving[id % this.serving.length]!
     const body = JSON.stringify({ id: `${id}`, email: `customer${id % 100}@example.com`, item: "tea" })
     const answer = fetch(`${url}/orders`, {
@@ -92,6 +97,15 @@ class Deployment {
     )
     this.#request = answer
     expectEqual(await answer, `202 {"id":"${id}"}`, `the response of ${tool.name}`)
+  }
+
+  /** A new group waits for further members before it assigns partitions, and each new instance extends that wait. */
+  async untilAllWork(): Promise<void> {
+    // The first part is the relay, which works in only one instance.
+    for (const { url, tool } of this.serving)
+      await tool.until("it works", async () =>
+        (await readinessOf(url)).parts.slice(1).every(({ state }) => state === "working"),
+      )
   }
 
   async kill(): Promise<void> {
@@ -115,18 +129,18 @@ class Deployment {
 async function replaceUnderLoad(deployment: Deployment): Promise<void> {
   let isOver = false
   const load = async (): Promise<void> => {
-    while (!isOver) await Promise.all([deployment.order(), sleep(orderEveryMs)])
+    while (!isOver) await Promise.all([deployment.place(deployment.newOrder()), sleep(orderEveryMs)])
   }
   const replace = async (): Promise<void> => {
     for (let round = 0; round < replacements && !isOver; round++) {
       await deployment.add()
-      await deployment.removeOldest()
+      await deployment.remove()
     }
   }
   await Promise.all([load, replace].map((work) => work().finally(() => (isOver = true))))
 }
 
-async function expectCounts({ url, tool }: Instance, count: number): Promise<void> {
+export async function expectCounts({ url, tool }: Instance, count: number): Promise<void> {
   const response = await fetch(`${url}/orders-per-minute`)
   const minutes = (await response.json()) as { orders: number }[]
   expect(response.ok, JSON.stringify(minutes))
@@ -162,12 +176,7 @@ async function deploy(deployment: Deployment): Promise<string> {
   const { orders, serving, warnings } = deployment
   const idsOf = (matches: (order: Order) => boolean) => orders.flatMap((order, id) => (matches(order) ? [id] : []))
   await Promise.all([deployment.add(), deployment.add()])
-  // A new group waits for further members before it assigns partitions, and each replacement would extend that wait.
-  // The first part is the relay, which works in only one instance.
-  for (const { url, tool } of serving)
-    await tool.until("it works", async () =>
-      (await readinessOf(url)).parts.slice(1).every(({ state }) => state === "working"),
-    )
+  await deployment.untilAllWork()
   await sendInvalidRecords(deployment)
   await replaceUnderLoad(deployment)
 
@@ -176,7 +185,7 @@ async function deploy(deployment: Deployment): Promise<string> {
   await until("each order has both mails", () => lacking().length === 0, { withinMs: settleMs, state })
   for (const instance of serving)
     await eventually("all orders are counted", () => expectCounts(instance, orders.length), { withinMs: settleMs })
-  while (serving.length > 0) await deployment.removeOldest()
+  while (serving.length > 0) await deployment.remove()
 
   const waitMs = ({ sentMs, confirmedMs }: Order) => confirmedMs[0]! - sentMs
   const longestMs = Math.max(...orders.map(waitMs))
@@ -192,17 +201,23 @@ async function deploy(deployment: Deployment): Promise<string> {
   return [summary, ...new Set(warnings)].join("\n")
 }
 
+/** Returns the folder of a copy of the shop, in which these scripts have run. */
+export async function installShop(...scripts: string[]): Promise<string> {
+  const project = temporaryDirectory("shop")
+  await installPacked("examples/shop", project)
+  for (const script of scripts) {
+    const { code, stdout, stderr } = await run("npm", ["run", script], { cwd: project, timeoutMs: scriptMsMax })
+    expect(code === 0, `npm run ${script}: exit code ${code}\n${tail(stdout + stderr, 80)}`)
+  }
+  return project
+}
+
 export const shop: Check = {
   name: "shop",
   about: "the packed package",
   needsBroker: false,
   async run({ against }) {
-    const project = temporaryDirectory("shop")
-    await installPacked("examples/shop", project)
-    for (const script of ["build", "test"]) {
-      const { code, stdout, stderr } = await run("npm", ["run", script], { cwd: project, timeoutMs: scriptMsMax })
-      expect(code === 0, `npm run ${script}: exit code ${code}\n${tail(stdout + stderr, 80)}`)
-    }
+    const project = await installShop("build", "test")
     const broker = await RestartableBroker.start({ against, brokerSettings: {} })
     await using database = await PostgresServer.start()
     const deployment = new Deployment(project, broker.bootstrap, database.url)
