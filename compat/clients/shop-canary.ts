@@ -72,7 +72,6 @@ async function takeOrdersDuring<T>(deployment: Deployment, story: () => Promise<
 async function deploy(deployment: Deployment, database: FailingDatabase): Promise<string> {
   const { orders, serving, warnings } = deployment
   const rows = (text: string) => database.server.rows(text)
-  const state = (): string => [...new Set(warnings)].join("\n")
   await rows("CREATE TABLE reports (at timestamptz)")
   await Promise.all([deployment.add("stable"), deployment.add("stable")])
   await deployment.untilAllWork()
@@ -83,7 +82,9 @@ async function deploy(deployment: Deployment, database: FailingDatabase): Promis
     const readyMs = Date.now()
     await database.failOver(outageMs)
     const [promotedMs, waiting] = [Date.now(), orders.slice()]
-    const areConfirmed = () => waiting.every(({ confirmedMs }) => confirmedMs.length > 0)
+    const lacking = (): number => waiting.filter(({ confirmedMs }) => confirmedMs.length === 0).length
+    const areConfirmed = (): boolean => lacking() === 0
+    const state = (): string => [`${lacking()} of ${waiting.length} are not`, ...new Set(warnings)].join("\n")
     await until("the orders of the outage are confirmed", areConfirmed, { withinMs: recoveryMsMax, state })
     const recoveryMs = Date.now() - promotedMs
     await sleep(Math.max(0, readyMs + phaseMs - Date.now()))

@@ -92,8 +92,14 @@ export const postgresFailOver: Check = {
       const results = await Promise.allSettled(
         sites.map(async ({ name, id, topic }) => {
           const tool = tools.get(id)!
-          const hasEffects = async (count: number) => (await effectsOf(id)).length >= readers.length * count
-          await tool.until("all records have their effects", () => hasEffects(records), recoveryMsMax, 1000)
+          let found = 0
+          const hasEffects = async (count: number): Promise<boolean> => {
+            found = (await effectsOf(id)).length
+            return found >= readers.length * count
+          }
+          const state = (): string => `${found} of ${readers.length * records} effects\n${tool.lastLines}`
+          const limits = { withinMs: recoveryMsMax, everyMs: 1000, state }
+          await until(`all records have their effects with ${name}`, () => hasEffects(records), limits)
           const tookMs = Date.now() - promotedMs
           let slowCalls = 0
           tool.onLine((line) => void (slowCalls += Number(line === "slow")))
