@@ -20,6 +20,8 @@ import { olderEpoch, olderLeader } from "./troubles.js"
 export const goneJitterMs = 50
 /** Each time the others do not agree that the leader is gone, the next delay doubles, at most this number of times. */
 const goneDoublingsMax = 5
+/** A leader that was just silent gets the time limit of a fetch divided by this for another try. */
+const retryParts = 10
 /** For this long, other nodes may still name a leader of an earlier epoch, because they do not know the new one. */
 export const olderEpochMs = 10_000
 
@@ -59,8 +61,10 @@ export class Following {
       this.node.role.kind === "follower" &&
       this.node.election.leaderId === request.to &&
       request.epoch === this.node.epoch
+    const wasSearching = this.node.role.kind === "unattached" && answer.epoch === this.node.epoch
     this.node.learn(answer.leaderId, answer.epoch, nowMs)
     const role = this.node.role
+    if (wasSearching && role.kind === "follower" && !this.node.isVoter) this.#limitRetry(role, nowMs)
     if (
       !isCurrent ||
       request.round !== this.node.fetch.round ||
@@ -107,6 +111,16 @@ export class Following {
         break
     }
     return false
+  }
+
+  /**
+   * A voter names the silent leader until its own time limit ends, a moment later. An observer that gave this leader a
+   * whole time limit again would miss the election. A live leader responds to a first fetch at once.
+   */
+  #limitRetry(role: FollowerRole, nowMs: number): void {
+    const { lastHeard, election, timing } = this.node
+    if (lastHeard?.id === election.leaderId && nowMs - lastHeard.atMs < 2 * timing.fetchTimeoutMs)
+      role.deadlineMs = nowMs + timing.fetchTimeoutMs / retryParts
   }
 
   /**
