@@ -2,8 +2,8 @@
  * Tests that a node is taken out for its fault, and for no longer: machines with several brokers become slow or stand
  * still, while a throttled move gives them new replicas.
  *
- * LIV9: all brokers of a slow machine leave the in-sync sets. LIV10: when its fault has ended, they are in sync and lead
- * again within a bound, also while the move goes on. Each acknowledged record is stored once.
+ * LIV9: all brokers of a slow machine leave the in-sync sets. LIV10: when its fault has ended, they are in sync and
+ * lead again within a bound, also while the move goes on. Each acknowledged record is stored once.
  */
 import { persistentMs, probationMs } from "../../src/broker/controller/rules/slow-brokers.js"
 import type { Admin } from "../../src/client/admin/admin.js"

@@ -355,7 +355,7 @@ export class BrokerLife {
     this.#logChange(view, request, result, records)
     if (records.length === changesPerHeartbeat) this.options.later(() => void this.#handOverMore(sessions, request))
     if (records.length === 0 && result.state === "unfenced") records.push(...this.#returnLeaders(view, brokerId))
-    // The heartbeat of a slow broker may come much later. This node's own broker is last, because it gives up the quorum.
+    // The heartbeat of a slow broker may come much later. This node's broker is last: it gives up the quorum.
     const isOwn = (id: BrokerId): number => Number(id === this.options.nodeId)
     for (const id of slowNow.sort((a, b) => isOwn(a) - isOwn(b))) {
       this.#noteFault(view, id)

@@ -92,7 +92,7 @@ test("the work does not grow with the number of partitions", async () => {
   assert.deepEqual(Object.keys(few.waits), ["3"])
 })
 
-/** Broker 3 asks for the same offset every 100 ms, while the others advance. Returns the brokers named after the time. */
+/** Broker 3 asks for the same offset every 100 ms, while the others advance. Returns the brokers named at the end. */
 async function reportedWhileStuck(forMs: number, isr: number[], unreadableOffset = -1): Promise<number[]> {
   let named: number[] = []
   await simulate(1, async (world: World) => {

@@ -68,8 +68,8 @@ export class Handicaps {
 }
 
 /**
- * Takes the machine with the most links until none is left. Of equal machines, it takes a suspect, and then the one that
- * is reported. If most machines are affected, moving roles does not help.
+ * Takes the machine with the most links until none is left. Of equal machines, it takes a suspect, and then the one
+ * that is reported. If most machines are affected, moving roles does not help.
  */
 function isolate(
   all: readonly Link[],
