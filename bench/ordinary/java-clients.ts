@@ -40,9 +40,9 @@ export class JavaClients {
     const source = kind === "producers" ? "Producers.java" : "Steady.java"
     return async (seconds, measured) => {
       if (!this.#programs.has(source)) this.#programs.set(source, await this.#start(source))
-      this.#programs.get(source)!.input.write(
-        `${host}:${port} ${topic} ${codec} ${partitions} ${amount} ${seconds} ${members} ${file}\n`,
-      )
+      this.#programs
+        .get(source)!
+        .input.write(`${host}:${port} ${topic} ${codec} ${partitions} ${amount} ${seconds} ${members} ${file}\n`)
       await this.#nextLine(source)
       await measured(async () => JSON.parse(await this.#nextLine(source)) as Outcome)
       await this.#nextLine(source)
