@@ -17,6 +17,7 @@ const places: Readonly<Record<string, readonly [number, string]>> = {
   "broker/replication/mirror/diverged-file.ts": [1, "a file without records"],
   "broker/storage/compaction/interrupted-replacement.ts": [1, "compaction: the new segment is on the disk"],
   "broker/storage/compaction/segment-replacement.ts": [2, "compaction: the new segment is on the disk"],
+  "broker/storage/damage/segment-file.ts": [1, "passes calls on"],
   "broker/storage/deletion/deletion-reasons.ts": [1, checked],
   "broker/storage/journal/file-count.ts": [1, "an empty file"],
   "broker/storage/journal/files.ts": [1, "invariant J2"],
