@@ -6,6 +6,7 @@
 import { sizeUnits } from "../../../core/base/units.js"
 import { type JournalLimits, journalLimits } from "../journal/contract.js"
 import { type RemovalLimits, removalLimits } from "../space/removals.js"
+import { writePathLimits } from "./write-path.js"
 
 const MiB = sizeUnits.mib!
 
@@ -14,6 +15,8 @@ export interface DiskBudgets {
   readonly checkShare: number
   readonly removal: RemovalLimits
   readonly journal: JournalLimits
+  /** The disk counts as busy when the broker's producers wait for so many bytes at once. */
+  readonly busyBytes: number
 }
 
 /** `brokers`: how many share the disk. */
@@ -21,6 +24,7 @@ export function diskBudgets(brokers: number): DiskBudgets {
   const { fileBytesMax, bytesMax, diskShareMax, roundBytesMax, checkpointBytesMax } = journalLimits
   return {
     checkShare: 1 / brokers,
+    busyBytes: Math.max(writePathLimits.busyShareBytesMin, writePathLimits.busyBytesMin / brokers),
     removal: { ...removalLimits, pauseMs: brokers * removalLimits.pauseMs },
     journal: {
       ...journalLimits,

@@ -25,12 +25,15 @@ async function flood(t: LogWorld): Promise<void> {
   for (let round = 0; (await directOf(t, 30, 60 * KiB)) < 30; round++) assert.ok(round < 10, "it stays in the journal")
 }
 
-const withJournal = (scenario: (t: LogWorld) => Promise<void>) =>
-  inLogWorld(async (t) => {
-    await directOf(t, 30, 1)
-    await t.world.sleep(1000)
-    await scenario(t)
-  }, options)
+const withJournal = (scenario: (t: LogWorld) => Promise<void>, brokersPerDisk = 1) =>
+  inLogWorld(
+    async (t) => {
+      await directOf(t, 30, 1)
+      await t.world.sleep(1000)
+      await scenario(t)
+    },
+    { ...options, manager: { brokersPerDisk } },
+  )
 
 test("on a disk with time, only the largest batches are written directly", () =>
   withJournal(async (t) => {
@@ -51,3 +54,14 @@ test("small batches use the journal also during a flood", () =>
     await flood(t)
     assert.equal(await directOf(t, 1, 16 * KiB), 0)
   }))
+
+test("a broker that shares its disk takes its share of a flood for one", async () => {
+  for (const [brokers, direct] of [
+    [1, 0],
+    [4, 8],
+  ] as const)
+    await withJournal(async (t) => {
+      for (let round = 0; round < 10; round++) await directOf(t, 8, 60 * KiB)
+      assert.equal(await directOf(t, 8, 60 * KiB), direct)
+    }, brokers)
+})

@@ -16,6 +16,8 @@ export const writePathLimits = {
   busyDirectBytesMin: 48 * KiB,
   /** The disk is busy when producers wait for so many bytes at once. */
   busyBytesMin: 1024 * KiB,
+  /** Each broker on the disk sees its share of them, but a few batches at once are no flood. */
+  busyShareBytesMin: 256 * KiB,
   /** It stays busy for this time, because one sync can empty the whole queue of a flood. */
   busyMs: 100,
 } as const
@@ -23,11 +25,14 @@ export const writePathLimits = {
 export class WritePath {
   #busyUntilMs = Number.NEGATIVE_INFINITY
 
-  constructor(private readonly clock: Clock) {}
+  constructor(
+    private readonly clock: Clock,
+    private readonly busyBytes: number,
+  ) {}
 
   /** Acknowledgements wait for so many bytes: in a round of the journal, or in segments that are not synced. */
   awaits(bytes: number): void {
-    if (bytes >= writePathLimits.busyBytesMin) this.#busyUntilMs = this.clock.monotonicMs() + writePathLimits.busyMs
+    if (bytes >= this.busyBytes) this.#busyUntilMs = this.clock.monotonicMs() + writePathLimits.busyMs
   }
 
   /** `bytes`: the appends of one log that wait together. */
