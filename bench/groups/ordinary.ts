@@ -38,6 +38,7 @@ const warmSeconds = {
   group: 3,
   replicated: 30,
   again: 2,
+  againForEachBroker: 10,
   quick: 1,
 } as const
 /** The page cache that a second of a load can fill. */
@@ -51,11 +52,17 @@ export async function ordinary(context: OrdinaryContext, rows: readonly Row[]): 
     await onBrokersFor(context, shapes, async (all) => {
       for (const shape of shapes) {
         const isFirst = shapes.find(({ kind }) => kind === shape.kind) === shape
-        await measureRow(context, shape, all, warmSeconds[context.quick ? "quick" : isFirst ? shape.kind : "again"])
+        await measureRow(context, shape, all, context.quick ? warmSeconds.quick : warmUpSecondsOf(shape, isFirst))
         context.onFinished(shape.name)
       }
     })
   }
+}
+
+/** Each broker of a node compiles its code by itself, and has only its part of the cores for that. */
+function warmUpSecondsOf({ kind, nodeBrokers }: Shape, isFirst: boolean): number {
+  if (nodeBrokers <= 1) return warmSeconds[isFirst ? kind : "again"]
+  return nodeBrokers * warmSeconds[isFirst ? kind : "againForEachBroker"]
 }
 
 function loadOf({ java }: OrdinaryContext, shape: Shape, topic: string): (brokers: Brokers) => Run {
