@@ -2,6 +2,7 @@
 import { withSection } from "../verify/harness/page.js"
 import { besideText } from "./beside/section.js"
 import { missionText, withGenerated } from "./mission/pages.js"
+import { largeBatchText, largeBatchTitle } from "./ordinary/large-text.js"
 import { speedText } from "./readme.js"
 import { type Results, resultsText } from "./report.js"
 import { summaryChart, summaryText } from "./summary.js"
@@ -47,6 +48,7 @@ export function pagesOf(store: Store, version: string, read: (path: string) => s
   const summary = summaryText(current)
   renew("README.md", "Speed", speedText(current))
   renew(performancePage, "Three replicas", missionText(current), (page, _title, text) => withGenerated(page, text))
+  renew(performancePage, largeBatchTitle, largeBatchText(current))
   renew(performancePage, "Beside Apache Kafka", summary)
   if (summary !== undefined) texts.set("docs/images/performance.svg", summaryChart(current))
   return { texts, outdated }

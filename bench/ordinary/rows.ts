@@ -26,7 +26,8 @@ const targetsOfRows: Readonly<Record<string, Targets>> = {
   "cloud/replicated/none/100/2000": { p99: { absolute: 10 } },
 }
 
-const codecs = ["lz4", "snappy", "zstd", "gzip"]
+export const codecs: readonly string[] = ["lz4", "snappy", "zstd", "gzip"]
+export const nodeBrokerCounts: readonly number[] = [1, 4, 8]
 const headerRatios: Readonly<Record<string, number>> = { lz4: 1.15, snappy: 1.15, zstd: 1.7, gzip: 2.5 }
 
 /** The load of the mission, and what several brokers in a node cost. */
@@ -40,7 +41,7 @@ const targetsOfLargeRows: Readonly<Record<string, Targets>> = Object.fromEntries
     "header/producers/zstd/30/500",
     ...codecs.flatMap((codec) => [`3x1/flood/${codec}/30/500`, `header/3x1/flood/${codec}/30/500`]),
     "header/3x1/read/zstd/30/500",
-    ...[1, 4, 8].flatMap((count) => [`3x${count}/flood/lz4/96/50`, `header/3x${count}/flood/zstd/96/500`]),
+    ...nodeBrokerCounts.flatMap((count) => [`3x${count}/flood/lz4/96/50`, `header/3x${count}/flood/zstd/96/500`]),
     "cloud/header/flood/zstd/30/500",
   ].map((name) => [name, {}]),
 ])
