@@ -9,9 +9,16 @@ const figures = {
   writeSingle: ["flood/none/100/1/cpu", "CPU-s/GB", "write records of 1 KB, one in each request"],
   writeBatch: ["flood/none/10/16/cpu", "CPU-s/GB", "write records of 1 KB in batches of 16"],
   ...Object.fromEntries(
-    ["lz4", "snappy", "zstd", "gzip"].map((codec) => [
-      codec,
-      [`flood/${codec}/10/50/cpu`, "CPU-s/GB", `write batches of 50 records with ${codec}, per GB before compression`],
+    ["lz4", "snappy", "zstd", "gzip"].flatMap((codec) => [
+      [
+        codec,
+        [
+          `flood/${codec}/10/50/cpu`,
+          "CPU-s/GB",
+          `write batches of 50 records with ${codec}, per GB before compression`,
+        ],
+      ],
+      [`${codec}Large`, [`flood/${codec}/30/500/cpu`, "CPU-s/GB", `the same with batches of 500 and ${codec}`]],
     ]),
   ),
   write: ["produce-1k/cpu", "CPU-s/GB", "write records of 1 KB, one replica"],
@@ -20,6 +27,8 @@ const figures = {
   writeTls: ["tls-produce/cpu", "CPU-s/GB", "write records of 1 KB with TLS, one replica"],
   read: ["remote-cached/cpu", "CPU-s/GB", "read records from another host"],
   readTls: ["tls-consume/cpu", "CPU-s/GB", "read records with TLS"],
+  furtherBroker: ["3x8/flood/lz4/96/50/cpu", "cores", "each further broker of a machine, with small batches"],
+  furtherBrokerLarge: ["header/3x8/flood/zstd/96/500/cpu", "cores", "the same with large batches"],
   emptyBroker: ["start/resident", "MB", "memory of a broker without partitions"],
   fullBroker: ["many-replicas/resident", "MB", "memory of a broker with 10,000 replicas"],
 }
@@ -41,9 +50,16 @@ const read = (path) => readFileSync(join(root, path), "utf8")
 
 function readCosts() {
   const results = JSON.parse(read(source)).figures
-  const costs = Object.entries(figures).map(([name, [figure]]) => {
+  const measured = (figure) => {
     const value = results[figure]?.ottla
     if (!(value > 0)) throw new Error(`${source} has no figure ${figure}: measure it, or change sizing-reference.mjs`)
+    return value
+  }
+  // What three nodes need more with eight brokers each than with one at the same rate, for each of the 21 further ones.
+  const ofFurtherBroker = (figure) =>
+    ((measured(figure) - measured(figure.replace("3x8", "3x1"))) * measured(figure.replace(/cpu$/, "rate"))) / 1e6 / 21
+  const costs = Object.entries(figures).map(([name, [figure, unit]]) => {
+    const value = unit === "cores" ? ofFurtherBroker(figure) : measured(figure)
     return [name, { figure, value: Number(value.toPrecision(3)) }]
   })
   return Object.fromEntries(costs)
@@ -89,7 +105,12 @@ export async function sizingFiles({ built, generated, table, code }) {
     ]
   }
   const results = ["machines", "brokers", "controllers", "partitions", "network", "memory", "decided by"]
-  const costRows = Object.entries(figures).map(([name, [, unit, meaning]]) => [meaning, `${costs[name].value} ${unit}`])
+  const stored = JSON.parse(read(source)).figures
+  const costRows = Object.entries(figures).map(([name, [figure, unit, meaning]]) => [
+    meaning,
+    `${costs[name].value} ${unit}`,
+    /cores \((.*?)\), /.exec(stored[figure].machine)[1],
+  ])
   const option = (flag, name) => code(`${flag} ${sizeFlags[name].default}`)
   const section = `${generated(source)}
 
@@ -99,24 +120,24 @@ ottla cluster size --in 1GB/s --groups 5 --retention 7d --replicas 3 --disk 48TB
 
 The command needs no cluster. It prints each number with its arithmetic. \`--in\` is what all producers send, after compression. \`--disk\`, \`--disk-speed\`, \`--disk-operations\`, \`--network\` and \`--cores\` describe one machine. A machine runs as many [brokers](clusters.md#one-broker-per-core) as its load needs, and they share its disks and its network.
 
-The table uses the defaults: ${option("--replicas", "replicas")}, ${option("--record-size", "recordSize")}, ${option("--batch-size", "batchSize")}, ${option("--compression", "compression")}, ${option("--cores", "cores")}, ${option("--network", "network")}, ${option("--disk-speed", "diskSpeed")}, ${option("--disk-operations", "diskOperations")}, no TLS. Network is the traffic of one machine, without room for peaks. Memory is the minimum of one machine.
+The table uses the defaults: ${option("--replicas", "replicas")}, ${option("--record-size", "recordSize")}, ${option("--batch-size", "batchSize")}, ${option("--compression", "compression")}, ${option("--batch-validation", "batchValidation")}, ${option("--cores", "cores")}, ${option("--network", "network")}, ${option("--disk-speed", "diskSpeed")}, ${option("--disk-operations", "diskOperations")}, no TLS. Network is the traffic of one machine, without room for peaks. Memory is the minimum of one machine.
 
 ${table([...loadOptions.map((name) => code(`--${name}`)), ...results], typicalLoads.map(loadRow))}
 
 The resource that needs the most machines decides:
 
 - **Disk space** holds all replicas for the retention time. ${option("--free-disk", "freeDisk")} of each disk stays free.
-- **Disk speed, disk operations, network and CPU** are used up to ${percentText(rules.utilizationMax)}. The rest is for peaks and for replicas that catch up. A replica writes batches below ${diskModel.largeBatchBytes / 1024} KiB twice, to the journal and to the segment, and larger ones once. Each follower and each group reads every record once, from memory.
-- **Disk operations** are one for each ${diskModel.operationBytes / 1024} KiB that is written. With small batches, each broker adds up to ${countText(diskModel.roundsPerSecondMax)} per second for its journal, and ${diskModel.operationsPerActiveReplica} for each active replica at a checkpoint. It makes a checkpoint after ${diskModel.checkpointBytes / 2 ** 20} MiB or ${diskModel.checkpointSecondsMax} s. These numbers are a model and were not measured.
+- **Disk speed, disk operations, network and CPU** are used up to ${percentText(rules.utilizationMax)}. The rest is for peaks and for replicas that catch up. On a busy disk, a replica writes batches below ${diskModel.largeBatchBytes / 1024} KiB twice, to the journal and to the segment, and larger ones once. Each follower and each group reads every record once, from memory.
+- **Disk operations** are one for each ${diskModel.operationBytes / 1024} KiB that is written. Each large batch adds ${diskModel.operationsPerSync} for its sync. With small batches, each broker adds up to ${countText(diskModel.roundsPerSecondMax)} per second for its journal, and ${diskModel.operationsPerActiveReplica} for each active replica at a checkpoint. It makes a checkpoint after ${diskModel.checkpointBytes / 2 ** 20} MiB or ${diskModel.checkpointSecondsMax} s. These numbers are a model and were not measured.
 - **Placement** needs a machine for each replica and each rack, and ${rules.controllers} machines for the controllers if there is more than one replica.
 
 One machine is added, so that the others can do the work of a lost one. Disks that can take one replica of every partition do not need it. With \`--racks 3 --reserve rack\`, the other racks can do the work of a lost rack; they get no disk space for its replicas.
 
 A partition gets at most ${rateText(rules.partitionRateMax)} and ${bytesText(rules.partitionBytesMax)}, and at most ${percentText(rules.partitionDiskShareMax)} of \`--disk\`. A group with more members than partitions needs more: \`--partitions\` sets a minimum. Memory includes each broker with its full caches (\`ottla.hot.cache.bytes\`, \`ottla.frame.buffer.pool.bytes\`, indexes), and a page cache for ${rules.pageCacheSeconds} s of writes. Stored bytes [add little](../../bench/RESULTS.md#age). From ${rules.largeClusterMachines} machines on, there are ${rules.largeClusterControllers} controllers.
 
-These costs were [measured](../../bench/RESULTS.md#broker) on busy brokers, with large batches unless the table says otherwise. They differ by up to a factor of two between processors. The compressed records are JSON that shrinks to a third with lz4 and snappy, and to a fifth with zstd and gzip. Producers with many partitions and little traffic send batches far below their \`batch.size\`, and consumers that wait for each record cost more too, so test with your own clients. A follower costs half of the difference between three replicas and one, and is assumed to have the extra cost of batches of 16 KB if batches are small. The replicas ran on one host, where sending costs less than on a network. The command warns above ${testedSize.brokers} brokers or ${countText(testedSize.partitions)} partitions, the largest cluster that was [simulated](../internals/verification.md#large-cluster).
+These costs were [measured](../../bench/RESULTS.md#broker) on busy brokers, with large batches unless the table says otherwise. They differ by up to a factor of two between processors. The compressed records are JSON that shrinks to a third with lz4 and snappy, and to a fifth with zstd and gzip. Producers with many partitions and little traffic send batches far below their \`batch.size\`, and consumers that wait for each record cost more too, so test with your own clients. A follower costs half of the difference between three replicas and one, and is assumed to have the extra cost of batches of 16 KB if batches are small. With [\`--batch-validation header\`](compression.md#trust-the-producers), leaders have no cost for decompression. The cost of a further broker comes from [nodes with eight brokers and with one](performance.md#large-compressed-batches). The replicas ran on one host, where sending costs less than on a network. The command warns above ${testedSize.brokers} brokers or ${countText(testedSize.partitions)} partitions, the largest cluster that was [simulated](../internals/verification.md#large-cluster).
 
-${table(["work", "cost"], costRows)}`
+${table(["work", "cost", "processor"], costRows)}`
   return {
     "src/programs/cli/cluster/measured-costs.ts": costsFile(costs),
     [page]: withSection(read(page), "Size a cluster", section),

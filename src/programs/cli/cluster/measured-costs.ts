@@ -10,12 +10,20 @@ export const measuredCosts = {
   writeBatch: { figure: "flood/none/10/16/cpu", value: 5.48 },
   /** In CPU-s/GB: write batches of 50 records with lz4, per GB before compression. */
   lz4: { figure: "flood/lz4/10/50/cpu", value: 2.5 },
+  /** In CPU-s/GB: the same with batches of 500 and lz4. */
+  lz4Large: { figure: "flood/lz4/30/500/cpu", value: 1.22 },
   /** In CPU-s/GB: write batches of 50 records with snappy, per GB before compression. */
   snappy: { figure: "flood/snappy/10/50/cpu", value: 2.59 },
+  /** In CPU-s/GB: the same with batches of 500 and snappy. */
+  snappyLarge: { figure: "flood/snappy/30/500/cpu", value: 1.5 },
   /** In CPU-s/GB: write batches of 50 records with zstd, per GB before compression. */
   zstd: { figure: "flood/zstd/10/50/cpu", value: 4.59 },
+  /** In CPU-s/GB: the same with batches of 500 and zstd. */
+  zstdLarge: { figure: "flood/zstd/30/500/cpu", value: 1.97 },
   /** In CPU-s/GB: write batches of 50 records with gzip, per GB before compression. */
   gzip: { figure: "flood/gzip/10/50/cpu", value: 4.25 },
+  /** In CPU-s/GB: the same with batches of 500 and gzip. */
+  gzipLarge: { figure: "flood/gzip/30/500/cpu", value: 1.99 },
   /** In CPU-s/GB: write records of 1 KB, one replica. */
   write: { figure: "produce-1k/cpu", value: 1.4 },
   /** In CPU-s/GB: write records of 100 B, one replica. */
@@ -28,6 +36,10 @@ export const measuredCosts = {
   read: { figure: "remote-cached/cpu", value: 0.275 },
   /** In CPU-s/GB: read records with TLS. */
   readTls: { figure: "tls-consume/cpu", value: 2.28 },
+  /** In cores: each further broker of a machine, with small batches. */
+  furtherBroker: { figure: "3x8/flood/lz4/96/50/cpu", value: 0.061 },
+  /** In cores: the same with large batches. */
+  furtherBrokerLarge: { figure: "header/3x8/flood/zstd/96/500/cpu", value: 0.0624 },
   /** In MB: memory of a broker without partitions. */
   emptyBroker: { figure: "start/resident", value: 92.1 },
   /** In MB: memory of a broker with 10,000 replicas. */

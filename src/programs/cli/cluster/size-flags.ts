@@ -40,6 +40,12 @@ export const sizeFlags = {
     brief: "The codec of the producers",
     default: "lz4",
   },
+  batchValidation: {
+    kind: "enum",
+    values: ["records", "header"],
+    brief: "The setting ottla.batch.validation of the topics",
+    default: "records",
+  },
   partitions: preset(
     wholeNumber("--partitions", 1, 10_000_000),
     "count",
@@ -76,11 +82,12 @@ export const sizeFlags = {
   tls: toggle("Clients and brokers connect with TLS"),
 } as const
 
-type NumberFlag = Exclude<keyof typeof sizeFlags, "reserve" | "tls" | "compression">
+type NumberFlag = Exclude<keyof typeof sizeFlags, "reserve" | "tls" | "compression" | "batchValidation">
 export type SizeFlags = Readonly<Record<NumberFlag, number>> & {
   readonly reserve?: Reserve
   readonly tls: boolean
   readonly compression: Requirements["compression"]
+  readonly batchValidation: Requirements["batchValidation"]
 }
 
 /** The values of the options that are not given, for callers without a command line. */
@@ -105,6 +112,7 @@ export function requirementsOf(flags: SizeFlags): Requirements {
     recordBytes: flags.recordSize,
     batchBytes: flags.batchSize,
     compression: flags.compression,
+    batchValidation: flags.batchValidation,
     partitionsMin: flags.partitions,
     hasTls: flags.tls,
     machine: {

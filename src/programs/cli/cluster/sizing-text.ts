@@ -42,6 +42,8 @@ export interface Reasons {
 const perSecond = (count: number): string => `${countText(count)}/s`
 const twice = ({ batchBytes }: Requirements): string => (usesJournal(batchBytes) ? " x 2 (journal and segment)" : "")
 const afterLoss = ({ reserve }: Requirements): string => (reserve === "none" ? "" : ` after the loss of a ${reserve}`)
+const furtherBrokers = (sign: "+" | "-", brokers: number, { furtherBrokerCores }: Sizing): string =>
+  brokers === 1 ? "" : ` ${sign} ${counted(brokers - 1, "further broker")} x ${rounded(furtherBrokerCores)}`
 
 function resourceReasons(requirements: Requirements, sizing: Sizing): Reason[] {
   const { inRate, groups, retentionSeconds, replicas, machine, freeDiskShare, racks, reserve } = requirements
@@ -67,8 +69,11 @@ function resourceReasons(requirements: Requirements, sizing: Sizing): Reason[] {
       ? `out: ${rate} x (${followers} + ${counted(groups, "group")})`
       : `in: ${rate} x ${copies}`
   const cpuCosts = `${rounded(leader)} + ${followers} x ${rounded(follower)} + ${counted(groups, "group")} x ${rounded(group)}`
-  const { bytes, rounds, checkpoints } = sizing.diskOperations
-  const operations = `${counted(sizing.needs["disk operations"].machinesWithoutReserve, "machine")} x (${countText(bytes)} for bytes + ${countText(rounds)} for journals + ${countText(checkpoints)} for checkpoints)`
+  const { bytes, syncs, rounds, checkpoints } = sizing.diskOperations
+  const forSyncs = usesJournal(requirements.batchBytes)
+    ? `${countText(rounds)} for journals + ${countText(checkpoints)} for checkpoints`
+    : `${countText(syncs)} for syncs`
+  const operations = `${counted(sizing.needs["disk operations"].machinesWithoutReserve, "machine")} x (${countText(bytes)} for bytes + ${forSyncs})`
   const placed = [
     copies,
     ...(racks > 1 ? [counted(racks, "rack")] : []),
@@ -89,7 +94,12 @@ function resourceReasons(requirements: Requirements, sizing: Sizing): Reason[] {
     ),
     reason("disk operations", perSecond, operations, `${perSecond(machine.diskOperations)} x ${busy}`),
     reason("network", bitRateText, networkTotal, `${bitRateText(machine.networkRate)} x ${busy}`),
-    reason("CPU", coresText, `${rate} x (${cpuCosts}) CPU-s/GB`, `${counted(machine.cores, "core")} x ${busy}`),
+    reason(
+      "CPU",
+      coresText,
+      `${rate} x (${cpuCosts}) CPU-s/GB`,
+      `${counted(machine.cores, "core")} x ${busy}${furtherBrokers("-", machine.cores, sizing)}`,
+    ),
     {
       name: "placement",
       value: countText(sizing.placementMachines),
@@ -103,6 +113,13 @@ function controllersReason({ controllers }: Sizing): string {
   const from =
     controllers === rules.controllers ? "" : `; ${controllers} from ${rules.largeClusterMachines} machines on`
   return `on ${controllers} of the machines; a majority remains after the loss of ${(controllers - 1) / 2}${from}`
+}
+
+function validationLines({ compression, batchValidation }: Requirements): string[] {
+  if (compression === "none") return []
+  return batchValidation === "header"
+    ? ["with ottla.batch.validation=header on the topics"]
+    : ["the leaders decompress each batch; --batch-validation header needs less"]
 }
 
 function clusterReasons(requirements: Requirements, sizing: Sizing): Reason[] {
@@ -121,8 +138,9 @@ function clusterReasons(requirements: Requirements, sizing: Sizing): Reason[] {
       value: countText(sizing.brokers),
       lines: [
         `${brokersPerMachine} on each machine (--brokers ${brokersPerMachine}); a broker uses up to ${percentText(rules.utilizationMax)} of one core`,
-        `${coresText(needs.CPU.total)} / ${remaining} = ${coresText(perMachine.cores)} each`,
+        `${coresText(needs.CPU.total)} / ${remaining}${furtherBrokers("+", brokersPerMachine, sizing)} = ${coresText(perMachine.cores)} each`,
         `for batches of ${bytesText(requirements.batchBytes)} with compression ${requirements.compression}; smaller batches need more (--batch-size)`,
+        ...validationLines(requirements),
       ],
     },
     { name: "controllers", value: countText(sizing.controllers), lines: [controllersReason(sizing)] },

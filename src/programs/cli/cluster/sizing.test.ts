@@ -3,7 +3,8 @@ import { test } from "node:test"
 import fc from "fast-check"
 import { defaultFlags, requirementsOf, type SizeFlags } from "./size-flags.js"
 import { reasonLines, reasonsOf } from "./sizing-text.js"
-import { type Costs, rules, type Sizing, sizeCluster } from "./sizing.js"
+import type { Costs } from "./cpu-costs.js"
+import { rules, type Sizing, sizeCluster } from "./sizing.js"
 
 /** Round numbers instead of the measured costs, which change with each measurement. */
 const costs: Costs = {
@@ -16,6 +17,12 @@ const costs: Costs = {
   snappy: { value: 2 },
   zstd: { value: 3 },
   gzip: { value: 4 },
+  lz4Large: { value: 1 },
+  snappyLarge: { value: 1 },
+  zstdLarge: { value: 2 },
+  gzipLarge: { value: 3 },
+  furtherBroker: { value: 0 },
+  furtherBrokerLarge: { value: 0 },
   writeTls: { value: 3 },
   read: { value: 0.5 },
   readTls: { value: 1 },
@@ -119,7 +126,7 @@ test("after the loss that the reserve is for, no resource is above its limit", (
   fc.assert(
     fc.property(flags, (given) => {
       const requirements = requirementsOf({ ...large, ...given })
-      const sizing = sizeCluster(requirements, costs)
+      const sizing = sizeCluster(requirements, { ...costs, furtherBroker: { value: 0.1 } })
       const { perMachine, brokersPerMachine } = sizing
       const fits = (used: number, limit: number): void => assert.ok(used <= limit * (1 + 1e-9), `${used} > ${limit}`)
       fits(perMachine.storedBytes, given.disk * (1 - large.freeDisk))
@@ -172,4 +179,31 @@ test("many partitions on a disk with few operations need more machines", () => {
   assert.deepEqual(decision(cloud), ["placement", 3])
   // Each of 7 machines: 98 + 804 + 821 of 1,800 operations. Each of 6: 114 + 938 + 1,118.
   assert.deepEqual(decision({ ...cloud, partitions: 5000 }), ["disk operations", 7 + 1])
+})
+
+test("large batches are cheaper to open, and with header validation the leader opens none", () => {
+  const leader = (flags: Partial<SizeFlags>): string =>
+    sized({ compression: "lz4", ...flags }).cpuCosts.leader.toFixed(1)
+  assert.deepEqual([leader({ batchSize: 16_000 }), leader({ batchSize: 200_000 })], ["6.2", "3.1"])
+  assert.equal(leader({ batchSize: 200_000, recordSize: 100, batchValidation: "header" }), "1.0")
+  assert.equal(leader({ compression: "none", recordSize: 100, batchValidation: "header" }), "1.9")
+})
+
+test("batches from 48 KiB on are written once, and each needs a sync", () => {
+  const { diskRate, diskOperations } = sized({ in: 10e6, batchSize: 50_000 }).perMachine
+  // 38 for the bytes, and 3 for each of 200 batches.
+  assert.deepEqual([diskRate, Math.round(diskOperations)], [10e6, 638])
+})
+
+test("each further broker of a machine needs CPU of its own", () => {
+  const shared = { ...costs, furtherBrokerLarge: { value: 0.1 } }
+  const fast = { retention: hourMs, network: 100e9, diskSpeed: 100e9, diskOperations: 1e6 }
+  // 6.5 cores / 2 remaining machines + 6 x 0.1, for 7 brokers with 0.6 cores each.
+  const { brokersPerMachine, perMachine } = sized(fast, shared)
+  assert.deepEqual([brokersPerMachine, perMachine.cores.toFixed(2)], [7, "3.85"])
+  // 6.5 cores / (6 x 0.6 - 5 x 0.1), and one for a lost machine.
+  assert.deepEqual(
+    [costs, shared].map((each) => sized({ ...fast, cores: 6 }, each).machines),
+    [3, 4],
+  )
 })

@@ -6,26 +6,18 @@
  */
 import { indexCacheBytesMax } from "../../../core/config/budget-sizes.js"
 import { configTables } from "../../../core/config/config-tables.js"
-import type { CompressionType } from "../../../core/protocol/batch-header.js"
+import { type Costs, type CpuCosts, cpuCostsOf, excess, furtherBrokerCores, type Traffic } from "./cpu-costs.js"
 import { type DiskOperations, diskOperationsOf, usesJournal } from "./disk-operations.js"
-import type { measuredCosts } from "./measured-costs.js"
-
-export type Costs = Readonly<Record<keyof typeof measuredCosts, { readonly value: number }>>
 
 /** The loss after which the remaining machines still handle the load. */
 export type Reserve = "machine" | "rack" | "none"
 
-export interface Requirements {
+export interface Requirements extends Traffic {
   readonly inRate: number
   readonly groups: number
   readonly retentionSeconds: number
   readonly replicas: number
-  readonly recordBytes: number
-  /** After compression. */
-  readonly batchBytes: number
-  readonly compression: CompressionType
   readonly partitionsMin: number
-  readonly hasTls: boolean
   readonly machine: {
     readonly diskBytes: number
     readonly diskRate: number
@@ -60,17 +52,7 @@ export const rules = {
   largeClusterControllers: 5,
 } as const
 
-/** The loads with which the costs were measured. */
-const measuredWith = {
-  recordBytes: 1000,
-  smallRecordBytes: 100,
-  followers: 2,
-  fullBrokerReplicas: 10_000,
-  batchBytes: 16_000,
-  compressedRecords: 50,
-  /** By how much each codec shrinks the records of the benchmark. */
-  compressionRatios: { lz4: 3.1, snappy: 3.2, zstd: 5.3, gzip: 5.4 },
-} as const
+const fullBrokerReplicas = 10_000
 const cacheSettings: readonly string[] = ["ottla.hot.cache.bytes", "ottla.frame.buffer.pool.bytes"]
 const [megabyte, gigabyte] = [1e6, 1e9]
 
@@ -83,14 +65,6 @@ export interface Need {
   readonly usable: number
   readonly machinesWithoutReserve: number
   readonly machines: number
-}
-
-/** CPU seconds for each GB that producers send. */
-export interface CpuCosts {
-  readonly leader: number
-  /** Of one follower, with the work of the leader for it. */
-  readonly follower: number
-  readonly group: number
 }
 
 export interface Sizing {
@@ -106,6 +80,8 @@ export interface Sizing {
   /** Machines that replicas, racks and controllers need without any load. */
   readonly placementMachines: number
   readonly cpuCosts: CpuCosts
+  /** What each broker after the first adds to the CPU of a machine. */
+  readonly furtherBrokerCores: number
   /** Of one machine, if there are only as many as the disk operations need. */
   readonly diskOperations: DiskOperations
   readonly networkInRate: number
@@ -129,45 +105,6 @@ export interface Sizing {
 /** Rounds up to at least 1. An error of floating-point arithmetic, as in 3.0000000000000004, does not add a machine. */
 const roundUp = (value: number): number => Math.max(1, Math.ceil(Number(value.toPrecision(12))))
 const roundUpToMultiple = (value: number, step: number): number => Math.ceil(value / step) * step
-/** The difference of two measurements, which noise can make negative. */
-const excess = (larger: number, smaller: number): number => Math.max(0, larger - smaller)
-
-/**
- * What small batches cost more than large ones, per GB. The cost of one batch is interpolated between the two measured
- * sizes, and is constant outside them.
- */
-function smallBatchCost(bytes: number, { write, writeSingle, writeBatch }: Costs): number {
-  if (!usesJournal(bytes)) return 0
-  const { recordBytes: from, batchBytes: to } = measuredWith
-  const share = Math.min(1, excess(bytes, from) / (to - from))
-  const [single, batch] = [excess(writeSingle.value, write.value) * from, excess(writeBatch.value, write.value) * to]
-  return (single + (batch - single) * share) / bytes
-}
-
-/** What the leader needs to check compressed records, per GB after compression. */
-function decompressionCost(codec: CompressionType, costs: Costs): number {
-  if (codec === "none") return 0
-  const ratio = measuredWith.compressionRatios[codec]
-  const batchBytes = (measuredWith.compressedRecords * measuredWith.recordBytes) / ratio
-  return excess(costs[codec].value * ratio, costs.write.value + smallBatchCost(batchBytes, costs))
-}
-
-function cpuCostsOf({ recordBytes, batchBytes, compression, hasTls }: Requirements, costs: Costs): CpuCosts {
-  const [write, read] = [costs.write.value, costs.read.value]
-  // Only the leader examines each record. Records above the measured size are not assumed to cost less.
-  const moreRecords = (bytes: number): number => excess(measuredWith.recordBytes / bytes, 1)
-  const smallRecords =
-    (excess(costs.writeSmall.value, write) * moreRecords(recordBytes)) / moreRecords(measuredWith.smallRecordBytes)
-  const decrypt = hasTls ? excess(costs.writeTls.value, write) : 0
-  const encrypt = hasTls ? excess(costs.readTls.value, read) : 0
-  // A follower gets many batches in one response, so it does not have the costs of very small requests.
-  const followerBatches = smallBatchCost(Math.max(batchBytes, measuredWith.batchBytes), costs)
-  return {
-    leader: write + smallRecords + smallBatchCost(batchBytes, costs) + decompressionCost(compression, costs) + decrypt,
-    follower: excess(costs.writeReplicated.value, write) / measuredWith.followers + followerBatches + encrypt + decrypt,
-    group: read + encrypt,
-  }
-}
 
 function needOf(
   total: number,
@@ -204,7 +141,7 @@ function memoryOf({ emptyBroker, fullBroker }: Costs, receivedRate: number): Siz
       (sum, entry) => sum + Number(entry.default),
       emptyBroker.value * megabyte + indexCacheBytesMax,
     ),
-    replicaBytes: (excess(fullBroker.value, emptyBroker.value) * megabyte) / measuredWith.fullBrokerReplicas,
+    replicaBytes: (excess(fullBroker.value, emptyBroker.value) * megabyte) / fullBrokerReplicas,
     pageCacheBytes: receivedRate * rules.pageCacheSeconds,
   }
 }
@@ -217,12 +154,15 @@ function controllersOf(machines: number): number {
 export function sizeCluster(requirements: Requirements, costs: Costs): Sizing {
   const { inRate, groups, retentionSeconds, replicas, machine, freeDiskShare, racks, reserve } = requirements
   const cpuCosts = cpuCostsOf(requirements, costs)
-  const cores = (inRate / gigabyte) * (cpuCosts.leader + (replicas - 1) * cpuCosts.follower + groups * cpuCosts.group)
+  const cost = cpuCosts.leader + (replicas - 1) * cpuCosts.follower + groups * cpuCosts.group
+  const cores = (inRate / gigabyte) * cost
+  const further = furtherBrokerCores(requirements, costs)
   const writeRate = inRate * replicas
   const storedBytes = writeRate * retentionSeconds
   const sendRate = inRate * (replicas - 1 + groups)
   // A broker is one thread, so it can use one core.
-  const brokersOnEachOf = (count: number): number => roundUp(cores / count / rules.utilizationMax)
+  const brokersOnEachOf = (count: number): number =>
+    roundUp((cores / count - further) / (rules.utilizationMax - further))
   const partitionNeeds = partitionNeedsOf(requirements)
   const partitionsMin = Math.max(partitionNeeds.byRate, partitionNeeds.bySize, requirements.partitionsMin)
   const { batchBytes } = requirements
@@ -251,7 +191,7 @@ export function sizeCluster(requirements: Requirements, costs: Costs): Sizing {
       needOf(diskOperations.total * byOperations, usableOperations, reserve, racks, byOperations),
     ),
     network: loadNeed(Math.max(writeRate, sendRate), machine.networkRate),
-    CPU: loadNeed(cores, machine.cores),
+    CPU: needOf(cores, machine.cores * rules.utilizationMax - (machine.cores - 1) * further, reserve, racks),
   }
 
   const placementMachines = Math.max(replicas, racks, replicas > 1 ? rules.controllers : 1)
@@ -280,6 +220,7 @@ export function sizeCluster(requirements: Requirements, costs: Costs): Sizing {
     needs,
     placementMachines,
     cpuCosts,
+    furtherBrokerCores: further,
     diskOperations,
     networkInRate: writeRate,
     networkOutRate: sendRate,
@@ -290,7 +231,7 @@ export function sizeCluster(requirements: Requirements, costs: Costs): Sizing {
       diskOperations: operationsOnEachOf(Math.max(remainingMachines, replicas)).total,
       networkInRate: receivedRate,
       networkOutRate: sendRate / remainingMachines,
-      cores: cores / remainingMachines,
+      cores: cores / remainingMachines + (brokersPerMachine - 1) * further,
       replicas: replicasPerMachine,
       memoryBytes: roundUpToMultiple(processBytes + memory.pageCacheBytes + rules.operatingSystemBytes, gigabyte),
     },
