@@ -66,7 +66,7 @@ export async function dev({ port, data, topic = [], set = [] }: DevFlags): Promi
   const bootstrap = `127.0.0.1:${port}`
   const { Client } = await import("../../client/index.js")
   const client = new Client({ bootstrap })
-  for (const { name, error } of await client.admin().createTopics([...topic])) {
+  for (const { name, error } of await client.impatientAdmin().createTopics([...topic])) {
     const isThere = error instanceof BrokerError && error.errorCode === Errors.TOPIC_ALREADY_EXISTS
     if (error !== undefined && !isThere) say(process, error.message)
     else say(process, `topic ${name} ${isThere ? "exists already" : "was created"}`)
