@@ -73,13 +73,14 @@ function progressOf(jobs: readonly TopicJobs[], hasMembers: boolean): Finding {
     return { title: "No members", tone: ready > 0 ? "warn" : null, text: `No worker is connected. ${text}` }
   const isClear = jobs.every(({ partitions }) => partitions.every(({ obstacle }) => obstacle === null))
   const isWaiting = (oldestReadyAgeMs ?? 0) >= waitingMsMin
-  if (retrying > 0 && !isWaiting)
-    return { title: "Jobs are failing", tone: "warn", text: `${text} The log of the workers has the errors.` }
+  const errors = "The log of the workers has the errors."
+  if (retrying > 0 && !isWaiting) return { title: "Jobs are failing", tone: "warn", text: `${text} ${errors}` }
   if (isClear && ready + running + awaitingLetter === 0) return { title: "Up to date", tone: "good", text }
   if (!isWaiting) return { title: "Unfinished records", tone: null, text }
   const rules = jobs[0]?.rules
   if (rules?.isPaused || hasLimit(rules))
     return { title: "Unfinished records", tone: null, text: `${text} The rules of the queue: ${rulesText(rules!)}.` }
   const advice = running > 0 ? "Add workers, or look for handlers that hang." : "No worker asks for them."
-  return { title: "Jobs wait for a worker", tone: "warn", text: `${text} ${advice}` }
+  const failures = retrying === 0 ? "" : ` Jobs are failing too. ${errors}`
+  return { title: "Jobs wait for a worker", tone: "warn", text: `${text}${failures} ${advice}` }
 }

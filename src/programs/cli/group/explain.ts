@@ -95,7 +95,7 @@ export function textOf(groupId: string, explanation: Explained, nowMs: number): 
     `Group ${groupId}: ${groupState}, ${groupType} protocol${protocol === "" ? "" : ` (${protocol})`}, ${word} ${generation}, ${count(members.length, "member")}`,
     "",
     ...explanation.findings.flatMap(({ title, text, records = [], transactionalIds: ids = [] }) => [
-      `${title}: ${text}${recordsText(records)}${ids.length > 0 ? ` Transactional ids: ${ids.join(", ")}.` : ""}`,
+      `${title}: ${text}${recordsText(groupType, records)}${ids.length > 0 ? ` Transactional ids: ${ids.join(", ")}.` : ""}`,
       "",
     ]),
   ]
@@ -154,10 +154,12 @@ export function textOf(groupId: string, explanation: Explained, nowMs: number): 
   return `${lines.map(visible).join("\n")}\n`
 }
 
-const recordsText = (records: NonNullable<Finding["records"]>): string =>
-  records.length === 0
-    ? ""
-    : ` The group is at ${records.map(({ topic, partition, offset }) => `offset ${offset} of ${topic}-${partition}`).join(", ")}.`
+/** A queue does not stand at its first unfinished job, because later jobs pass it. */
+function recordsText(groupType: string, records: NonNullable<Finding["records"]>): string {
+  if (records.length === 0) return ""
+  const places = records.map(({ topic, partition, offset }) => `offset ${offset} of ${topic}-${partition}`)
+  return ` ${groupType === "share" ? "First unfinished:" : "The group is at"} ${places.join(", ")}.`
+}
 
 const known = (value: number): string => (value < 0 ? "?" : String(value))
 const count = (number: number, what: string): string => `${number} ${what}${number === 1 ? "" : "s"}`

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { ClientCore } from "../../../client/core.js"
+import { deferred } from "../../../core/env/waiting.js"
 import { type BrokerWorld, brokerPort, inBrokerWorld } from "../../node/fixtures/broker-world.js"
 import { explainGroup, textOf } from "../group/explain.js"
 
@@ -62,4 +63,24 @@ test("the explanation of a queue names its stored rules, and what they have drop
       textOf("g", await explainGroup(client.admin(), "g"), 0),
       /Stored rules: .* unique last\. .* 1 replaced job, 1 cancelled job and 2 cancellations/,
     )
+  }))
+
+test("the explanation of a queue does not say that it stands at a job which later jobs pass", () =>
+  inQueue(async (_, client) => {
+    const text = textOf("g", await explainGroup(client.admin(), "g"), 0)
+    assert.match(text, /3 delayed, 0 running\. First unfinished: offset 2 of t-0\.\n/)
+  }))
+
+test("the explanation of a queue with a backlog says that jobs fail, before it asks for more workers", () =>
+  inQueue(async (t, client) => {
+    await client.producer().sendAll(["bad", "slow", "waits"].map((value) => ({ topic: "t", value })))
+    await using queue = client.queue({ group: "g", topics: ["t"] })
+    const done = deferred()
+    const options = { concurrency: 1, retry: { delay: "1m" } } as const
+    void queue.run(({ value }) => (`${value}` === "bad" ? assert.fail() : done.promise), options)
+    await client.producer().sendAll(Array.from({ length: 10 }, () => ({ topic: "t", value: "waits" })))
+    await t.passTime(25_000)
+    const text = textOf("g", await explainGroup(client.admin(), "g"), 0)
+    done.resolve()
+    assert.match(text, /Jobs wait for a worker: .* Jobs are failing too\. The log of the workers has the errors\. Add/)
   }))
