@@ -100,7 +100,7 @@ export async function warnOfStoredRules(
   const options = [rules.unique && "unique: false", hasLimit(rules) && "limit: false"].filter(Boolean).join(" and ")
   const what = `the queue ${group} has stored rules that this worker does not name, and they hold for it too: ${rulesText(rules)}`
   const effect = rules.unique ? " Jobs with the same key are dropped, and a record without a value is no job." : ""
-  const line = `${what}.${effect} To end the rules, start a worker with ${options}`
+  const line = `${what}.${effect} To end the rules, start a worker of Ottla's client with ${options}`
   env.log.log("warn", line, { groupId: group })
   return [line]
 }
