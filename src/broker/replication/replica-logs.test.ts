@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { DiskError } from "../../core/env/env.js"
 import { Errors } from "../../core/protocol/errors.js"
+import { lostDirectory } from "../metadata/image.js"
 import { replaceFile } from "../storage/files/checkpoint-files.js"
 import { segmentName } from "../storage/segment/segment.js"
 import { inReplicationWorld, type ReplicationTest } from "./fixtures/replication-test.js"
@@ -200,6 +201,20 @@ test("a replica that is found damaged when it is opened starts again from its le
     await t.restart(follower, "power")
     await t.converged()
     assert.deepEqual(await t.values(follower), ["v0", "v1", "v2", "v3", "v4"])
+  })
+})
+
+test("an intact replica reports its directory again if an old report of its loss arrives late", async () => {
+  await inReplicationWorld(async (t) => {
+    const topicId = await t.createTopic()
+    await t.produceAll(5)
+    await t.converged()
+    const { directoryId } = t.lives[1]!.logs.directoryOf(t.log(1))
+    t.controller.assign(1, [{ topicId, partition: 0, directoryId: lostDirectory }])
+    await t.pass(100)
+    assert.equal(t.controller.partition("t").directories[1], directoryId)
+    await t.converged()
+    assert.deepEqual(isrOf(t), [0, 1, 2])
   })
 })
 
