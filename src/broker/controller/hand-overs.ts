@@ -96,7 +96,7 @@ export class HandOvers {
         kind: "leaderships",
         level: "near",
         text: `broker ${brokerId} has had to give up its leaderships: ${reason}`,
-        remedy: `check ${check}. Afterwards \`ottla cluster balance --leaders-only\` returns them`,
+        remedy: `check ${check}. Afterwards they return by themselves. With auto.leader.rebalance.enable=false, run \`ottla cluster balance --leaders-only\``,
       }
     }
   }
