@@ -131,10 +131,10 @@ export class LogDirectory implements LogHome, JournalHome {
     this.indexCache = shared.indexCache
     this.holds = shared.holds
     this.gate = shared.gate
-    this.#flusher = new Flusher(env, fileSystem, (error) => this.fail(error), this.writePath)
     const { backlogBytes = journalLimits.backlogBytes } = shared
     const { journal, removal, busyBytes } = (this.budgets = diskBudgets(shared.brokersPerDisk ?? 1))
     this.writePath = new WritePath(env.clock, busyBytes)
+    this.#flusher = new Flusher(env, fileSystem, (error) => this.fail(error), this.writePath)
     const limits = env.buggify?.("small journal", 0.8) ? smallJournalLimits : { ...journal, backlogBytes }
     this.journal = env.disk.isInMemory ? undefined : new Journal(this, limits)
     this.#folders = new LogFolders(env, path, fileSystem, (error) => this.fail(error))
