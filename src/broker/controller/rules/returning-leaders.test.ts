@@ -61,3 +61,21 @@ for (const [name, fault] of Object.entries(faults))
 test("a broker that has restarted waits for the periodic election", async () => {
   assert.deepEqual(await leadersAfter((t) => silent(t).then(() => t.start(2))), [1, 1])
 })
+
+test("a broker that fails again after it has got its leaderships waits twice as long", () =>
+  inControllerWorld(
+    async (t) => {
+      await t.start(1, 2, 3)
+      await t.topic("a", [2, 1, 3])
+      for (const waitMs of [probationMs, 2 * probationMs]) {
+        await faults["a silence"]!(t)
+        await t.passTime(heartbeatIntervalMs + 20)
+        await t.join("a")
+        await t.passTime(waitMs - 1000 - heartbeatIntervalMs)
+        assert.equal(t.leader("a"), 1)
+        await t.passTime(2000 + heartbeatIntervalMs)
+        assert.equal(t.leader("a"), 2)
+      }
+    },
+    { rebalances: true },
+  ))
