@@ -23,7 +23,7 @@ const produce = defineCommand({
   docs: {
     brief: "Measure how fast records are stored",
     fullDescription:
-      "The topic must exist, and the records stay in it. With a compression, the values are orders in JSON. The command uses one core, so run several for a high rate.\nExample: ottla bench produce load -n 1000000 --size 1000B --compression zstd --batch-records 500 --rate 50k/s",
+      "The topic must exist, and the records stay in it. With a compression, the values are orders in JSON. A batch above max.message.bytes of the topic is split. The command uses one core, so run several for a high rate.\nExample: ottla bench produce load -n 1000000 --size 1000B --compression zstd --batch-records 500 --rate 50k/s",
   },
   parameters: {
     flags: {

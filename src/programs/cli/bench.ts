@@ -48,6 +48,7 @@ function valuesOf({ compression, size, records }: BenchProduceFlags, random: Ran
 
 /** A batch has room for `batchRecords` records that arrive within some milliseconds. Errors: UsageError. */
 function batchConfigOf({ batchRecords, size }: BenchProduceFlags): Pick<ProducerConfig, "batchBytes"> {
+  if (size >= requestBytesMax) throw new UsageError(`--size must be below ${sizeText(requestBytesMax)}`)
   if (batchRecords === undefined) return {}
   // The attributes, the timestamp, the missing key and the number of headers have a byte each.
   const bodyBytes = 4 + varintBytes(batchRecords) + varintBytes(size) + size

@@ -253,6 +253,10 @@ test("ottla bench produce sends batches of the chosen codec and size, at the cho
   assert.deepEqual([lines.length, new Set(lines).size, lines[0]!.length], [100, 100, 1000])
 })
 
+test("ottla bench produce refuses a value that no request can carry, and names its own option", async () => {
+  await fails("ottla bench produce bench -n 1 --size 100MB", 2, /--size must be below 64.0 MiB/)
+})
+
 test("a misspelt command ends with code 2 and a suggestion, an unreachable broker with code 1", async () => {
   await fails("ottla topik list", 2, /^ottla: there is no command topik; did you mean topic\? See ottla --help\n$/)
   await fails("ottla topic list --outptu json", 2, /did you mean --output\? See ottla topic list --help/)
