@@ -8,10 +8,12 @@ import { type MetadataImage, resourceTypes, type TopicImage, topicById } from ".
 import {
   activeMirrorOf,
   mirrorByName,
+  mirrorValueRecord,
   newPartitionMirror,
   ordinaryTopic,
   type PartitionMirror,
   partitionMirror,
+  settingsReadKey,
   type TopicMirror,
   topicMirror,
   topicMirrorRecord,
@@ -58,7 +60,12 @@ export function alterMirroredTopic(
     return { ok: entry.isReadOnly === isReadOnly ? [] : [topicMirrorRecord(topic.topicId, { ...entry, isReadOnly })] }
   }
   if (entry.mirror !== mirror) return invalid(`The topic ${topic.name} does not belong to the mirror ${mirror}.`)
-  if (action !== mirrorActions.updateTopics) return { ok: changeStates(image, topic, entry, action, rules.clusterId) }
+  if (action !== mirrorActions.updateTopics) {
+    const records = changeStates(image, topic, entry, action, rules.clusterId)
+    // Cleanup waits until the link has read the settings again, because the source may have changed them in the pause.
+    const isResumed = action === mirrorActions.resume && records.length > 0
+    return { ok: isResumed ? [mirrorValueRecord(mirror, settingsReadKey + topic.name, "false"), ...records] : records }
+  }
   if (statesOf(image, topic).some(isEnding)) return invalid(`The mirroring of ${topic.name} was stopped.`)
   return updateTopic(image, topic, entry, wanted, rules)
 }

@@ -60,7 +60,8 @@ test("a paused copy keeps what the source keeps after its retention was raised, 
       await interval()
       assert.equal(await valuesIn(copy), "abc")
     },
-    { file },
+    // Retention looks before the link has read the settings again.
+    { file: { "log.retention.check.interval.ms": "50" } },
   ))
 
 test("the own retention of a copy deletes records during a pause", () =>
