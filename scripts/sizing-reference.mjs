@@ -116,6 +116,7 @@ export async function sizingFiles({ built, generated, table, code }) {
 
 \`\`\`sh
 ottla cluster size --in 1GB/s --groups 5 --retention 7d --replicas 3 --disk 48TB
+ottla cluster size --in 175MB/s --disk 48TB --compression zstd --batch-size 87KB --batch-validation header
 \`\`\`
 
 The command needs no cluster. It prints each number with its arithmetic. \`--in\` is what all producers send, after compression. \`--disk\`, \`--disk-speed\`, \`--disk-operations\`, \`--network\` and \`--cores\` describe one machine. A machine runs as many [brokers](clusters.md#one-broker-per-core) as its load needs, and they share its disks and its network.
