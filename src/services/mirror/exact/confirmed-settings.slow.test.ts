@@ -60,8 +60,23 @@ test("a paused copy keeps what the source keeps after its retention was raised, 
       await interval()
       assert.equal(await valuesIn(copy), "abc")
     },
-    // Retention looks before the link has read the settings again.
-    { file: { "log.retention.check.interval.ms": "50" } },
+    { file },
+  ))
+
+test("a read from before a pause allows no cleanup after it", () =>
+  inTwoClusters(
+    async (clusters) => {
+      const { t, source, copy, mirrors } = clusters
+      await mirrorThree(clusters, { "retention.ms": "5000" })
+      await mirrors.pause("m")
+      await alter(source, { "retention.ms": "-1" })
+      t.crash(sourceNode, "power")
+      await t.passTime(5000)
+      await mirrors.resume("m")
+      await t.passTime(3000)
+      assert.equal(await valuesIn(copy), "abc")
+    },
+    { file },
   ))
 
 test("the own retention of a copy deletes records during a pause", () =>
