@@ -11,7 +11,7 @@ import type { Env } from "../core/env/env.js"
  * its own errors.
  */
 export function inBackground(
-  env: Env,
+  env: Pick<Env, "log">,
   what: string,
   work: Promise<unknown>,
   failed: (error: unknown) => void = () => {},

@@ -5,6 +5,7 @@
  * the server from a new pool, and that pool takes over the work if the server has changed.
  */
 import { resultWithin } from "../../core/env/waiting.js"
+import { inBackground } from "../background.js"
 import { type Database, type NewPool, rowsOf, type SqlValue } from "./database.js"
 import { reasonOf } from "./driver-errors.js"
 import {
@@ -83,7 +84,8 @@ export class LibraryPools {
   async #using<T>(work: (library: Database<unknown>) => PromiseLike<T>): Promise<T> {
     const pool = this.#successor ?? this.#given
     const canReplace = this.#given.library.newPool !== undefined
-    if (canReplace && pool.server === undefined) void this.#identify(pool)
+    if (canReplace && pool.server === undefined)
+      inBackground(this.env, "identifying the database", this.#identify(pool))
     // The watch never gives this wait up. Its looks find another server, also if no transaction could begin.
     const wait = canReplace ? this.#watch.begin(() => {}) : undefined
     pool.users++
@@ -119,7 +121,7 @@ export class LibraryPools {
         this.#replace({ library, server, users: 0 })
       return rows
     } finally {
-      if (library !== this.#successor?.library) void this.#end(library)
+      if (library !== this.#successor?.library) inBackground(this.env, "ending a pool", this.#end(library))
     }
   }
 
@@ -142,7 +144,9 @@ export class LibraryPools {
   }
 
   #endRetired(): void {
-    for (const pool of this.#retired) if (pool.users === 0 && this.#retired.delete(pool)) void this.#end(pool.library)
+    for (const pool of this.#retired)
+      if (pool.users === 0 && this.#retired.delete(pool))
+        inBackground(this.env, "ending a pool", this.#end(pool.library))
   }
 
   /** Nothing waits for it, because a pool may wait for its lost connections. */

@@ -5,6 +5,7 @@
  * judged by a look at the server from another connection. A wait whose server process is at work has no time limit.
  */
 import type { Env, Timer } from "../../core/env/env.js"
+import { inBackground } from "../background.js"
 import { ConnectionError } from "../errors.js"
 import type { SqlValue } from "./database.js"
 import { reasonOf } from "./driver-errors.js"
@@ -107,7 +108,8 @@ export class Watch {
     const slow = [...this.#waits].filter(({ sinceMs, limitMs }) => limitMs === undefined && nowMs - sinceMs >= slowMs)
     if (slow.length === 0) this.#unanswered = 0
     else if (this.#unanswered++ * slowMs >= answerMsMax) this.#warn()
-    if (slow.length > 0 && this.#openLooks < openLooksMax) void this.#judge(slow)
+    if (slow.length > 0 && this.#openLooks < openLooksMax)
+      inBackground(this.env, "watching the database", this.#judge(slow))
     this.#checkLater()
   }
 
