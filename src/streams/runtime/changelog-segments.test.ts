@@ -74,16 +74,20 @@ for (const [rule, built, options, expected] of [
 
 test("a cluster whose policy refuses small segments gets the changelog with its other settings", ({ mock }) =>
   inAppWorld(story, async (t) => {
-    const { admin } = ClientCore.prototype
-    mock.method(ClientCore.prototype, "admin", function (this: ClientCore, ...options: Parameters<typeof admin>) {
-      const real = admin.apply(this, options)
-      const { createTopics } = real
-      const withPolicy: typeof createTopics = async (topics, limit) =>
-        topics.some(({ configs }) => configs?.["segment.bytes"])
-          ? topics.map(({ name }) => ({ name, error: new BrokerError(Errors.POLICY_VIOLATION, name) }))
-          : createTopics(topics, limit)
-      return Object.assign(real, { createTopics: withPolicy })
-    })
+    const { impatientAdmin: admin } = ClientCore.prototype
+    mock.method(
+      ClientCore.prototype,
+      "impatientAdmin",
+      function (this: ClientCore, ...options: Parameters<typeof admin>) {
+        const real = admin.apply(this, options)
+        const { createTopics } = real
+        const withPolicy: typeof createTopics = async (topics, limit) =>
+          topics.some(({ configs }) => configs?.["segment.bytes"])
+            ? topics.map(({ name }) => ({ name, error: new BrokerError(Errors.POLICY_VIOLATION, name) }))
+            : createTopics(topics, limit)
+        return Object.assign(real, { createTopics: withPolicy })
+      },
+    )
     await t.start("a", windowedCount("1h"))
     assert.deepEqual([await setting(t), await setting(t, "retention.ms")], [1024 * MiB, -1])
   }))

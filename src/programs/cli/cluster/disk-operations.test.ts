@@ -5,11 +5,11 @@ import { diskOperationsOf, type MachineLoad } from "./disk-operations.js"
 const load: MachineLoad = { rate: 64 << 20, batchBytes: 16_384, replicas: 300, brokers: 1 }
 
 test("small batches are written twice, and each checkpoint syncs every replica", () => {
-  assert.deepEqual(diskOperationsOf(load), { bytes: 512, rounds: 1000, checkpoints: 600, total: 2112 })
+  assert.deepEqual(diskOperationsOf(load), { bytes: 512, syncs: 0, rounds: 1000, checkpoints: 600, total: 2112 })
 })
 
-test("batches from 128 KiB on are written once", () => {
-  assert.equal(diskOperationsOf({ ...load, batchBytes: 128 << 10 }).rounds, 0)
+test("batches from 48 KiB on are written once", () => {
+  assert.equal(diskOperationsOf({ ...load, batchBytes: 48 << 10 }).rounds, 0)
 })
 
 test("each broker has its own journal", () => {
