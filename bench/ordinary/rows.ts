@@ -78,7 +78,7 @@ export function ordinaryRow(row: string): Row | undefined {
       figure("record-writes", "the same for 1,000 records", "operations"),
       figure("record-bytes", "disk bytes per record", "bytes"),
       ...(row === "header/flood/zstd/30/500" ? [{ ...figure("disk-rate", "disk rate", "MB/s"), limit: diskRate }] : []),
-      figure("client-cores", "CPU of the producers", "cores"),
+      ...(shape.kind === "producers" ? [figure("client-cores", "CPU of the producers", "cores")] : []),
     )
   const group = shape.isCloud ? "cloud" : row in targetsOfLargeRows ? "large-batches" : "ordinary"
   return { row, group, ...(group !== "large-batches" && { isMain: true }), figures, text: texts[row] }
