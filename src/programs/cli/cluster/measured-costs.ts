@@ -37,9 +37,9 @@ export const measuredCosts = {
   /** In CPU-s/GB: read records with TLS. */
   readTls: { figure: "tls-consume/cpu", value: 2.28 },
   /** In cores: each further broker of a machine, with small batches. */
-  furtherBroker: { figure: "3x8/flood/lz4/96/50/cpu", value: 0.061 },
+  furtherBroker: { figure: "3x8/flood/lz4/96/50/cpu", value: 0.0503 },
   /** In cores: the same with large batches. */
-  furtherBrokerLarge: { figure: "header/3x8/flood/zstd/96/500/cpu", value: 0.0624 },
+  furtherBrokerLarge: { figure: "header/3x8/flood/zstd/96/500/cpu", value: 0.0503 },
   /** In MB: memory of a broker without partitions. */
   emptyBroker: { figure: "start/resident", value: 92.1 },
   /** In MB: memory of a broker with 10,000 replicas. */
