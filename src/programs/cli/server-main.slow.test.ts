@@ -6,7 +6,7 @@ import { watchedServer } from "./fixtures/watched-server.js"
 
 const startFilesMax = 8
 const features = [
-  /^services\/(console|registry|mirror(?!\/exact\/(links|confirmed-settings)\.ts))\//,
+  /^services\/(console|registry|mirror(?!\/exact\/links\.ts))\//,
   /^(core\/(schema|sim)|streams|client\/kafkajs|programs\/testing)\//,
   /^programs\/(cli|command|server)\/(main|server-machine|(?!record-threads).*\/)/,
   /^(services\/gateway\/gateway|core\/http\/api|client\/core|core\/env\/node\/objects\/s3-store)\.ts/,

@@ -3,9 +3,9 @@ import { hasOwnRetention } from "../../../client/admin/mirror-rules.js"
 import { Mirroring, type MirroringOptions } from "../../../broker/replication/mirror/mirroring.js"
 import { ByteBudget } from "../../../core/base/byte-budget.js"
 import type { ConnectionSecurity } from "../../../core/security/connection-security.js"
-import { ConfirmedSettings } from "../../../services/mirror/exact/confirmed-settings.js"
 import { MirrorLinks } from "../../../services/mirror/exact/links.js"
 import { replaceFile } from "../../../broker/storage/files/checkpoint-files.js"
+import { ConfirmedSettings } from "./confirmed-settings.js"
 import type { BrokerPart, PartContext } from "./part.js"
 
 export interface MirroringPart extends BrokerPart<"mirrorProgress" | "mirrorTasks" | "syncMirror"> {

@@ -15,7 +15,6 @@ import { configOverrides, resourceTypes } from "../../../broker/metadata/image.j
 import { settingsReadKey } from "../../../broker/metadata/mirrors.js"
 import { alterAll } from "../setting-changes.js"
 import { sourceSettings } from "../source-settings.js"
-import { confirmationPauseMs } from "./confirmed-settings.js"
 import {
   activeTopics,
   change,
@@ -26,6 +25,9 @@ import {
   remember,
   remembered,
 } from "./link-run.js"
+
+/** The time of a read is stored at most this often. */
+const confirmationPauseMs = 15_000
 
 type Wanted =
   | {

@@ -20,8 +20,6 @@ import type { Env } from "../../../core/env/env.js"
 
 /** A read counts for `mirror.metadata.refresh.interval.ms` and this time. */
 export const confirmationGraceMs = 60_000
-/** The link stores a new time at most this often. */
-export const confirmationPauseMs = 15_000
 const warningPauseMs = 3_600_000
 
 interface Known {
