@@ -157,7 +157,7 @@ export class RunningSchedule implements Schedule {
     if (isOwn && this.#step === "starting") this.#step = "running"
     if (this.#step === "starting") return this.retryAtMs
     const tickMs = this.#nextMs! + (state.writer === this.scheduler.id ? 0 : this.scheduler.standbyMs)
-    // Lists show the stored rule, so this instance replaces one that nobody runs.
+    // Lists show the stored rule, so this instance replaces one that no instance runs.
     return Math.max(this.retryAtMs, isOwn ? tickMs : Math.min(tickMs, state.nextMs + overdueMs))
   }
 

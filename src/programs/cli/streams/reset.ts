@@ -68,7 +68,7 @@ export const reset = (io: Io, flags: ResetFlags, applicationId: string): Promise
     if (ambiguous.length > 0) {
       const owners = ambiguous.map((name) => `${name} can also belong to an application ${topics.rivals.get(name)}`)
       const doubt = `${owners.join("; ")}. ${choices(ambiguous)}`
-      // With --yes, nobody has read the list.
+      // With --yes, the user has not confirmed the list.
       if (flags.yes && !dryRun) throw new CommandError(doubt)
       say(doubt)
     }
