@@ -11,6 +11,11 @@ import { Admin } from "./admin/admin.js"
 import { inBackground } from "./background.js"
 import { Cluster, type ClusterOptions } from "./cluster/cluster.js"
 import { ClosedError, ConfigError } from "./errors.js"
+import { Follower } from "./follow/follower.js"
+import { Followers } from "./follow/followers.js"
+import { type FollowConfig, followedKey, type PositionConfig } from "./follow/options.js"
+import { addedPartitionsMs, followingConfig } from "./follow/consumer-config.js"
+import type { ReaderRole } from "./follow/shared-reader.js"
 import { Closing } from "./handlers/closing.js"
 import { Consumer, type ConsumerOptions } from "./consumer/consumer.js"
 import { groupConsumerOptions } from "./consumer/group/group-options.js"
@@ -35,7 +40,7 @@ import {
   untilOption,
   isUntraced,
 } from "./options/options.js"
-import { checkedOptions } from "./options/option-names.js"
+import { checkedOptions, refuseUnknownOptions } from "./options/option-names.js"
 import { type Observer, unobserved } from "./tracing/observer.js"
 import { keylessTurnBytes } from "./producer/keyless-turn.js"
 import { Producer, type ProducerOptions } from "./producer/producer.js"
@@ -93,6 +98,7 @@ export class ClientCore implements AsyncDisposable {
   readonly #open = new Set<{ close(): Promise<void> }>()
   readonly #otherMembers = new Set<{ close(): Promise<void> }>()
   #scheduler: Scheduler | undefined
+  #followers: Followers | undefined
   #acceptsMembers = true
   #isClosed = false
   readonly #closing: Closing
@@ -264,6 +270,41 @@ export class ClientCore implements AsyncDisposable {
     return new RunningSchedule((this.#scheduler ??= new Scheduler(this)), config as ScheduleConfig)
   }
 
+  /**
+   * Follows the committed records of one key from a position. All followers of a topic share two consumers. Errors:
+   * ConfigError.
+   */
+  follow<const T extends ReadTopic>(config: FollowConfig<T>): Follower<RecordOf<T>> {
+    refuseUnknownOptions("follower", config)
+    return new Follower(this.#following(), config as FollowConfig)
+  }
+
+  /**
+   * Returns the present position of a key, from which `follow` gets all later records. Take it before loading the state
+   * that these records change. Errors: ConfigError, CodecError, and those of a consumer.
+   */
+  async position<const T extends ReadTopic>(config: PositionConfig<T>): Promise<string> {
+    refuseUnknownOptions("call of position", config)
+    return this.#following().position(followedKey(config as PositionConfig), config)
+  }
+
+  #following(): Followers {
+    this.#followers ??= new Followers(this.env, this, (...given) => this.#followingConsumer(...given))
+    // A page that arrives during a stop gets an empty stream and returns. After an error status it would give up.
+    if (this.#isClosed) this.#followers.close()
+    return this.#followers
+  }
+
+  #followingConsumer(topic: string, partitions: readonly number[], role: ReaderRole): Consumer {
+    const config = followingConfig(topic, partitions, role)
+    const metadataMaxAgeMs = Math.min(this.#metadataMaxAgeMs, addedPartitionsMs)
+    const options = { ...this.#readSet(config), ...this.#readingOptions(config), typedTopics: new Map() }
+    const closed = () => this.#open.delete(consumer)
+    const consumer: Consumer = new Consumer(this.env, this.#cluster, { ...options, metadataMaxAgeMs }, closed)
+    this.#open.add(consumer)
+    return consumer
+  }
+
   /** @internal */
   protected get fetchWaits(): FetchWaits {
     return fetchWaits
@@ -412,6 +453,7 @@ export class ClientCore implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
+    this.#followers?.close()
     if (this.#readers.length + this.#otherMembers.size > 0) await this.closeMembers()
     this.#acceptsMembers = false
     this.#isClosed = true

@@ -181,6 +181,10 @@ export {
   UnreadableError,
   withSecurityAdvice,
 } from "./errors.js"
+export type { Follower } from "./follow/follower.js"
+export type { FollowConfig, PositionConfig } from "./follow/options.js"
+export { PositionError, type PositionReason } from "./follow/position-error.js"
+export { type NodeResponse, serverSentEvents, type ServerSentEventsOptions } from "./follow/server-sent-events.js"
 export type { HandlerContext, RecordHandler } from "./handlers/call.js"
 export type { Duration } from "./options/duration.js"
 export type { BatchEvent, RequestEvent, SendEvent } from "./tracing/observer.js"

@@ -5,7 +5,7 @@
 import type { Env, Timer } from "../../core/env/env.js"
 import type { Cluster } from "../cluster/cluster.js"
 import { MissingTopics } from "./missing-topics.js"
-import type { Position, Reset } from "./position.js"
+import type { Jump, Position, Reset } from "./position.js"
 import type { ConsumerRecord } from "./record.js"
 import { type ReaderOptions, RecordReader, type TopicPartition } from "./record-reader.js"
 import { type Status, starting, waiting, working } from "../status.js"
@@ -18,7 +18,20 @@ export interface ConsumerOptions extends ReaderOptions {
   readonly maxBlockMs: number
 }
 
+/** Learns what the records of a consumer with one topic do not show. It must not use the consumer during a call. */
+export interface ConsumerWatcher {
+  /** The partition has reached this offset without a record, as after the marker of a transaction. */
+  passed(partition: number, offset: number): void
+  jumped(jump: Jump): void
+  /** The topic is now in another cluster. */
+  moved(): void
+  /** The topic was created again, with this number of partitions. */
+  recreated(partitions: number): void
+}
+
 export class Consumer<R = ConsumerRecord> extends RecordReader<R> {
+  /** @internal */
+  watcher: ConsumerWatcher | undefined
   readonly #missing: MissingTopics
   /** By topic: the positions in the topic that it has replaced. */
   readonly #replaced = new Map<string, readonly Position[]>()
@@ -86,6 +99,15 @@ export class Consumer<R = ConsumerRecord> extends RecordReader<R> {
       ? this.cluster.topic(topic)!.partitions.keys()
       : positions.map(({ partition }) => partition)
     for (const partition of partitions) fetcher.add(topic, partition, offsets.get(partition) ?? "earliest")
+    this.watcher?.recreated(this.cluster.topic(topic)!.partitions.length)
+  }
+
+  protected override jumped(jump: Jump): void {
+    this.watcher?.jumped(jump)
+  }
+
+  protected override moved(): void {
+    this.watcher?.moved()
   }
 
   protected override get groupId(): undefined {
@@ -104,7 +126,9 @@ export class Consumer<R = ConsumerRecord> extends RecordReader<R> {
 
   protected override asked(): void {}
 
-  protected override handedOut(): void {}
+  protected override handedOut({ partition, offset }: Position, _from: number, records: readonly unknown[]): void {
+    if (records.length === 0) this.watcher?.passed(partition, offset)
+  }
 
   protected override waitsForRecords(): void {}
 

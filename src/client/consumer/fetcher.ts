@@ -22,7 +22,7 @@ import { denialOf, denialPauseMs } from "../connections/denial.js"
 import { BrokerError, type ClientError } from "../errors.js"
 import { FetchSession, type Terms } from "./fetch-session.js"
 import { OpenBatches } from "./open-batches.js"
-import { Position, type ReadingRules, type Reset } from "./position.js"
+import { type Jump, Position, type ReadingRules, type Reset } from "./position.js"
 import { isParked, ReadAhead } from "./read-ahead.js"
 import { type AskedBroker, RestingPartitions } from "./resting-partitions.js"
 import { type TopicLife, TopicLives } from "./topic-lives.js"
@@ -66,6 +66,9 @@ export interface FetcherEvents {
   foundStarts?(positions: readonly Position[]): void
   /** Records of this partition that are still in use keep a decompressed batch that is no longer counted. */
   closedBatch?(position: Position): void
+  jumped?(jump: Jump): void
+  /** A topic is now in another cluster, and the positions keep their offsets. */
+  moved?(): void
   failed(error: ClientError): void
 }
 
@@ -136,7 +139,7 @@ export class Fetcher {
     this.lives = new TopicLives(
       cluster,
       (topic) => this.#recreated(topic),
-      (topic) => this.#warnOfOtherCluster(topic),
+      (topic) => this.#moved(topic),
     )
     this.#openBatches = new OpenBatches(this.readAhead, {
       closed: (position) => events.closedBatch?.(position),
@@ -149,7 +152,8 @@ export class Fetcher {
     })
     this.#turns = new PartitionTurns(this.#openBatches)
     const opened = this.#openBatches.changed
-    this.#rules = { isReadCommitted, checkCrcs, opened, changed: (position) => this.#resting.wake(position) }
+    const changed = (position: Position): void => this.#resting.wake(position)
+    this.#rules = { isReadCommitted, checkCrcs, opened, changed, jumped: (jump) => events.jumped?.(jump) }
     cluster.interest.add(this.#neededTopics)
   }
 
@@ -427,7 +431,10 @@ export class Fetcher {
     const { resetTo } = this.options
     // No deletion is the reason: the position is after the end of the log.
     if (newOffset < offset && reset !== resetTo) return void position.resetTo(resetTo!, offset)
+    const from = position.missingOffset ?? (reset === "earliest" ? 0 : newOffset)
     position.seek(newOffset)
+    if (newOffset !== from)
+      this.events.jumped?.({ partition, from, to: newOffset, why: newOffset > from ? "deleted" : "lost" })
     if (newOffset === offset) return
     const why =
       newOffset > offset
@@ -567,7 +574,8 @@ export class Fetcher {
   }
 
   /** The offsets stay, because the topic can be the copy of a mirror. But the cluster can also have lost its data. */
-  #warnOfOtherCluster(topic: string): void {
+  #moved(topic: string): void {
+    this.events.moved?.()
     if (![...this.positions].some((each) => each.topic === topic && each.offset > 0)) return
     const line = `the topic ${topic} is now in another cluster. This reader keeps its offsets, as for a mirror's copy`
     this.env.log.log("warn", `${line}. If the topic is new, seek to "earliest" to read its first records`, { topic })
@@ -629,14 +637,10 @@ export class Fetcher {
     if (divergingEpoch.endOffset >= 0) {
       const { topic, partition, offset } = position
       const { epoch, endOffset } = divergingEpoch
-      if (!position.truncate(epoch, endOffset))
-        this.env.log.log(
-          "warn",
-          "records that this consumer has read are lost; it continues with those that replace them",
-          {
-            ...{ topic, partition, offset, endOffset },
-          },
-        )
+      if (position.truncate(epoch, endOffset)) return false
+      const line = "records that this consumer has read are lost; it continues with those that replace them"
+      this.env.log.log("warn", line, { topic, partition, offset, endOffset })
+      this.events.jumped?.({ partition, from: offset, to: endOffset, why: "lost" })
       return false
     }
     position.highWatermark = highWatermark

@@ -42,6 +42,17 @@ export interface ReadingRules {
   readonly changed?: (position: Position) => void
   /** Called when `openBytes` has changed by this amount. */
   readonly opened?: (position: Position, addedBytes: number) => void
+  /** Called before reading passes offsets that compaction has removed. */
+  readonly jumped?: (jump: Jump) => void
+}
+
+/** Reading continues at another offset than the next one, because the log does not have that. */
+export interface Jump {
+  readonly partition: number
+  readonly from: number
+  readonly to: number
+  /** "lost": the log has lost records that were read, and reading goes back. */
+  readonly why: "deleted" | "compacted" | "lost"
 }
 
 /** Where reading starts if there is no offset yet. */
@@ -431,7 +442,8 @@ export class Position {
       const leaderEpoch = batchLeaderEpoch(bytes, at)
       if (this.#finished !== undefined && leaderEpoch > this.#finished.leaderEpoch) this.#finished = undefined
       const hasAppendTime = (batchAttributes(bytes, at) & attributeBits.logAppendTime) !== 0
-      if (!isAborted && !isControlBatch(bytes, at))
+      const hasRecords = !isAborted && !isControlBatch(bytes, at)
+      if (hasRecords)
         for (const { offset, timestamp, key, value, headers } of recordsOf(bytes, at, undefined, decompressed)) {
           if (offset < this.offset) continue
           if (offset >= this.endOffset) {
@@ -439,17 +451,25 @@ export class Position {
             return
           }
           if (this.#finished !== undefined && this.#isFinished(offset, this.#finished)) continue
+          if (offset > this.offset) this.#compactedUpTo(offset)
           this.offsetEpoch = leaderEpoch
           const record = { topic, partition, offset: BigInt(offset), timestamp, key, value, headers }
           yield hasAppendTime ? { ...record, timestampType: "LogAppendTime" } : record
         }
       // Also skips offsets that compaction has removed or that belong to a transaction.
       if (nextOffset < this.offset) continue
+      const holeEnd = hasRecords ? nextOffset : batchBaseOffset(bytes, at)
+      if (holeEnd > this.offset) this.#compactedUpTo(holeEnd)
       this.offset = nextOffset
       this.offsetEpoch = leaderEpoch
     }
     this.#batchAt = buffered.end
     if (buffered.problem !== undefined) throw new Error(buffered.problem)
+  }
+
+  /** The `finished` records of a group look the same, but nothing watches the jumps of a group. */
+  #compactedUpTo(to: number): void {
+    this.rules.jumped?.({ partition: this.partition, from: this.offset, to, why: "compacted" })
   }
 
   /** Start offset of the batch after the one at `at`. Undefined: it is not in memory. */

@@ -13,7 +13,7 @@ import { LoopTurn } from "../progress/loop-turn.js"
 import { type AcrossPartitions, acrossWaitOf, BatchWait } from "./batch-wait.js"
 import { type DecodedPart, decodeParts } from "./decoded-parts.js"
 import { Fetcher, type FetcherOptions } from "./fetcher.js"
-import type { Position, Reset } from "./position.js"
+import type { Jump, Position, Reset } from "./position.js"
 import { ProgramPauses } from "./program-pauses.js"
 import type { ConsumerRecord } from "./record.js"
 import type { TopicLives } from "./topic-lives.js"
@@ -80,6 +80,8 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
       recreated: (topic) => this.recreated(topic),
       foundStarts: (positions) => this.foundStarts(positions),
       closedBatch: (position) => this.closedBatch(position),
+      jumped: (jump) => this.jumped(jump),
+      moved: () => this.moved(),
       failed: (error) => this.fail(error),
     })
     this.pauses = new ProgramPauses(this.fetcher, topics, (position, isPaused) => this.#setPaused(position, isPaused))
@@ -164,6 +166,11 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   protected abstract recreated(topic: string): void
   /** See `FetcherEvents`. */
   protected foundStarts(_positions: readonly Position[]): void {}
+
+  /** See `FetcherEvents`. */
+  protected jumped(_jump: Jump): void {}
+  /** See `FetcherEvents`. */
+  protected moved(): void {}
 
   protected pauseChanged(_position: Position): void {}
 

@@ -18,6 +18,8 @@ export interface TopicLife {
   isOver: boolean
 }
 
+export type TopicIds = Pick<TopicLife, "topicId" | "clusterId">
+
 export const unknownLife = (): TopicLife => ({
   topicId: undefined,
   clusterId: undefined,
@@ -50,7 +52,7 @@ export class TopicLives {
   }
 
   /** The reader continues at offsets that another reader has reached in this life. Call it before it reads. */
-  continues(topic: string, { topicId, clusterId }: Pick<TopicLife, "topicId" | "clusterId">): void {
+  continues(topic: string, { topicId, clusterId }: TopicIds): void {
     Object.assign(this.of(topic), { topicId, clusterId })
   }
 

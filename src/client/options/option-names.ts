@@ -9,6 +9,8 @@ import type { NewPartitions, NewTopic } from "../admin/topics.js"
 import type { CloseOnSignalOptions } from "../close-on-signal.js"
 import type { RetryOptions } from "../consumer/group/failed-records.js"
 import { ConfigError } from "../errors.js"
+import type { FollowConfig, PositionConfig } from "../follow/options.js"
+import type { ServerSentEventsOptions } from "../follow/server-sent-events.js"
 import type {
   AdminConfig,
   ClientOptions,
@@ -132,6 +134,12 @@ const schedule: Names<ScheduleConfig> = {
   headers: true,
 }
 
+const position: Names<PositionConfig> = { topic: true, key: true, signal: true }
+
+const follower: Names<FollowConfig> = { ...position, from: true, maxGap: true }
+
+const serverSentEvents: Names<ServerSentEventsOptions<unknown>> = { data: true, heartbeat: true }
+
 const queueRun: Names<QueueRunOptions> = {
   timeout: true,
   concurrency: true,
@@ -212,6 +220,9 @@ const all = {
   queue,
   limit,
   schedule,
+  follower,
+  "call of position": position,
+  "call of serverSentEvents": serverSentEvents,
   "run of a queue": queueRun,
   "call of receive": receive,
   "call of release": release,

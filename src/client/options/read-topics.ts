@@ -2,6 +2,7 @@
 import { inspect } from "node:util"
 import type { ConsumerRecord } from "../consumer/record.js"
 import { ConfigError } from "../errors.js"
+import type { Bytes } from "../producer/producer-batch.js"
 import type { Topic } from "../typed/topic.js"
 
 /** A typed topic. */
@@ -24,6 +25,11 @@ export type RecordOf<T, All = T> = [All] extends [string]
       ? Decoded<T>
       : Decoded<T> & { readonly topic: NameOf<T> }
     : never
+
+/** The type of the keys or values that a program sends to a topic. */
+export type Sent<T, Part extends "key" | "value"> = T extends { encode(record: infer R): unknown }
+  ? R[Part & keyof R]
+  : Bytes
 
 export interface ReadTopics {
   /** Without duplicates. */

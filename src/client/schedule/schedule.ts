@@ -10,9 +10,9 @@ import type { Abortable } from "../abort.js"
 import { inBackground } from "../background.js"
 import { ClosedError, ConfigError } from "../errors.js"
 import { refuseUnknownOptions } from "../options/option-names.js"
-import type { ReadTopic } from "../options/read-topics.js"
+import type { ReadTopic, Sent } from "../options/read-topics.js"
 import type { ProducerRecord } from "../producer/producer.js"
-import type { Bytes, Headers } from "../producer/producer-batch.js"
+import type { Headers } from "../producer/producer-batch.js"
 import { problemOf } from "../producer/record-problems.js"
 import { failed, type Status, starting, stopped, waiting, waitingForMembers, working } from "../status.js"
 import { thrownText } from "../thrown-text.js"
@@ -22,8 +22,6 @@ import { overdueMs } from "./listed-schedule.js"
 import type { Scheduler } from "./scheduler.js"
 import { type Found, type PlannedRule, schedulesTopic, type StoredSchedule } from "./stored-ticks.js"
 import type { Change } from "./tick-log.js"
-
-type Sent<T, Part extends "key" | "value"> = T extends { encode(record: infer R): unknown } ? R[Part & keyof R] : Bytes
 
 export interface ScheduleConfig<T extends ReadTopic = ReadTopic> {
   /** Schedules with the same name and topic in a cluster are one schedule. */

@@ -1,0 +1,47 @@
+/** The options of `follow` and `position`, and their checks. */
+import { Buffer } from "node:buffer"
+import { inspect } from "node:util"
+import { optionError } from "../errors.js"
+import { nameOfTopic, type ReadTopic, type Sent } from "../options/read-topics.js"
+import type { Topic } from "../typed/topic.js"
+
+export interface PositionConfig<T extends ReadTopic = ReadTopic> {
+  /** A name, or a typed topic. */
+  readonly topic: T
+  /** A record has this key if the stored bytes are equal. */
+  readonly key: NonNullable<Sent<T, "key">>
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface FollowConfig<T extends ReadTopic = ReadTopic> extends PositionConfig<T> {
+  /**
+   * A position of this topic and key, such as the header Last-Event-ID as it has arrived. Empty or missing: the
+   * follower starts at the end of the topic.
+   */
+  readonly from?: string | readonly string[] | null | undefined
+  /** The largest number of records of all keys that are searched for a follower that is behind. Default: 1,000,000. */
+  readonly maxGap?: number | undefined
+}
+
+export const maxGapDefault = 1_000_000
+
+export interface FollowedKey extends Pick<PositionConfig, "topic"> {
+  readonly name: string
+  readonly key: unknown
+}
+
+/** Errors: ConfigError. */
+export function followedKey({ topic, key }: PositionConfig): FollowedKey {
+  const name = nameOfTopic(topic)
+  if (key === undefined || key === null) throw optionError("key", "it is missing. To read all keys, use a consumer")
+  if (typeof topic === "string" && typeof key !== "string" && !ArrayBuffer.isView(key))
+    throw optionError("key", `${inspect(key)} is neither a text nor bytes. For other keys, use a typed topic`)
+  return { topic, name, key }
+}
+
+/** Errors: CodecError, SchemaRegistryError. */
+export async function encodedKey({ topic, key }: FollowedKey): Promise<Buffer> {
+  const typed = topic as Topic<unknown, unknown>
+  const encoded = typeof topic === "string" ? key : (await typed.encode({ key, value: null })).key
+  return Buffer.from(encoded as string)
+}

@@ -1,0 +1,93 @@
+import assert from "node:assert/strict"
+import { Buffer } from "node:buffer"
+import { Writable } from "node:stream"
+import { test } from "node:test"
+import { json, string } from "../typed/codecs.js"
+import { topic } from "../typed/topic.js"
+import { inFollowWorld } from "./fixtures/follow-world.js"
+import { serverSentEvents } from "./server-sent-events.js"
+
+const orders = topic("t", { key: string, value: json() })
+
+function eventsOf(response: Response) {
+  const reader = response.body!.getReader()
+  const next = async (): Promise<Record<string, string>> => {
+    const text = Buffer.from((await reader.read()).value ?? []).toString()
+    return Object.fromEntries([...text.matchAll(/^(\w*): (.*)$/gm)].map(([, name, value]) => [name, value]))
+  }
+  return { next, cancel: () => reader.cancel() }
+}
+
+test("a stream has its position, the values as JSON on one line, and new positions as heartbeats", () =>
+  inFollowWorld(async (f) => {
+    const response = await serverSentEvents(f.follow("a", await f.position()))
+    assert.equal(response.headers.get("content-type"), "text/event-stream")
+    const { next, cancel } = eventsOf(response)
+    assert.deepEqual(await next(), { id: await f.position(), event: "position", data: "{}" })
+    await f.send("a:x\r\n\nevent")
+    assert.deepEqual(await next(), { id: await f.position(), data: '"x\\r\\n\\nevent"' })
+    await f.send("b:other")
+    assert.deepEqual(await next(), { id: await f.position(), event: "position", data: "{}" })
+    await cancel()
+    assert.equal(f.client.openCount, 0)
+  }))
+
+test("the option data chooses what the page gets", () =>
+  inFollowWorld(async (f) => {
+    const from = await f.position()
+    await f.send("a:[1]")
+    const follower = f.client.follow({ topic: orders, key: "a", from })
+    const { next } = eventsOf(await serverSentEvents(follower, { data: ({ offset, value }) => ({ offset, value }) }))
+    await next()
+    assert.equal((await next()).data, '{"offset":0,"value":[1]}')
+  }))
+
+test("a position that is too old, and a record that cannot be sent, give the event reload without an id", () =>
+  inFollowWorld(async (f) => {
+    const from = await f.position()
+    await f.send("a:{", "a:2")
+    const tooOld = await serverSentEvents(f.follow("a", from, { maxGap: 1 }))
+    assert.equal(await tooOld.text(), 'event: reload\ndata: {"reason":"too-old"}\n\n')
+    const invalid = await serverSentEvents(f.client.follow({ topic: orders, key: "a", from }))
+    const failing = await serverSentEvents(f.follow("a", from), { data: () => assert.fail("of the program") })
+    for (const response of [invalid, failing])
+      assert.match(await response.text(), /^id: .*\nevent: position\n.*\n\nevent: reload\ndata: .*unreadable"}\n\n$/)
+    assert.equal(f.warnings.filter((line) => /cannot be decoded|of the program/.test(line)).length, 2)
+  }))
+
+test("the position of another key gets status 400, and an error of the application 500 without its details", () =>
+  inFollowWorld(async (f) => {
+    assert.equal((await serverSentEvents(f.follow("b", await f.position("a")))).status, 400)
+    const response = await serverSentEvents(f.client.follow({ topic: "no name", key: "a" }))
+    assert.equal(response.status, 500)
+    assert.doesNotMatch(await response.text(), /no name/)
+    assert.match(f.warnings.join(), /event stream of the topic no name has failed/)
+  }))
+
+test("without a broker, and after the client is closed, a stream ends so that the page returns", () =>
+  inFollowWorld(async (f) => {
+    await f.t.broker.stop()
+    const unreachable = await serverSentEvents(f.follow("a"))
+    assert.deepEqual([unreachable.status, await unreachable.text()], [200, ": failed\n\n"])
+    await f.client.close()
+    const closed = await serverSentEvents(f.follow("a"))
+    assert.deepEqual([closed.status, await closed.text()], [200, ""])
+  }))
+
+test("a response that is never read reads no records", () =>
+  inFollowWorld(async (f) => {
+    await serverSentEvents(f.follow("a"))
+    await f.t.passTime(1000)
+    assert.equal(f.client.openCount, 0)
+  }))
+
+test("a response of Node that is not read stops the writing, and is destroyed when the client closes", () =>
+  inFollowWorld(async (f) => {
+    const response = Object.assign(new Writable({ write() {} }), { writeHead() {} })
+    const sent = serverSentEvents(f.follow("a", await f.position()), response)
+    for (let count = 0; count < 20; count++) await f.send(`a:${"x".repeat(100_000)}`)
+    assert.ok(response.writableLength > 100_000 && response.writableLength < 200_000)
+    await f.client.close()
+    await sent
+    assert.ok(response.destroyed)
+  }))

@@ -1,0 +1,166 @@
+/**
+ * Sends the records of a follower to a browser, as a standard `Response` or through a response of Node's `http`.
+ *
+ * An EventSource reconnects after the end of a response, and gives up after an error status. So a failure that can pass
+ * ends the stream, and only the others get a status. Their details go to the client's logger, never to the browser.
+ */
+import { Buffer } from "node:buffer"
+import { streamHeaders } from "../../core/http/streams.js"
+import { printJson } from "../../core/schema/typed/json.js"
+import { ClientError, ClosedError, ConfigError, optionError } from "../errors.js"
+import type { Duration } from "../options/duration.js"
+import { refuseUnknownOptions } from "../options/option-names.js"
+import { limitOption } from "../options/options.js"
+import { durationOption } from "../options/released-names.js"
+import { thrownText } from "../thrown-text.js"
+import { string } from "../typed/codecs.js"
+import { CodecError } from "../typed/topic.js"
+import {
+  type EventForms,
+  eventIdOf,
+  eventsOf,
+  eventStreamOf,
+  heartbeatMsDefault,
+  positionEvent,
+  reloadEvent,
+} from "./events.js"
+import { Follower } from "./follower.js"
+import { PositionError } from "./position-error.js"
+
+export interface ServerSentEventsOptions<R> {
+  /** Returns what the page gets of a record, which is sent as JSON. Default: its value, with bytes as UTF-8 text. */
+  readonly data?: ((record: R) => unknown) | undefined
+  /** The time after which a quiet stream gets its new position. Default: "15s". */
+  readonly heartbeat?: Duration | undefined
+}
+
+/** The part of a response of `node:http` or `node:http2` that is used. */
+export interface NodeResponse {
+  readonly destroyed: boolean
+  writeHead(status: number, headers: Record<string, string>): unknown
+  write(chunk: Uint8Array): boolean
+  end(): unknown
+  destroy(): unknown
+  on(event: "close" | "drain", listener: () => void): unknown
+}
+
+const eventHeaders = { "content-type": "text/event-stream", ...streamHeaders }
+const textHeaders = { "content-type": "text/plain; charset=utf-8", "cache-control": "no-store" }
+
+/** All followers of a reader fail with the same error, which is logged once. */
+const logged = new WeakSet<object>()
+
+/**
+ * Responds with the records of a follower as server-sent events, and closes the follower with the response. A page gets
+ * the event `reload` if it must load its state again. Errors: ConfigError.
+ */
+export function serverSentEvents<R>(follower: Follower<R>, options?: ServerSentEventsOptions<R>): Promise<Response>
+/** Writes to a response of Node's `http`, and resolves when that has ended. */
+export function serverSentEvents<R>(
+  follower: Follower<R>,
+  response: NodeResponse,
+  options?: ServerSentEventsOptions<R>,
+): Promise<void>
+export async function serverSentEvents<R>(
+  follower: Follower<R>,
+  second: NodeResponse | ServerSentEventsOptions<R> = {},
+  third: ServerSentEventsOptions<R> = {},
+): Promise<unknown> {
+  if (!(follower instanceof Follower))
+    throw new ConfigError("serverSentEvents: its first argument must be the result of client.follow")
+  const isNode = typeof (second as Partial<NodeResponse> | null)?.writeHead === "function"
+  let forms: EventForms<R>
+  try {
+    forms = formsOf(follower, isNode ? third : (second as ServerSentEventsOptions<R>))
+  } catch (error) {
+    await follower.close()
+    throw error
+  }
+  if (isNode) return writeTo(second as NodeResponse, follower, forms)
+  const refusal = await refusalOf(follower)
+  if (refusal !== undefined) return new Response(refusal.text, { status: refusal.status, headers: textHeaders })
+  return new Response(eventStreamOf(follower, forms), { headers: eventHeaders })
+}
+
+/** Errors: ConfigError. */
+function formsOf<R>(follower: Follower<R>, options: ServerSentEventsOptions<R>): EventForms<R> {
+  refuseUnknownOptions("call of serverSentEvents", options)
+  const { data = defaultData, heartbeat = heartbeatMsDefault } = options
+  if (typeof data !== "function") throw optionError("data", "it must be a function of the record")
+  return {
+    heartbeatMs: limitOption("heartbeat", durationOption("heartbeat", heartbeat), heartbeatMsDefault, 1),
+    position: positionEvent,
+    async record(record, position) {
+      try {
+        return `id: ${position}\ndata: ${printJson((await data(record)) ?? null)}\n\n`
+      } catch (error) {
+        throw new CodecError(`a record cannot be sent as an event: ${thrownText(error)}`, error)
+      }
+    },
+    failure(error) {
+      const reason =
+        error instanceof PositionError ? error.reason : error instanceof CodecError ? "unreadable" : undefined
+      if (reason === undefined || reason === "unreadable") log(follower, error)
+      // A page that reconnected would fail at the same record again and again.
+      return reason === undefined ? ": failed\n\n" : reloadEvent(reason)
+    },
+  }
+}
+
+function defaultData(record: unknown): unknown {
+  const { value } = record as { readonly value: unknown }
+  return value instanceof Uint8Array ? string.decode(Buffer.from(value)) : value
+}
+
+function log(follower: Follower<unknown>, error: unknown): void {
+  if (error instanceof ClosedError || logged.has(Object(error))) return
+  logged.add(Object(error))
+  const { topic, followers } = follower
+  const cause = error instanceof PositionError ? error.cause : error
+  followers.env.log.log("warn", `an event stream of the topic ${topic} has failed: ${thrownText(cause)}`, { topic })
+}
+
+/** Waits for the start of the follower. Undefined: the response is a stream. */
+async function refusalOf(follower: Follower<unknown>): Promise<{ status: number; text: string } | undefined> {
+  try {
+    await follower.start()
+    if (!follower.isClosed) eventIdOf(follower)
+    return undefined
+  } catch (error) {
+    const isInvalid = error instanceof PositionError && error.reason === "invalid"
+    const canPass = error instanceof ClosedError || (error instanceof ClientError && error.retriable)
+    if (!isInvalid && (canPass || error instanceof PositionError)) return undefined
+    await follower.close()
+    if (isInvalid) return { status: 400, text: "The position is not one of this stream. Load the page again.\n" }
+    log(follower, error)
+    return { status: 500, text: "The events cannot be read. The log of the server has the cause.\n" }
+  }
+}
+
+async function writeTo<R>(response: NodeResponse, follower: Follower<R>, forms: EventForms<R>): Promise<void> {
+  let isGone = response.destroyed
+  let wake = (): void => {}
+  response.on("drain", () => wake())
+  response.on("close", () => {
+    isGone = true
+    void follower.close()
+  })
+  void follower.closed.then(() => wake())
+  try {
+    const refusal = isGone ? undefined : await refusalOf(follower)
+    if (isGone) return
+    response.writeHead(refusal?.status ?? 200, refusal === undefined ? eventHeaders : textHeaders)
+    let isBlocked = false
+    for await (const bytes of refusal === undefined ? eventsOf(follower, forms) : [Buffer.from(refusal.text)]) {
+      if (isGone) return
+      if (response.write(bytes) || follower.isClosed) continue
+      await new Promise<void>((resolve) => (wake = resolve))
+      isBlocked = follower.isClosed
+    }
+    // The end of a response that the page does not read would keep the server from closing.
+    if (isBlocked) response.destroy()
+    else response.end()
+  } finally {
+    await follower.close()
+  }
+}

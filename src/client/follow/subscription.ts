@@ -1,0 +1,169 @@
+/**
+ * The place of one follower in a shared reader: the records that wait for it, and how far the topic was searched.
+ *
+ * Invariant: each wanted record between its start and `searched` was put into `#ready` once, in the order of its
+ * partition. In the state "live" that also holds up to the offsets of the live reader.
+ */
+import { Buffer } from "node:buffer"
+import type { Timers } from "../../core/env/env.js"
+import type { ConsumerRecord } from "../consumer/record.js"
+import { advance, type Offsets } from "./offsets.js"
+
+/** Adjacent wanted records of one partition. Subscriptions to all records get the same array where they can. */
+export type Run = readonly ConsumerRecord[]
+
+/**
+ * "live": it gets its records from the live reader. "gap": the gap reader searches up to `gapEnd`, and the live records
+ * are held back. "full": it gets no records until it has taken those that wait. "over": it gets none any more.
+ */
+export type SubscriptionState = "live" | "gap" | "full" | "over"
+
+export interface SubscriptionOptions {
+  /** The bytes of the key as latin1. Undefined: all records. */
+  readonly key: string | undefined
+  readonly from: Offsets
+  /** It fails if it is behind the live reader by more offsets than this. */
+  readonly gapMax: number
+  /** The size at which its waiting records are enough. */
+  bytesMax(): number
+}
+
+export interface SubscriptionOwner {
+  readonly timers: Timers
+  /** The offsets of the live reader. */
+  readonly offsets: Offsets
+  /** Called when the subscription has taken its last waiting record. */
+  drained(subscription: Subscription): void
+  leave(subscription: Subscription): void
+}
+
+const recordOverheadBytes = 200
+
+function sizeOf(run: Run): number {
+  let bytes = 0
+  for (const { key, value, headers } of run) {
+    bytes += recordOverheadBytes + (key?.length ?? 0) + (value?.length ?? 0)
+    for (const header of headers) bytes += header.key.length + (header.value?.length ?? 0)
+  }
+  return bytes
+}
+
+const copy = (bytes: Buffer | null): Buffer | null => (bytes === null ? null : Buffer.from(bytes))
+
+/** A fetched record refers to the memory of its whole response, which a small record of one key must not keep. */
+const ownCopyOf = (record: ConsumerRecord): ConsumerRecord => ({
+  ...record,
+  key: copy(record.key),
+  value: copy(record.value),
+  headers: record.headers.map(({ key, value }) => ({ key, value: copy(value) })),
+})
+
+export class Subscription {
+  state: SubscriptionState = "full"
+  readonly searched: number[]
+  gapEnd: Offsets = []
+  /** Why it is over. It applies after the waiting records. */
+  failure: { readonly error: unknown } | undefined
+  /** It was full at least once. */
+  wasFull = false
+  #ready: Run[] = []
+  #readyBytes = 0
+  #held: Run[] = []
+  #heldBytes = 0
+  #wake: (() => void) | undefined
+
+  constructor(
+    private readonly owner: SubscriptionOwner,
+    readonly options: SubscriptionOptions,
+  ) {
+    this.searched = Array.from(options.from, (offset) => offset ?? 0)
+  }
+
+  /** The next records. They stay until `shift`. */
+  get first(): Run | undefined {
+    return this.#ready[0]
+  }
+
+  shift(): void {
+    this.#readyBytes -= sizeOf(this.#ready.shift()!)
+    if (this.#ready.length === 0) this.owner.drained(this)
+  }
+
+  /** Where a later subscription continues with the first record that this one has not taken. */
+  get offsets(): Offsets {
+    const offsets = [...this.searched]
+    if (this.state === "live") advance(offsets, this.owner.offsets)
+    for (const [record] of this.#ready.toReversed()) offsets[record!.partition] = Number(record!.offset)
+    return offsets
+  }
+
+  /** Resolves when there may be records, when it is over, or after the time. Returns false in the last case. */
+  wait(timeoutMs?: number): Promise<boolean> {
+    return new Promise((resolve) => {
+      const timer = timeoutMs === undefined ? undefined : this.owner.timers.after(timeoutMs, () => resolve(false))
+      this.#wake = () => {
+        timer?.cancel()
+        resolve(true)
+      }
+    })
+  }
+
+  wakeUp(): void {
+    const wake = this.#wake
+    this.#wake = undefined
+    wake?.()
+  }
+
+  close(): void {
+    this.owner.leave(this)
+  }
+
+  get isFull(): boolean {
+    return this.#readyBytes >= this.options.bytesMax()
+  }
+
+  get holdsTooMuch(): boolean {
+    return this.#heldBytes >= this.options.bytesMax()
+  }
+
+  /** Adds those of the records that are after `searched` and before `endOffset`. */
+  add(records: Run, endOffset: number = Number.POSITIVE_INFINITY): void {
+    const wanted = this.#wanted(records, endOffset)
+    if (wanted.length === 0) return
+    const { partition, offset } = wanted.at(-1)!
+    this.searched[partition] = Number(offset) + 1
+    this.#readyBytes += this.#put(this.#ready, wanted)
+    this.wakeUp()
+  }
+
+  /** Keeps live records until the gap before them is read. */
+  hold(records: Run): void {
+    this.#heldBytes += this.#put(this.#held, this.#wanted(records, Number.POSITIVE_INFINITY))
+  }
+
+  /** The gap is read, so the held records follow. */
+  release(): void {
+    this.#ready = this.#ready.concat(this.#held)
+    this.#readyBytes += this.#heldBytes
+    this.dropHeld()
+    if (this.#ready.length > 0) this.wakeUp()
+  }
+
+  dropHeld(): void {
+    this.#held = []
+    this.#heldBytes = 0
+  }
+
+  #wanted(records: Run, endOffset: number): Run {
+    const startOffset = this.searched[records[0]!.partition] ?? 0
+    if (records[0]!.offset >= startOffset && records.at(-1)!.offset < endOffset) return records
+    return records.filter(({ offset }) => offset >= startOffset && offset < endOffset)
+  }
+
+  /** Returns the size of the records. */
+  #put(queue: Run[], records: Run): number {
+    if (this.options.key !== undefined) for (const record of records) queue.push([ownCopyOf(record)])
+    else if (records.length > 0) queue.push(records)
+    return sizeOf(records)
+  }
+}

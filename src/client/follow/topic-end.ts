@@ -1,0 +1,87 @@
+/** Finds the id of a topic and the end of its committed records. Callers that arrive together share the requests. */
+import type { Env } from "../../core/env/env.js"
+import type { TopicView } from "../cluster/cluster.js"
+import { MissingTopics } from "../consumer/missing-topics.js"
+import type { ClientCore } from "../core.js"
+import { type ClientError, ClosedError } from "../errors.js"
+import type { Offsets } from "./offsets.js"
+
+/** How long a follower waits at its start for the brokers, and for its topic. */
+const startMsMax = 60_000
+
+export interface TopicEnd {
+  readonly topicId: string
+  readonly clusterId: TopicView["clusterId"]
+  readonly offsets: Offsets
+}
+
+interface Search {
+  readonly result: Promise<TopicEnd>
+  hasBegun: boolean
+}
+
+export class TopicEnds {
+  /** The last search for each topic, until it is over. */
+  readonly #searches = new Map<string, Search>()
+
+  constructor(
+    private readonly env: Env,
+    private readonly client: Pick<ClientCore, "cluster" | "admin">,
+  ) {}
+
+  /** The result is from requests that were sent after this call. Errors: those of a consumer. */
+  of(topic: string): Promise<TopicEnd> {
+    const last = this.#searches.get(topic)
+    if (last?.hasBegun === false) return last.result
+    const find = async (): Promise<TopicEnd> => {
+      search.hasBegun = true
+      try {
+        return await this.#find(topic)
+      } finally {
+        if (this.#searches.get(topic) === search) this.#searches.delete(topic)
+      }
+    }
+    const search: Search = { result: Promise.allSettled([last?.result]).then(find), hasBegun: false }
+    this.#searches.set(topic, search)
+    return search.result
+  }
+
+  async #find(topic: string): Promise<TopicEnd> {
+    const { topicId, clusterId, partitions } = await this.#describe(topic)
+    const queries = Array.from(partitions, (_, partition) => ({ topic, partition }))
+    const admin = this.client.admin({ timeout: startMsMax })
+    const offsets = (await admin.listOffsets(queries, { readCommitted: true })).map((end) => {
+      if (end.error !== undefined) throw end.error
+      return Number(end.offset)
+    })
+    return { topicId, clusterId, offsets }
+  }
+
+  /** Waits for a missing topic, and has it created, as a consumer does. */
+  async #describe(topic: string): Promise<TopicView> {
+    const { cluster } = this.client
+    const topics = [topic]
+    const needed = (): string[] => topics
+    const missing = new MissingTopics(this.env, cluster, { topics, maxBlockMs: startMsMax })
+    cluster.interest.add(needed)
+    try {
+      cluster.topic(topic)
+      cluster.refreshAtOnce()
+      for (;;) {
+        if (cluster.isClosed) throw new ClosedError("the client")
+        const found = await new Promise<TopicView | ClientError | undefined>((resolve) =>
+          cluster.onRefreshed(() => {
+            const view = cluster.topic(topic)
+            const isFound = cluster.failure === undefined && (view?.partitions.length ?? 0) > 0
+            resolve(missing.verdict(isFound ? [] : topics) ?? (isFound ? view : undefined))
+          }),
+        )
+        if (found instanceof Error) throw found
+        if (found !== undefined) return found
+        cluster.refresh()
+      }
+    } finally {
+      cluster.interest.remove(needed)
+    }
+  }
+}
