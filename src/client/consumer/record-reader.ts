@@ -67,7 +67,8 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   #wasAtEnd = false
 
   constructor(
-    protected readonly env: Env,
+    /** @internal */
+    readonly env: Env,
     cluster: Cluster,
     private readonly fetcherOptions: ReaderOptions,
     topics: readonly string[],

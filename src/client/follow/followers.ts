@@ -58,7 +58,7 @@ export class Followers {
     const name = `${topic}/${end.topicId}`
     const reader =
       this.#readers.get(name) ??
-      new SharedReader(this.env, {
+      new SharedReader({
         ...rules,
         topic,
         ids: end,

@@ -65,17 +65,17 @@ export class SharedReader implements SubscriptionOwner {
   #isReading = false
   #isClosed = false
 
-  constructor(
-    private readonly env: Env,
-    private readonly options: SharedReaderOptions,
-  ) {
+  private readonly env: Env
+
+  constructor(private readonly options: SharedReaderOptions) {
     const { topic, ids, partitions, start, gapIdleMs } = options
-    this.timers = env.timers
     this.offsets = Array.from(start, (offset) => offset ?? 0)
     this.#live = this.#open(partitions, "live", ids)
+    this.env = this.#live.consumer.env
+    this.timers = this.env.timers
     this.life = this.#live.consumer.lives.of(topic)
     for (const partition of partitions) this.#seek(partition, start[partition] ?? 0)
-    this.#gaps = new GapReader(env, {
+    this.#gaps = new GapReader(this.env, {
       topic,
       subscriptions: this.#subscriptions,
       idleMs: gapIdleMs,

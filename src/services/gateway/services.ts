@@ -1,7 +1,8 @@
 /** The objects that the routes share. `gateway.ts` and `callers/caller.ts` create them. */
 import type { Admin } from "../../client/admin/admin.js"
-import type { Consumer } from "../../client/consumer/consumer.js"
 import type { ClientCore } from "../../client/core.js"
+import type { OpenConsumer } from "../../client/follow/gap-reader.js"
+import type { ReaderRole } from "../../client/follow/shared-reader.js"
 import type { Producer } from "../../client/producer/producer.js"
 import type { ProducerIdentity } from "../../client/producer/partition-queue.js"
 import type { Env } from "../../core/env/env.js"
@@ -29,11 +30,6 @@ export interface Probes {
   samples(): Promise<readonly Series[]>
   /** All conditions for serving requests. */
   readiness(): Promise<readonly Check[]>
-}
-
-export interface Reader {
-  readonly consumer: Consumer
-  close(): Promise<void>
 }
 
 export interface ReaderOptions {
@@ -96,5 +92,9 @@ export interface Services extends SharedServices {
    * Opens a consumer without a group for partitions of a topic, with its own connections, because its responses wait
    * for records. `isWhole`: it reads all partitions, and new ones from their start.
    */
-  reader(topic: string, partitions: readonly number[], options: ReaderOptions): Reader
+  reader(
+    topic: string,
+    partitions: readonly number[],
+    options: ReaderOptions & { readonly role: ReaderRole },
+  ): OpenConsumer
 }

@@ -17,6 +17,7 @@ import { KeyStore } from "../keys/key-store.js"
 import { keyRecordBytesMax, KeyTopic } from "../keys/key-topic.js"
 import { groupConsumersMax } from "../limits.js"
 import { MissingTopics } from "../missing-topics.js"
+import { gapWaitMs } from "../../../client/follow/consumer-config.js"
 import { NamedMembers } from "../groups/named-members.js"
 import { probeRoutes } from "../admin/probe-routes.js"
 import { produceRoutes } from "../records/produce-routes.js"
@@ -46,7 +47,7 @@ const requestTimeoutMs = 15_000
 const lingerMs = 0
 const batchBytes = 256 << 10
 const requestBytesMaxMin = 1 << 20
-/** For each event stream. All streams together limit the memory for unread records. */
+/** For each consumer of event streams. */
 const readAheadBytes = 256 << 10
 
 export class Caller {
@@ -130,11 +131,12 @@ export class Caller {
         credentials === undefined ? shared.queueRoom : shared.queueRoom.half(),
         shared.decisions,
       ),
-      reader: (topic, partitions, { isWhole, isolation }) => {
+      reader: (topic, partitions, { isWhole, isolation, role }) => {
         const own = newClient()
         const consumer = own.consumer({
           partitions: partitions.map((partition) => ({ topic, partition })),
           ...(isWhole && { topics: [topic] }),
+          ...(role === "gaps" && { maxWaitMs: gapWaitMs }),
           from: "earliest",
           isolationLevel: isolation,
           maxBytes: readAheadBytes,

@@ -9,6 +9,7 @@ import type { Buffer } from "node:buffer"
 import * as v from "valibot"
 import { answerBytesMax, answerRecordsMax } from "../limits.js"
 import { earliestTimestamp, type Isolation, isolations, latestTimestamp } from "../../../client/cluster/lookup.js"
+import type { TopicIds } from "../../../client/consumer/topic-lives.js"
 import { logicalTypesSchema, offsetOutOfRange, outputRecordSchema, topicNameSchema, valueForms } from "./payload.js"
 import { badField } from "../../../core/http/problem.js"
 import { problemOf } from "../../../client/http-problems.js"
@@ -18,7 +19,7 @@ import { BodyWriter, movable } from "../../../core/http/body-bytes.js"
 import { streamHeaders } from "../../../core/http/streams.js"
 import { type RecordText, writeRecord } from "./record-text.js"
 import { type Cursor, cursorOf, StreamFeeds } from "./stream-feeds.js"
-import { addMark, isOfEarlierTopic, type TopicIds } from "./topic-mark.js"
+import { addMark, isOfEarlierTopic } from "./topic-mark.js"
 
 export const offsetMax = Number.MAX_SAFE_INTEGER
 const limitDefault = 100

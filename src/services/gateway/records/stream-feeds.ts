@@ -1,28 +1,27 @@
 /**
- * Reads and encodes the records of one caller's event streams, once for all streams that are at the same position.
- *
- * A feed is a consumer with its latest chunks of text. It reads when its fastest stream asks. A stream that has taken
- * all chunks moves to a feed that is reading at its position. A stream whose next chunk was dropped does the same, or
- * gets a new feed. Invariant: each chunk of a stream starts at the position at which its last one has ended.
+ * Encodes the records of one caller's event streams of whole topics or partitions. Streams of the same kind share a
+ * reader of the client, and those at the same position also the bytes.
  */
 import { Buffer } from "node:buffer"
-import type { TopicLife } from "../../../client/consumer/topic-lives.js"
+import type { TopicIds } from "../../../client/consumer/topic-lives.js"
+import { heartbeatMsDefault, positionEvent } from "../../../client/follow/events.js"
+import { SharedReader, type SharingRules, TopicReplaced } from "../../../client/follow/shared-reader.js"
+import type { Run, Subscription } from "../../../client/follow/subscription.js"
 import { problemOf } from "../../../client/http-problems.js"
 import { BodyWriter } from "../../../core/http/body-bytes.js"
 import { defect } from "../../../core/http/problem.js"
 import { streamOf } from "../../../core/http/streams.js"
 import type { OutputForms } from "./payload.js"
-import { writeRecord } from "./record-text.js"
-import { isPartition, renewMark, type TopicIds } from "./topic-mark.js"
-import type { Reader, ReaderOptions, Services } from "../services.js"
+import { type RecordText, writeRecord } from "./record-text.js"
+import { isPartition, renewMark } from "./topic-mark.js"
+import type { ReaderOptions, Services } from "../services.js"
 
-/** Time between comments that keep an event stream open. Proxies end a response after 30 to 60 silent seconds. */
-export const heartbeatIntervalMs = 15_000
-const chunkRecordsMax = 500
-/** A feed keeps this much for each further stream, which is less than a consumer of that stream would read ahead. */
-const keptBytesPerStream = 128 << 10
-const keptBytesMax = 4 << 20
-const chunkOverheadBytes = 400
+const rules: SharingRules = { isStrict: false, leadMax: 1_000, gapIdleMs: 0 }
+/** Streams share their waiting records, so each further stream raises the limit for all. */
+const waitingBytesPerStream = 128 << 10
+const waitingBytesMax = 4 << 20
+/** A stream that is behind gets more than is read ahead, because the next stream may need other records. */
+const gapBytesMin = 1 << 20
 /** A stream that is behind takes several chunks at a time, up to this size. */
 const takenBytesMax = 64 << 10
 
@@ -44,198 +43,182 @@ export interface StreamKind extends ReaderOptions, OutputForms {
   readonly asLines: boolean
 }
 
-interface Chunk {
-  readonly bytes: Buffer
-  /** The position after it. Undefined: it has an error, which ends the stream. */
-  readonly position: string | undefined
-  /** The topic that the position belongs to. */
-  readonly life: TopicLife
+/** The last piece of a stream that has failed. */
+export function errorText(error: unknown, asLines: boolean): string {
+  const json = JSON.stringify((problemOf(error) ?? defect()).body)
+  return asLines ? `{"error":${json}}\n` : `event: error\ndata: ${json}\n\n`
 }
 
-/** Its name is not `open`, because EventSource has an event of that name. */
-const positionEvent = (position: string): string => `id: ${position}\nevent: position\ndata: {}\n\n`
+interface Feed {
+  readonly reader: SharedReader
+  streams: number
+}
 
-const sizeOf = ({ bytes, position = "" }: Chunk): number => bytes.length + position.length + chunkOverheadBytes
+/** The bytes of a run for the streams at one position. */
+interface Chunk {
+  readonly from: string
+  readonly to: string
+  readonly bytes: Buffer
+}
 
-type Sources = Pick<Services, "reader" | "schemaRecords">
-
-class Feed {
-  streams = 0
-  /** The number of the oldest chunk that is kept. */
-  first = 0
-  /** Resolves when the next chunk is added. Undefined: no stream has asked for it. */
-  reading: Promise<void> | undefined
-  /** The topic that the cursor belongs to. */
-  life: TopicLife
-  readonly #chunks: Chunk[] = []
-  #keptBytes = 0
-  readonly #reader: Reader
-  readonly #closing = new AbortController()
-
-  constructor(
-    private readonly sources: Sources,
-    private readonly kind: StreamKind,
-    private readonly cursor: Cursor,
-    life: TopicIds | undefined,
-  ) {
-    const partitions = [...cursor.keys()].filter(isPartition)
-    this.#reader = sources.reader(kind.topic, partitions, kind)
-    const { consumer } = this.#reader
-    if (life !== undefined) consumer.lives.continues(kind.topic, life)
-    this.life = consumer.lives.of(kind.topic)
-    for (const partition of partitions) consumer.seek(kind.topic, partition, BigInt(cursor.get(partition)!))
-  }
-
-  /** The number of the next chunk. */
-  get end(): number {
-    return this.first + this.#chunks.length
-  }
-
-  /** At least one chunk, starting with that of this number. */
-  chunksFrom(number: number): Chunk[] {
-    const start = number - this.first
-    let end = start + 1
-    for (let bytes = this.#chunks[start]!.bytes.length; end < this.#chunks.length; end++) {
-      bytes += this.#chunks[end]!.bytes.length
-      if (bytes > takenBytesMax) break
-    }
-    return this.#chunks.slice(start, end)
-  }
-
-  /** Starts to read the next chunk. `added` is called in the step that changes `end`. */
-  read(added: () => void): void {
-    this.reading = this.#nextChunk().then((chunk) => {
-      const bytesMax = Math.min(keptBytesMax, Math.max(0, this.streams - 1) * keptBytesPerStream)
-      for (; this.#keptBytes > bytesMax; this.first++) this.#keptBytes -= sizeOf(this.#chunks.shift()!)
-      this.#chunks.push(chunk)
-      this.#keptBytes += sizeOf(chunk)
-      this.reading = undefined
-      added()
-    })
-  }
-
-  async #nextChunk(): Promise<Chunk> {
-    const { cursor, kind } = this
-    try {
-      const { signal } = this.#closing
-      const records = await this.#reader.consumer.poll({ max: chunkRecordsMax, timeoutMs: heartbeatIntervalMs, signal })
-      const isNewTopic = this.life.isOver
-      if (isNewTopic) this.#beginAgain()
-      renewMark(cursor, this.life)
-      const texts = await this.sources.schemaRecords.outputTexts(records, kind)
-      const bytes = BodyWriter.bytesOf((body) => {
-        if (isNewTopic && !kind.asLines) body.ascii(positionEvent(cursorText(cursor)))
-        for (const text of texts) {
-          cursor.set(text.record.partition, Number(text.record.offset) + 1)
-          if (!kind.asLines) body.ascii("id: ").ascii(cursorText(cursor)).ascii("\nevent: record\ndata: ")
-          writeRecord(body, text)
-          body.ascii(kind.asLines ? "\n" : "\n\n")
-        }
-        if (texts.length === 0) body.ascii(kind.asLines ? "\n" : ": alive\n\n")
-      })
-      return { bytes, position: cursorText(cursor), life: this.life }
-    } catch (error) {
-      const json = JSON.stringify((problemOf(error) ?? defect()).body)
-      const text = kind.asLines ? `{"error":${json}}\n` : `event: error\ndata: ${json}\n\n`
-      return { bytes: Buffer.from(text), position: undefined, life: this.life }
-    }
-  }
-
-  /** Moves the cursor to the start of a topic that was created again, where the consumer has continued. */
-  #beginAgain(): void {
-    const { cursor, kind } = this
-    const { consumer } = this.#reader
-    this.life = consumer.lives.of(kind.topic)
-    for (const partition of [...cursor.keys()].filter(isPartition))
-      if (consumer.reads(kind.topic, partition)) cursor.set(partition, 0)
-      else cursor.delete(partition)
-  }
-
-  /** The feed closes when its last stream leaves. */
-  leave(): void {
-    if (--this.streams > 0) return
-    this.#closing.abort()
-    void this.#reader.close()
-  }
+interface Encoded {
+  readonly texts: Promise<RecordText[]>
+  /** That of the last stream. */
+  chunk?: Chunk
 }
 
 interface Stream {
   readonly kind: StreamKind
-  readonly kindText: string
   position: string
-  /** The topic that the position belongs to. Undefined: it is known after the first chunk. */
-  life: TopicIds | undefined
-  feed: Feed | undefined
-  /** The number of its next chunk in the feed. */
-  next: number
+  /** The topic that the position belongs to. Undefined: the one that has the name. */
+  ids: TopicIds | undefined
+  /** Its id and the position in it, if the topic has replaced another one of this stream. */
+  replaced?: { readonly topicId: TopicIds["topicId"]; readonly position: string }
+  subscription?: Subscription
   isGone: boolean
 }
 
 /** Each caller has its own, so streams share only what was read with their own rights. */
 export class StreamFeeds {
-  /** The feeds that are reading, by their kind and position. */
-  readonly #reading = new Map<string, Feed>()
+  /** By their kind, their partitions and the id of their topic. A new stream so reads an added partition at once. */
+  readonly #feeds = new Map<string, Feed>()
+  readonly #encoded = new WeakMap<Run, Encoded>()
 
-  constructor(private readonly sources: Sources) {}
+  constructor(private readonly sources: Pick<Services, "reader" | "schemaRecords">) {}
 
   /** Returns the body of a response. `gone` is called once, when it has ended or the client has disconnected. */
-  open(kind: StreamKind, cursor: Cursor, gone: () => void, life?: TopicIds): ReadableStream<Uint8Array> {
-    const position = cursorText(cursor)
-    const stream: Stream = {
-      kind,
-      kindText: JSON.stringify(kind),
-      position,
-      life,
-      feed: undefined,
-      next: 0,
-      isGone: false,
-    }
+  open(kind: StreamKind, cursor: Cursor, gone: () => void, ids?: TopicIds): ReadableStream<Uint8Array> {
+    const stream: Stream = { kind, position: cursorText(cursor), ids, isGone: false }
     return streamOf(this.#follow(stream), () => {
       stream.isGone = true
-      stream.feed?.leave()
+      stream.subscription?.close()
       gone()
     })
   }
 
   async *#follow(stream: Stream): AsyncGenerator<Buffer> {
-    // The first event confirms the connection.
-    if (!stream.kind.asLines) yield Buffer.from(positionEvent(stream.position))
-    while (!stream.isGone) {
-      const { feed, next } = stream
-      if (feed === undefined || next < feed.first || next === feed.end) {
-        await this.#readingFeedFor(stream).reading
-        continue
+    const { asLines } = stream.kind
+    for (;;) {
+      // The first event confirms the connection.
+      if (!asLines) yield Buffer.from(positionEvent(stream.position))
+      if (stream.isGone) return
+      try {
+        yield* this.#chunks(stream)
+        return
+      } catch (error) {
+        if (!(error instanceof TopicReplaced)) return yield Buffer.from(errorText(error, asLines))
+        beginAgain(stream, error.successor)
       }
-      const chunks = feed.chunksFrom(next)
-      const { bytes, position, life } = chunks.at(-1)!
-      yield chunks.length === 1 ? bytes : Buffer.concat(chunks.map((each) => each.bytes))
-      if (position === undefined) return
-      stream.position = position
-      stream.life = life
-      stream.next += chunks.length
     }
   }
 
-  /** Puts the stream into a feed that is reading at its position. Of two such feeds, it takes the larger one. */
-  #readingFeedFor(stream: Stream): Feed {
-    const key = stream.kindText + stream.position
-    const own = stream.next === stream.feed?.end ? stream.feed : undefined
-    const other = this.#reading.get(key)
-    const isSameTopic = stream.life === undefined || stream.life.topicId === other?.life.topicId
-    const feed =
-      other !== undefined && isSameTopic && other.streams >= (own?.streams ?? 1)
-        ? other
-        : (own ?? new Feed(this.sources, stream.kind, cursorOf(stream.position), stream.life))
+  /** Ends when the stream is gone. Errors: those of its subscription, after the records before them. */
+  async *#chunks(stream: Stream): AsyncGenerator<Buffer> {
+    const feed = this.#feedFor(stream)
+    const subscription: Subscription = feed.reader.subscribe({
+      key: undefined,
+      from: offsetsOf(cursorOf(stream.position)),
+      gapMax: Number.POSITIVE_INFINITY,
+      bytesMax: () =>
+        Math.max(
+          subscription.state === "gap" ? gapBytesMin : 0,
+          Math.min(waitingBytesMax, feed.streams * waitingBytesPerStream),
+        ),
+    })
+    stream.subscription = subscription
     feed.streams++
-    stream.feed?.leave()
-    stream.feed = feed
-    stream.next = feed.end
-    if (feed.reading === undefined) {
-      this.#reading.set(key, feed)
-      feed.read(() => {
-        if (this.#reading.get(key) === feed) this.#reading.delete(key)
-      })
+    try {
+      while (!stream.isGone) {
+        if (subscription.first !== undefined) yield await this.#take(stream, subscription, feed.reader.life)
+        else if (subscription.failure !== undefined) throw subscription.failure.error
+        else if (!(await subscription.wait(heartbeatMsDefault)))
+          yield Buffer.from(stream.kind.asLines ? "\n" : ": alive\n\n")
+      }
+    } finally {
+      stream.ids = feed.reader.life
+      feed.streams--
+      subscription.close()
     }
+  }
+
+  #feedFor({ kind, position, ids }: Stream): Feed {
+    const cursor = cursorOf(position)
+    const partitions = [...cursor.keys()].filter(isPartition)
+    const name = JSON.stringify([kind, partitions, ids?.topicId])
+    const { topic, isolation } = kind
+    const feed = this.#feeds.get(name) ?? {
+      streams: 0,
+      reader: new SharedReader({
+        ...rules,
+        topic,
+        ids,
+        partitions,
+        start: offsetsOf(cursor),
+        open: (read, role) =>
+          this.sources.reader(topic, read, { isolation, isWhole: kind.isWhole && role === "live", role }),
+        closed: () => this.#feeds.delete(name),
+      }),
+    }
+    this.#feeds.set(name, feed)
     return feed
   }
+
+  /** Returns the bytes of at least one waiting run. */
+  async #take(stream: Stream, subscription: Subscription, ids: TopicIds): Promise<Buffer> {
+    const parts: Buffer[] = []
+    for (let size = 0, run = subscription.first; run !== undefined && size < takenBytesMax; run = subscription.first) {
+      const encoded = this.#encoded.get(run) ?? { texts: this.#textsOf(run, stream.kind) }
+      this.#encoded.set(run, encoded)
+      if (encoded.chunk?.from !== stream.position) {
+        const texts = await encoded.texts
+        if (encoded.chunk?.from !== stream.position) encoded.chunk = chunkOf(stream, texts, ids)
+      }
+      parts.push(encoded.chunk.bytes)
+      size += encoded.chunk.bytes.length
+      stream.position = encoded.chunk.to
+      subscription.shift()
+    }
+    return parts.length === 1 ? parts[0]! : Buffer.concat(parts)
+  }
+
+  async #textsOf(run: Run, kind: StreamKind): Promise<RecordText[]> {
+    return this.sources.schemaRecords.outputTexts(run, kind)
+  }
+}
+
+function offsetsOf(cursor: Cursor): number[] {
+  const offsets: number[] = []
+  for (const [partition, offset] of cursor) if (isPartition(partition)) offsets[partition] = offset
+  return offsets
+}
+
+function chunkOf({ kind, position }: Stream, texts: readonly RecordText[], ids: TopicIds): Chunk {
+  const cursor = cursorOf(position)
+  renewMark(cursor, ids)
+  const bytes = BodyWriter.bytesOf((body) => {
+    for (const text of texts) {
+      cursor.set(text.record.partition, Number(text.record.offset) + 1)
+      if (!kind.asLines) body.ascii("id: ").ascii(cursorText(cursor)).ascii("\nevent: record\ndata: ")
+      writeRecord(body, text)
+      body.ascii(kind.asLines ? "\n" : "\n\n")
+    }
+  })
+  return { from: position, to: cursorText(cursor), bytes }
+}
+
+/**
+ * Moves the stream to the start of a topic that was created again. A broker that is behind can describe the deleted
+ * topic once more. Going back and forth then repeats no record.
+ */
+function beginAgain(stream: Stream, successor: TopicReplaced["successor"]): void {
+  const { kind, position, ids, replaced } = stream
+  const cursor = cursorOf(position)
+  for (const partition of [...cursor.keys()].filter(isPartition))
+    if (kind.isWhole && partition >= successor.partitions) cursor.delete(partition)
+    else cursor.set(partition, 0)
+  renewMark(cursor, successor)
+  stream.position =
+    replaced !== undefined && replaced.topicId === successor.topicId ? replaced.position : cursorText(cursor)
+  stream.replaced = { topicId: ids?.topicId, position }
+  stream.ids = successor
 }

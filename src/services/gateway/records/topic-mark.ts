@@ -6,15 +6,13 @@
  * key is a checksum of the cluster's id, and its value is a part of the topic's id.
  */
 import { Buffer } from "node:buffer"
-import type { TopicLife } from "../../../client/consumer/topic-lives.js"
+import type { TopicIds } from "../../../client/consumer/topic-lives.js"
 import { crc32c } from "../../../core/base/crc32c.js"
 import { zeroUuid } from "../../../core/base/ids.js"
 
 const firstKey = 2 ** 32
 /** They are random, and their number is exact in JavaScript. */
 const topicIdBytes = 6
-
-export type TopicIds = Pick<TopicLife, "topicId" | "clusterId">
 
 export const isPartition = (key: number): boolean => key < firstKey
 
