@@ -66,6 +66,13 @@ const mappings: Readonly<Record<string, Mapping>> = {
     kafka: "BROKER_NOT_AVAILABLE",
     remedy: later,
   },
+  POSITION_LOST: {
+    status: 410,
+    slug: "position-lost",
+    title: "Records after the position could be missing",
+    kafka: "OFFSET_OUT_OF_RANGE",
+    remedy: "open the stream without a position, and then load the state again",
+  },
   UNKNOWN_TOPIC_OR_PARTITION: { status: 404, slug: "unknown-topic", title: "The topic or partition does not exist" },
   INVALID_TOPIC_EXCEPTION: {
     status: 400,

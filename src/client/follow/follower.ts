@@ -142,6 +142,7 @@ export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisp
     this.#closed.resolve()
   }
 
+  /** Ends the iteration. `position` keeps its last value. */
   async close(): Promise<void> {
     this.#close()
   }

@@ -37,11 +37,11 @@ export interface ServerSentEventsOptions<R> {
 /** The part of a response of `node:http` or `node:http2` that is used. */
 export interface NodeResponse {
   readonly destroyed: boolean
-  writeHead(status: number, headers: Record<string, string>): unknown
-  write(chunk: Uint8Array): boolean
-  end(): unknown
-  destroy(): unknown
-  on(event: "close" | "drain", listener: () => void): unknown
+  readonly writeHead: (status: number, headers: Record<string, string>) => unknown
+  readonly write: (chunk: Uint8Array) => boolean
+  readonly end: () => unknown
+  readonly destroy: () => unknown
+  readonly on: (event: "close" | "drain", listener: () => void) => unknown
 }
 
 const eventHeaders = { "content-type": "text/event-stream", ...streamHeaders }

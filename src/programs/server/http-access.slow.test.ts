@@ -337,6 +337,19 @@ test("a user who is deleted and created again is locked out within a second, eve
     assert.match(await stream, /event: error\n.*"status":401/)
   }))
 
+test("the stream of a key needs the right to read its topic, and ends when its user is deleted", () =>
+  inSecuredNode(async ({ t, admin, as }) => {
+    await admin.setUser({ name: "bob", password: "own" })
+    const open = () => as(basic("bob", "own")).request("GET", "/topics/t/stream?key=a")
+    await admin.createAcls([allow("describe", "topic")])
+    assert.equal((await open()).status, 403)
+    await admin.createAcls([allow("read", "topic")])
+    const stream = (await open()).text()
+    await t.passTime(1000)
+    await admin.deleteUser({ name: "bob" })
+    assert.match(await stream, /^id: .*\nevent: position\n.*\n\nevent: error\n.*"status":401/)
+  }))
+
 test("a stream gets no records through the stream of another caller", () =>
   inSecuredNode(async ({ t, admin, as }) => {
     await admin.createAcls([allow("read", "topic")])

@@ -17,6 +17,7 @@ import { accepts, integerText, type Route, route } from "../../../core/http/rout
 import type { Services } from "../services.js"
 import { BodyWriter, movable } from "../../../core/http/body-bytes.js"
 import { streamHeaders } from "../../../core/http/streams.js"
+import { followedKeyOf, invalidId, type LastEvent, openKeyStream } from "./key-stream.js"
 import { type RecordText, writeRecord } from "./record-text.js"
 import { type Cursor, cursorOf, StreamFeeds } from "./stream-feeds.js"
 import { addMark, isOfEarlierTopic } from "./topic-mark.js"
@@ -26,6 +27,9 @@ const limitDefault = 100
 
 const ndjson = "application/x-ndjson"
 const cursorPattern = /^(?:\d{1,10}:\d{1,16}(?:,\d{1,10}:\d{1,16})*)?$/
+/** Also allows the position of a key. */
+const eventIdPattern = /^[\w:,-]*$/
+const keyBase64Pattern = /^(?=.)(?:[\w+/-]{4})*(?:[\w+/-]{2}(?:==)?|[\w+/-]{3}=?)?$/
 const unchangedId = "send the id of an event unchanged, or omit it"
 export const partitionText = integerText("partition", 0, 0x7fffffff)
 export const timestampText = integerText("timestamp", 0, 8.64e15)
@@ -162,24 +166,33 @@ export function readRoutes(services: Services): Route[] {
       tag: "Read",
       summary: "Follow a topic",
       description:
-        "Sends server-sent events. The first is `position`, each `record` has a record as data, and `error` has a problem as data and ends the stream. The id of an event contains the position of every partition, and Last-Event-ID or last_event_id continues there. New partitions, and a topic that was created again, are read from their start. A comment is sent every 15 seconds. With Accept: application/x-ndjson the response has one record per line instead.",
+        "Sends server-sent events. The first is `position`, each `record` has a record as data, and `error` has a problem as data and ends the stream. The id of an event contains the position of every partition, and Last-Event-ID or last_event_id continues there. New partitions, and a topic that was created again, are read from their start. A comment is sent every 15 seconds. The stream of a key has a `position` event in its place, and ends with the event `reload` where records could be missing. With Accept: application/x-ndjson the response has one record per line instead.",
       params: v.strictObject({ topic: topicNameSchema }),
       query: v.strictObject({
         from: v.optional(v.picklist(["earliest", "latest"], "from: write earliest or latest"), "latest"),
         last_event_id: v.pipe(
-          v.optional(v.pipe(v.string(), v.regex(cursorPattern, unchangedId))),
+          v.optional(v.pipe(v.string(), v.regex(eventIdPattern, unchangedId))),
           v.description("Like Last-Event-ID, for a new EventSource, which cannot set it. The header has priority."),
         ),
         partition: v.optional(partitionText),
         value: valueFormSchema,
-        key: keyFormSchema,
+        key: v.pipe(
+          v.optional(v.pipe(v.string(), v.minLength(1, "key: write a key, or omit it"))),
+          v.description(
+            "Sends only the committed records with this key. The word `schema` is no key: it decodes the keys of all records with the registry, as `keyJson`.",
+          ),
+        ),
         logical_types: logicalTypesSchema,
         isolation: isolationSchema,
+        key_base64: v.pipe(
+          v.optional(v.pipe(v.string(), v.regex(keyBase64Pattern, "key_base64: write the key in base64 or base64url"))),
+          v.description("Like `key`, for any bytes and any word. A proxy that inserts a user's key must use this one."),
+        ),
       }),
       headers: {
         "Last-Event-ID": v.pipe(
           v.string(),
-          v.regex(cursorPattern),
+          v.regex(eventIdPattern),
           v.description("Id of the last received event; the stream continues after it."),
         ),
       },
@@ -193,42 +206,42 @@ export function readRoutes(services: Services): Route[] {
         503: "no broker can be reached",
       },
       async handle({ context, params: { topic }, query }) {
+        const followed = followedKeyOf(query, context.req.query("isolation"))
         const present = await lookup.findAnew(topic)
-        const { partitions, topicId, clusterId } =
-          query.partition === undefined ? present : await lookup.findPartition(topic, query.partition)
-        const life = { topicId, clusterId }
-        const wanted = query.partition === undefined ? partitions.map((_, index) => index) : [query.partition]
         // An EventSource that reconnects sends its first URL again, and the newest id in the header.
         const header = context.req.header("last-event-id") ?? ""
         const lastEvent =
           header === ""
             ? { id: query.last_event_id ?? "", field: "last_event_id" }
             : { id: header, field: "header Last-Event-ID" }
-        const cursor = await startOf(services, topic, life, wanted, lastEvent, query)
-        if (services.hasSecurity) await checkMayRead(services, topic, cursor)
-        services.occupancy.takeStream()
         const asLines = accepts(context, ndjson)
-        const { partition, isolation, value, key, logical_types } = query
-        const kind = { topic, isWhole: partition === undefined, isolation, value, key, logical_types, asLines }
+        const headers = { "content-type": asLines ? ndjson : "text/event-stream", ...streamHeaders }
+        const { partition, isolation, value, logical_types } = query
+        const forms = { value, key: query.key === "schema" ? query.key : undefined, logical_types, asLines } as const
+        if (followed !== undefined) {
+          if (services.hasSecurity) await checkMayRead(services, topic, [0, offsetMax])
+          return new Response(await openKeyStream(services, { topic, followed, lastEvent, ...forms }), { headers })
+        }
+        const { partitions, topicId, clusterId } =
+          partition === undefined ? present : await lookup.findPartition(topic, partition)
+        const life = { topicId, clusterId }
+        const wanted = partition === undefined ? partitions.map((_, index) => index) : [partition]
+        const cursor = await startOf(services, topic, life, wanted, lastEvent, query)
+        if (services.hasSecurity) await checkMayRead(services, topic, [...cursor][0]!)
+        services.occupancy.takeStream()
+        const kind = { topic, isWhole: partition === undefined, isolation, ...forms }
         return new Response(
           feeds.open(kind, cursor, () => services.occupancy.endStream(), life),
-          { headers: { "content-type": asLines ? ndjson : "text/event-stream", ...streamHeaders } },
+          { headers },
         )
       },
     }),
   ]
 }
 
-interface LastEvent {
-  /** Empty: there was none. */
-  readonly id: string
-  /** The part of the request that has the id. */
-  readonly field: string
-}
-
 /** The status cannot change after the stream has begun. Other errors become events of the stream. */
-async function checkMayRead({ lookup }: Services, topic: string, [first]: Cursor): Promise<void> {
-  await lookup.read(topic, ...first!, { limit: 1, maxBytes: 1 }).catch((error: unknown) => {
+async function checkMayRead({ lookup }: Services, topic: string, place: readonly [number, number]): Promise<void> {
+  await lookup.read(topic, ...place, { limit: 1, maxBytes: 1 }).catch((error: unknown) => {
     if (problemOf(error)?.status === 403) throw error
   })
 }
@@ -272,9 +285,9 @@ async function startOf(
   return start
 }
 
-function parseCursor({ id, field }: LastEvent): Cursor {
-  const cursor = cursorOf(id)
-  if (!cursorPattern.test(id) || [...cursor.values()].some((offset) => offset > offsetMax))
-    throw badField(field, "it is not the id of an event of this stream", unchangedId)
+function parseCursor(lastEvent: LastEvent): Cursor {
+  const cursor = cursorOf(lastEvent.id)
+  if (!cursorPattern.test(lastEvent.id) || [...cursor.values()].some((offset) => offset > offsetMax))
+    throw invalidId(lastEvent)
   return cursor
 }

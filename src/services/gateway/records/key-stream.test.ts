@@ -1,0 +1,87 @@
+import assert from "node:assert/strict"
+import { Buffer } from "node:buffer"
+import { test } from "node:test"
+import { recreate } from "../../../client/fixtures/recreated-topic.js"
+import { type GatewayWorld, inGatewayWorld } from "../fixtures/gateway-world.js"
+import { loadRegistryCode } from "../../registry/mount.js"
+
+// Simulated time does not wait for an import.
+await loadRegistryCode()
+
+async function open(g: GatewayWorld, query: string, headers: Record<string, string> = {}) {
+  const response = await g.request("GET", `/topics/t/stream?value=text&${query}`, undefined, { headers })
+  assert.equal(response.status, 200)
+  const reader = response.body!.getReader()
+  const text = async (): Promise<string> => Buffer.from((await reader.read()).value ?? []).toString()
+  const next = async () => {
+    const fields = Object.fromEntries([...(await text()).matchAll(/^(\w+): (.*)$/gm)].map((each) => each.slice(1)))
+    return { id: fields.id as string, event: fields.event as string, data: JSON.parse(fields.data) }
+  }
+  return { text, next, [Symbol.asyncDispose]: () => reader.cancel() }
+}
+
+const send = (g: GatewayWorld, key: string, valueText: string) => g.post("/topics/t/messages", { key, valueText })
+
+test("the stream of a key has only its records, and continues after the id of an event on another gateway", () =>
+  inGatewayWorld(async (g) => {
+    await g.t.createTopic("t", 3)
+    await send(g, "bø", "before")
+    await using first = await open(g, "key=b%C3%B8")
+    assert.equal((await first.next()).event, "position")
+    for (const [key, value] of [
+      ["a", "other"],
+      ["bø", "1"],
+      ["bø", "2"],
+    ] as const)
+      await send(g, key, value)
+    const { id, event, data } = await first.next()
+    assert.deepEqual([event, data.key, data.valueText], ["record", "bø", "1"])
+    await using second = await open(g.another().g, "key=b%C3%B8", { "last-event-id": id })
+    await second.next()
+    assert.equal((await second.next()).data.valueText, "2")
+  }))
+
+test("key=schema still sends all keys, and key_base64 follows that word", () =>
+  inGatewayWorld(async (g) => {
+    await g.t.createTopic()
+    await using all = await open(g, "key=schema")
+    await using one = await open(g, `key_base64=${btoa("schema")}`)
+    for (const each of [all, one]) await each.next()
+    await send(g, "a", "of a")
+    assert.equal((await all.next()).data.valueText, "of a")
+    await send(g, "schema", "of schema")
+    assert.equal((await one.next()).data.valueText, "of schema")
+  }))
+
+test("the stream of a key refuses foreign ids, and parameters that it would ignore", () =>
+  inGatewayWorld(async (g) => {
+    await g.t.createTopic()
+    await using stream = await open(g, "key=a")
+    const { id } = await stream.next()
+    const refusals = {
+      [`key=b&last_event_id=${id}`]: "last_event_id",
+      [`last_event_id=${id}`]: "last_event_id",
+      "key=a&last_event_id=0:0": "last_event_id",
+      "key=": "key",
+      "key_base64=": "key_base64",
+      "key_base64=a": "key_base64",
+      "key=a&key_base64=YQ": "key_base64",
+      "key=a&partition=0": "partition",
+      "key=a&from=earliest": "from",
+      "key=a&isolation=read_uncommitted": "isolation",
+    }
+    for (const [query, field] of Object.entries(refusals))
+      await g.refused(g.get(`/topics/t/stream?${query}`), 400, field)
+  }))
+
+test("a lost position gives the event reload, and an error as a line", () =>
+  inGatewayWorld(async (g) => {
+    await g.t.createTopic()
+    await using stream = await open(g, "key=a")
+    const { id } = await stream.next()
+    await recreate(g.t, { name: "new", counts: [1] })
+    await using events = await open(g, `key=a&last_event_id=${id}`)
+    assert.deepEqual(await events.next(), { id: undefined, event: "reload", data: { reason: "recreated" } })
+    await using lines = await open(g, `key=a&last_event_id=${id}`, { accept: "application/x-ndjson" })
+    assert.equal(JSON.parse(await lines.text()).error.type, "urn:ottla:problem:position-lost")
+  }))
