@@ -42,7 +42,7 @@ export async function kafkaJars(
     const path = join(resolve(given), "libs")
     return existsSync(path) ? { path } : { missing: "the folder given as peer has no libs" }
   }
-  const directory = join(work, "kafka")
+  const directory = join(work, `kafka-${kafkaVersion}`)
   const path = join(directory, "libs")
   try {
     await processes.run("java", ["-version"])

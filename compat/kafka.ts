@@ -1,12 +1,12 @@
 /**
- * Runs Apache Kafka 4.3.1 from Maven Central: its command-line tools and its broker.
+ * Runs the reference version of Apache Kafka from Maven Central: its command-line tools and its broker.
  *
  * Downloads the jars if they are missing. Throws `Skip` if Java is missing, or if Maven and the jars are missing.
  * Within `withOwnTools`, Ottla's scripts of the same names replace Kafka's tools.
  */
 import { AsyncLocalStorage } from "node:async_hooks"
 import { randomBytes } from "node:crypto"
-import { chmodSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs"
+import { chmodSync, existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { join, relative } from "node:path"
 import { formatProperties } from "../src/core/config/properties.js"
 import type { Settings } from "../verify/harness/broker-process.js"
@@ -34,17 +34,20 @@ import { RunningTool } from "../verify/harness/running-tool.js"
 
 export { kafkaVersion }
 
+/** Of MirrorMaker, the file connectors and the example of Streams. Maven did not provide newer jars of them. */
+export const applicationsVersion = "4.3.1"
+
+/** `names` are separated by white space. */
+export const ofKafka = (names: string, version: string = kafkaVersion): string[] =>
+  names.split(/\s+/).map((name) => `org.apache.kafka:${name}:${version}`)
+
+export const logger = "org.slf4j:slf4j-simple:1.7.36"
+
+// These applications use only public interfaces. Their libraries are named, so that they have the reference version.
 const artifacts = [
-  `org.apache.kafka:kafka_2.13:${kafkaVersion}`,
-  `org.apache.kafka:kafka-tools:${kafkaVersion}`,
-  `org.apache.kafka:kafka-shell:${kafkaVersion}`,
-  `org.apache.kafka:kafka-streams-examples:${kafkaVersion}`,
-  `org.apache.kafka:connect-runtime:${kafkaVersion}`,
-  `org.apache.kafka:connect-file:${kafkaVersion}`,
-  `org.apache.kafka:connect-json:${kafkaVersion}`,
-  `org.apache.kafka:connect-mirror:${kafkaVersion}`,
-  `org.apache.kafka:connect-mirror-client:${kafkaVersion}`,
-  "org.slf4j:slf4j-simple:1.7.36",
+  ...ofKafka("kafka_2.13 kafka-tools kafka-shell kafka-clients kafka-streams connect-api connect-runtime connect-json"),
+  ...ofKafka("kafka-streams-examples connect-file", applicationsVersion),
+  logger,
 ]
 
 /** Returns one jar name for each artifact. If these jars exist, the artifacts have been downloaded. */
@@ -57,7 +60,7 @@ const mainClasses = {
   "kafka-acls": "org.apache.kafka.tools.AclCommand",
   "kafka-broker-api-versions": "org.apache.kafka.tools.BrokerApiVersionsCommand",
   "kafka-cluster": "org.apache.kafka.tools.ClusterTool",
-  "kafka-configs": "kafka.admin.ConfigCommand",
+  "kafka-configs": "org.apache.kafka.tools.ConfigCommand",
   "kafka-console-consumer": "org.apache.kafka.tools.consumer.ConsoleConsumer",
   "kafka-console-producer": "org.apache.kafka.tools.ConsoleProducer",
   "kafka-console-share-consumer": "org.apache.kafka.tools.consumer.ConsoleShareConsumer",
@@ -115,6 +118,8 @@ export const jars = installer(
     const libs = join(home, "libs")
     if (jarsOf(list).every((jar) => existsSync(join(libs, jar)))) return libs
     if (!onPath("mvn")) throw new Skip("mvn is missing")
+    // The whole folder is on the class path, so the jars of another version must not stay.
+    rmSync(home, { recursive: true, force: true })
     mkdirSync(home, { recursive: true })
     writeFileSync(join(home, "pom.xml"), pom(list))
     const args = ["-q", "-B", "-f", join(home, "pom.xml"), "dependency:copy-dependencies", `-DoutputDirectory=${libs}`]
@@ -135,8 +140,16 @@ export const javaOptions = [
 /** Returns a class path with all of Kafka's jars. Errors: `Skip`. */
 export const javaClassPath = async (): Promise<string> => join(await jars(), "*")
 
+/** MirrorMaker uses internal classes of Connect, so all its jars have one version. Errors: `Skip`. */
+export const mirrorMakerClassPath = async (): Promise<string> =>
+  join(
+    await jars("mirror-maker", [...ofKafka("connect-mirror connect-mirror-client", applicationsVersion), logger]),
+    "*",
+  )
+
 async function javaArguments(tool: KafkaTool, args: readonly string[]): Promise<string[]> {
-  return [...javaOptions, "-cp", join(await jars(), "*"), mainClasses[tool], ...args]
+  const classPath = await (tool === "connect-mirror-maker" ? mirrorMakerClassPath() : javaClassPath())
+  return [...javaOptions, "-cp", classPath, mainClasses[tool], ...args]
 }
 
 const ownTools = new AsyncLocalStorage<true>()

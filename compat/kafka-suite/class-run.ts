@@ -4,24 +4,21 @@ import { once } from "node:events"
 import { delimiter, join } from "node:path"
 import { createInterface } from "node:readline"
 import { ownProgram } from "../../verify/harness/broker-process.js"
-import { jars, kafkaVersion } from "../kafka.js"
+import { jars, kafkaVersion, logger, ofKafka } from "../kafka.js"
 import { atEnd, repository, runOk, start, temporaryDirectory } from "../work.js"
-
-const ofKafka = (names: string, classifier = ""): string[] =>
-  names.split(/\s+/).map((name) => `org.apache.kafka:${name}:${kafkaVersion}${classifier}`)
 
 const artifacts = [
   ...ofKafka("kafka-tools kafka-streams kafka-test-common-runtime"),
   ...ofKafka(
     `kafka-clients-integration-tests kafka-tools kafka_2.13 kafka-server kafka-server-common kafka-clients kafka-storage
     kafka-metadata kafka-raft kafka-group-coordinator kafka-streams kafka-streams-integration-tests`,
-    ":test",
+    `${kafkaVersion}:test`,
   ),
   "org.mockito:mockito-core:5.20.0",
   "org.bouncycastle:bcpkix-jdk18on:1.80",
   "junit:junit:4.13.2",
   "org.hamcrest:hamcrest:3.0",
-  "org.slf4j:slf4j-simple:1.7.36",
+  logger,
 ]
 
 /**

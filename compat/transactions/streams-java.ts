@@ -41,15 +41,17 @@ async function classPath(): Promise<string> {
   const libraries = await javaClassPath()
   if (!onPath("javac")) throw new Skip("javac is missing")
   const folder = join(workDirectory, "kafka-tests")
-  for (const name of ["kafka-streams", "kafka-clients"]) {
-    if (existsSync(join(folder, `${name}-${kafkaVersion}-test.jar`))) continue
+  const names = ["kafka-streams", "kafka-clients"]
+  const jarOf = (name: string): string => join(folder, `${name}-${kafkaVersion}-test.jar`)
+  for (const name of names) {
+    if (existsSync(jarOf(name))) continue
     if (!onPath("mvn")) throw new Skip("mvn is missing")
     const artifact = `-Dartifact=org.apache.kafka:${name}:${kafkaVersion}:jar:test`
     const args = ["-q", "-B", "dependency:copy", artifact, `-DoutputDirectory=${folder}`]
     const { code, stdout } = await run("mvn", args, { timeoutMs: withinMs })
     if (code !== 0) throw new Skip(`mvn could not fetch the tests of ${name}: ${tail(stdout, 2)}`)
   }
-  return [libraries, join(folder, "*")].join(delimiter)
+  return [libraries, ...names.map(jarOf)].join(delimiter)
 }
 
 async function checkTool(bootstrap: string): Promise<void> {

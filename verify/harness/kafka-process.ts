@@ -7,7 +7,7 @@ import { RunningTool } from "./running-tool.js"
 import { hangMs } from "./until.js"
 import { withClient } from "./wire-client.js"
 
-export const kafkaVersion = "4.3.1"
+export const kafkaVersion = "4.4.0"
 const host = "127.0.0.1"
 
 export interface Voter {
