@@ -43,6 +43,8 @@ const limited = <A extends Api>(api: A, maxVersion: number): A => ({ ...api, max
 const produceBefore = limited(produce, 11)
 const endBefore = limited(endTxn, 4)
 const commitBefore = limited(txnOffsetCommit, 4)
+/** Later versions have topic ids in place of names, and other errors of the group. */
+const commit = limited(txnOffsetCommit, 5)
 /** Only brokers send the later versions. */
 const addPartitions = limited(addPartitionsToTxn, 3)
 
@@ -266,7 +268,7 @@ export class TransactionRequests {
       })),
     }))
     const coordinator = this.#coordinatorOf(groupId)
-    const api = isVersion2 ? txnOffsetCommit : commitBefore
+    const api = isVersion2 ? commit : commitBefore
     const ofDeletedTopic = (topic: string): TransactionError =>
       new TransactionError("UNKNOWN_TOPIC_ID", `${what}: ${recreatedText(topic)}`, "abort", true)
     await this.#repeat(
@@ -278,7 +280,7 @@ export class TransactionRequests {
         const { memberId, epoch } = source.identity
         // The coordinator would accept offsets without a member.
         if (!source.isOurs()) return Errors.ILLEGAL_GENERATION
-        const member = { groupId, memberId, generationId: epoch, groupInstanceId: instanceId }
+        const member = { groupId, memberId, generationIdOrMemberEpoch: epoch, groupInstanceId: instanceId }
         const request = { ...this.#identityOf(producer), ...member, topics }
         // The question about the ids needs no round trip of its own, because an abort takes the offsets back.
         const [errorCode, [missing]] = await Promise.all([

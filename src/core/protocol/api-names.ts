@@ -28,14 +28,14 @@ const undeclared: Readonly<Record<number, string>> = {
   66: "ListTransactions",
   71: "GetTelemetrySubscriptions",
   72: "PushTelemetry",
-  88: "StreamsGroupHeartbeat",
-  89: "StreamsGroupDescribe",
+  93: "StreamsGroupTopologyDescriptionUpdate",
+  94: "UnregisterController",
 }
 
 /** All declared APIs. */
 export const declaredApi = (key: number): Api | undefined => declared.get(key)
 
-/** Undefined for a key that Kafka 4.3 does not have. */
+/** Undefined for a key that Kafka 4.4 does not have. */
 export const apiName = (key: number): string | undefined => declared.get(key)?.name ?? undeclared[key]
 
 export const apiNames: readonly string[] = [

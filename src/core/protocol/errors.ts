@@ -270,6 +270,9 @@ const table = {
   STREAMS_INVALID_TOPOLOGY_EPOCH: { code: 131, message: "The topology epoch is invalid." },
   STREAMS_TOPOLOGY_FENCED: { code: 132, message: "The topology epoch is not the current one." },
   SHARE_SESSION_LIMIT_REACHED: { code: 133, retriable: true, message: "The broker cannot hold more share sessions." },
+  GROUP_DELETION_FAILED: { code: 134, message: "The group could not be deleted." },
+  STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED: { code: 135, message: "The description of the topology was not stored." },
+  CONTROLLER_ID_NOT_REGISTERED: { code: 136, message: "No controller with this id is registered." },
 } as const satisfies { readonly [name: string]: ErrorRow }
 
 export type ErrorName = keyof typeof table
@@ -301,7 +304,7 @@ export const Errors = Object.fromEntries(allErrors.map(({ name, code }) => [name
 
 const byCode = new Map<number, ErrorInfo>(allErrors.map((info) => [info.code, info]))
 
-/** Undefined for a code that Kafka 4.3 does not have. */
+/** Undefined for a code that Kafka 4.4 does not have. */
 export const errorByCode = (code: number): ErrorInfo | undefined => byCode.get(code)
 
 /** For logs and messages. */

@@ -281,7 +281,7 @@ test("a broker accepts and advertises the expected versions", () => {
       "15 DescribeGroups 0-6",
       "16 ListGroups 0-5",
       "17 SaslHandshake 0-1",
-      "18 ApiVersions 0-4",
+      "18 ApiVersions 0-5",
       "19 CreateTopics 2-7",
       "20 DeleteTopics 1-6",
       "21 DeleteRecords 0-2",
@@ -291,7 +291,7 @@ test("a broker accepts and advertises the expected versions", () => {
       "25 AddOffsetsToTxn 0-4",
       "26 EndTxn 0-5",
       "27 WriteTxnMarkers 1-2",
-      "28 TxnOffsetCommit 0-5",
+      "28 TxnOffsetCommit 0-6",
       "29 DescribeAcls 1-3",
       "30 CreateAcls 1-3",
       "31 DeleteAcls 1-3",
@@ -305,7 +305,7 @@ test("a broker accepts and advertises the expected versions", () => {
       "39 RenewDelegationToken 1-2",
       "40 ExpireDelegationToken 1-2",
       "41 DescribeDelegationToken 1-3",
-      "42 DeleteGroups 0-2",
+      "42 DeleteGroups 0-3",
       "43 ElectLeaders 0-2",
       "44 IncrementalAlterConfigs 0-1",
       "45 AlterPartitionReassignments 0-1",
@@ -349,8 +349,8 @@ test("a broker accepts and advertises the expected versions", () => {
       "85 WriteShareGroupState 0-1",
       "86 DeleteShareGroupState 0",
       "87 ReadShareGroupStateSummary 0-1",
-      "88 StreamsGroupHeartbeat 0",
-      "89 StreamsGroupDescribe 0",
+      "88 StreamsGroupHeartbeat 0-1",
+      "89 StreamsGroupDescribe 0-1",
       "90 DescribeShareGroupOffsets 0-1",
       "91 AlterShareGroupOffsets 0",
       "92 DeleteShareGroupOffsets 0",
@@ -358,11 +358,12 @@ test("a broker accepts and advertises the expected versions", () => {
   )
 })
 
-test("all metadata records of Kafka are declared", () => {
+test("all metadata records of Kafka are declared, except those of a newer metadata.version", () => {
   const kafka = readdirSync(join(root, "metadata")).map(
     (file) => (JSON.parse(readFileSync(join(root, "metadata", file), "utf8")) as KafkaMessage).name,
   )
-  assert.deepEqual(metadataRecords.map(({ name }) => name as string).sort(), kafka.sort())
+  const newer = ["UnregisterControllerRecord"]
+  assert.deepEqual([...metadataRecords.map(({ name }) => name), ...newer].sort(), kafka.sort())
 })
 
 test("all group records of Kafka are declared", () => {

@@ -35,14 +35,14 @@ async function isAlive(t: BrokerWorld): Promise<void> {
 // KIP-511
 test("an ApiVersions request of an unknown version gets a response in version 0, with error 35 and the supported versions", async () => {
   await inBrokerWorld(async (t) => {
-    for (const version of [5, 99, 32767]) {
+    for (const version of [6, 99, 32767]) {
       t.client.sendBytes(frame(18, version, 42, Buffer.from([0, 0])))
       const answer = (await t.client.expect(42, (reader) => {
         assert.equal(decodeResponseHeader(reader, apiVersions, 0).correlationId, 42)
         return apiVersions.response.decode(reader, 0)
       })) as { errorCode: number; apiKeys: unknown[] }
       assert.equal(answer.errorCode, Errors.UNSUPPORTED_VERSION)
-      assert.deepEqual(answer.apiKeys, [{ apiKey: 18, minVersion: 0, maxVersion: 4 }])
+      assert.deepEqual(answer.apiKeys, [{ apiKey: 18, minVersion: 0, maxVersion: 5 }])
     }
   })
 })
@@ -50,7 +50,7 @@ test("an ApiVersions request of an unknown version gets a response in version 0,
 test("ApiVersions lists the supported APIs, and refuses an invalid software name", async () => {
   await inBrokerWorld(async (t) => {
     const offered = offeredApis().filter((api) => apis.includes(api))
-    for (const version of [0, 1, 2, 3, 4]) {
+    for (const version of [0, 1, 2, 3, 4, 5]) {
       const { apiKeys } = await t.client.send(apiVersions, version, {
         clientSoftwareName: "a",
         clientSoftwareVersion: "1",
@@ -61,6 +61,24 @@ test("ApiVersions lists the supported APIs, and refuses an invalid software name
     }
     const refused = await t.client.send(apiVersions, 3, { clientSoftwareName: "-", clientSoftwareVersion: "" })
     assert.equal(refused.errorCode, Errors.INVALID_REQUEST)
+  })
+})
+
+// KIP-1242
+test("a client that expects another cluster or another broker at this address must bootstrap again", async () => {
+  await inBrokerWorld(async (t) => {
+    const own = await t.client.send(metadata, 12, { topics: [] })
+    const [ownCluster, ownNode] = [own.clusterId, own.brokers[0]!.nodeId]
+    for (const [clusterId, nodeId, expected] of [
+      [ownCluster, ownNode, Errors.NONE],
+      [ownCluster, ownNode + 1, Errors.REBOOTSTRAP_REQUIRED],
+      ["another", ownNode, Errors.REBOOTSTRAP_REQUIRED],
+      [ownCluster, -1, Errors.INVALID_REQUEST],
+      [null, ownNode, Errors.INVALID_REQUEST],
+    ] as const) {
+      const request = { clientSoftwareName: "a", clientSoftwareVersion: "1", clusterId, nodeId }
+      assert.equal((await t.client.send(apiVersions, 5, request)).errorCode, expected)
+    }
   })
 })
 

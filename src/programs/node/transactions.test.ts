@@ -5,6 +5,8 @@ import { Errors } from "../../core/protocol/errors.js"
 import { findCoordinator } from "../../core/protocol/messages/find-coordinator.js"
 import { writeTxnMarkers } from "../../core/protocol/messages/write-txn-markers.js"
 import { produce } from "../../core/protocol/messages/produce.js"
+import { txnOffsetCommit } from "../../core/protocol/messages/txn-offset-commit.js"
+import { AnyMember } from "./fixtures/any-member.js"
 import { batchOf, type BrokerWorld, inBrokerWorld, produceRequest } from "./fixtures/broker-world.js"
 import { TransactionalProducer } from "./fixtures/transactional-producer.js"
 
@@ -155,6 +157,38 @@ test("offsets of a transaction count when it is committed", () =>
         await t.crash("kill")
         assert.equal(await offsetOf(t, "g"), 7 + version)
       }
+    },
+    { settings },
+  ))
+
+// KIP-1319
+test("from version 6 on, offsets of a transaction name their topic by id, and get the exact errors of the group", () =>
+  inBrokerWorld(
+    async (t) => {
+      const topicId = await t.createTopic()
+      const producer = await begin(t)
+      const commit = async (version: number, topic: object, member: object = {}, partitionIndex = 0) => {
+        const { transactionalId, producerId, producerEpoch } = producer
+        const partitions = [{ partitionIndex, committedOffset: version, committedMetadata: "" }]
+        const request = { transactionalId, producerId, producerEpoch, groupId: "g", memberId: "", ...member }
+        const { topics } = await producer.client.send(txnOffsetCommit, version, {
+          ...request,
+          topics: [{ ...topic, partitions }],
+        })
+        assert.deepEqual(topics, [{ ...topics[0], ...topic }])
+        return topics[0]!.partitions[0]!.errorCode
+      }
+      assert.equal(await commit(6, { topicId: "AAAAAAAAAAAAAAAAAAAABw" }), Errors.UNKNOWN_TOPIC_ID)
+      assert.equal(await commit(6, { topicId }, {}, 99), Errors.UNKNOWN_TOPIC_OR_PARTITION)
+      const member = { memberId: "m", generationIdOrMemberEpoch: 99 }
+      const both = async () => [await commit(5, { name: "t" }, member), await commit(6, { topicId }, member)]
+      assert.deepEqual(await both(), [Errors.ILLEGAL_GENERATION, Errors.GROUP_ID_NOT_FOUND])
+      await new AnyMember("consumer", t.client, "m").join()
+      assert.deepEqual(await both(), [Errors.ILLEGAL_GENERATION, Errors.STALE_MEMBER_EPOCH])
+      assert.equal(await commit(6, { topicId }), Errors.NONE)
+      assert.equal(await producer.end(true), Errors.NONE)
+      await t.passTime(100)
+      assert.equal(await offsetOf(t, "g"), 6)
     },
     { settings },
   ))

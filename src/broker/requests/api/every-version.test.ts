@@ -314,10 +314,10 @@ function requests(name: string, topicId: string): Request[] {
       }))
     case "TxnOffsetCommit":
       return ["g", ""].flatMap((groupId) =>
-        places.map(({ topic, partition }) => ({
+        places.map(({ topic, topicId, partition }) => ({
           transactionalId: "tx",
           groupId,
-          topics: [{ name: topic, partitions: [{ partitionIndex: partition, committedOffset: 1 }] }],
+          topics: [{ name: topic, topicId, partitions: [{ partitionIndex: partition, committedOffset: 1 }] }],
         })),
       )
     case "DescribeTransactions":

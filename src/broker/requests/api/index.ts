@@ -123,7 +123,10 @@ export function brokerHandlers(): readonly ApiHandler[] {
     syncGroupHandler,
     describeGroupsHandler,
     listGroupsHandler,
-    apiVersionsHandler(() => [...handlers.map(({ api }) => api), ...forwardedApis].filter((api) => apis.includes(api))),
+    apiVersionsHandler(
+      () => [...handlers.map(({ api }) => api), ...forwardedApis].filter((api) => apis.includes(api)),
+      "broker",
+    ),
     ...saslHandlers,
     describeUserScramCredentialsHandler,
     describeDelegationTokenHandler,

@@ -2,12 +2,16 @@
  * StreamsGroupDescribe: describes streams groups (KIP-1071).
  *
  * Behaviour: a missing group, or one with another protocol, is an error with the reason. A repeated group is described
- *            once. The sender must be allowed to describe all topics of the topology.
+ *            once. The sender must be allowed to describe all topics of the topology. Descriptions of topologies
+ *            (KIP-1331) are never stored, as in Kafka without a plugin.
  */
 import { topicsOfTopology } from "../../coordinator/group/streams/topology.js"
 import { Errors, type ErrorCode } from "../../../core/protocol/errors.js"
 import type { ResponseInputOf } from "../../../core/protocol/message.js"
-import { streamsGroupDescribe } from "../../../core/protocol/messages/streams-group-describe.js"
+import {
+  streamsGroupDescribe,
+  TopologyDescriptionStatus,
+} from "../../../core/protocol/messages/streams-group-describe.js"
 import { accessOf } from "../access/access.js"
 import { handler } from "../services.js"
 import { whyNotDescribed } from "./consumer-group-describe.js"
@@ -26,8 +30,13 @@ export const streamsGroupDescribeHandler = handler(streamsGroupDescribe, async (
       const topics = topicsOfTopology(found.topology?.subtopologies ?? [])
       if (topics.some((name) => !access.may("describe", "topic", name)))
         return failed(groupId, Errors.TOPIC_AUTHORIZATION_FAILED, hiddenTopicMessage)
-      if (!request.includeAuthorizedOperations) return found
-      return { ...found, authorizedOperations: access.authorizedOperations("group", groupId) }
+      return {
+        ...found,
+        ...(request.includeTopologyDescription && { topologyDescriptionStatus: TopologyDescriptionStatus.NOT_STORED }),
+        ...(request.includeAuthorizedOperations && {
+          authorizedOperations: access.authorizedOperations("group", groupId),
+        }),
+      }
     }),
   }
 })

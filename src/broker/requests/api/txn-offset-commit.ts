@@ -5,12 +5,13 @@
  *            UNSTABLE_OFFSET_COMMIT for these partitions. The transaction coordinator must confirm the group's
  *            partition
  *            of `__consumer_offsets` before the first commit of a transaction.
- * Versions: v3+ checks the member of the group (KIP-447), v5+ adds the group to the transaction (KIP-890).
+ * Versions: v3+ checks the member of the group (KIP-447), v5+ adds the group to the transaction (KIP-890), v6+ has
+ *           topic ids and the errors of OffsetCommit v9 (KIP-1319).
  */
-import { zeroUuid } from "../../../core/base/ids.js"
 import { coordinatorPartition } from "../../../core/base/coordinator-key.js"
 import { consumerOffsetsTopic } from "../../coordinator/group/group-coordinator.js"
 import type { CommitRequest } from "../../coordinator/group/offset-requests.js"
+import { topicById } from "../../metadata/image.js"
 import { Errors, type ErrorCode } from "../../../core/protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../../core/protocol/message.js"
 import { txnOffsetCommit } from "../../../core/protocol/messages/txn-offset-commit.js"
@@ -25,27 +26,38 @@ type Topics = ResponseInputOf<typeof txnOffsetCommit>["topics"]
 const addsGroupSince = 5
 /** From this version on, clients know the error TRANSACTION_ABORTABLE. */
 const abortableSince = 4
+const topicIdsSince = 6
+/** From this version on, clients know the errors GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH. */
+const groupErrorsSince = 6
 
 export const txnOffsetCommitHandler = handler(txnOffsetCommit, async (services, request, context) => {
   const { version } = context
   const access = accessOf(services, context)
-  const { topics } = services.image()
-  const exists = (name: string, index: number) => topics.get(name)?.partitions[index] !== undefined
-  const forbidden = new Set(request.topics.map(({ name }) => name).filter((name) => !access.may("read", "topic", name)))
-  const known = request.topics.flatMap(({ name, partitions }) => {
-    const found = partitions.filter(({ partitionIndex }) => exists(name, partitionIndex))
-    return found.length === 0 || forbidden.has(name)
+  const image = services.image()
+  const hasIds = version >= topicIdsSince
+  const judged = request.topics.map((topic) => {
+    const found = hasIds ? topicById(image, topic.topicId) : image.topics.get(topic.name)
+    const name = hasIds ? found?.name : topic.name
+    const isAllowed = name !== undefined && access.may("read", "topic", name)
+    const refusalOf = (index: number): ErrorCode | undefined => {
+      if (name === undefined) return Errors.UNKNOWN_TOPIC_ID
+      if (!isAllowed) return Errors.TOPIC_AUTHORIZATION_FAILED
+      return found?.partitions[index] === undefined ? Errors.UNKNOWN_TOPIC_OR_PARTITION : undefined
+    }
+    return { topic, found, refusalOf }
+  })
+  const known = judged.flatMap(({ topic, found, refusalOf }) => {
+    const partitions = topic.partitions.filter(({ partitionIndex }) => refusalOf(partitionIndex) === undefined)
+    return found === undefined || partitions.length === 0
       ? []
-      : { name, topicId: topics.get(name)!.topicId ?? zeroUuid, partitions: found }
+      : { name: found.name, topicId: found.topicId, partitions }
   })
   const errors = known.length === 0 ? new Map<string, number>() : await commit(services, request, known, version)
-  const errorOf = (name: string, index: number) =>
-    exists(name, index) ? (errors.get(`${index}/${name}`) ?? Errors.NONE) : Errors.UNKNOWN_TOPIC_OR_PARTITION
-  const answered: Topics = request.topics.map(({ name, partitions }) => ({
-    name,
-    partitions: partitions.map(({ partitionIndex }) => ({
+  const answered: Topics = judged.map(({ topic, found, refusalOf }) => ({
+    ...topic,
+    partitions: topic.partitions.map(({ partitionIndex }) => ({
       partitionIndex,
-      errorCode: forbidden.has(name) ? Errors.TOPIC_AUTHORIZATION_FAILED : errorOf(name, partitionIndex),
+      errorCode: refusalOf(partitionIndex) ?? errors.get(`${partitionIndex}/${found!.name}`) ?? Errors.NONE,
     })),
   }))
   return { throttleTimeMs: 0, topics: answered }
@@ -58,7 +70,7 @@ async function commit(
   topics: CommitRequest["topics"],
   version: number,
 ): Promise<ReadonlyMap<string, number>> {
-  const { producerId, producerEpoch, groupId, memberId, generationId, groupInstanceId } = request
+  const { producerId, producerEpoch, groupId, memberId, generationIdOrMemberEpoch, groupInstanceId } = request
   const all = (errorCode: number) =>
     new Map(topics.flatMap((each) => each.partitions.map((one) => [`${one.partitionIndex}/${each.name}`, errorCode])))
   if (groupId === "") return all(Errors.INVALID_GROUP_ID)
@@ -69,13 +81,13 @@ async function commit(
   const response = await services.groups.commitOffsets(
     {
       groupId,
-      generationIdOrMemberEpoch: generationId,
+      generationIdOrMemberEpoch,
       memberId,
       groupInstanceId,
       retentionTimeMs: -1,
       topics,
     },
-    offsetCommitVersion,
+    offsetCommitVersion(version),
     producer,
     // A marker may have arrived since the confirmation.
     () => clientError(transactions.check(producer, confirmation), version),
@@ -85,14 +97,14 @@ async function commit(
     response.topics.flatMap(({ name, partitions }) =>
       partitions.map(({ partitionIndex, errorCode }) => [
         `${partitionIndex}/${name}`,
-        errorCode === Errors.STALE_MEMBER_EPOCH ? Errors.ILLEGAL_GENERATION : errorCode,
+        errorCode === Errors.STALE_MEMBER_EPOCH && version < groupErrorsSince ? Errors.ILLEGAL_GENERATION : errorCode,
       ]),
     ),
   )
 }
 
 /** The errors of the group are those of this version of OffsetCommit. */
-const offsetCommitVersion = 8
+const offsetCommitVersion = (version: number): number => (version < groupErrorsSince ? 8 : 9)
 
 /** Clients send the request again with both errors, but old ones do not know the first one here. */
 const clientError = (errorCode: ErrorCode, version: number): ErrorCode =>

@@ -1,8 +1,8 @@
 /**
  * Asks a coordinator whether it has the topics that offsets belong to, for a commit that has only their names.
  *
- * TxnOffsetCommit has no topic ids, and neither has OffsetCommit before Apache Kafka 4.2. So a coordinator would store
- * the offset of a deleted topic for a new one with its name.
+ * The client's versions of TxnOffsetCommit have no topic ids, and neither has OffsetCommit before Apache Kafka 4.2. So
+ * a coordinator would store the offset of a deleted topic for a new one with its name.
  */
 import { zeroUuid } from "../../../core/base/ids.js"
 import { Errors } from "../../../core/protocol/errors.js"

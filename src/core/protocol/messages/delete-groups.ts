@@ -5,7 +5,7 @@ import { api } from "../message.js"
 export const deleteGroups = api({
   name: "DeleteGroups",
   key: 42,
-  versions: "0-2",
+  versions: "0-3",
   flexible: "2+",
   request: {
     groupsNames: array(string()),
@@ -15,6 +15,7 @@ export const deleteGroups = api({
     results: array({
       groupId: string({ mapKey: true }),
       errorCode: int16(),
+      errorMessage: string({ versions: "3+", nullableVersions: "3+", default: null, ignorable: true }),
     }),
   },
 })

@@ -9,7 +9,7 @@ export const describeProducers = api({
   flexible: "0+",
   request: {
     topics: array({
-      name: string(),
+      name: string({ mapKey: true }),
       partitionIndexes: array(int32()),
     }),
   },

@@ -2,7 +2,7 @@
  * InitProducerId: returns an id and an epoch for an idempotent or transactional producer (KIP-98).
  *
  * New in v3: a producer can continue with its existing id (KIP-360); v4: the error PRODUCER_FENCED (KIP-588); v5: the
- * error TRANSACTION_ABORTABLE (KIP-890). Version 6 is for two-phase commit (KIP-939), which Kafka 4.3 does not support.
+ * error TRANSACTION_ABORTABLE (KIP-890). Version 6 is for two-phase commit (KIP-939), which Kafka 4.4 does not support.
  */
 import { bool, int16, int32, int64, string } from "../field.js"
 import { api } from "../message.js"

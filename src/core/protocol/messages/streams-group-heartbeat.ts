@@ -45,6 +45,7 @@ export const StreamsStatus = {
   MISSING_INTERNAL_TOPICS: 3,
   SHUTDOWN_APPLICATION: 4,
   ASSIGNMENT_DELAYED: 5,
+  MISSING_CLIENT_TAGS: 6,
 } as const
 
 const optional = { nullableVersions: "0+", default: null } as const
@@ -53,7 +54,7 @@ const topicPartitions = { topic: string(), partitions: array(int32()) } as const
 export const streamsGroupHeartbeat = api({
   name: "StreamsGroupHeartbeat",
   key: 88,
-  versions: "0",
+  versions: "0-1",
   flexible: "0+",
   request: {
     groupId: string(),
@@ -87,13 +88,15 @@ export const streamsGroupHeartbeat = api({
     memberId: string(),
     memberEpoch: int32(),
     heartbeatIntervalMs: int32(),
-    acceptableRecoveryLag: int32(),
+    acceptableRecoveryLagLegacy: int32({ versions: "0" }),
     taskOffsetIntervalMs: int32(),
+    acceptableRecoveryLag: int64({ versions: "1+", default: -1, ignorable: true }),
     status: array({ statusCode: int8(), statusDetail: string() }, { nullableVersions: "0+" }),
     // null: unchanged
     activeTasks: array(streamsTaskIds, optional),
     standbyTasks: array(streamsTaskIds, optional),
     warmupTasks: array(streamsTaskIds, optional),
+    topologyDescriptionRequired: bool({ versions: "1+", default: false }),
     endpointInformationEpoch: int32(),
     // the partitions of all members with an endpoint; null: unchanged
     partitionsByUserEndpoint: array(

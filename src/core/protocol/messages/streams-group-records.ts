@@ -27,6 +27,9 @@ export const streamsGroupRecords = [
         // the epoch of the topology if its topics are ready
         validatedTopologyEpoch: int32({ taggedVersions: "0+", tag: 0, default: -1 }),
         lastAssignmentConfigs: array(streamsKeyValue, { taggedVersions: "0+", tag: 1, nullableVersions: "0+" }),
+        // for a plugin of Apache Kafka that stores descriptions of topologies (KIP-1331)
+        storedDescriptionTopologyEpoch: int32({ taggedVersions: "0+", tag: 2, default: -1 }),
+        failedDescriptionTopologyEpoch: int32({ taggedVersions: "0+", tag: 3, default: -1 }),
       },
     }),
   },

@@ -15,6 +15,8 @@ export type DescribedStreamsGroup = Omit<
   "authorizedOperations"
 >
 
+const assignorName = "sticky"
+
 /** `topics` is undefined if the group has no topology. */
 export function describeStreamsGroup(
   group: StreamsGroup,
@@ -28,6 +30,7 @@ export function describeStreamsGroup(
     groupEpoch: group.metadata.epoch,
     assignmentEpoch: group.assignmentEpoch,
     topology: group.topology === undefined ? null : describeTopology(group.topology, partitions),
+    assignorName,
     members: [...group.members.values()].map(({ memberId, memberEpoch, metadata, assigned }) => {
       const { rebalanceTimeoutMs: _, ...described } = metadata
       return {
@@ -72,7 +75,7 @@ export function explainStreamsGroup(
 ): ExplainedGroup {
   return {
     state: group.state(),
-    protocol: "sticky",
+    protocol: assignorName,
     generation: group.metadata.epoch,
     members: [...group.members.values()].map((member) => {
       const { memberId, metadata } = member

@@ -30,7 +30,7 @@ export const noTasksResponse = (errorCode: number, errorMessage: string | null =
   memberId: "",
   memberEpoch: 0,
   heartbeatIntervalMs: 0,
-  acceptableRecoveryLag: 0,
+  acceptableRecoveryLagLegacy: 0,
   taskOffsetIntervalMs: 0,
   status: [],
   endpointInformationEpoch: 0,

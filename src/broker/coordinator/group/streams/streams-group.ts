@@ -52,6 +52,8 @@ export class StreamsGroup implements GroupBase {
     metadataHash: 0,
     validatedTopologyEpoch: -1,
     lastAssignmentConfigs: null,
+    storedDescriptionTopologyEpoch: -1,
+    failedDescriptionTopologyEpoch: -1,
   }
   #topology: Topology | undefined
   #assignmentEpoch = firstEpoch

@@ -66,7 +66,13 @@ export class Targets {
     const epoch = ++draft.groupEpoch
     const lastAssignmentConfigs = [{ key: standbySetting, value }]
     draft.records.push(
-      record.groupMetadata(groupId, { epoch, metadataHash, validatedTopologyEpoch, lastAssignmentConfigs }),
+      record.groupMetadata(groupId, {
+        ...metadata,
+        epoch,
+        metadataHash,
+        validatedTopologyEpoch,
+        lastAssignmentConfigs,
+      }),
     )
     context.note(groupId, { type: "rebalance-started", generation: epoch, reason }, now)
   }
