@@ -41,6 +41,13 @@ export function aclProblem(acl: Acl): Failure | undefined {
     const name = nameOf(codes, acl[field]) ?? "unknown"
     if (["unknown", "any", "match"].includes(name)) return invalid(`Invalid ${field} ${name.toUpperCase()}`)
   }
+  if (acl.host === "") return invalid("Host pattern cannot be null or empty")
+  // In Apache Kafka 4.4 a network matches its addresses. Here an ACL that denies it would deny nothing.
+  if (acl.host.includes("/"))
+    return {
+      errorCode: Errors.UNSUPPORTED_VERSION,
+      errorMessage: "The host of an ACL cannot be a network. Create one ACL for each IP address.",
+    }
   if (acl.principal.includes(":")) return undefined
   return invalid(
     `Could not parse principal from \`${acl.principal.slice(0, quotedCharactersMax)}\` (no colon is present separating the principal type from the principal name)`,
