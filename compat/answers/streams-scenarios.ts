@@ -33,13 +33,19 @@ const counted = (answer: Answer) => ({
 })
 
 const ask = async (session: Session, label: string, request: Beat, select: (answer: Answer) => unknown = compared) =>
-  (await session.ask(label, streamsGroupHeartbeat, 0, request, { select }))!
+  (await session.ask(label, streamsGroupHeartbeat, 1, request, { select }))!
 
 const describe = (session: Session, label: string, groupId: string) =>
-  session.ask(label, streamsGroupDescribe, 0, { groupIds: [groupId], includeAuthorizedOperations: true })
+  session.ask(label, streamsGroupDescribe, 1, {
+    groupIds: [groupId],
+    includeAuthorizedOperations: true,
+    includeTopologyDescription: true,
+  })
 
 const plain = topologyOf({ sourceTopics: [topic] })
 const task = (subtopologyId: string, partition: number) => [{ subtopologyId, partitions: [partition] }]
+
+const taskOffset = { subtopologyId: "0", partition: 0, offset: 3 }
 
 async function wrongRequests(session: Session): Promise<void> {
   const groupId = "streams-wrong"
@@ -50,12 +56,11 @@ async function wrongRequests(session: Session): Promise<void> {
     "no member id": { memberId: "" },
     "no group id": { groupId: "" },
     "an empty rack": { rackId: "" },
-    "an instance id": { instanceId: "i" },
+    "an empty instance id": { instanceId: "" },
     "no rebalance time": { rebalanceTimeoutMs: -1 },
     "no list of tasks": { activeTasks: null },
     "a standby task": { standbyTasks: task("0", 0) },
     "a warm-up task": { warmupTasks: task("0", 0) },
-    "task offsets": { taskOffsets: [] },
     "no topology": { topology: null },
     "an expression": reading({ sourceTopicRegex: ["a.*"] }),
     "an internal topic of Kafka": reading({ sourceTopics: ["__consumer_offsets"] }),
@@ -76,6 +81,7 @@ async function wrongRequests(session: Session): Promise<void> {
     "one list of tasks": { activeTasks: [] },
     "a topology": { topology: plain },
     "an unknown subtopology": { ...noTasks, activeTasks: task("7", 0) },
+    "the same task offset twice": { taskOffsets: [taskOffset, taskOffset] },
     "an unknown task": { ...noTasks, activeTasks: task("0", 7) },
   }
   for (const [name, more] of Object.entries(beats)) await ask(session, name, beat(groupId, "m", memberEpoch, more))
@@ -103,7 +109,7 @@ async function topics(session: Session): Promise<void> {
   // The number of epochs depends on whether a heartbeat arrives between the creations of the two topics.
   for (let attempt = 0; attempt < 100 && answer.status?.length !== 0; attempt++) {
     await new Promise((resolve) => setTimeout(resolve, 1000))
-    answer = (await session.send(streamsGroupHeartbeat, 0, beat(groupId, "m", answer.memberEpoch)))!
+    answer = (await session.send(streamsGroupHeartbeat, 1, beat(groupId, "m", answer.memberEpoch)))!
   }
   await describe(session, "the topics are created", groupId)
 }
@@ -141,9 +147,32 @@ async function offsets(session: Session): Promise<void> {
   await deletes(session, groupId)
 }
 
+async function staticMembers(session: Session): Promise<void> {
+  const groupId = "streams-static"
+  const instance = { instanceId: "i" }
+  const { memberEpoch } = await ask(session, "joins", join(groupId, "p-1", plain, instance))
+  await session.ask("in version 0", streamsGroupHeartbeat, 0, beat(groupId, "p-1", memberEpoch), { select: compared })
+  const offsets = { taskOffsets: [taskOffset], taskEndOffsets: [{ ...taskOffset, offset: 9 }] }
+  await ask(session, "reports offsets", beat(groupId, "p-1", memberEpoch, { ...instance, ...offsets }))
+  await describe(session, "with offsets", groupId)
+  await ask(session, "a second one joins", join(groupId, "p-2", plain, instance))
+  await ask(session, "another member id", beat(groupId, "p-2", memberEpoch, instance))
+  await ask(session, "another instance id", beat(groupId, "p-1", memberEpoch, { instanceId: "j" }))
+  await ask(session, "leaves for a while", beat(groupId, "p-1", -2, instance))
+  await describe(session, "it is away", groupId)
+  await ask(session, "returns", join(groupId, "p-2", plain, instance))
+  await describe(session, "it is back", groupId)
+  await ask(session, "leaves again", beat(groupId, "p-2", -2, instance))
+  await ask(session, "returns in another process", join(groupId, "q", plain, instance))
+  await ask(session, "the old one leaves", beat(groupId, "p-2", -1, instance))
+  await ask(session, "leaves for good", beat(groupId, "q", -1, instance))
+  await describe(session, "no members", groupId)
+}
+
 export const streamsScenarios: readonly Scenario[] = [
   { name: "wrong requests", run: wrongRequests },
   { name: "topics", run: topics },
   { name: "hand-over", run: handOver },
   { name: "offsets", run: offsets },
+  { name: "static members", run: staticMembers },
 ]

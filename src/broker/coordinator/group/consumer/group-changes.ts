@@ -116,6 +116,8 @@ export class GroupChanges {
     const draft = new GroupDraft(group)
     for (const memberId of memberIds) draft.removeMember(memberId)
     this.updateEpoch(draft, reason, now)
+    // The next member does not wait for the assignment interval.
+    if (draft.memberCount === 0) draft.setAssignmentEpoch(draft.groupEpoch, 0)
     this.updateTargetSoon(draft, now)
     return {
       records: draft.records,

@@ -43,10 +43,7 @@ export function memberOf(
     if (held === undefined || held.memberId === memberId)
       return known === undefined ? { member: newMember(memberId), how: "joins" } : { member: known, how: "rejoins" }
     if (held.classic === null && held.memberEpoch !== leavingStaticEpoch)
-      return refused(
-        Errors.UNRELEASED_INSTANCE_ID,
-        `Static member ${memberId} with instance id ${instanceId} cannot join the group because the instance id is owned by ${held.memberId} member.`,
-      )
+      return unreleasedInstance(memberId, instanceId!, held.memberId)
     return { member: { ...held, memberId, memberEpoch: 0, previousMemberEpoch: 0 }, how: "replaces" }
   }
   if (instanceId !== null) {
@@ -65,6 +62,12 @@ export function memberOf(
 export const isLost = ({ state }: ConsumerMember, { topicPartitions }: HeartbeatRequest): boolean =>
   state === memberStates.unknown &&
   (topicPartitions === null || topicPartitions.some(({ partitions }) => partitions.length > 0))
+
+export const unreleasedInstance = (memberId: string, instanceId: string, ownerId: string): Refused =>
+  refused(
+    Errors.UNRELEASED_INSTANCE_ID,
+    `Static member ${memberId} with instance id ${instanceId} cannot join the group because the instance id is owned by ${ownerId} member.`,
+  )
 
 export const fencedInstance = (memberId: string, instanceId: string, ownerId: string): Refused =>
   refused(

@@ -65,6 +65,17 @@ test("an assignor that is not supported is refused", () => {
   assert.equal(group.join("a", { assignor: "range" }), "NONE")
 })
 
+test("the group gets a new epoch if a member's wish changes its assignor, and only then", () => {
+  const group = new ConsumerTest({ t: 4 }, { settings: { consumerAssignmentIntervalMs: () => 0 } })
+  group.join("a")
+  const epochs = [null, "uniform", "range"].map((serverAssignor) => {
+    const memberEpoch = group.group.members.get("a")!.memberEpoch
+    group.send("a", { memberEpoch, serverAssignor }, "a asks")
+    return group.group.groupEpoch
+  })
+  assert.deepEqual(epochs, [epochs[0], epochs[0], epochs[0]! + 1])
+})
+
 test("the consumer protocol can be disabled", () => {
   const group = new ConsumerTest({ t: 1 }, { settings: { isConsumerProtocolEnabled: false } })
   assert.equal(group.join("a"), "UNSUPPORTED_VERSION")

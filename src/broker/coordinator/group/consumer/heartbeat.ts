@@ -34,6 +34,7 @@ import {
 import { nothingOwned, ownsSame, topicPartitionsOf } from "./owned-partitions.js"
 import { compileRegex } from "../../../../core/base/re2.js"
 import { RegexResolution } from "./regular-expressions.js"
+import { chosenAssignor } from "./target-assignment.js"
 
 /** A group that a member can join, with the records that create or convert it. */
 export interface Joinable {
@@ -203,8 +204,8 @@ export class Heartbeats {
   }
 
   /**
-   * Returns the reason why the changed subscription of a member needs a new assignment. Undefined: it does not need
-   * one.
+   * Returns the reason why the changed subscription or assignor of a member needs a new assignment. Undefined: it does
+   * not need one.
    */
   #changeOf(
     draft: GroupDraft,
@@ -224,7 +225,12 @@ export class Heartbeats {
       }
       if (regex !== undefined) hasNewTopics = this.#resolve(draft, regex, now) || hasNewTopics
     }
-    if (!hasNewTopics) return undefined
+    if (!hasNewTopics) {
+      if (updated.serverAssignor === member.serverAssignor) return undefined
+      const offered = this.changes.context.settings.consumerAssignors
+      const isSame = chosenAssignor(draft.members(), offered) === chosenAssignor(draft.group.members.values(), offered)
+      return isSame ? undefined : `member ${updated.memberId} asks for another assignor`
+    }
     const isMember = draft.group.members.has(updated.memberId)
     return `member ${updated.memberId} ${isMember ? "subscribes to other topics" : "joined"}`
   }

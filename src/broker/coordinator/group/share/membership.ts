@@ -90,7 +90,7 @@ export class Membership {
 
   /** The next heartbeat of another member computes the assignment. */
   remove(group: ShareGroup, memberId: string, reason: string, now: Now): GroupOutcome {
-    const { groupId, assignmentEpoch } = group
+    const { groupId } = group
     const generation = group.metadata.epoch + 1
     const others = [...group.members.values()].filter((member) => member.memberId !== memberId)
     const metadataHash = this.hashes.of(this.context.image(), subscribedTopics(others))
@@ -101,7 +101,7 @@ export class Membership {
     this.#forget(groupId, memberId)
     if (others.length === 0) {
       // The next member does not wait for the assignment interval.
-      records.push(record.targetMetadata(groupId, { assignmentEpoch, assignmentTimestamp: 0 }))
+      records.push(record.targetMetadata(groupId, { assignmentEpoch: generation, assignmentTimestamp: 0 }))
       this.context.note(groupId, { type: "group-emptied", generation }, now)
     } else this.context.note(groupId, { type: "rebalance-started", generation, reason }, now)
     return {

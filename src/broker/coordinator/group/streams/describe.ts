@@ -3,7 +3,7 @@ import type { MetadataImage } from "../../../metadata/image.js"
 import { Errors } from "../../../../core/protocol/errors.js"
 import type { ResponseInputOf } from "../../../../core/protocol/message.js"
 import type { streamsGroupDescribe } from "../../../../core/protocol/messages/streams-group-describe.js"
-import { memberStates } from "../consumer/consumer-member.js"
+import { leavingStaticEpoch, memberStates } from "../consumer/consumer-member.js"
 import type { ExplainedGroup, Now } from "../contract.js"
 import type { LiveGroup } from "./membership.js"
 import { type StreamsGroup, type StreamsMember, targetOrNothing } from "./streams-group.js"
@@ -21,6 +21,7 @@ const assignorName = "sticky"
 export function describeStreamsGroup(
   group: StreamsGroup,
   topics: Configuration["topics"] | undefined,
+  live: LiveGroup | undefined,
 ): DescribedStreamsGroup {
   const partitions = topics !== undefined && "partitions" in topics ? topics.partitions : undefined
   return {
@@ -37,8 +38,8 @@ export function describeStreamsGroup(
         memberId,
         memberEpoch,
         ...described,
-        taskOffsets: [],
-        taskEndOffsets: [],
+        taskOffsets: live?.members.get(memberId)?.taskOffsets ?? [],
+        taskEndOffsets: live?.members.get(memberId)?.taskEndOffsets ?? [],
         assignment: taskListsOf(assigned),
         targetAssignment: taskListsOf(targetOrNothing(group, memberId)),
         isClassic: false,
@@ -103,6 +104,7 @@ const topicProblems: { readonly [Status in Configuration["topics"]["status"]]?: 
 }
 
 function stateOf(group: StreamsGroup, member: StreamsMember): string {
+  if (member.memberEpoch === leavingStaticEpoch) return "has left and keeps its tasks until its session expires"
   switch (member.state) {
     case memberStates.unrevokedPartitions: {
       const names = [...member.pendingRevocation].flatMap(([key, epochs]) =>

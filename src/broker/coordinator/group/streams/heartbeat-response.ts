@@ -62,6 +62,9 @@ export function statusOf(
   return status
 }
 
+/** How often members report the offsets of their tasks, and the lag that counts as caught up. Kafka's values. */
+export const offsetReports = { taskOffsetIntervalMs: 60_000, acceptableRecoveryLag: 10_000 } as const
+
 /** The shortest heartbeat interval. A group with more members than this gets one millisecond for each. */
 export const shortIntervalMinMs = 50
 /** The short interval is this part of the time since the last change, so a group that is stuck causes little load. */

@@ -9,22 +9,30 @@ import { Errors } from "../../../../core/protocol/errors.js"
 import { ClassicGroup } from "../classic/classic-group.js"
 import { groupTombstone } from "../classic/records.js"
 import { writeError } from "../classic/responses.js"
-import { isReconciledTo, joiningEpoch, leavingEpoch, memberStates } from "../consumer/consumer-member.js"
+import {
+  isReconciledTo,
+  joiningEpoch,
+  leavingEpoch,
+  leavingStaticEpoch,
+  memberStates,
+} from "../consumer/consumer-member.js"
 import { fencedEpoch } from "../consumer/heartbeat-member.js"
 import { type Refused, refused } from "../consumer/heartbeat-request.js"
-import { assignmentFrom, ownedInEpoch, ownsSame } from "../consumer/owned-partitions.js"
+import { assignmentFrom, nothingOwned, ownedInEpoch, ownsSame } from "../consumer/owned-partitions.js"
 import { reconcile } from "../consumer/reconcile.js"
 import type { ClientInfo, GroupOutcome, GroupRecord, Now, Respond } from "../contract.js"
+import { needsAssignment, senderOf } from "./heartbeat-member.js"
 import {
   type HeartbeatRequest,
   type HeartbeatResult,
   invalidHeartbeat,
   noTasksResponse,
   reportedTasks,
+  type TaskOffsets,
   unknownTask,
   updatedMetadata,
 } from "./heartbeat-request.js"
-import { Endpoints, heartbeatIntervalMs, statusOf } from "./heartbeat-response.js"
+import { Endpoints, heartbeatIntervalMs, offsetReports, statusOf } from "./heartbeat-response.js"
 import type { Membership } from "./membership.js"
 import * as record from "./records.js"
 import { newMember, StreamsGroup, type StreamsMember } from "./streams-group.js"
@@ -65,6 +73,7 @@ export class Heartbeats {
   #decide(request: HeartbeatRequest, client: ClientInfo, now: Now): Refused | Decided {
     const { groupId, memberId, memberEpoch } = request
     const isJoin = memberEpoch === joiningEpoch
+    const isLeave = memberEpoch === leavingEpoch || memberEpoch === leavingStaticEpoch
     const records: GroupRecord[] = []
     let group = this.membership.find(groupId)
     if (group === undefined) {
@@ -73,14 +82,14 @@ export class Heartbeats {
       if (isReplaced) records.push(groupTombstone(groupId))
       else if (other !== undefined)
         return refused(Errors.GROUP_ID_NOT_FOUND, `Group ${groupId} is not a streams group.`)
-      const what = memberEpoch === leavingEpoch ? "Group" : "Streams group"
+      const what = isLeave ? "Group" : "Streams group"
       if (!isJoin) return refused(Errors.GROUP_ID_NOT_FOUND, `${what} ${groupId} not found.`)
       group = new StreamsGroup(groupId)
     }
-    const known = group.members.get(memberId)
-    if (known === undefined && !isJoin)
-      return refused(Errors.UNKNOWN_MEMBER_ID, `Member ${memberId} is not a member of group ${groupId}.`)
-    if (memberEpoch === leavingEpoch) return this.#leave(group, request, now)
+    const sender = senderOf(group, request)
+    if ("error" in sender) return sender
+    const { known, replacedId } = sender
+    if (isLeave) return this.#leave(group, known!, request, now)
     const { streamsMaxSize } = this.membership.context.settings
     if (known === undefined && group.members.size >= streamsMaxSize) {
       const message = `The streams group has reached its maximum capacity of ${streamsMaxSize} members.`
@@ -105,23 +114,30 @@ export class Heartbeats {
     const before = known ?? newMember(memberId)
     const metadata = updatedMetadata(before.metadata, request, client)
     const member = metadata === before.metadata ? before : { ...before, metadata }
-    const draft = { group, topology, configuration, member, records, groupEpoch: group.metadata.epoch }
+    const draft = { group, topology, configuration, member, replacedId, records, groupEpoch: group.metadata.epoch }
     return this.#accept(draft, known, request, now)
   }
 
   #accept(draft: MemberDraft, known: StreamsMember | undefined, request: HeartbeatRequest, now: Now): Decided {
-    const { group, records } = draft
+    const { group, replacedId, records } = draft
     const { groupId, memberId } = request
     const { context } = this.membership
     const live = this.membership.touch(groupId, memberId, now)
     if (group.isEmpty) live.firstAssignmentMs = now.monotonicMs + context.settings.streamsInitialDelayMs(groupId)
     if (request.shutdownApplication) live.shutdownBy ??= memberId
     if (request.memberEpoch === joiningEpoch) this.#noteJoin(draft, known, now)
+    const own = live.members.get(memberId)!
+    const ofTopology = (offsets: TaskOffsets) =>
+      offsets.filter((each) => draft.topology.subtopologies.has(each.subtopologyId))
+    if (request.taskOffsets !== null) own.taskOffsets = ofTopology(request.taskOffsets)
+    if (request.taskEndOffsets !== null) own.taskEndOffsets = ofTopology(request.taskEndOffsets)
+    if (replacedId !== undefined)
+      records.push(...record.replacement(groupId, replacedId, draft.member, group.target(replacedId)))
+    else if (draft.member !== known) records.push(record.memberMetadata(groupId, memberId, draft.member.metadata))
     let reason: string | undefined
-    if (draft.member !== known) {
-      records.push(record.memberMetadata(groupId, memberId, draft.member.metadata))
-      reason = `member ${memberId} ${known === undefined ? "joined" : "has changed its description"}`
-    }
+    if (known === undefined) reason = `member ${memberId} joined`
+    else if (needsAssignment(known.metadata, draft.member.metadata))
+      reason = `member ${memberId} has changed its description`
     this.targets.updateEpoch(draft, reason, now)
     const target = this.targets.update(draft, now)
     const member = this.#advance(draft, target, request, now)
@@ -135,6 +151,8 @@ export class Heartbeats {
     return {
       records,
       onWritten: (error) => {
+        // This ends the timers of the replaced member, unless it is still in the group.
+        if (replacedId !== undefined) this.membership.restart(groupId, replacedId, now)
         if (error !== Errors.NONE) this.membership.restart(groupId, memberId, now)
         else if (member !== draft.member && this.membership.find(groupId)?.state() === "Stable") {
           const event = { generation: member.memberEpoch, members: this.membership.find(groupId)!.members.size }
@@ -143,15 +161,15 @@ export class Heartbeats {
       },
       result: () => {
         const current = this.membership.find(groupId) ?? group
-        const own = live.members.get(memberId)
         const knowsEndpoints =
-          request.endpointInformationEpoch === current.endpointsEpoch && (own?.wasAnswered || !known)
-        if (own !== undefined) own.wasAnswered = true
+          request.endpointInformationEpoch === current.endpointsEpoch && (own.wasAnswered || !known)
+        own.wasAnswered = true
         const response = {
           ...noTasksResponse(Errors.NONE),
           memberId,
           memberEpoch: member.memberEpoch,
           heartbeatIntervalMs: heartbeatIntervalMs(current, topics, target, live, context.settings, now),
+          ...offsetReports,
           status: statusOf(draft.topology, member, topics, target, live),
           ...((hasNewTasks || isBehind) && taskListsOf(member.assigned)),
           endpointInformationEpoch: current.endpointsEpoch,
@@ -190,26 +208,38 @@ export class Heartbeats {
     return moved
   }
 
-  #noteJoin({ group, member }: MemberDraft, known: StreamsMember | undefined, now: Now): void {
+  #noteJoin({ group, member, replacedId }: MemberDraft, known: StreamsMember | undefined, now: Now): void {
     const { context, groups } = this.membership
     const { groupId } = group
     const stored = groups.get(groupId)
     if (stored === undefined) context.note(groupId, { type: "group-created" }, now)
     else if (stored !== group)
       context.note(groupId, { type: "group-converted", reason: "a stream application joined an empty group" }, now)
-    const { clientId, clientHost } = member.metadata
-    const type = known === undefined ? "member-joined" : "member-rejoined"
-    context.note(groupId, { type, memberId: member.memberId, clientId, clientHost }, now)
+    const { instanceId, clientId, clientHost } = member.metadata
+    const again = replacedId === undefined ? "member-rejoined" : "member-replaced"
+    const who = { memberId: member.memberId, ...(instanceId !== null && { instanceId }), clientId, clientHost }
+    context.note(groupId, { type: known === undefined ? "member-joined" : again, ...who }, now)
   }
 
-  #leave(group: StreamsGroup, { memberId, memberEpoch, shutdownApplication }: HeartbeatRequest, now: Now): Decided {
-    const { groupId } = group
-    const live = this.membership.live(groupId)
-    if (shutdownApplication && live !== undefined) live.shutdownBy ??= memberId
-    this.membership.context.note(groupId, { type: "member-left", memberId, reason: "the member left the group" }, now)
+  #leave(group: StreamsGroup, member: StreamsMember, request: HeartbeatRequest, now: Now): Decided {
+    const { groupId, memberId, memberEpoch, instanceId } = request
+    const { membership } = this
+    const live = membership.live(groupId)
+    if (request.shutdownApplication && live !== undefined) live.shutdownBy ??= memberId
+    const result = () => ({ response: { ...noTasksResponse(Errors.NONE), memberId, memberEpoch } })
+    const event = { type: "member-left", memberId, ...(instanceId !== null && { instanceId }) } as const
+    if (memberEpoch === leavingEpoch) {
+      membership.context.note(groupId, { ...event, reason: "the member left the group" }, now)
+      return { ...membership.remove(group, memberId, `member ${memberId} left`, now), result }
+    }
+    const reason = "the static member left temporarily and keeps its place until its session expires"
+    membership.context.note(groupId, { ...event, reason }, now)
+    // The member has stopped, so it no longer uses the tasks that it had to give up.
+    const left = { ...member, memberEpoch, state: memberStates.stable, pendingRevocation: nothingOwned }
     return {
-      ...this.membership.remove(group, memberId, `member ${memberId} left`, now),
-      result: () => ({ response: { ...noTasksResponse(Errors.NONE), memberId, memberEpoch } }),
+      records: [record.currentAssignment(groupId, memberId, left)],
+      onWritten: () => membership.restart(groupId, memberId, now),
+      result,
     }
   }
 }

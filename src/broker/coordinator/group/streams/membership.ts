@@ -7,6 +7,7 @@
 import { Errors } from "../../../../core/protocol/errors.js"
 import { memberStates } from "../consumer/consumer-member.js"
 import { type GroupOutcome, type Groups, type Now, nothingToWrite, type ShardContext } from "../contract.js"
+import type { TaskOffsets } from "./heartbeat-request.js"
 import * as record from "./records.js"
 import { StreamsGroup, type StreamsMember } from "./streams-group.js"
 
@@ -16,6 +17,9 @@ export interface LiveMember {
   revocationDeadlineMs: number | undefined
   /** Whether this coordinator has answered the member. Endpoint epochs of other coordinators mean nothing here. */
   wasAnswered: boolean
+  /** How far the member's stores are, and where their changelogs end, as it has reported last. Only tools read them. */
+  taskOffsets?: TaskOffsets
+  taskEndOffsets?: TaskOffsets
 }
 
 export interface LiveGroup {
@@ -109,7 +113,7 @@ export class Membership {
 
   /** Removes a member, even if it still has tasks. The next heartbeat of another member computes the assignment. */
   remove(group: StreamsGroup, memberId: string, reason: string, now: Now): GroupOutcome {
-    const { groupId, assignmentEpoch } = group
+    const { groupId } = group
     const generation = group.metadata.epoch + 1
     const records = [
       ...record.memberTombstones(groupId, memberId),
@@ -118,7 +122,7 @@ export class Membership {
     this.#forget(groupId, memberId)
     if (group.members.size === 1) {
       // An application that starts again does not wait for the assignment interval.
-      records.push(record.targetMetadata(groupId, { assignmentEpoch, assignmentTimestamp: 0 }))
+      records.push(record.targetMetadata(groupId, { assignmentEpoch: generation, assignmentTimestamp: 0 }))
       this.context.note(groupId, { type: "group-emptied", generation }, now)
     } else this.context.note(groupId, { type: "rebalance-started", generation, reason }, now)
     return {

@@ -98,6 +98,22 @@ export const memberTombstones = (groupId: string, memberId: string): GroupRecord
   memberMetadata(groupId, memberId, null),
 ]
 
+/** Gives the place of a static member to its successor. */
+export function replacement(
+  groupId: string,
+  replacedId: string,
+  member: MemberPosition & { readonly memberId: string; readonly metadata: MemberMetadata },
+  target: Assignment | undefined,
+): GroupRecord[] {
+  const { memberId } = member
+  return [
+    ...memberTombstones(groupId, replacedId),
+    memberMetadata(groupId, memberId, member.metadata),
+    targetMember(groupId, memberId, target ?? null),
+    currentAssignment(groupId, memberId, member),
+  ]
+}
+
 /** Removes a group without members. */
 export const groupTombstones = (groupId: string): GroupRecord[] => [
   targetMetadata(groupId, null),

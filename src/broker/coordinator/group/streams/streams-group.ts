@@ -61,6 +61,8 @@ export class StreamsGroup implements GroupBase {
   #reconciledMembers = 0
   #endpointsEpoch = 0
   readonly #members = new Map<string, StreamsMember>()
+  /** Member ids by instance id. */
+  readonly #staticIds = new Map<string, string>()
   readonly #targets = new Map<string, Assignment>()
   /** Member ids by task key and partition. */
   readonly #owners = new Map<string, Map<number, readonly string[]>>()
@@ -93,6 +95,11 @@ export class StreamsGroup implements GroupBase {
 
   get members(): ReadonlyMap<string, StreamsMember> {
     return this.#members
+  }
+
+  staticMember(instanceId: string): StreamsMember | undefined {
+    const memberId = this.#staticIds.get(instanceId)
+    return memberId === undefined ? undefined : this.#members.get(memberId)
   }
 
   get isEmpty(): boolean {
@@ -169,6 +176,9 @@ export class StreamsGroup implements GroupBase {
     this.#reconciledMembers += this.#reconciled(member) - this.#reconciled(old)
     if (member === undefined) this.#members.delete(memberId)
     else this.#members.set(memberId, member)
+    const [oldInstance, instance] = [old?.metadata.instanceId, member?.metadata.instanceId]
+    if (oldInstance && this.#staticIds.get(oldInstance) === memberId) this.#staticIds.delete(oldInstance)
+    if (instance) this.#staticIds.set(instance, memberId)
     if (
       (old?.metadata.userEndpoint || member?.metadata.userEndpoint) &&
       (old?.metadata !== member?.metadata || !ownsSame(old!.assigned, member!.assigned))

@@ -99,6 +99,53 @@ test("a task moves only after its owner has given it up, and old epochs commit o
   assert.equal(app.harness.committedRecords().length, written)
 })
 
+test("a static member returns to its tasks without a new assignment, and no second member has its instance id", () => {
+  const app = new Application()
+  const instance = { instanceId: "i" }
+  app.send("a-1", instance)
+  app.settle("a-1", "b")
+  const [tasks, { epoch }] = [app.active("a-1"), app.group.metadata]
+  assert.match(errorOf(app.send("a-2", instance)), /^UNRELEASED_INSTANCE_ID/)
+  assert.equal(app.send("a-1", { ...instance, memberEpoch: -2 }).memberEpoch, -2)
+  app.send("b")
+  assert.equal(app.active("b").length, 2)
+  app.send("a-2", { ...instance, userEndpoint: { host: "moved", port: 1 } })
+  assert.deepEqual([app.active("a-2"), app.group.metadata.epoch, app.group.state()], [tasks, epoch, "Stable"])
+  assert.deepEqual([...app.group.members.keys()], ["b", "a-2"])
+  assert.match(errorOf(app.ask(beat("g", "a-1", epoch, instance))), /^FENCED_INSTANCE_ID/)
+  assert.match(errorOf(app.ask(beat("g", "a-2", epoch, { instanceId: "j" }))), /^UNKNOWN_MEMBER_ID/)
+  assert.equal(app.commit("a-1", epoch, 0), "UNKNOWN_MEMBER_ID")
+
+  // In another process it causes an assignment, in which it keeps its tasks.
+  app.send("a-2", { ...instance, memberEpoch: -2 })
+  app.send("c", instance)
+  app.settle("b", "c")
+  assert.deepEqual([app.active("c"), app.group.metadata.epoch], [tasks, epoch + 1])
+})
+
+test("a static member that does not return loses its tasks when its session expires", () => {
+  const app = new Application({ streamsSessionTimeoutMs: () => 10_000 })
+  app.send("a", { instanceId: "i" })
+  app.settle("a", "b")
+  app.send("a", { instanceId: "i", memberEpoch: -2 })
+  for (const expected of [2, 4]) {
+    app.harness.advance(6000)
+    app.send("b")
+    assert.equal(app.active("b").length, expected)
+  }
+  assert.equal(app.group.staticMember("i"), undefined)
+})
+
+test("a group is described with the offsets of tasks that its members have reported last", () => {
+  const app = new Application()
+  const at = (offset: number, subtopologyId = "0") => ({ subtopologyId, partition: 1, offset })
+  app.send("a", { taskOffsets: [at(5)], taskEndOffsets: [at(9)] })
+  app.send("a", { taskOffsets: [at(7), at(7, "unknown")] })
+  const { taskOffsets, taskEndOffsets } = app.harness.protocol.describeStreams(app.group).members[0]!
+  assert.deepEqual([taskOffsets, taskEndOffsets], [[at(7)], [at(9)]])
+  assert.match(errorOf(app.send("a", { taskOffsets: [at(1), at(2)] })), /^INVALID_REQUEST: .* duplicate entry/)
+})
+
 test("the status says which topics are missing or wrong, and tasks follow at once when they are ready", () => {
   const app = new Application({ streamsAssignmentIntervalMs: () => 1000 }, {})
   const next = (topics: Record<string, number>) => {

@@ -94,7 +94,7 @@ export class StreamsProtocol implements GroupProtocol<StreamsGroup> {
   }
 
   describeStreams(group: StreamsGroup): DescribedStreamsGroup {
-    return describeStreamsGroup(group, this.#topicsOf(group))
+    return describeStreamsGroup(group, this.#topicsOf(group), this.#membership.live(group.groupId))
   }
 
   checkDelete(group: StreamsGroup): ErrorCode {

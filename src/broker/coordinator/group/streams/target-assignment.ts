@@ -21,6 +21,8 @@ export interface Draft {
   readonly configuration: Configuration
   /** Its records may not be replayed yet. */
   readonly member?: StreamsMember
+  /** The id of the static member whose place `member` takes. */
+  readonly replacedId?: string | undefined
   readonly records: GroupRecord[]
   groupEpoch: number
 }
@@ -82,7 +84,7 @@ export class Targets {
     const { group, member } = draft
     const { groupId } = group
     const { settings } = this.membership.context
-    const last = { epoch: group.assignmentEpoch, tasks: targetOrNothing(group, member.memberId) }
+    const last = { epoch: group.assignmentEpoch, tasks: targetOrNothing(group, draft.replacedId ?? member.memberId) }
     if (draft.groupEpoch <= group.assignmentEpoch) return last
     const initialMs = this.membership.live(groupId)!.firstAssignmentMs - now.monotonicMs
     if (initialMs > 0) return { ...last, delay: { ms: initialMs, setting: "initial rebalance delay" } }
@@ -112,11 +114,14 @@ export class Targets {
     })
   }
 
-  #compute({ group, topology, configuration, member, records, groupEpoch }: Draft, now: Now): Map<string, Assignment> {
+  #compute(draft: Draft, now: Now): Map<string, Assignment> {
+    const { group, topology, configuration, member, replacedId, records, groupEpoch } = draft
     const { groupId } = group
     const { context } = this.membership
     const members = new Map(group.members)
+    if (replacedId !== undefined) members.delete(replacedId)
     if (member !== undefined) members.set(member.memberId, member)
+    const storedId = (id: string): string => (id === member?.memberId ? (replacedId ?? id) : id)
     const taskCounts = taskCountsOf(configuration)
     const tasks = [...(taskCounts ?? [])].map(([subtopology, count]) => ({
       subtopology,
@@ -127,15 +132,15 @@ export class Targets {
       members: [...members].map(([id, { metadata }]) => ({
         id,
         processId: metadata.processId,
-        active: tasksInRole(targetOrNothing(group, id), "activeTasks"),
-        standby: tasksInRole(targetOrNothing(group, id), "standbyTasks"),
+        active: tasksInRole(targetOrNothing(group, storedId(id)), "activeTasks"),
+        standby: tasksInRole(targetOrNothing(group, storedId(id)), "standbyTasks"),
       })),
       tasks,
       standbyReplicas: context.settings.streamsStandbyReplicas(groupId),
     })
     const targets = new Map([...assigned].map(([id, own]) => [id, targetOf(own)]))
     for (const [id, target] of targets) {
-      const old = group.target(id)
+      const old = group.target(storedId(id))
       if (old === undefined || !sameAssignment(old, target)) records.push(record.targetMember(groupId, id, target))
     }
     // The first target with tasks does not wait for the interval after one without tasks.
