@@ -24,6 +24,8 @@ export const shareToolsCompared: Check = {
       groups("--describe", "--group", `${topic}-missing`),
       groups("--reset-offsets", "--group", idle, "--all-topics", "--to-latest", "--execute"),
       groups("--reset-offsets", "--group", busy, "--topic", topic, "--to-earliest", "--dry-run"),
+      groups("--reset-offsets", "--group", idle, "--topic", topic, "--to-offset", "2", "--execute"),
+      groups("--reset-offsets", "--group", idle, "--all-topics", "--to-current", "--dry-run", "--export"),
       groups("--delete-offsets", "--group", idle, "--topic", topic),
       groups("--delete", "--group", idle, "--group", busy, "--group", `${topic}-missing`),
       ["kafka-console-share-consumer", "--topic", topic, "--group", idle, "--max-messages", "2", ...printing],

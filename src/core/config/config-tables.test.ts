@@ -7,13 +7,24 @@ import { brokerConfigFamily } from "./config-layers.js"
 import { type ConfigScope, configEntry, configTables } from "./config-tables.js"
 import { parseConfig } from "./parse.js"
 
-/** Kafka 4.3.1's settings, read from its ConfigDef objects. */
+/** Kafka 4.4.0's settings, read from its ConfigDef objects. */
 const kafka = JSON.parse(
   readFileSync(join(process.cwd(), "src/core/config/testdata/configs.json"), "utf8"),
 ) as (Setting & {
   scope: ConfigScope
   required?: boolean
 })[]
+
+/** Settings of functions that Ottla lacks. It does not know them, so that nobody can store one that has no effect. */
+const lacking = [
+  /assignor\.offload\.enable$/,
+  /^group\.share\.dlq\.manager\.class\.name$/,
+  /streams\.(assignors|assignor\.name|rack\.aware\.assignment\.tags|topology\.description\.plugin\.class)$/,
+  /streams\..*(acceptable\.recovery\.lag|warmup\.replicas|task\.offset\.interval\.ms)$/,
+  /remote\.copy\.lag\.(bytes|ms)$/,
+  /^max\.decompressed\.message\.bytes$/,
+  /^sasl\.oauthbearer\.allow\.unverified\./,
+]
 
 /** What Kafka declares too, by name. */
 const factsOf = (scope: ConfigScope, entries: readonly Setting[]): Map<string, unknown[]> =>
@@ -37,7 +48,7 @@ const factsOf = (scope: ConfigScope, entries: readonly Setting[]): Map<string, u
 for (const scope of ["broker", "topic", "group", "client-metrics"] as const) {
   test(`the ${scope} settings equal Kafka's, and new ones have a prefix`, () => {
     const theirs = kafka
-      .filter((entry) => entry.scope === scope)
+      .filter((entry) => entry.scope === scope && !lacking.some((pattern) => pattern.test(entry.name)))
       .map(({ scope: _, required, ...entry }) => ({ ...entry, default: required ? undefined : entry.default }))
     const ours = configTables[scope].filter(
       ({ name }) => !/^(ottla\.|confluent\.|mirror\.|rsm\.|rlmm\.|super\.users$|allow\.everyone\.)/.test(name),

@@ -21,7 +21,7 @@ const layers = (change: Partial<Record<keyof BrokerLayers, Record<string, string
 const none = layers()
 const topicEntry = (name: string, at = none, overrides = {}) => describeTopic(at, map(overrides), [name])[0]!
 
-test("as many of Kafka's settings are listed as in Kafka 4.3.1, and Ottla's own beside them", () => {
+test("Kafka's settings are listed, and Ottla's own beside them", () => {
   const kafka: { name: string }[] = JSON.parse(readFileSync("src/core/config/testdata/configs.json", "utf8"))
   const ofKafka = (listed: readonly { name: string }[]) =>
     listed.filter(({ name }) => kafka.some((entry) => entry.name === name)).length

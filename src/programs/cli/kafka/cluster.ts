@@ -1,8 +1,9 @@
-/** `kafka-cluster.sh`: prints the cluster id and the endpoints of brokers, and unregisters brokers. */
+/** `kafka-cluster.sh`: prints the cluster id and the endpoints and API versions of brokers, and unregisters brokers. */
 import { clientProperties } from "./tool-properties.js"
 import { ownValue } from "../../../core/base/own-value.js"
 import { exitCodes, OptionError } from "../../command/errors.js"
 import type { Io } from "../../command/io.js"
+import { printApiVersions } from "./broker-api-versions.js"
 import { columnLines } from "./group-tables.js"
 import { numberOf, type Options, readOptions } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
@@ -15,6 +16,7 @@ const actions: Readonly<Record<string, (session: Session, options: Options) => P
   "cluster-id": clusterId,
   unregister,
   "list-endpoints": listEndpoints,
+  "api-versions": printApiVersions,
 }
 
 export async function cluster([action = "", ...args]: readonly string[], io: Io): Promise<number> {

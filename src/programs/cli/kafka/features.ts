@@ -7,7 +7,7 @@ import { askVersions } from "./ask-versions.js"
 import { type Options, readOptions } from "./options.js"
 import {
   type FeatureLevel,
-  latestRelease,
+  ownRelease,
   levelsOf,
   mappingLines,
   metadataLevel,
@@ -39,7 +39,7 @@ export async function features(args: readonly string[], io: Io): Promise<number>
   const options = readOptions(spec, args)
   const [action = ""] = options.operands
   if (action === "version-mapping") {
-    for (const line of mappingLines(options.value("release-version") ?? latestRelease)) print(io, line)
+    for (const line of mappingLines(options.value("release-version") ?? ownRelease)) print(io, line)
     return exitCodes.ok
   }
   const chosen = actions.find((each) => each === action)

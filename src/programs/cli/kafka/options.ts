@@ -59,7 +59,7 @@ export class VersionAsked extends CommandError {
 }
 
 /** The Kafka version whose tools these tools match. */
-const kafkaVersion = "4.3"
+const kafkaVersion = "4.4"
 
 /** `short`: further names of options, such as `c` for `config`. Errors: OptionError; HelpAsked, VersionAsked. */
 export function readOptions(own: Spec, args: readonly string[], short: Readonly<Record<string, string>> = {}): Options {

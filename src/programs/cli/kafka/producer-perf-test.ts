@@ -4,6 +4,7 @@
  * Test harnesses parse the printed lines, so their format must not change.
  */
 import { randomUUID } from "node:crypto"
+import { SeededRandom } from "../../../core/sim/random.js"
 import { OptionError } from "../../command/errors.js"
 import { clientProperties } from "./tool-properties.js"
 import type { TransactionalProducerConfig } from "../../../client/index.js"
@@ -28,6 +29,9 @@ const spec = {
   "payload-file": "value",
   "payload-delimiter": "value",
   "payload-monotonic": "flag",
+  "record-key-range": "value",
+  "key-distribution": "value",
+  "random-seed": "value",
   throughput: "value",
   "producer-props": "rest",
   "command-property": "rest",
@@ -49,6 +53,7 @@ export async function producerPerfTest(args: readonly string[], io: Io): Promise
     throw new OptionError(`Cannot parse argument '${required(options, "throughput")}' of option throughput`)
   const reportMs = numberOf(options, "reporting-interval") ?? 5000
   const payloadOf = payloads(options)
+  const keyOf = keys(options)
   const properties = new Map([
     createsTopics,
     ...clientProperties(io, options, { files: ["producer.config"], properties: ["producer-props"] }),
@@ -77,7 +82,7 @@ export async function producerPerfTest(args: readonly string[], io: Io): Promise
       const sentMs = nowMs()
       const into = steady
       const room = sender.send(
-        { topic, value },
+        { topic, key: keyOf(sent), value },
         {
           stored: () => {
             const tookMs = nowMs() - sentMs
@@ -118,6 +123,20 @@ function positive(options: Options, name: string): number {
   const value = numberOf(options, name)!
   if (value <= 0) throw new OptionError(`${name} ${value}: use a whole number above 0`)
   return value
+}
+
+/** Returns the key of each record: none, or a number below the range, in turn or at random. Errors: OptionError. */
+function keys(options: Options): (index: number) => Buffer | null {
+  const distribution = options.value("key-distribution") ?? "none"
+  const random = new SeededRandom(String(numberOf(options, "random-seed") ?? 0))
+  if (!["none", "range", "random"].includes(distribution))
+    throw new OptionError(`key-distribution ${distribution}: use none, range or random`)
+  if (distribution === "none") {
+    if (!options.has("record-key-range")) return () => null
+    throw new OptionError("--key-distribution must be 'range' or 'random' when --record-key-range is specified.")
+  }
+  const range = positive(options, "record-key-range")
+  return (index) => Buffer.from(String(distribution === "range" ? index % range : random.int(range)))
 }
 
 /**

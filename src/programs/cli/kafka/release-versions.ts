@@ -1,7 +1,7 @@
 /**
  * Kafka's releases, and the feature levels with which a cluster of each release starts.
  *
- * Both tables match the output of `kafka-storage.sh version-mapping` in Kafka 4.3.
+ * Both tables match the output of `kafka-storage.sh version-mapping` in Kafka 4.4.
  */
 import { OptionError } from "../../command/errors.js"
 
@@ -12,26 +12,30 @@ import { OptionError } from "../../command/errors.js"
 const metadataVersions = [
   ...["3.3-IV3", "3.4-IV0", "3.5-IV0", "3.5-IV1", "3.5-IV2", "3.6-IV0", "3.6-IV1", "3.6-IV2", "3.7-IV0", "3.7-IV1"],
   ...["3.7-IV2", "3.7-IV3", "3.7-IV4", "3.8-IV0", "3.9-IV0", "4.0-IV0", "4.0-IV1", "4.0-IV2", "4.0-IV3", "4.1-IV0"],
-  ...["4.1-IV1", "4.2-IV0", "4.2-IV1", "4.3-IV0"],
+  ...["4.1-IV1", "4.2-IV0", "4.2-IV1", "4.3-IV0", "4.4-IV0", "4.4-IV1", "4.4-IV2"],
 ]
 const firstMetadataVersion = 7
 
-/** The level of each feature, and the first metadata version with this level. Before that version the level is 0. */
-const features = [
-  { name: "kraft.version", level: 1, since: "3.9-IV0" },
-  { name: "transaction.version", level: 2, since: "4.0-IV2" },
-  { name: "group.version", level: 1, since: "4.0-IV0" },
-  { name: "eligible.leader.replicas.version", level: 1, since: "4.1-IV0" },
-  { name: "share.version", level: 1, since: "4.2-IV0" },
-  { name: "streams.version", level: 1, since: "4.2-IV1" },
-] as const
+/** The levels of each feature, and the first metadata version with each. Before all of them the level is 0. */
+const features: Readonly<Record<string, readonly (readonly [level: number, since: string])[]>> = {
+  "kraft.version": [[1, "3.9-IV0"]],
+  "transaction.version": [[2, "4.0-IV2"]],
+  "group.version": [[1, "4.0-IV0"]],
+  "eligible.leader.replicas.version": [[1, "4.1-IV0"]],
+  "share.version": [
+    [1, "4.2-IV0"],
+    [2, "4.4-IV0"],
+  ],
+  "streams.version": [[1, "4.2-IV1"]],
+}
 
-export const latestRelease = metadataVersions.at(-1)!
+/** The release whose levels a new cluster of Ottla has. */
+export const ownRelease = "4.3-IV0"
 
 export const metadataVersionText = (level: number): string =>
   metadataVersions[level - firstMetadataVersion] ?? String(level)
 
-/** Undefined: Kafka 4.3 has no metadata version with this name. */
+/** Undefined: Kafka 4.4 has no metadata version with this name. */
 export function metadataLevel(version: string): number | undefined {
   const index = metadataVersions.indexOf(version)
   return index < 0 ? undefined : index + firstMetadataVersion
@@ -56,7 +60,10 @@ export function levelsOf(release: string): FeatureLevel[] {
     )
   return [
     { name: "metadata.version", level },
-    ...features.map(({ name, level: own, since }) => ({ name, level: level >= metadataLevel(since)! ? own : 0 })),
+    ...Object.entries(features).map(([name, levels]) => ({
+      name,
+      level: levels.findLast(([, since]) => level >= metadataLevel(since)!)?.[0] ?? 0,
+    })),
   ]
 }
 

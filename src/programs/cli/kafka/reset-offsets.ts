@@ -72,7 +72,7 @@ export async function resetOffsets({ admin, env, io }: Session, options: Options
 type OffsetRow = TopicPartition & { readonly offset: bigint }
 
 /** Formats a row as `topic,partition,offset`. If there are several groups, the group id comes first. */
-const rowOf = ({ topic, partition, offset }: OffsetRow, groupId?: string): string =>
+export const rowOf = ({ topic, partition, offset }: OffsetRow, groupId?: string): string =>
   [...(groupId === undefined ? [] : [quoted(groupId)]), topic, partition, offset].join(",")
 
 const quoted = (text: string): string => (/[",;\s]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text)
@@ -109,7 +109,7 @@ export function parseRows(text: string, groups: readonly string[]): (OffsetRow &
 }
 
 /** An offset outside the log is replaced by the start or end of the log, as in Kafka's tool. */
-async function placedRows(admin: Admin, rows: readonly OffsetRow[]): Promise<OffsetRow[]> {
+export async function placedRows(admin: Admin, rows: readonly OffsetRow[]): Promise<OffsetRow[]> {
   const found = await locate(admin, rows, { kind: "latest" })
   return rows.map(({ topic, partition, offset }) => {
     const { start, end } = found.find((each) => each.topic === topic && each.partition === partition)!

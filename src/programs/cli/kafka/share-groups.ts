@@ -3,15 +3,16 @@
  *
  * Every space is as in Kafka's output.
  */
-import { locate } from "../../../client/admin/positions.js"
+import { locate, type Position } from "../../../client/admin/positions.js"
 import type { Admin, BrokerDescription, GroupDescription, ShareOffset } from "../../../client/index.js"
+import { readText } from "../../command/connection/client-properties.js"
 import { CommandError, exitCodes, OptionError } from "../../command/errors.js"
 import type { Io } from "../../command/io.js"
 import type { Session } from "../../command/session.js"
 import { topicPartitions } from "./group-selection.js"
 import { assignmentText, resetLines, row, width } from "./group-tables.js"
 import { type Options, readOptions, required } from "./options.js"
-import { positionOf } from "./reset-offsets.js"
+import { parseRows, placedRows, positionOf, rowOf } from "./reset-offsets.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 
 const spec = {
@@ -33,6 +34,10 @@ const spec = {
   "to-earliest": "flag",
   "to-latest": "flag",
   "to-datetime": "value",
+  "to-offset": "value",
+  "to-current": "flag",
+  "from-file": "value",
+  export: "flag",
   timeout: "value",
 } as const
 
@@ -169,13 +174,13 @@ function memberLines({ groupId, members }: Group, isVerbose: boolean): string[] 
 }
 
 async function remove({ admin, io }: Session, options: Options): Promise<void> {
-  if (options.has("topic")) throw new OptionError("Option [delete] does not take the option: [topic]")
+  if (options.has("topic") || options.has("all-topics"))
+    throw new OptionError("Option [delete] does not take the options [topic] or [all-topics].")
   const groupIds = await meant(admin, options, "delete")
   const states = new Map((await listed(admin)).map(({ groupId, state }) => [groupId, state]))
   const failed = new Map<string, string>()
   for (const groupId of groupIds) {
-    if (!states.has(groupId))
-      failed.set(groupId, `java.lang.IllegalArgumentException: Group '${groupId}' is not a share group.`)
+    if (!states.has(groupId)) failed.set(groupId, notFound(`Group '${groupId}' is not a share group.`).message)
     else if (states.get(groupId) !== "Empty")
       failed.set(
         groupId,
@@ -193,19 +198,38 @@ async function remove({ admin, io }: Session, options: Options): Promise<void> {
 
 async function reset({ admin, env, io }: Session, options: Options): Promise<void> {
   exactlyOne(options, "reset-offsets", ["dry-run", "execute"])
-  exactlyOne(options, "reset-offsets", ["all-topics", "topic"])
-  exactlyOne(options, "reset-offsets", ["to-datetime", "to-earliest", "to-latest"])
+  exactlyOne(options, "reset-offsets", ["all-topics", "from-file", "topic"])
+  exactlyOne(options, "reset-offsets", [
+    "from-file",
+    "to-current",
+    "to-datetime",
+    "to-earliest",
+    "to-latest",
+    "to-offset",
+  ])
   const groupId = required(options, "group")
   const position = positionOf(options, env.clock.wallMs())
+  const path = options.value("from-file")
+  const ofFile = path === undefined ? undefined : parseRows(readText(path), [groupId])
   if ((await find(admin, groupId))?.state === "Stable") throw new CommandError(`Share group '${groupId}' is not empty.`)
-  const partitions = options.has("topic")
-    ? await topicPartitions(admin, options.values("topic"))
-    : await admin.listShareGroupOffsets(groupId)
-  const located = await locate(admin, partitions, position)
+  const located = await (ofFile === undefined ? newOffsets(admin, options, position) : placedRows(admin, ofFile))
   if (options.has("execute"))
     for (const { error } of await admin.alterShareGroupOffsets(groupId, located)) if (error !== undefined) throw error
   const rows = located.map((each) => ({ ...each, groupId }))
-  for (const line of resetLines(rows, [groupId])) print(io, line)
+  for (const line of options.has("export") ? [...rows.map((each) => rowOf(each)), ""] : resetLines(rows, [groupId]))
+    print(io, line)
+}
+
+async function newOffsets(admin: Admin, options: Options, position: Position) {
+  const current = () => admin.listShareGroupOffsets(required(options, "group"))
+  const partitions = options.has("topic") ? await topicPartitions(admin, options.values("topic")) : await current()
+  const located = await locate(admin, partitions, position)
+  if (!options.has("to-current")) return located
+  const known = new Map((await current()).map(({ topic, partition, offset }) => [`${partition} ${topic}`, offset]))
+  return located.map((each) => {
+    const offset = known.get(`${each.partition} ${each.topic}`) ?? -1n
+    return { ...each, offset: offset < 0n ? each.end : offset }
+  })
 }
 
 async function deleteOffsets({ admin, io }: Session, options: Options): Promise<void> {

@@ -27,7 +27,7 @@ import { CommandError, exitCodes, UsageError, OptionError } from "../../command/
 import type { Io } from "../../command/io.js"
 import { firstUsersOf, writeFirstUsers } from "./first-users.js"
 import { type Options, readOptions, required } from "./options.js"
-import { latestRelease, levelsOf, mappingLines } from "./release-versions.js"
+import { ownRelease, levelsOf, mappingLines } from "./release-versions.js"
 import { logOptions } from "../../command/session.js"
 import { print } from "./tool.js"
 import { readServerConfig } from "../../server/server-settings.js"
@@ -69,7 +69,7 @@ export async function storage([action = "", ...args]: readonly string[], io: Io)
   if (action === "random-uuid") print(io, env.random.uuid())
   else if (action === "format") await format(io, env, readConfig(io, options), options)
   else if (action === "version-mapping")
-    for (const line of mappingLines(options.value("release-version") ?? latestRelease)) print(io, line)
+    for (const line of mappingLines(options.value("release-version") ?? ownRelease)) print(io, line)
   else throw new OptionError("usage: kafka-storage {info,format,version-mapping,random-uuid} ...")
   return exitCodes.ok
 }
@@ -173,9 +173,9 @@ async function format(io: Io, env: Env, config: ServerConfig, options: Options):
   }
 }
 
-/** A new cluster always starts with the feature levels of the latest release. Errors: OptionError for other levels. */
+/** A new cluster always starts with the same feature levels. Errors: OptionError for other levels. */
 function checkFeatures(options: Options): void {
-  const latest = new Map(levelsOf(latestRelease).map(({ name, level }) => [name, level]))
+  const own = new Map(levelsOf(ownRelease).map(({ name, level }) => [name, level]))
   const release = options.value("release-version")
   const wanted = [
     ...(release === undefined ? [] : levelsOf(release)),
@@ -186,11 +186,14 @@ function checkFeatures(options: Options): void {
     }),
   ]
   // Any kraft.version is accepted, because its level follows from the way in which the voters are specified.
-  const other = wanted.find(({ name, level }) => name !== "kraft.version" && latest.get(name) !== level)
-  if (other !== undefined)
-    throw new OptionError(
-      `${other.name}=${other.level}: a new cluster has ${latest.get(other.name) ?? "no such feature"}; to change it, start the cluster and run kafka-features.sh downgrade --feature ${other.name}=${other.level}`,
-    )
+  const other = wanted.find(({ name, level }) => name !== "kraft.version" && own.get(name) !== level)
+  if (other === undefined) return
+  const level = own.get(other.name)
+  const remedy =
+    level !== undefined && other.level < level
+      ? `to change it, start the cluster and run kafka-features.sh downgrade --feature ${other.name}=${other.level}`
+      : `omit the option, and the cluster gets the levels of ${ownRelease}`
+  throw new OptionError(`${other.name}=${other.level}: a new cluster has ${level ?? "no such feature"}; ${remedy}`)
 }
 
 type FirstVoter = Parameters<typeof writeFirstVoters>[2][number]

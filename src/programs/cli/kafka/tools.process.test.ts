@@ -5,7 +5,7 @@ import { after, before, test } from "node:test"
 import { Client } from "../../../client/index.js"
 import { RunningBroker, runOttla, runProgram } from "../fixtures/command.js"
 
-/** These tests run Kafka's tools, some by their scripts. The expected output was compared with Apache Kafka 4.3. */
+/** These tests run Kafka's tools, some by their scripts. The expected output was compared with Apache Kafka. */
 const broker = new RunningBroker()
 before(() => broker.start("offsets.topic.num.partitions=1"))
 after(() => broker.stop())
@@ -208,7 +208,7 @@ test("kafka-reassign-partitions warns that copies between log directories have n
   assert.equal((await run("reassign-partitions", `${line} -1`)).err, "")
 })
 
-// The expected levels are those that Kafka 4.3.1 prints.
+// The expected levels are those that Kafka 4.4.0 prints.
 test("a release stands for the levels of its features, in version-mapping and in upgrades", async () => {
   const levels = (...numbers: number[]) =>
     ["kraft", "transaction", "group", "eligible.leader.replicas", "share", "streams"]
@@ -218,6 +218,7 @@ test("a release stands for the levels of its features, in version-mapping and in
   assert.equal((await mapping("-r", "4.0")).out, `metadata.version=25 (4.0)\n${levels(1, 2, 1, 0, 0, 0)}`)
   assert.equal((await mapping("-r", "3.9-IV0")).out, `metadata.version=21 (3.9-IV0)\n${levels(1, 0, 0, 0, 0, 0)}`)
   assert.equal((await mapping()).out, `metadata.version=30 (4.3-IV0)\n${levels(1, 2, 1, 1, 1, 1)}`)
+  assert.equal((await mapping("-r", "4.4")).out, `metadata.version=33 (4.4)\n${levels(1, 2, 1, 1, 2, 1)}`)
   assert.match((await mapping("-r", "5.0")).err, /Unknown metadata\.version '5\.0'\. Supported .*4\.3-IV0/)
   await prints(
     "features",
@@ -244,6 +245,7 @@ test("a server that starts with a formatted directory has the chosen cluster id"
   assert.match((await storage("info")).out, /Found problem:\n.*formatted does not exist/)
   assert.match((await storage("format")).err, /--cluster-id\/-t is required/)
   assert.match((await storage("format", "-t", clusterId, "-r", "4.0")).err, /kafka-features\.sh downgrade/)
+  assert.match((await storage("format", "-t", clusterId, "-r", "4.4")).err, /has 30; omit the option/)
   assert.equal(
     (await storage("format", "-t", clusterId, "--release-version", "4.3")).out,
     `Formatting metadata directory ${data}.\n`,
@@ -275,6 +277,25 @@ test("a server that starts with a formatted directory has the chosen cluster id"
   const started = await broker.shell(line)
   assert.equal(started.code, 0, started.err)
   assert.match(started.out, /^ottla is ready: node 7 at /)
+})
+
+test("kafka-producer-perf-test gives its records the keys of a range", async () => {
+  const perf = "--topic keyed --num-records 3 --payload-monotonic --throughput -1 --record-key-range 2"
+  await fails("producer-perf-test", perf, /--key-distribution must be 'range' or 'random'/)
+  await prints("producer-perf-test", `${perf} --key-distribution range`, /3 records sent/)
+  const read = "--topic keyed --partition 0 --offset 0 --max-messages 3 --formatter-property print.key=true"
+  assert.equal((await run("console-consumer", read)).out, "0\t0\n1\t1\n0\t2\n")
+})
+
+test("kafka-share-groups resets a group to an offset, exports its offsets, and reads them from a file", async () => {
+  await prints("producer-perf-test", "--topic tasks --num-records 5 --record-size 1 --throughput -1", /5 records sent/)
+  const reset = (line: string) => ["share-groups", `--reset-offsets --group workers --export ${line}`] as const
+  await prints(...reset("--topic tasks --to-offset 2 --execute"), "tasks,0,2\n\n")
+  await prints(...reset("--all-topics --to-current --dry-run"), "tasks,0,2\n\n")
+  const file = join(broker.directory, "share-offsets.csv")
+  writeFileSync(file, "tasks,0,99\n")
+  await prints(...reset(`--from-file ${file} --execute`), "tasks,0,5\n\n")
+  await prints(...reset("--topic tasks --to-current --dry-run"), "tasks,0,5\n\n")
 })
 
 test("kafka-producer-perf-test sends in transactions, and kafka-transactions describes them", async () => {
