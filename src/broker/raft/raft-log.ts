@@ -228,7 +228,7 @@ export class RaftLog implements LogView {
 
   /** Whether Apache Kafka's `kafka-storage format` made the directory. */
   async isFormatted(): Promise<boolean> {
-    return (await this.env.disk.stat(`${this.directory.path}/${bootstrapFile}`)) !== undefined
+    return (await this.bootstrapValues(this.directory.path)) !== undefined
   }
 
   /** Writes the first voters of a new quorum. Resolves when they are on the disk. */
@@ -238,10 +238,16 @@ export class RaftLog implements LogView {
     await this.writing(() => this.#snapshots.write(id, bytes))
   }
 
-  /** The records that `kafka-storage format` wrote for a new cluster. Undefined: there are none. */
+  /**
+   * The records that `kafka-storage format` wrote for a new cluster. Undefined: there are none. They are in a file of
+   * their own, or since Apache Kafka 4.4 in the snapshot at offset 0.
+   */
   async bootstrapValues(directory: string): Promise<Buffer[] | undefined> {
     const bytes = await readSmallFile(this.env.disk, `${directory}/${bootstrapFile}`)
-    return bytes === undefined ? undefined : decodeSnapshot(bytes).values
+    if (bytes !== undefined) return decodeSnapshot(bytes).values
+    const first = this.#snapshots.all.find(({ endOffset }) => endOffset === 0)
+    const values = first && (await this.#snapshots.read(first))?.values
+    return values?.length ? values : undefined
   }
 
   /** The newest complete snapshot: the state after all records below its end offset. */
@@ -253,7 +259,8 @@ export class RaftLog implements LogView {
       this.history.startAt(id.endOffset, content.controls)
       this.#scannedOffset = id.endOffset
       this.#lastTimestampMs = content.timestampMs
-      return { id, values: content.values }
+      // The records of a snapshot at offset 0 count only when the first leader has written them to the log.
+      return { id, values: id.endOffset === 0 ? [] : content.values }
     }
     if (this.log.logStartOffset > 0) {
       throw new MetadataLogError(

@@ -7,6 +7,7 @@ import { createTopics } from "../../core/protocol/messages/create-topics.js"
 import { deleteTopics } from "../../core/protocol/messages/delete-topics.js"
 import { initProducerId } from "../../core/protocol/messages/init-producer-id.js"
 import { apiVersions } from "../../core/protocol/messages/api-versions.js"
+import { encodeRecord } from "../../broker/metadata/records.js"
 import { bootstrapFeatures } from "../../broker/requests/features.js"
 import { Node, StartError } from "./node.js"
 import { type BrokerWorld, inBrokerWorld } from "./fixtures/broker-world.js"
@@ -205,11 +206,12 @@ test("a node whose metadata log has a failed disk stops", async () => {
 })
 
 /** Creates a directory as `kafka-storage format` does. */
-async function formattedByKafka(t: BrokerWorld, checkpoint: string): Promise<void> {
+async function formattedByKafka(t: BrokerWorld, checkpoint: string, path = "bootstrap.checkpoint"): Promise<void> {
   const { disk } = t.node.env
   await disk.makeDirectory("/data")
+  if (path.includes("/")) await disk.makeDirectory(`/data/${path.split("/")[0]}`)
   for (const [name, content] of [
-    ["bootstrap.checkpoint", readFileSync(join(process.cwd(), "src/broker/metadata/testdata", checkpoint))],
+    [path, readFileSync(join(process.cwd(), "src/broker/metadata/testdata", checkpoint))],
     [
       "meta.properties",
       Buffer.from("version=1\ncluster.id=4L6g3nShT-eMCtK--X86sw\nnode.id=1\ndirectory.id=uJwFSXvTQmmqMBF2kqSg5w\n"),
@@ -248,6 +250,28 @@ test("a feature that the administrator has left off stays off", async () => {
       assert.equal((await finalizedFeatures(t)).get("group.version"), undefined)
       await t.restart()
       assert.equal((await finalizedFeatures(t)).get("group.version"), undefined)
+    },
+    { notStarted: true },
+  )
+})
+
+test("the first records that kafka-storage 4.4 has put into the first snapshot are written to the log", async () => {
+  await inBrokerWorld(
+    async (t) => {
+      const snapshot = "__cluster_metadata-0/00000000000000000000-0000000000.checkpoint"
+      await formattedByKafka(t, "kafka-4.4.0-first-snapshot-group-version-0.checkpoint", snapshot)
+      await t.start()
+      const features = await finalizedFeatures(t)
+      assert.deepEqual([features.get("metadata.version"), features.get("group.version")], [30, undefined])
+      // Other nodes get only the log.
+      const log = await t.node.env.disk.readFile(`${metadataFolder}/00000000000000000000.log`, 1 << 20)
+      assert.ok(
+        log.includes(
+          encodeRecord({ type: "FeatureLevelRecord", value: { name: "metadata.version", featureLevel: 30 } }),
+        ),
+      )
+      await t.restart()
+      assert.deepEqual(await finalizedFeatures(t), features)
     },
     { notStarted: true },
   )
