@@ -1,7 +1,6 @@
 /** Returns the README's section on speed. Where there are several like rows, it has their range or their extremes. */
-import { kafkaVersion } from "../verify/harness/kafka-process.js"
 import { rows as besideRows } from "./beside/rows.js"
-import type { Results } from "./report.js"
+import { peerName, type Results } from "./report.js"
 import { faultyNodes } from "./rows.js"
 
 /** A figure without a unit is a rate. */
@@ -73,7 +72,7 @@ export function speedText(results: Results): string | undefined {
 
 Brokers and clients share two cores. Most loads have one broker and records of 1 KB. Both brokers have their default settings: Ottla confirms a record when it is safe on the disk, and Apache Kafka before that. p99 is the time within which 99 of 100 records get from the producer to the consumer. A higher ratio is better for rates, and a lower one elsewhere.
 
-| | Ottla ${results[awaitedId]!.version} | Apache Kafka ${kafkaVersion} | Ottla ÷ Kafka |
+| | Ottla ${results[awaitedId]!.version} | ${peerName(readmeIds.map((id) => results[id]))} | Ottla ÷ Kafka |
 |---|---:|---:|---:|
 ${table.join("\n")}
 

@@ -25,6 +25,8 @@ export interface Medians extends Occasion {
   readonly runs: number
   readonly ottla?: number
   readonly kafka?: number
+  /** The version of Apache Kafka that has the figure `kafka`. */
+  readonly peer?: string
   /** The lowest and the highest ratio of a run of Ottla to the run of Apache Kafka beside it. */
   readonly spread?: readonly [number, number]
   readonly limit?: number
@@ -76,7 +78,7 @@ export class Samples {
         ...this.#occasionOf(row, occasion),
         runs: Math.max(own.length, peer.length, alone.length),
         ...defined("ottla", median(own)),
-        ...defined("kafka", median(peer)),
+        ...peerFigure(median(peer)),
         ...(ratios.length > 1 && { spread: [Math.min(...ratios), Math.max(...ratios)] as const }),
         ...defined("limit", median(alone) ?? this.#valueOf(limit)),
         ...defined("condition", this.#valueOf(absoluteIf?.limit)),
@@ -95,6 +97,16 @@ export class Samples {
     const measured = limit?.needs.map((id) => median(this.of(id, "limit")))
     return measured?.every((value) => value !== undefined) ? limit?.value(...measured) : undefined
   }
+}
+
+/** The part of `Medians` for a figure of Apache Kafka that was measured now. */
+export const peerFigure = (kafka: number | undefined): Pick<Medians, "kafka" | "peer"> =>
+  kafka === undefined ? {} : { kafka, peer: kafkaVersion }
+
+/** Names Apache Kafka with the versions that these figures were measured with. */
+export function peerName(figures: readonly (Medians | undefined)[]): string {
+  const versions = new Set(figures.flatMap((figure) => figure?.peer ?? []))
+  return `Apache Kafka ${[...versions].sort().join(" and ")}`.trim()
 }
 
 const defined = (name: string, value: number | undefined) => (value === undefined ? {} : { [name]: value })
@@ -222,7 +234,6 @@ export function resultsText(results: Results, all: readonly Row[] = rows): strin
     `- Load generator: ${rdkafkaDescription.name}; ${rdkafkaDescription.settings}`,
     '- Rows that say "not decoded" use a smaller reader, which looks only at batch headers: in C for old records, otherwise in Node.js',
     "- The group stream writes and reads 0.8 to 2 GB in 4 partitions",
-    `- Peer: Apache Kafka ${kafkaVersion}`,
     "",
     ...groupNames.flatMap((group) => {
       const list = measured.filter((row) => row.group === group)
@@ -253,7 +264,9 @@ function occasionLines(results: Results, list: readonly Row[]): string[] {
   const rowsOf = new Map<string, string[]>()
   for (const { row, figures } of list) {
     const { version, machine, date, runs, note } = results[figures[0]!.id]!
-    const text = `Ottla ${version}, ${machine}, ${date}, ${runs} ${runs === 1 ? "run" : "runs"}.${note === undefined ? "" : ` ${note}`}`
+    const own = figures.map(({ id }) => results[id])
+    const peer = own.some((figure) => figure?.peer !== undefined) ? ` and ${peerName(own)}` : ""
+    const text = `Ottla ${version}${peer}, ${machine}, ${date}, ${runs} ${runs === 1 ? "run" : "runs"}.${note === undefined ? "" : ` ${note}`}`
     rowsOf.set(text, [...(rowsOf.get(text) ?? []), row])
   }
   return [...rowsOf].map(([text, names]) => (rowsOf.size === 1 ? text : `${names.join(", ")}: ${text}`))

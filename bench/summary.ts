@@ -1,9 +1,8 @@
 /** Returns the tables and the chart of docs/reference/performance.md. */
-import { kafkaVersion } from "../verify/harness/kafka-process.js"
 import { ratioChart } from "./chart.js"
 import { ordinaryRows } from "./ordinary/rows.js"
 import { type Shape, shapeOf } from "./ordinary/shape.js"
-import { formatValue, type Results } from "./report.js"
+import { formatValue, peerName, type Results } from "./report.js"
 import { rows } from "./rows.js"
 
 type Line = readonly [id: string, label: string]
@@ -81,7 +80,7 @@ export function summaryText(results: Results): string | undefined {
     return (
       spread &&
       commit &&
-      `Ottla ${version} (${commit}) and Apache Kafka ${kafkaVersion}, on ${date}: ${machine}. ${note}`.trim()
+      `Ottla ${version} (${commit}) and ${peerName([results[id]])}, on ${date}: ${machine}. ${note}`.trim()
     )
   })
   if (occasions[0] === undefined || new Set(occasions).size > 1) return undefined

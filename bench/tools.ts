@@ -40,7 +40,9 @@ export async function kafkaJars(
   if (given === "none") return { missing: "not asked for" }
   if (given !== undefined) {
     const path = join(resolve(given), "libs")
-    return existsSync(path) ? { path } : { missing: "the folder given as peer has no libs" }
+    // Results name the reference version, so another one must not be measured.
+    const jar = `kafka_2.13-${kafkaVersion}.jar`
+    return existsSync(join(path, jar)) ? { path } : { missing: `the folder given as peer has no libs/${jar}` }
   }
   const directory = join(work, `kafka-${kafkaVersion}`)
   const path = join(directory, "libs")

@@ -11,7 +11,7 @@ import { median } from "../../verify/harness/statistics.js"
 import { kafkaCluster, ottlaCluster } from "../clusters.js"
 import { UsageError } from "../options.js"
 import { Processes } from "../processes.js"
-import { Samples } from "../report.js"
+import { peerFigure, Samples } from "../report.js"
 import { occasionOn, storeFigures } from "../stored.js"
 import { kafka, ottla } from "../systems.js"
 import { compiledWithRdkafka, kafkaJars, nodeProgram, type Tool } from "../tools.js"
@@ -74,7 +74,7 @@ function candidatesOf(suite: Suite, builds: ReadonlyMap<string, string>, node: s
 function store(name: string, machine: string, systems: readonly (readonly Figures[])[]): void {
   const [own, peer] = systems.map((runs) => median(runs.flatMap(({ p99Ms }) => p99Ms ?? [])))
   if (own === undefined) return
-  const medians = { ...occasionOn(machine), runs: systems[0]!.length, ottla: own, ...(peer && { kafka: peer }) }
+  const medians = { ...occasionOn(machine), runs: systems[0]!.length, ottla: own, ...peerFigure(peer) }
   storeFigures(process.cwd(), { [`beside/${name}`]: medians })
 }
 

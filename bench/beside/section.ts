@@ -1,5 +1,5 @@
 /** Returns the section of bench/RESULTS.md with the stored figures of `npm run bench -- beside`. */
-import { formatValue, type Results } from "../report.js"
+import { formatValue, peerName, type Results } from "../report.js"
 import { light } from "./measure.js"
 import { rows } from "./rows.js"
 
@@ -23,7 +23,7 @@ export function besideText(results: Results): string {
 
 ${[...occasions].join("\n\n")}
 
-| row | other work | Ottla | Apache Kafka |
+| row | other work | Ottla | ${peerName(measured)} |
 |---|---|---:|---:|
 ${lines.join("\n")}`
 }

@@ -1,6 +1,5 @@
 /** Returns the section of docs/reference/performance.md with the group `large-batches`. */
-import { kafkaVersion } from "../../verify/harness/kafka-process.js"
-import type { Results } from "../report.js"
+import { peerName, type Results } from "../report.js"
 import { codecs, largeBatchRows, nodeBrokerCounts } from "./rows.js"
 
 export const largeBatchTitle = "Large compressed batches"
@@ -58,5 +57,5 @@ The next table has the costs of [several brokers in each node](clusters.md#one-b
 
 ${table(["brokers in a node", "batches of 50, lz4: µs", "disk operations", "batches of 500, zstd, `header`: µs", "disk operations"], brokers)}
 
-Ottla ${version} (${commit}) and Apache Kafka ${kafkaVersion}, on ${date}: ${machine}. Figures are medians of ${runs} runs. [\`ottla bench produce\`](commands.md#ottla-bench-produce) sends such a load to your own cluster.`
+Ottla ${version} (${commit}) and ${peerName(rates)}, on ${date}: ${machine}. Figures are medians of ${runs} runs. [\`ottla bench produce\`](commands.md#ottla-bench-produce) sends such a load to your own cluster.`
 }
