@@ -9,6 +9,7 @@ import { randomBytes } from "node:crypto"
 import { chmodSync, existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { join, relative } from "node:path"
 import { formatProperties } from "../src/core/config/properties.js"
+import { ownRelease } from "../src/programs/cli/kafka/release-versions.js"
 import type { Settings } from "../verify/harness/broker-process.js"
 import {
   KafkaProcess,
@@ -34,8 +35,11 @@ import { RunningTool } from "../verify/harness/running-tool.js"
 
 export { kafkaVersion }
 
-/** Of MirrorMaker, the file connectors and the example of Streams. Maven did not provide newer jars of them. */
-export const applicationsVersion = "4.3.1"
+/**
+ * Of MirrorMaker, the file connectors, the example of Streams, and the integration tests of the clients. Maven did not
+ * provide newer jars of them.
+ */
+export const earlierVersion = "4.3.1"
 
 /** `names` are separated by white space. */
 export const ofKafka = (names: string, version: string = kafkaVersion): string[] =>
@@ -46,7 +50,7 @@ export const logger = "org.slf4j:slf4j-simple:1.7.36"
 // These applications use only public interfaces. Their libraries are named, so that they have the reference version.
 const artifacts = [
   ...ofKafka("kafka_2.13 kafka-tools kafka-shell kafka-clients kafka-streams connect-api connect-runtime connect-json"),
-  ...ofKafka("kafka-streams-examples connect-file", applicationsVersion),
+  ...ofKafka("kafka-streams-examples connect-file", earlierVersion),
   logger,
 ]
 
@@ -142,10 +146,7 @@ export const javaClassPath = async (): Promise<string> => join(await jars(), "*"
 
 /** MirrorMaker uses internal classes of Connect, so all its jars have one version. Errors: `Skip`. */
 export const mirrorMakerClassPath = async (): Promise<string> =>
-  join(
-    await jars("mirror-maker", [...ofKafka("connect-mirror connect-mirror-client", applicationsVersion), logger]),
-    "*",
-  )
+  join(await jars("mirror-maker", [...ofKafka("connect-mirror connect-mirror-client", earlierVersion), logger]), "*")
 
 async function javaArguments(tool: KafkaTool, args: readonly string[]): Promise<string[]> {
   const classPath = await (tool === "connect-mirror-maker" ? mirrorMakerClassPath() : javaClassPath())
@@ -211,20 +212,26 @@ export async function kafkaScripts(): Promise<string> {
 
 /**
  * Starts Apache Kafka on a data directory. A new directory is formatted; one with `meta.properties` is used as it is.
- * Resolves when the broker responds. `settings` are added to the settings of a single node.
+ * Resolves when the broker responds. `settings` are added to the settings of a single node. `isForOttla`: a new
+ * directory gets the feature levels with which Ottla can open it.
  */
 export async function startKafka(
   dataDirectory: string,
   settings: Settings = {},
-  { port, nodeId = 1 }: { readonly port?: number | undefined; readonly nodeId?: number } = {},
+  {
+    port,
+    nodeId = 1,
+    isForOttla = false,
+  }: { readonly port?: number | undefined; readonly nodeId?: number; readonly isForOttla?: boolean } = {},
 ): Promise<KafkaProcess> {
   const own = { nodeId, port: port ?? (await freePort()), controllerPort: await freePort() }
   const config = join(dataDirectory, "..", `kafka-${own.port}.properties`)
   const all = { ...voterSettings(own, [own]), ...singleNodeSettings, "log.dirs": dataDirectory, ...settings }
   writeFileSync(config, formatProperties(all))
   const options = { jars: await jars(), javaOptions: ["-Xms256m", ...javaOptions.slice(1)], config }
+  const clusterId = Buffer.from(randomBytes(8).toString("hex")).toString("base64url")
   if (!existsSync(join(dataDirectory, "meta.properties")))
-    await KafkaProcess.format(options, Buffer.from(randomBytes(8).toString("hex")).toString("base64url"))
+    await KafkaProcess.format(options, clusterId, isForOttla ? [`--release-version=${ownRelease}`] : [])
   const broker = new KafkaProcess(options, own.port)
   await untilResponds(broker)
   return broker

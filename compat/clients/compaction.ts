@@ -36,7 +36,7 @@ const ottla: Side = {
   name: "ottla",
   start: async (dataDirectory) => BrokerProcess.start({ dataDirectory, settings: { "node.id": "1", ...settings } }),
 }
-const kafka: Side = { name: "kafka", start: (directory) => startKafka(directory, settings) }
+const kafka: Side = { name: "kafka", start: (directory) => startKafka(directory, settings, { isForOttla: true }) }
 
 /** The newest value of each key. Null: the key was deleted. */
 type Newest = Map<string, string | null>

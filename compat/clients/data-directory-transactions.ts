@@ -60,7 +60,7 @@ const ottla: Side = {
   name: "ottla",
   start: async (dataDirectory) => BrokerProcess.start({ dataDirectory, settings: { "node.id": "1", ...settings } }),
 }
-const kafka: Side = { name: "kafka", start: (directory) => startKafka(directory, settings) }
+const kafka: Side = { name: "kafka", start: (directory) => startKafka(directory, settings, { isForOttla: true }) }
 
 /** What readers of committed records must find, and the producers that continue with the next broker. */
 class Expected {

@@ -172,7 +172,7 @@ const ottla = {
   name: "ottla",
   start: async (dataDirectory: string) => BrokerProcess.start({ dataDirectory, settings: { "node.id": "1" } }),
 }
-const kafka = { name: "kafka", start: (directory: string) => startKafka(directory) }
+const kafka = { name: "kafka", start: (directory: string) => startKafka(directory, {}, { isForOttla: true }) }
 
 export const dataDirectoryChecks: readonly Check[] = [
   {

@@ -4,16 +4,20 @@ import { once } from "node:events"
 import { delimiter, join } from "node:path"
 import { createInterface } from "node:readline"
 import { ownProgram } from "../../verify/harness/broker-process.js"
-import { jars, kafkaVersion, logger, ofKafka } from "../kafka.js"
+import { earlierVersion, jars, kafkaVersion, logger, ofKafka } from "../kafka.js"
 import { atEnd, repository, runOk, start, temporaryDirectory } from "../work.js"
 
 const artifacts = [
   ...ofKafka("kafka-tools kafka-streams kafka-test-common-runtime"),
   ...ofKafka(
-    `kafka-clients-integration-tests kafka-tools kafka_2.13 kafka-server kafka-server-common kafka-clients kafka-storage
-    kafka-metadata kafka-raft kafka-group-coordinator kafka-streams kafka-streams-integration-tests`,
+    "kafka-tools kafka_2.13 kafka-server kafka-server-common kafka-clients kafka-storage",
     `${kafkaVersion}:test`,
   ),
+  ...ofKafka(
+    "kafka-server kafka-server-common kafka-clients kafka-storage kafka-metadata kafka-group-coordinator kafka-streams",
+    `${kafkaVersion}:test-fixtures`,
+  ),
+  ...ofKafka("kafka-clients-integration-tests kafka-streams-integration-tests", `${earlierVersion}:test`),
   "org.mockito:mockito-core:5.20.0",
   "org.bouncycastle:bcpkix-jdk18on:1.80",
   "junit:junit:4.13.2",

@@ -18,9 +18,9 @@ export const groups: Readonly<Record<string, readonly string[]>> = {
   quick: [
     ...inPackage(
       "kafka.server",
-      `JoinGroupRequest LeaveGroupRequest OffsetCommitRequest TxnOffsetCommitRequest ShareGroupDescribeRequest
-      CreateTopicsRequest ProduceRequest`,
+      `JoinGroupRequest LeaveGroupRequest OffsetCommitRequest TxnOffsetCommitRequest ShareGroupDescribeRequest`,
     ),
+    ...inPackage(`${server}.requests`, "ProduceRequest"),
     ...inPackage(`${clients}.admin`, "AdminFenceProducers DescribeProducersWithBrokerId DescribeAuthorizedOperations"),
     ...inPackage(`${clients}.consumer`, "PlaintextConsumerAssign"),
     ...inPackage(tools, "UserScramCredentialsCommand LogDirsCommand"),
@@ -32,11 +32,11 @@ export const groups: Readonly<Record<string, readonly string[]>> = {
       PlaintextConsumerFetch PlaintextConsumerCallback PlaintextConsumerClose ConsumerIntegration ConsumerBounce
       ConsumerTopicCreation`,
     ),
-    ...inPackage("kafka.api", "PlaintextConsumerAssignors PlaintextConsumer"),
+    ...inPackage("kafka.api", "PlaintextConsumerAssignors"),
     ...inPackage(clients, "ClientRebootstrap"),
   ],
   producer: [
-    ...inPackage("kafka.api", "Transactions TransactionsBounce PlaintextProducerSend"),
+    ...inPackage("kafka.api", "TransactionsBounce PlaintextProducerSend"),
     ...inPackage(clients, "TransactionsExpiration TransactionsWithMaxInFlightOne"),
     ...inPackage(
       `${clients}.producer`,
@@ -65,7 +65,6 @@ export const groups: Readonly<Record<string, readonly string[]>> = {
       `AutoTopicCreation DeleteTopic DescribeFeatures DynamicGroupConfigIntegration ListOffsetsIntegration
       RackAwareAutoTopicCreation StaticBrokerConfig`,
     ),
-    ...inPackage("kafka.admin", "AddPartitions"),
   ],
   requests: [
     ...inPackage(

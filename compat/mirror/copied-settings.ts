@@ -38,7 +38,7 @@ const keysOf = async (site: Site): Promise<string> =>
 
 export const copiedSettings: Check = {
   name: "mirror-settings",
-  about: "settings and deleted keys, from Apache Kafka 4.3.1 to Ottla and back",
+  about: "settings and deleted keys, from Apache Kafka to Ottla and back",
   needsBroker: false,
   run: () =>
     withKafkaAndOttla(async (kafka, ottla) => {

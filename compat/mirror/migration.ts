@@ -28,7 +28,7 @@ async function work({ client }: Site, count: number): Promise<number[]> {
 
 export const migration: Check = {
   name: "migration",
-  about: "from Apache Kafka 4.3.1 to Ottla and back",
+  about: "from Apache Kafka to Ottla and back",
   needsBroker: false,
   run: () =>
     withKafkaAndOttla(async (kafka, ottla) => {

@@ -117,7 +117,7 @@ async function conflictAndDeletedKey(kafka: Site, ottla: Site): Promise<string> 
 
 export const promotion: Check = {
   name: "mirror-promotion",
-  about: "incomplete moves from and to Apache Kafka 4.3.1",
+  about: "incomplete moves from and to Apache Kafka",
   needsBroker: false,
   run: () =>
     withKafkaAndOttla(async (kafka, ottla) => {

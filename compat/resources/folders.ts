@@ -104,7 +104,7 @@ async function moreBrokers(count: number): Promise<string> {
 async function inKafka(machines: Machines): Promise<void> {
   const own = machines.all[0]!
   const settings = voterSettings(own, [own])
-  const first = await startKafka(machines.path("data"), settings, { port: own.port })
+  const first = await startKafka(machines.path("data"), settings, { port: own.port, isForOttla: true })
   const port = own.port + brokerPortStride
   const listeners = `PLAINTEXT://127.0.0.1:${port}`
   const ofSecond = {

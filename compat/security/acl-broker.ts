@@ -65,7 +65,7 @@ export class AclBroker {
     }
     const process =
       product === "kafka"
-        ? await startKafka(dataDirectory, settings, { port })
+        ? await startKafka(dataDirectory, settings, { port, isForOttla: true })
         : await BrokerProcess.start({ port, dataDirectory, settings })
     return new AclBroker(process, { broker, controller })
   }

@@ -28,7 +28,7 @@ type Side = "ottla" | "kafka"
 
 const startBroker = async (side: Side, dataDirectory: string) =>
   side === "kafka"
-    ? startKafka(dataDirectory, settings)
+    ? startKafka(dataDirectory, settings, { isForOttla: true })
     : BrokerProcess.start({ dataDirectory, settings: { "node.id": "1", ...settings } })
 
 class Turns {

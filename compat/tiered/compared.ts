@@ -27,10 +27,10 @@ const common = {
 
 async function testJar(): Promise<string> {
   const folder = join(workDirectory, "kafka-storage-test")
-  const jar = join(folder, `kafka-storage-${kafkaVersion}-test.jar`)
+  const jar = join(folder, `kafka-storage-${kafkaVersion}-test-fixtures.jar`)
   if (existsSync(jar)) return jar
   if (!onPath("mvn")) throw new Skip("mvn is missing")
-  const artifact = `-Dartifact=org.apache.kafka:kafka-storage:${kafkaVersion}:jar:test`
+  const artifact = `-Dartifact=org.apache.kafka:kafka-storage:${kafkaVersion}:jar:test-fixtures`
   const result = await run("mvn", ["-q", "-B", "dependency:copy", artifact, `-DoutputDirectory=${folder}`], {
     timeoutMs: 300_000,
   })

@@ -41,17 +41,22 @@ async function classPath(): Promise<string> {
   const libraries = await javaClassPath()
   if (!onPath("javac")) throw new Skip("javac is missing")
   const folder = join(workDirectory, "kafka-tests")
-  const names = ["kafka-streams", "kafka-clients"]
-  const jarOf = (name: string): string => join(folder, `${name}-${kafkaVersion}-test.jar`)
-  for (const name of names) {
-    if (existsSync(jarOf(name))) continue
+  const paths = [libraries]
+  for (const [name, classifier] of [
+    ["kafka-streams", "test"],
+    ["kafka-streams", "test-fixtures"],
+    ["kafka-clients", "test-fixtures"],
+  ]) {
+    const jar = join(folder, `${name}-${kafkaVersion}-${classifier}.jar`)
+    paths.push(jar)
+    if (existsSync(jar)) continue
     if (!onPath("mvn")) throw new Skip("mvn is missing")
-    const artifact = `-Dartifact=org.apache.kafka:${name}:${kafkaVersion}:jar:test`
+    const artifact = `-Dartifact=org.apache.kafka:${name}:${kafkaVersion}:jar:${classifier}`
     const args = ["-q", "-B", "dependency:copy", artifact, `-DoutputDirectory=${folder}`]
     const { code, stdout } = await run("mvn", args, { timeoutMs: withinMs })
     if (code !== 0) throw new Skip(`mvn could not fetch the tests of ${name}: ${tail(stdout, 2)}`)
   }
-  return [libraries, ...names.map(jarOf)].join(delimiter)
+  return paths.join(delimiter)
 }
 
 async function checkTool(bootstrap: string): Promise<void> {

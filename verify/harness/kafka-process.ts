@@ -76,8 +76,8 @@ export class KafkaProcess extends RunningTool {
   }
 
   /** Prepares a new data directory. */
-  static async format(options: KafkaOptions, clusterId: string): Promise<void> {
+  static async format(options: KafkaOptions, clusterId: string, more: readonly string[] = []): Promise<void> {
     const format = ["kafka.tools.StorageTool", "format", `--cluster-id=${clusterId}`, "-c", options.config]
-    await runOk("java", [...javaArguments(options), ...format])
+    await runOk("java", [...javaArguments(options), ...format, ...more])
   }
 }

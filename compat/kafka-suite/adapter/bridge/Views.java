@@ -17,7 +17,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import kafka.cluster.Partition;
-import kafka.log.LogManager;
 import kafka.network.SocketServer;
 import kafka.raft.KafkaRaftManager;
 import kafka.server.KafkaConfig;
@@ -58,10 +57,10 @@ import org.apache.kafka.server.authorizer.Authorizer;
 import org.apache.kafka.server.common.ApiMessageAndVersion;
 import org.apache.kafka.server.common.KRaftVersion;
 import org.apache.kafka.storage.internals.log.LogCleaner;
+import org.apache.kafka.storage.internals.log.LogManager;
 import org.apache.kafka.storage.internals.log.UnifiedLog;
 import org.apache.kafka.test.TestUtils;
 import scala.Option;
-import scala.jdk.javaapi.CollectionConverters;
 
 /**
  * The objects inside a server that tests use to wait for a change, or to find a port or a leader. Each shows what the
@@ -182,13 +181,13 @@ public final class Views {
     public LogManager logManager() {
         var directories = config.logDirs().stream().map(File::new).toList();
         return new View<>(LogManager.class)
-            .with("liveLogDirs", args -> CollectionConverters.asScala(directories))
+            .with("liveLogDirs", args -> directories)
             .with("cleaner", args -> new View<>(LogCleaner.class)
                 .with("awaitCleaned", call -> awaitCleaned((TopicPartition) call[0], (long) call[1], (long) call[2]))
                 .get())
             .with("getLog", args -> {
                 if (args.length > 1 && (boolean) args[1]) throw new NeedsInternals("the future log of a move");
-                return logOf((TopicPartition) args[0]);
+                return Optional.ofNullable(logOf((TopicPartition) args[0]).getOrElse(() -> null));
             })
             .get();
     }

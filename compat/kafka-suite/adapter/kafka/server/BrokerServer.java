@@ -2,9 +2,7 @@ package kafka.server;
 
 import java.time.Duration;
 import java.util.Map;
-import java.util.Properties;
 import java.util.concurrent.CompletableFuture;
-import kafka.log.LogManager;
 import kafka.network.SocketServer;
 import org.apache.kafka.common.internals.Plugin;
 import org.apache.kafka.common.network.ListenerName;
@@ -15,6 +13,7 @@ import org.apache.kafka.metadata.KRaftMetadataCache;
 import org.apache.kafka.security.CredentialProvider;
 import org.apache.kafka.server.BrokerLifecycleManager;
 import org.apache.kafka.server.authorizer.Authorizer;
+import org.apache.kafka.storage.internals.log.LogManager;
 import bridge.Node;
 import bridge.View;
 import bridge.Views;
@@ -79,9 +78,8 @@ public class BrokerServer implements KafkaBroker {
 
     /** Tests create the topic of offsets themselves, and ask the coordinator for its settings. */
     public GroupCoordinator groupCoordinator() {
-        var settings = new Properties();
         var segmentBytes = config().getInt("offsets.topic.segment.bytes").toString();
-        settings.putAll(Map.of("cleanup.policy", "compact", "compression.type", "producer", "segment.bytes", segmentBytes));
+        var settings = Map.of("cleanup.policy", "compact", "compression.type", "producer", "segment.bytes", segmentBytes);
         return new View<>(GroupCoordinator.class).with("groupMetadataTopicConfigs", args -> settings).get();
     }
 }

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import kafka.network.SocketServer;
 import kafka.raft.KafkaRaftManager;
@@ -11,12 +12,11 @@ import org.apache.kafka.common.internals.Plugin;
 import org.apache.kafka.common.metadata.FeatureLevelRecord;
 import org.apache.kafka.controller.Controller;
 import org.apache.kafka.metadata.KafkaConfigSchema;
-import org.apache.kafka.metadata.bootstrap.BootstrapDirectory;
 import org.apache.kafka.metadata.bootstrap.BootstrapMetadata;
 import org.apache.kafka.metadata.properties.PropertiesUtils;
+import org.apache.kafka.metadata.util.BatchFileWriter;
 import org.apache.kafka.server.authorizer.Authorizer;
 import org.apache.kafka.server.common.ApiMessageAndVersion;
-import org.apache.kafka.server.common.MetadataVersion;
 import bridge.Node;
 import scala.Option;
 
@@ -32,19 +32,23 @@ public class ControllerServer {
     }
 
     /**
-     * Writes the first records of the cluster where a process reads them. Tests ask for the unreleased metadata.version
-     * by default, and get the newest released one.
+     * Writes the first records of the cluster where a process reads them. Tests ask for unreleased levels of features by
+     * default, and get those of a new cluster of Ottla.
      */
     private void store(BootstrapMetadata wanted) {
-        short released = MetadataVersion.latestProduction().featureLevel();
-        var records = BootstrapMetadata.fromRecords(wanted.records().stream().map(record ->
-            record.message() instanceof FeatureLevelRecord feature && feature.featureLevel() > released
-                ? new ApiMessageAndVersion(feature.duplicate().setFeatureLevel(released), record.version())
-                : record).toList(), wanted.source());
+        var highest = Map.of("metadata.version", (short) 30, "share.version", (short) 1);
+        var records = wanted.records().stream().map(record ->
+            record.message() instanceof FeatureLevelRecord feature
+                && feature.featureLevel() > highest.getOrDefault(feature.name(), Short.MAX_VALUE)
+                ? new ApiMessageAndVersion(feature.duplicate().setFeatureLevel(highest.get(feature.name())), record.version())
+                : record).toList();
         try {
             var folder = config().metadataLogDir();
-            Files.deleteIfExists(Path.of(folder, BootstrapDirectory.BINARY_BOOTSTRAP_FILENAME));
-            new BootstrapDirectory(folder).writeBinaryFile(records);
+            var bootstrap = Path.of(folder, BootstrapMetadata.BINARY_BOOTSTRAP_FILENAME);
+            Files.deleteIfExists(bootstrap);
+            try (var writer = BatchFileWriter.open(bootstrap)) {
+                writer.append(records);
+            }
             // A test can give Kafka another directory id than the one in the file. A test that uses the folders of an
             // earlier cluster has a new cluster id too; the file then stays, because the brokers keep theirs.
             var identity = shared.metaPropsEnsemble().logDirProps().get(folder);
