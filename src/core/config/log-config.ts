@@ -83,7 +83,7 @@ export interface LogConfig {
   readonly maxCompactionLagMs: number
 }
 
-/** Kafka 4.3's defaults with Ottla's flush policy. */
+/** Kafka 4.4's defaults with Ottla's flush policy. */
 export const defaultLogConfig: LogConfig = {
   segmentBytes: 1073741824,
   segmentMs: 604800000,

@@ -2,7 +2,7 @@
  * Encodes and decodes the records of `__consumer_offsets`.
  *
  * A key begins with the record type and a value with its version, both as int16. The fields are declared in
- * `protocol/messages/group-records.ts`. Values are written in the versions that Apache Kafka 4.3 writes, so that each
+ * `protocol/messages/group-records.ts`. Values are written in the versions that Apache Kafka 4.4 writes, so that each
  * can read the records of the other.
  */
 import { MalformedError, Reader } from "../../../core/base/reader.js"
@@ -54,7 +54,7 @@ interface Kind {
 const keyVersion = 0
 const initialBytes = 128
 
-/** Versions that Kafka 4.3 writes, for values where this is neither 0 nor the only version. */
+/** Versions that Kafka 4.4 writes, for values where this is neither 0 nor the only version. */
 const writtenVersions: { readonly [Type in GroupRecordType]?: number } = { OffsetCommit: 4, GroupMetadata: 3 }
 /** The only version of an offset that has an expiry time. */
 const expiringOffsetVersion = 1
