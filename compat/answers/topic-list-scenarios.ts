@@ -283,6 +283,7 @@ async function transactions(session: Session): Promise<void> {
     )
     const topics = entries.map((entry) => ({
       name: entry.name,
+      topicId: entry.topicId,
       partitions: indexed(entry, { committedOffset: 1, committedMetadata: "" }),
     }))
     const request = {
@@ -293,7 +294,7 @@ async function transactions(session: Session): Promise<void> {
       memberId: "",
       topics,
     }
-    await session.ask(label, txnOffsetCommit, 5, request, partitionsOfTopics)
+    for (const version of [5, 6]) await session.ask(label, txnOffsetCommit, version, request, partitionsOfTopics)
   }
 }
 

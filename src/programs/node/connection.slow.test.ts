@@ -67,7 +67,7 @@ test("ApiVersions lists the supported APIs, and refuses an invalid software name
 // KIP-1242
 test("a client that expects another cluster or another broker at this address must bootstrap again", async () => {
   await inBrokerWorld(async (t) => {
-    const own = await t.client.send(metadata, 12, { topics: [] })
+    const own = await t.client.send(metadata, 12, metadata.request.create({ topics: [] }))
     const [ownCluster, ownNode] = [own.clusterId, own.brokers[0]!.nodeId]
     for (const [clusterId, nodeId, expected] of [
       [ownCluster, ownNode, Errors.NONE],

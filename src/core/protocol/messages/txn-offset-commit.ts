@@ -4,12 +4,13 @@
  * New in v2: leader epochs (KIP-320); v3: the member that commits (KIP-447); v5: the group is added to the transaction
  * automatically (KIP-890); v6: topic ids, and the errors GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH (KIP-1319).
  */
+import { zeroUuid } from "../../base/ids.js"
 import { array, int16, int32, int64, string, uuid } from "../field.js"
 import { api } from "../message.js"
 
 const topic = {
-  name: string({ versions: "0-5", ignorable: true }),
-  topicId: uuid({ versions: "6+", ignorable: true }),
+  name: string({ versions: "0-5", default: "", ignorable: true }),
+  topicId: uuid({ versions: "6+", default: zeroUuid, ignorable: true }),
 } as const
 
 export const txnOffsetCommit = api({

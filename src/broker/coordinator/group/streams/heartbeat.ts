@@ -162,7 +162,8 @@ export class Heartbeats {
       result: () => {
         const current = this.membership.find(groupId) ?? group
         const knowsEndpoints =
-          request.endpointInformationEpoch === current.endpointsEpoch && (own.wasAnswered || !known)
+          request.endpointInformationEpoch === current.endpointsEpoch &&
+          (own.wasAnswered || !known || replacedId !== undefined)
         own.wasAnswered = true
         const response = {
           ...noTasksResponse(Errors.NONE),
