@@ -47,10 +47,10 @@ export const ofKafka = (names: string, version: string = kafkaVersion): string[]
 
 export const logger = "org.slf4j:slf4j-simple:1.7.36"
 
-// These applications use only public interfaces. Their libraries are named, so that they have the reference version.
+// The example uses only public interfaces. Its libraries are named, so that they have the reference version.
 const artifacts = [
   ...ofKafka("kafka_2.13 kafka-tools kafka-shell kafka-clients kafka-streams connect-api connect-runtime connect-json"),
-  ...ofKafka("kafka-streams-examples connect-file", earlierVersion),
+  ...ofKafka("kafka-streams-examples", earlierVersion),
   logger,
 ]
 
@@ -144,12 +144,15 @@ export const javaOptions = [
 /** Returns a class path with all of Kafka's jars. Errors: `Skip`. */
 export const javaClassPath = async (): Promise<string> => join(await jars(), "*")
 
-/** MirrorMaker uses internal classes of Connect, so all its jars have one version. Errors: `Skip`. */
-export const mirrorMakerClassPath = async (): Promise<string> =>
-  join(await jars("mirror-maker", [...ofKafka("connect-mirror connect-mirror-client", earlierVersion), logger]), "*")
+/** MirrorMaker and the file connectors use internal classes, so all their jars have one version. Errors: `Skip`. */
+export async function earlierConnectClassPath(): Promise<string> {
+  const list = [...ofKafka("connect-mirror connect-mirror-client connect-file", earlierVersion), logger]
+  return join(await jars("earlier-connect", list), "*")
+}
 
 async function javaArguments(tool: KafkaTool, args: readonly string[]): Promise<string[]> {
-  const classPath = await (tool === "connect-mirror-maker" ? mirrorMakerClassPath() : javaClassPath())
+  const isEarlier = tool === "connect-mirror-maker" || tool === "connect-standalone"
+  const classPath = await (isEarlier ? earlierConnectClassPath() : javaClassPath())
   return [...javaOptions, "-cp", classPath, mainClasses[tool], ...args]
 }
 

@@ -6,7 +6,7 @@ import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs
 import { join } from "node:path"
 import type { Check } from "../check.js"
 import { WireClient } from "../../verify/harness/wire-client.js"
-import { kafkaVersion, startKafkaTool } from "../kafka.js"
+import { earlierVersion, startKafkaTool } from "../kafka.js"
 import { expect, expectEqual, freePort, temporaryDirectory } from "../work.js"
 
 const linesPerStep = 200
@@ -18,7 +18,7 @@ const properties = (entries: Readonly<Record<string, string>>) =>
 
 export const connectStandalone: Check = {
   name: "connect-standalone",
-  about: `Kafka Connect ${kafkaVersion}, file source and sink`,
+  about: `Kafka Connect ${earlierVersion}, file source and sink`,
   async run(context) {
     const topic = context.topic("connect")
     const directory = temporaryDirectory("connect")

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises"
 import { isDeepStrictEqual } from "node:util"
 import { offsetSyncOf } from "../../src/services/mirror/translated/mirror-maker.js"
 import type { Check } from "../check.js"
-import { javaOptions, mirrorMakerClassPath, startKafkaTool } from "../kafka.js"
+import { earlierConnectClassPath, javaOptions, startKafkaTool } from "../kafka.js"
 import type { RunningTool } from "../../verify/harness/running-tool.js"
 import { expect, expectEqual, freePort, repository, runOk, temporaryDirectory } from "../work.js"
 import { numbered, type Site } from "./steps.js"
@@ -83,7 +83,7 @@ async function takeOver(kafka: Site, ottla: Site): Promise<void> {
   await commit(kafka, "billing", "orders", offset)
   await ottla.mirror("promote", "kafka")
   await runner.stop()
-  const classPath = ["-cp", await mirrorMakerClassPath(), join(repository, "compat/mirror/ReadCheckpoints.java")]
+  const classPath = ["-cp", await earlierConnectClassPath(), join(repository, "compat/mirror/ReadCheckpoints.java")]
   const read = await runOk("java", [...javaOptions, ...classPath, ottla.bootstrap, "kafka", "billing"])
   const translated = await offsetOf(ottla, "billing", "kafka.orders")
   expectEqual(read.trim().split("\n"), [`offset kafka.orders-0 ${translated}`, "heartbeats true"], "RemoteClusterUtils")
