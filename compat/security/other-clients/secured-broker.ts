@@ -5,6 +5,7 @@
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { Client } from "../../../src/client/index.js"
+import { ownRelease } from "../../../src/programs/cli/kafka/release-versions.js"
 import { formatProperties } from "../../../src/core/config/properties.js"
 import { createAuthority, issueCertificate } from "../../../src/core/security/tls/issue-certificates.js"
 import { BrokerProcess } from "../../../verify/harness/broker-process.js"
@@ -121,7 +122,8 @@ export async function startSecuredBroker(
     "--add-scram",
     `SCRAM-SHA-${bits}=[name=${username},password=${password}]`,
   ])
-  await kafkaTool("kafka-storage", ["format", "--standalone", "-c", config, "-t", `${"B".repeat(21)}A`, ...users])
+  const format = ["format", "--standalone", `--release-version=${ownRelease}`]
+  await kafkaTool("kafka-storage", [...format, "-c", config, "-t", `${"B".repeat(21)}A`, ...users])
   const server =
     system === "ottla"
       ? await BrokerProcess.start({ port, folder, dataDirectory: file("data") })
