@@ -169,3 +169,16 @@ test("the lag includes partitions of other leaders, and offsets survive the loss
     await t.passTime(15_000)
     assert.deepEqual(await progress(admin), expected)
   }))
+
+test("a group that starts at the end reads an added partition from its start", () =>
+  inAdminWorld(async (t, admin) => {
+    const { epoch } = await join(t)
+    await admin.createPartitions([{ name: "t", count: 3 }])
+    await t.produce(batchOf(["early"]), { partition: 2 })
+    await beat(t, epoch)
+    await t.passTime(1000)
+    assert.deepEqual(
+      (await progress(admin)).map(([offset]) => offset),
+      [-1n, -1n, 0n],
+    )
+  }, options))

@@ -5,7 +5,10 @@
  * Source: KIP-932; Kafka's GroupMetadataManager for the errors.
  */
 import { partitionsIn, sameAssignment } from "../../../../core/assignment/assignor.js"
+import type { Offset } from "../../../../core/base/ids.js"
 import { Errors } from "../../../../core/protocol/errors.js"
+import { groupOverrides, topicsSetting } from "../../../metadata/queues.js"
+import type { ShareKey } from "../../share/contract.js"
 import { writeError } from "../classic/responses.js"
 import { joiningEpoch, leavingEpoch } from "../consumer/consumer-member.js"
 import { type Refused, refusal, refused } from "../consumer/heartbeat-request.js"
@@ -104,10 +107,16 @@ export class Heartbeats {
     const planned = this.#plan(group, described, hasNewTopics ? `member ${memberId} ${change}` : undefined, live, now)
     const isCurrent = !hasNewTopics && before.memberEpoch === planned.assignmentEpoch
     const member = isCurrent ? described : advanced(membership, described, planned)
+    // An added partition is read from its start. For a queue its leader decides that, also if no worker has run.
+    const startOffsetOf = ({ topicId }: ShareKey): Offset =>
+      group.partitions.initialized.has(topicId) &&
+      !groupOverrides(membership.context.image(), groupId).has(topicsSetting)
+        ? 0
+        : -1
     const initializing =
       planned.missing.size === 0 || states.isRunning(groupId)
         ? nothingToWrite
-        : states.initialize(group, planned.groupEpoch, planned.missing, () => -1)
+        : states.initialize(group, planned.groupEpoch, planned.missing, startOffsetOf)
 
     const records: GroupRecord[] = [
       ...(described === before ? [] : [record.memberMetadata(groupId, memberId, metadata)]),

@@ -174,7 +174,7 @@ test("new topics and partitions receive a state, existing states remain, and del
   assert.deepEqual(await w.round("a"), ["t0"])
   w.harness.image = imageOf({ t: 2, u: 1 })
   assert.deepEqual(await w.round("a"), ["t0,t1,u0"])
-  assert.deepEqual(w.states, ["t:0: 2, -1", "t:1: 4, -1", "u:0: 4, -1"])
+  assert.deepEqual(w.states, ["t:0: 2, -1", "t:1: 4, 0", "u:0: 4, -1"])
   w.send("a", { subscribedTopicNames: ["u"] })
   assert.deepEqual(await w.round("a"), ["u0"])
   w.harness.image = imageOf({ t: 2 })
@@ -212,7 +212,7 @@ test("each reset has a higher state epoch, creates a missing group, and is kept 
     assert.equal(errorName(asked.answer.responses[0]!.partitions[0]!), "NONE")
   }
   await w.round("a")
-  assert.deepEqual(w.states, ["t:0: 3, 3", "t:1: 4, -1"])
+  assert.deepEqual(w.states, ["t:0: 3, 3", "t:1: 4, 0"])
   for (const asked of [w.alter(0), w.deleteOffsets("t")]) assert.equal(errorName(asked.answer), "NON_EMPTY_GROUP")
   assert.equal(w.deleteGroup().answer, Errors.NON_EMPTY_GROUP)
 })
