@@ -10,15 +10,22 @@ export interface LetterOrigin {
   readonly group: string
 }
 
+/** What a letter has of its job. `whole` is that of a queue, and the others are Kafka's. */
+export type LetterForm = "whole" | "key-and-value" | "nothing"
+
 const headerPrefix = "__dlq.errors."
-const noContent: JobContent = { key: null, value: null, headers: [{ key: "ottla-unreadable", value: null }] }
+const noContent: JobContent = { key: null, value: null, headers: [] }
+const unreadable: JobContent = { ...noContent, headers: [{ key: "ottla-unreadable", value: null }] }
 const tooLarge = "This dead letter has no content, because the record is too large for max.message.bytes of this topic"
 /** Upper limits for the lengths and numbers of a record and of a header. */
 const recordExtraBytes = 32
 const headerExtraBytes = 10
 
-function letterOf({ topic, partition, group }: LetterOrigin, job: DeadJob): JobContent {
-  const { key, value, headers } = job.content ?? noContent
+function letterOf(
+  { topic, partition, group }: LetterOrigin,
+  job: DeadJob,
+  { key, value, headers }: JobContent,
+): JobContent {
   const facts = { topic, partition, offset: job.offset, group, "delivery.count": job.attempts, message: job.reason }
   return {
     key,
@@ -36,9 +43,18 @@ const bytesOf = ({ key, value, headers }: JobContent): number =>
     recordExtraBytes + (key?.length ?? 0) + (value?.length ?? 0),
   )
 
+/** Kafka's letters never have the headers of their job. */
+function contentOf({ content }: DeadJob, form: LetterForm): JobContent {
+  if (form === "whole") return content ?? unreadable
+  return form === "key-and-value" && content !== undefined
+    ? { key: content.key, value: content.value, headers: [] }
+    : noContent
+}
+
 /** Yields the offset of a job whose letter is too large. */
 export function* letterBatches(
   origin: LetterOrigin,
+  form: LetterForm,
   jobs: readonly DeadJob[],
   bytesMax: number,
   timestamp: number,
@@ -47,7 +63,7 @@ export function* letterBatches(
   let letters: JobContent[] = []
   let bytes = batchHeaderBytes
   for (const job of jobs) {
-    const letter = letterOf(origin, job)
+    const letter = letterOf(origin, job, contentOf(job, form))
     const size = bytesOf(letter)
     if (letters.length > 0 && bytes + size > bytesMax) {
       yield build(letters)
@@ -59,11 +75,12 @@ export function* letterBatches(
       bytes += size
       continue
     }
-    // The job may have fitted into its own topic only with compression.
-    const alone = buildBatch({ records: [letter], timestamp, compression: "gzip" })
+    // The job may have fitted into its own topic only with compression. Kafka does not try that.
+    const alone = form === "whole" ? buildBatch({ records: [letter], timestamp, compression: "gzip" }) : build([letter])
     if (alone.length <= bytesMax) yield alone
+    else if (form !== "whole") yield build([letterOf(origin, job, noContent)])
     else if (!job.isExpired) yield job.offset
-    else yield build([letterOf(origin, { ...job, content: undefined, reason: `${tooLarge}. ${job.reason}` })])
+    else yield build([letterOf(origin, { ...job, reason: `${tooLarge}. ${job.reason}` }, unreadable)])
   }
   if (letters.length > 0) yield build(letters)
 }

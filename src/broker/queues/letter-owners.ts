@@ -1,4 +1,5 @@
 /** Finds the groups whose open dead letters a topic keeps, and tells whether the user has set its retention. */
+import { isOn, kafkaLetterSettings } from "../../core/config/kafka-letters.js"
 import { letterRetentionMsMin, lettersSetting, lettersSuffix } from "../../core/config/letter-topics.js"
 import { configKey, configOverrides, type MetadataImage, resourceTypes } from "../metadata/image.js"
 import { groupOverrides, queueSource, queueTopics } from "../metadata/queues.js"
@@ -30,6 +31,11 @@ export function letterOwners(image: MetadataImage, topic: string): readonly stri
   const byName = topic.endsWith(lettersSuffix) ? topic.slice(0, -lettersSuffix.length) : ""
   return byName === "" ? named && [...named] : [...new Set(named).add(byName)]
 }
+
+/** Also true for a topic with Kafka's letters. These have no owner: other programs read them, and close none. */
+export const hasLetters = (image: MetadataImage, topic: string): boolean =>
+  letterOwners(image, topic) !== undefined ||
+  isOn(configOverrides(image, resourceTypes.topic, topic).get(kafkaLetterSettings.isEnabled))
 
 /** No topic stores who has set a value. So all values count as the user's that `letterTopicFor` would not choose. */
 export function hasUserRetention({ image, configs }: NodeServices, topic: string, groups: readonly string[]): boolean {

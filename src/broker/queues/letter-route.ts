@@ -1,14 +1,23 @@
-/** Decides where the broker stores the dead letters of a queue's topic, and with whose permissions. */
+/** Decides where the broker stores the dead letters of a group, and with whose permissions. */
+import {
+  isOn,
+  kafkaLetterSettings,
+  kafkaLetterTopic,
+  kafkaLetterTopicProblem,
+} from "../../core/config/kafka-letters.js"
 import { defaultDeadLetterTopic, lettersSetting } from "../../core/config/letter-topics.js"
 import { groupOverrides, type QueueSource, queueSource, queueTopics } from "../metadata/queues.js"
 import { storeLetters } from "../../core/protocol/messages/queue-definitions.js"
-import { anonymous } from "../../core/security/identity.js"
+import { anonymous, brokerItself } from "../../core/security/identity.js"
 import { accessOf } from "../requests/access/access.js"
 import { isInternalTopic } from "../requests/internal-topics.js"
 import type { NodeServices } from "../requests/services.js"
 import { mayStoreLetters } from "./definition-changes.js"
+import type { LetterForm } from "./letter-batches.js"
 
-export type LetterRoute = Pick<QueueSource, "deadLetterTopic" | "author">
+export interface LetterRoute extends Pick<QueueSource, "deadLetterTopic" | "author"> {
+  readonly form: LetterForm
+}
 
 /** The error lasts until somebody changes the permissions or the queue. */
 export function letterRoute(services: NodeServices, groupId: string, topic: string): LetterRoute | Error {
@@ -30,5 +39,20 @@ export function letterRoute(services: NodeServices, groupId: string, topic: stri
   const mayCreate = access.allowsCluster("create") || access.allows("create", "topic", deadLetterTopic)
   if (!mayCreate && !image.topics.has(deadLetterTopic))
     return new Error(`the topic ${deadLetterTopic} is missing, and ${author.principal} may not create it`)
-  return { deadLetterTopic, author }
+  return { deadLetterTopic, author, form: "whole" }
+}
+
+/**
+ * No user needs a permission for Kafka's letters: the topic itself must allow them. The error lasts until somebody
+ * changes the settings or creates the topic.
+ */
+export function kafkaLetterRoute({ image, configs }: NodeServices, groupId: string): LetterRoute | Error {
+  const own = groupOverrides(image(), groupId)
+  const topic = kafkaLetterTopic(own)
+  if (topic === undefined) return new Error(`the group has no ${kafkaLetterSettings.topic}`)
+  const ofTopic = image().topics.has(topic) ? (name: string) => configs.topicValue(topic, name) : undefined
+  const problem = kafkaLetterTopicProblem(topic, ofTopic, (name) => configs.brokerText(name))
+  if (problem !== undefined) return new Error(problem)
+  const form = isOn(own.get(kafkaLetterSettings.copiesRecord)) ? "key-and-value" : "nothing"
+  return { deadLetterTopic: topic, author: brokerItself, form }
 }

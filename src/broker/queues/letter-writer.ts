@@ -1,4 +1,5 @@
-/** Stores the dead letters of queues at the leader of their topic, and creates this topic if it is missing. */
+/** Stores the dead letters of share groups at the leader of their topic, and creates this topic if it is missing. */
+import { kafkaLetterSettings } from "../../core/config/kafka-letters.js"
 import { letterTopicFor, type TopicDurability } from "../../core/config/letter-topics.js"
 import { resourceTypes } from "../metadata/image.js"
 import { machinesIn } from "../metadata/machines.js"
@@ -10,9 +11,9 @@ import { storeLetters } from "../../core/protocol/messages/queue-definitions.js"
 import type { Partition } from "../replication/partition.js"
 import { appendLetters, type Letters, lettersTimeoutMs, type LettersResult } from "../requests/api/store-letters.js"
 import type { Services } from "../requests/services.js"
-import { type DeadJob, type LetterWriter, OversizedLetters } from "../share/letter-contract.js"
+import { type DeadJob, type LetterKind, type LetterWriter, OversizedLetters } from "../share/letter-contract.js"
 import { letterBatches } from "./letter-batches.js"
-import { type LetterRoute, letterRoute } from "./letter-route.js"
+import { kafkaLetterRoute, type LetterRoute, letterRoute } from "./letter-route.js"
 
 const errorOf = (what: string, { errorCode, errorMessage }: LettersResult): Error =>
   new Error(`${what}: ${errorMessage ?? errorByCode(errorCode)?.name ?? errorCode}`)
@@ -23,24 +24,35 @@ export class RoutingLetterWriter implements LetterWriter {
     private readonly peers: BrokerPeers,
   ) {}
 
-  async write(groupId: string, source: Partition, jobs: readonly DeadJob[]): Promise<Error | undefined> {
+  async write(
+    kind: LetterKind,
+    groupId: string,
+    source: Partition,
+    jobs: readonly DeadJob[],
+  ): Promise<Error | undefined> {
     const services = this.services()
-    const route = letterRoute(services, groupId, source.topic)
+    const route = kind === "queue" ? letterRoute(services, groupId, source.topic) : kafkaLetterRoute(services, groupId)
     if (route instanceof Error) return route
-    const { deadLetterTopic: topic, author } = route
-    const failure = services.image().topics.has(topic) ? undefined : await this.#create(groupId, route)
-    if (failure !== undefined) return errorOf(`the topic ${topic} cannot be created`, failure)
-    const led = [...(services.image().topics.get(topic)?.partitions.entries() ?? [])].filter(
-      ([, each]) => each.leader >= 0,
+    const { deadLetterTopic: topic, author, form } = route
+    if (!services.image().topics.has(topic)) {
+      const failure = await (kind === "queue" ? this.#create(groupId, route) : this.#createAsKafka(topic))
+      if (failure !== undefined) return errorOf(`the topic ${topic} cannot be created`, failure)
+      // Somebody else may have been first, with a topic that does not allow the letters.
+      const again = kind === "queue" ? route : kafkaLetterRoute(services, groupId)
+      if (again instanceof Error) return again
+    }
+    const all = [...(services.image().topics.get(topic)?.partitions.entries() ?? [])]
+    // Kafka's letters have a fixed partition. For a queue, the next call can find one that works.
+    const led = all.filter(
+      ([index, { leader }]) => leader >= 0 && (kind === "queue" || index === source.partition % all.length),
     )
     if (led.length === 0) return new Error(`the topic ${topic} has no leader`)
-    // The next call can find a partition that works.
     const [partition, { leader }] = led[services.env.random.int(led.length)]!
     const { maxMessageBytes, segmentBytes } = services.configs.logConfig(topic)
     const origin = { topic: source.topic, partition: source.partition, group: groupId }
     const nowMs = Math.floor(services.env.clock.wallMs())
     const oversized: number[] = []
-    for (const batch of letterBatches(origin, jobs, Math.min(maxMessageBytes, segmentBytes), nowMs)) {
+    for (const batch of letterBatches(origin, form, jobs, Math.min(maxMessageBytes, segmentBytes), nowMs)) {
       if (typeof batch === "number") {
         oversized.push(batch)
         continue
@@ -62,6 +74,15 @@ export class RoutingLetterWriter implements LetterWriter {
       if (!(error instanceof PeerError)) throw error
       return { errorCode: Errors.NETWORK_EXCEPTION, errorMessage: error.message }
     }
+  }
+
+  async #createAsKafka(name: string): Promise<LettersResult | undefined> {
+    const configs = [
+      { name: kafkaLetterSettings.isEnabled, value: "true" },
+      { name: "message.timestamp.type", value: "CreateTime" },
+    ]
+    const topic = { name, numPartitions: -1, replicationFactor: -1, assignments: [], configs }
+    return (await this.services().topics.create([topic])).get(name)
   }
 
   async #create(groupId: string, { deadLetterTopic: name, author }: LetterRoute): Promise<LettersResult | undefined> {

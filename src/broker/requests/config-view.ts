@@ -26,6 +26,7 @@ import {
   keepsJobs,
 } from "../../core/config/describe.js"
 import { groupOverrideProblem, groupOverridesConflict } from "../../core/config/group-limits.js"
+import { kafkaLetterNameProblem } from "../../core/config/kafka-letters.js"
 import { type LogConfig, logConfigOf, topicConfigConflict } from "../../core/config/log-config.js"
 import { cordonedDirectories, cordonProblem, cordonSetting } from "../../core/config/cordoned-directories.js"
 import { overruledSettings, overruledText } from "../../core/config/overruled.js"
@@ -249,5 +250,5 @@ export function configProblem(resourceType: number, name: string, value: string)
     if (intervalMs < 100 || intervalMs > 3_600_000)
       return `Invalid value ${value} for interval.ms, interval must be between 100 and 3600000 (1 hour)`
   }
-  return parsed.ok ? undefined : parsed.message
+  return parsed.ok ? kafkaLetterNameProblem(name, value) : parsed.message
 }

@@ -4,7 +4,11 @@
  * Both lists equal those of Apache Kafka 4.3, so that Ottla can continue with the data of Kafka, and Kafka with the
  * data of Ottla. Some levels belong to features that Ottla does not have. Clients do not use them, because they also
  * check in ApiVersions which requests exist.
+ *
+ * Only `share.version` is supported up to the level of 4.4, which shows the controller that a broker writes Kafka's
+ * dead letters. They do not need this level. A new cluster has level 1, because 0.5 could not start with more.
  */
+import { kafkaLettersLevel } from "../../core/config/kafka-letters.js"
 import type { MetadataImage } from "../metadata/image.js"
 import { metadataVersion } from "../metadata/records.js"
 
@@ -14,7 +18,7 @@ export const supportedFeatures = [
   { name: "kraft.version", minSupportedVersion: 0, maxSupportedVersion: 1 },
   { name: "eligible.leader.replicas.version", minSupportedVersion: 0, maxSupportedVersion: 1 },
   { name: "metadata.version", minSupportedVersion: 7, maxSupportedVersion: metadataVersion },
-  { name: "share.version", minSupportedVersion: 0, maxSupportedVersion: 1 },
+  { name: "share.version", minSupportedVersion: 0, maxSupportedVersion: kafkaLettersLevel },
   { name: "streams.version", minSupportedVersion: 0, maxSupportedVersion: 1 },
 ] as const
 

@@ -8,6 +8,7 @@ import { configOverrides, type MetadataImage, resourceTypes } from "../metadata/
 import { attemptsSetting, isYoungerThanQueue, type NamedPartition, topicsSetting } from "../metadata/queues.js"
 import type { ConfigView } from "./config-view.js"
 import { groupNumber } from "./group-settings.js"
+import { kafkaLetterTopic } from "../../core/config/kafka-letters.js"
 import { lettersSetting } from "../../core/config/letter-topics.js"
 import { type QueueRules, queueRulesOf } from "../../core/config/queue-rules.js"
 
@@ -31,6 +32,8 @@ export interface ShareSettings {
   /** Undefined: the group is no queue, and behaves as in Kafka. */
   readonly queue: { readonly deadLetterTopic: string | undefined } | undefined
   readonly rules?: QueueRules | undefined
+  /** `errors.deadletterqueue.topic.name` */
+  readonly kafkaLetterTopic?: string | undefined
 }
 
 /** With a partition, `offsetReset` is the one for this partition. Such a result is not kept. */
@@ -57,6 +60,7 @@ function settingsOf(configs: ConfigView, own: ReadonlyMap<string, string>): Shar
   const isQueue = own.get(topicsSetting) !== undefined
   const attempts = isQueue ? Number(text(attemptsSetting)) : 0
   const rules = isQueue ? queueRulesOf(text) : undefined
+  const letterTopic = kafkaLetterTopic(own)
   return {
     lockMs: groupNumber(configs, own, "share.record.lock.duration.ms"),
     deliveryLimit: Math.max(groupNumber(configs, own, "share.delivery.count.limit"), attempts + 1),
@@ -67,6 +71,7 @@ function settingsOf(configs: ConfigView, own: ReadonlyMap<string, string>): Shar
     offsetReset: offsetResetOf(text("share.auto.offset.reset")),
     queue: isQueue ? { deadLetterTopic: own.get(lettersSetting) } : undefined,
     ...(rules && { rules }),
+    ...(letterTopic && { kafkaLetterTopic: letterTopic }),
   }
 }
 

@@ -47,7 +47,7 @@ export function settleJob(window: DeliveryWindow, job: SettledJob, renewed: Lock
   const found = window.runs.at(offset)
   if (found === undefined) return jobOutcomes.lost
   const open = isFinished(found) ? window.waiting.at(offset) : found
-  if (open === undefined) return jobOutcomes.finished
+  if (open === undefined || found.state === "archiving") return jobOutcomes.finished
   if (open.deliveryCount !== deliveryCount) return jobOutcomes.lost
   if (found.lock === undefined) return jobOutcomes.released
   if (found.lock.deadlineMs === Number.POSITIVE_INFINITY) return jobOutcomes.lost
@@ -91,8 +91,8 @@ function apply(window: DeliveryWindow, run: Run, type: number, renewed: Lock | u
   } else if (type === acknowledgeTypes.accept) {
     window.counts.accepted += sizeOf(run)
     window.finish(run, "accepted")
-  } else {
-    if (type === acknowledgeTypes.reject) window.counts.rejected += sizeOf(run)
-    window.finish(run, "archived")
-  }
+  } else if (type === acknowledgeTypes.reject) {
+    window.counts.rejected += sizeOf(run)
+    window.giveUp(run, "rejected")
+  } else window.finish(run, "archived")
 }

@@ -1,17 +1,18 @@
 /**
- * Has the dead letters of one share partition stored, and then archives their jobs.
+ * Has one kind of dead letters of one share partition stored, and then archives their jobs.
  *
- * Invariant: a job of a queue is archived only after its letter is committed. A fail-over between both steps stores
- * the letter twice.
+ * Invariant: a job is archived only after its letter is committed. A fail-over between both steps stores the letter
+ * twice.
  */
 import type { Offset } from "../../core/base/ids.js"
+import { kafkaLetterReasons, kafkaLetterSettings } from "../../core/config/kafka-letters.js"
 import type { Timer } from "../../core/env/env.js"
 import { backoffMs } from "../../core/env/waiting.js"
 import { errorByCode } from "../../core/protocol/errors.js"
 import { Chunk, notBeforeOf } from "./chunk.js"
-import { type DeadJob, type LetterWriter, OversizedLetters } from "./letter-contract.js"
+import { type DeadJob, type LetterKind, type LetterWriter, OversizedLetters } from "./letter-contract.js"
 import type { LoadedPartition } from "./loaded-partition.js"
-import { attemptsOf, isFinished } from "./runs.js"
+import { attemptsOf, isFinished, type LetterState, type Run } from "./runs.js"
 
 const readBytes = 256 << 10
 /** Limits of the letters that are written together. */
@@ -23,6 +24,12 @@ const pauseMsMax = 10_000
 /** Undefined: the record needs no letter. `stop`: it must stay, and so must all later ones. */
 type Choice = Pick<DeadJob, "attempts" | "reason" | "isExpired"> | "stop" | undefined
 
+function reasonOf(run: Run): string {
+  if (run.state === "archiving") return kafkaLetterReasons[run.wasRejected ? "rejected" : "exhausted"]
+  const how = run.wasInterrupted ? "The last worker has crashed or has lost the lock" : "The last worker released it"
+  return `no worker has finished the record in ${attemptsOf(run)} deliveries. ${how}`
+}
+
 export class DeadJobs {
   /** Why the last letters were not stored. */
   failure: Error | undefined
@@ -33,17 +40,21 @@ export class DeadJobs {
   #isStopped = false
   /** One write at a time, so that no job is in two of them. */
   #turn: Promise<unknown> = Promise.resolve()
+  readonly #state: LetterState
 
   constructor(
+    private readonly kind: LetterKind,
     private readonly loaded: LoadedPartition,
     private readonly letters: LetterWriter,
     private readonly onBroken: (error: unknown) => void,
-  ) {}
+  ) {
+    this.#state = kind === "queue" ? "dead" : "archiving"
+  }
 
-  /** Starts to write the letters of the jobs without attempts, if there are any. */
+  /** Starts to write the letters that jobs wait for, if there are any. */
   follow(): void {
     const { env, window } = this.loaded
-    if (window.sizes.dead === 0 || this.#timer !== undefined || this.#isStopped) return
+    if (window.sizes[this.#state] === 0 || this.#timer !== undefined || this.#isStopped) return
     const pauseMs = this.#failures === 0 ? 0 : backoffMs(this.#failures, pauseMsMin, pauseMsMax)
     this.#timer = env.timers.after(pauseMs, async () => {
       await this.#inTurn(() => this.#archiveDead()).catch(this.onBroken)
@@ -88,7 +99,8 @@ export class DeadJobs {
   async #archiveDead(): Promise<void> {
     const { window } = this.loaded
     const { runs } = window
-    const all = runs.all.filter(({ state }) => state === "dead")
+    const all = runs.all.filter(({ state }) => state === this.#state)
+    if (this.kind === "kafka" && window.rules().kafkaLetterTopic === undefined) return this.#archiveWithoutLetters(all)
     if (all.every(({ last }) => last < this.#resumeAt)) this.#resumeAt = 0
     const dead = all
       .map((run) => ({ ...run, first: Math.max(run.first, this.#resumeAt) }))
@@ -100,12 +112,7 @@ export class DeadJobs {
       const run = dead[index]
       if (run === undefined) return "stop"
       if (offset < run.first) return undefined
-      const how = run.wasInterrupted
-        ? "The last worker has crashed or has lost the lock"
-        : "The last worker released it"
-      const attempts = attemptsOf(run)
-      const reason = `no worker has finished the record in ${attempts} deliveries. ${how}`
-      return { attempts, reason, isExpired: false }
+      return { attempts: attemptsOf(run), reason: reasonOf(run), isExpired: false }
     })
     if (end instanceof Error) return
     const kept = this.failure instanceof OversizedLetters ? this.failure.offsets : []
@@ -114,11 +121,24 @@ export class DeadJobs {
       let first = Math.max(run.first, runs.start)
       const runEnd = Math.min(run.last + 1, end)
       for (const next of [...kept.filter((offset) => offset >= first && offset < runEnd), runEnd]) {
-        if (first < next) window.skip(first, next - 1)
+        if (first < next) window.lettersStored(first, next - 1, this.#state)
         first = next + 1
       }
     }
     window.settle()
+  }
+
+  /** The group has lost its setting since it gave up these records. */
+  #archiveWithoutLetters(runs: readonly Run[]): void {
+    const { env, groupId, window } = this.loaded
+    const { topic, partition } = this.loaded.partition
+    const fields = { groupId, topic, partition, records: window.sizes[this.#state] }
+    const line = `records get no dead letters, because ${kafkaLetterSettings.topic} was removed`
+    if (runs.length > 0) env.log.log("warn", line, fields)
+    for (const { first, last } of runs.map((run) => ({ ...run }))) window.lettersStored(first, last, this.#state)
+    window.settle()
+    this.failure = undefined
+    this.#failures = 0
   }
 
   /** Returns the offset below which all chosen jobs from `from` on have their letters, or are named by `failure`. */
@@ -143,7 +163,7 @@ export class DeadJobs {
       jobs.push({ ...choice, offset, content: record })
       bytes += (record?.key?.length ?? 0) + (record?.value?.length ?? 0)
     }
-    const failure = jobs.length === 0 ? undefined : await this.letters.write(groupId, partition, jobs)
+    const failure = jobs.length === 0 ? undefined : await this.letters.write(this.kind, groupId, partition, jobs)
     if (failure instanceof OversizedLetters) {
       this.#failed(failure)
       window.counts.rejected += jobs.length - failure.offsets.length
@@ -152,7 +172,8 @@ export class DeadJobs {
     if (failure !== undefined) return this.#failed(failure)
     this.failure = undefined
     this.#failures = 0
-    window.counts.rejected += jobs.length
+    // The window has counted the records that wait for Kafka's letters.
+    if (this.kind === "queue") window.counts.rejected += jobs.length
     return end
   }
 

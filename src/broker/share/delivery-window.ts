@@ -14,7 +14,18 @@ import { pageOfBatchesMax } from "../coordinator/share/contract.js"
 import type { ErrorCode } from "../../core/protocol/errors.js"
 import type { ShareSettings } from "../requests/share-settings.js"
 import type { DeliveryCounts } from "./delivery-counts.js"
-import { attemptsOf, isFinished, type Lock, newLock, type Run, Runs, type RunState, sizeOf, type Unit } from "./runs.js"
+import {
+  attemptsOf,
+  isFinished,
+  type LetterState,
+  type Lock,
+  newLock,
+  type Run,
+  Runs,
+  type RunState,
+  sizeOf,
+  type Unit,
+} from "./runs.js"
 import type { StateBatch } from "./state-client.js"
 import { batchOf, endedMs, joinedDeliveryCount, stored, UnstoredBatches } from "./stored-runs.js"
 import { heldMs, WaitingRecords } from "./waiting-records.js"
@@ -23,7 +34,10 @@ export const acknowledgeTypes = { gap: 0, accept: 1, release: 2, reject: 3, rene
 
 /** Of one share partition. Then later records wait. */
 export const waitingRecordsMax = 10_000_000
-/** Further jobs without attempts wait outside the window, until letters can be stored. */
+/**
+ * Further jobs without attempts wait outside the window, until letters can be stored. While so many records wait for
+ * Kafka's letters, no new ones are delivered.
+ */
 export const deadRecordsMax = 10_000
 const deadPauseMs = 600_000
 /** Records whose time has come return to the window in steps, so that it stays small. */
@@ -44,7 +58,7 @@ export interface Refusal {
   readonly errorMessage: string | null
 }
 
-export type WindowRules = Pick<ShareSettings, "deliveryLimit" | "maxLocks" | "queue" | "rules">
+export type WindowRules = Pick<ShareSettings, "deliveryLimit" | "maxLocks" | "queue" | "rules" | "kafkaLetterTopic">
 
 /** `interrupted`: the member has given no result. `uncounted`: in a queue, the delivery was no attempt. */
 export type Ending = "released" | "interrupted" | "uncounted"
@@ -64,6 +78,7 @@ export class DeliveryWindow {
     available: 0,
     acquired: 0,
     dead: 0,
+    archiving: 0,
     accepted: 0,
     archived: 0,
     passed: 0,
@@ -72,7 +87,7 @@ export class DeliveryWindow {
   onFinished: ((first: Offset, last: Offset) => void) | undefined
   /** Available and acquired records that have waited. */
   #returned = 0
-  /** All records below it are finished or were delayed. */
+  /** All records below it are finished, are `archiving` or were delayed. */
   #plainFrom: Offset
   /** No record below it is available or unread. */
   #availableFrom: Offset
@@ -96,6 +111,7 @@ export class DeliveryWindow {
     const delayedBelow = batches.findLast((each) => each.deliveryCount === joinedDeliveryCount)?.firstOffset ?? 0
     for (const batch of batches) {
       const { firstOffset, lastOffset, deliveryState, deliveryCount, notBeforeMs } = batch
+      const isArchiving = deliveryState === stored.archiving
       const isOpen = deliveryState < stored.accepted
       if (lastOffset < this.runs.end || (isOpen && deliveryCount <= 0 && notBeforeMs <= 0)) continue
       const first = Math.max(firstOffset, this.runs.end)
@@ -103,7 +119,11 @@ export class DeliveryWindow {
       this.runs.change(first, lastOffset, (run) => {
         run.deliveryCount = deliveryCount
         run.uncounted = batch.uncounted
-        if (deliveryCount === joinedDeliveryCount && !isOpen) this.#close(run, "passed")
+        if (isArchiving) {
+          // The reason is not stored. Kafka concludes it in the same way.
+          run.wasRejected = attemptsOf(run) < this.rules().deliveryLimit
+          this.#move(run, "archiving")
+        } else if (deliveryCount === joinedDeliveryCount && !isOpen) this.#close(run, "passed")
         else if (!isOpen) this.#close(run, deliveryState === stored.accepted ? "accepted" : "archived")
         else if (notBeforeMs > 0) this.#wait(run, notBeforeMs)
         else {
@@ -125,6 +145,7 @@ export class DeliveryWindow {
 
   /** New records may enter the window. */
   get hasRoom(): boolean {
+    if (this.sizes.archiving >= deadRecordsMax) return false
     return this.inFlight < this.rules().maxLocks && this.waiting.count < waitingRecordsMax && !this.hasManyChanges
   }
 
@@ -242,6 +263,23 @@ export class DeliveryWindow {
     else this.#exhaust(run)
   }
 
+  /** Archives a run, in a group with Kafka's letters only after these are stored. */
+  giveUp(run: Run, reason: "rejected" | "exhausted"): void {
+    if (this.rules().kafkaLetterTopic === undefined) return void this.finish(run, "archived")
+    run.wasRejected = reason === "rejected"
+    this.#move(run, "archiving")
+    this.#store(run, stored.archiving)
+  }
+
+  /** For records in this state whose letters are stored. A job of a queue may need Kafka's letter next. */
+  lettersStored(first: Offset, last: Offset, state: LetterState): void {
+    this.runs.change(first, last, (run) => {
+      if (run.state !== state) return
+      if (state === "dead") this.giveUp(run, "exhausted")
+      else this.finish(run, "archived")
+    })
+  }
+
   finish(run: Run, outcome: "accepted" | "archived"): void {
     invariant(outcome === "archived" || run.state === "acquired", "only an acquired record can be accepted")
     invariant(run.state !== "passed", "a waiting record must not be stored as finished")
@@ -271,7 +309,7 @@ export class DeliveryWindow {
     while (finished < runs.all.length && isFinished(runs.all[finished]!)) finished++
     if (finished > 0) this.#removeBelow(Math.min(runs.all[finished - 1]!.last + 1, this.waiting.firstOffset))
     for (let run = runs.at(this.#plainFrom); run !== undefined; run = runs.at(this.#plainFrom)) {
-      if (!isFinished(run) && run.notBeforeMs === 0) return
+      if (!isFinished(run) && run.state !== "archiving" && run.notBeforeMs === 0) return
       this.#plainFrom = run.last + 1
       if (isFinished(run) && run.state !== "passed")
         runs.change(run.first, run.last, (each) => this.finish(each, "archived"))
@@ -314,7 +352,7 @@ export class DeliveryWindow {
       this.#move(run, "dead")
     } else {
       this.counts.exhausted += sizeOf(run)
-      this.finish(run, "archived")
+      this.giveUp(run, "exhausted")
     }
   }
 

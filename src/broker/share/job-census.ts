@@ -72,7 +72,8 @@ export class JobCensus {
   /** `deadlineMs`: monotonic time after which no more records are examined. */
   async count(deadlineMs: number, letterFailure: Error | undefined): Promise<JobCounts> {
     const { runs, sizes } = this.loaded.window
-    const known = { startOffset: runs.start, awaitingLetter: sizes.dead, obstacle: this.#obstacle(letterFailure) }
+    const awaitingLetter = sizes.dead + sizes.archiving
+    const known = { startOffset: runs.start, awaitingLetter, obstacle: this.#obstacle(letterFailure) }
     const { firstReady, oldestMs, ...counted } = await this.#examine(deadlineMs)
     return { ...known, ...counted, oldestReadyMs: orUnknown(Math.min(oldestMs, await this.#dueMsOf(firstReady))) }
   }

@@ -29,10 +29,13 @@ export class OversizedLetters extends Error {
   }
 }
 
+/** `queue`: Ottla's letters, in the topic of the queue. `kafka`: those of KIP-1191, as the group's settings ask. */
+export type LetterKind = "queue" | "kafka"
+
 export interface LetterWriter {
   /**
    * Resolves without an error when all letters are committed. After an error the caller repeats the call later. It
    * never rejects, and has a time limit. The jobs can be more than one batch of the topic holds.
    */
-  write(groupId: string, source: Partition, jobs: readonly DeadJob[]): Promise<Error | undefined>
+  write(kind: LetterKind, groupId: string, source: Partition, jobs: readonly DeadJob[]): Promise<Error | undefined>
 }

@@ -8,9 +8,11 @@ import type { Offset } from "../../core/base/ids.js"
 
 /**
  * `unread`: no request has read these records since the state was loaded. They may be delayed or aborted. `dead`: jobs
- * without attempts, whose letters are not stored yet. `passed`: finished, unless `WaitingRecords` has them.
+ * without attempts, whose letters are not stored yet. `archiving`: rejected or given up, and Kafka's letters (KIP-1191)
+ * are not stored yet. `passed`: finished, unless `WaitingRecords` has them.
  */
-export type RunState = "unread" | "available" | "acquired" | "dead" | "accepted" | "archived" | "passed"
+export type RunState = "unread" | "available" | "acquired" | LetterState | "accepted" | "archived" | "passed"
+export type LetterState = "dead" | "archiving"
 
 export interface Lock {
   readonly memberId: string
@@ -48,6 +50,8 @@ export interface Run {
   uncounted: number
   /** The last attempt has ended without a result. */
   wasInterrupted: boolean
+  /** Why it is `archiving`. False: it has reached the delivery limit. */
+  wasRejected: boolean
   unit: Unit | undefined
   lock: Lock | undefined
   /** Wall time. 0: the record was never delayed. */
@@ -58,6 +62,8 @@ export const sizeOf = ({ first, last }: Pick<Run, "first" | "last">): number => 
 
 export const isFinished = ({ state }: Run): boolean =>
   state === "accepted" || state === "archived" || state === "passed"
+
+export const awaitsLetter = ({ state }: Run): boolean => state === "dead" || state === "archiving"
 
 export const attemptsOf = (run: Pick<Run, "deliveryCount" | "uncounted">): number => run.deliveryCount - run.uncounted
 
@@ -89,6 +95,7 @@ export class Runs {
       deliveryCount: 0,
       uncounted: 0,
       wasInterrupted: false,
+      wasRejected: false,
       unit: undefined,
       lock: undefined,
       notBeforeMs: 0,

@@ -80,6 +80,7 @@ const keepMsOf = ({ keepLocksMs }: ShareSession, { queue, lockMs }: ShareSetting
 export interface Loaded extends LoadedPartition {
   readonly stateEpoch: number
   readonly dead: DeadJobs
+  readonly archiving: DeadJobs
   readonly census: JobCensus
   readonly keeper: RuleKeeper
 }
@@ -172,7 +173,8 @@ export class SharePartition implements AdvanceListener {
       read: (offset, bytes) => home.chunks.read(partition, offset, bytes, home.settings(key.groupId).isolation),
       changed: () => this.#windowChanged(),
     }
-    const dead = new DeadJobs(loaded, home.letters, home.onBroken)
+    const dead = new DeadJobs("queue", loaded, home.letters, home.onBroken)
+    const archiving = new DeadJobs("kafka", loaded, home.letters, home.onBroken)
     const host: RulesHost = {
       keys: home.keys,
       onBroken: home.onBroken,
@@ -183,7 +185,8 @@ export class SharePartition implements AdvanceListener {
         this.#expireIn(ms)
       },
     }
-    return { ...loaded, stateEpoch, dead, census: new JobCensus(loaded), keeper: new RuleKeeper(loaded, host, isNew) }
+    const census = new JobCensus(loaded)
+    return { ...loaded, stateEpoch, dead, archiving, census, keeper: new RuleKeeper(loaded, host, isNew) }
   }
 
   /** The stored state cannot show whether the log has lost its end, or the group was reset to a later offset. */
@@ -202,6 +205,7 @@ export class SharePartition implements AdvanceListener {
     this.#droppedFor = refusal
     this.#loaded?.writer.stop(refusal)
     this.#loaded?.dead.stop()
+    this.#loaded?.archiving.stop()
     this.#loaded?.keeper.stop()
     this.#timer?.cancel()
     this.home.chunks.forget(this)
@@ -244,11 +248,14 @@ export class SharePartition implements AdvanceListener {
     const loaded = this.#loaded
     if (loaded === undefined || loaded.window.runs.start >= this.partition.logStartOffset) return
     const { topic, partition, logStartOffset } = this.partition
+    const { archiving } = loaded.window.sizes
     const offsets = loaded.window.forgetBelow(logStartOffset)
     loaded.window.counts.deleted += offsets
     const fields = { groupId: this.key.groupId, topic, partition, logStartOffset, offsets }
     if (loaded.window.rules().queue !== undefined)
       this.home.env.log.log("warn", "the log has deleted records that a queue has not finished", fields)
+    else if (loaded.window.sizes.archiving < archiving)
+      this.home.env.log.log("warn", "the log has deleted records whose dead letters are not stored", fields)
     this.#plan()
     void loaded.writer.flush()
   }
@@ -440,6 +447,7 @@ export class SharePartition implements AdvanceListener {
     timers.expectWork?.(dueInMs)
     this.#expireIn(dueInMs)
     this.#loaded!.dead.follow()
+    this.#loaded!.archiving.follow()
   }
 
   #expireIn(ms: number): void {

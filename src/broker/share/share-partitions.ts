@@ -122,11 +122,11 @@ export class SharePartitions {
 
   /** Undefined: the group has not started in the partition. */
   countJobs(groupId: string, partition: Partition, deadlineMs: number): Promise<JobCounts | Refusal | undefined> {
-    return this.#started(groupId, partition, async ({ census, dead, keeper }) => {
+    return this.#started(groupId, partition, async ({ census, dead, archiving, keeper }) => {
       const { timers, clock } = this.options.env
       const scanned = keeper.catchUp()
       if (scanned !== undefined) await within(timers, Math.max(0, deadlineMs - clock.monotonicMs()), scanned)
-      const counts = await census.count(deadlineMs, dead.failure)
+      const counts = await census.count(deadlineMs, dead.failure ?? archiving.failure)
       return { ...counts, obstacle: keeper.obstacle ?? counts.obstacle }
     })
   }
@@ -240,10 +240,10 @@ export class SharePartitions {
     const { groupId } = shared.key
     if (this.sessions.hasGroup(groupId) || this.#isStopped) return
     const isUnused = (): boolean => {
-      const { acquired = 0, dead = 0 } = shared.window?.sizes ?? {}
+      const { acquired = 0, dead = 0, archiving = 0 } = shared.window?.sizes ?? {}
       const { queue, rules } = this.options.settings(groupId)
       // After a load, a limit per time would wait as at a new leader.
-      const hasWork = acquired + dead + (rules?.jobs ?? 0) > 0 && queue !== undefined
+      const hasWork = archiving > 0 || (acquired + dead + (rules?.jobs ?? 0) > 0 && queue !== undefined)
       return !this.sessions.hasGroup(groupId) && !hasWork && !this.#used.has(shared) && shared.calls === 0
     }
     if (isUnused()) shared.unload(isUnused).catch(this.options.onBroken)

@@ -4,7 +4,7 @@ import type { Run } from "./runs.js"
 import type { StateBatch } from "./state-client.js"
 
 /** Kafka's numbers of the states. */
-export const stored = { available: 0, accepted: 2, archived: 4, passed: 4 } as const
+export const stored = { available: 0, accepted: 2, archiving: 3, archived: 4, passed: 4 } as const
 
 /**
  * The count of finished records in a queue, or after a delayed one. It replaces their stored counts, because the

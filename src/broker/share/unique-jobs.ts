@@ -7,7 +7,7 @@
 import { createHash } from "node:crypto"
 import type { Offset } from "../../core/base/ids.js"
 import type { DeliveryWindow } from "./delivery-window.js"
-import { attemptsOf, isFinished } from "./runs.js"
+import { attemptsOf, awaitsLetter, isFinished } from "./runs.js"
 import { endedMs } from "./stored-runs.js"
 
 /** Shared by all partitions of a broker. */
@@ -123,15 +123,15 @@ export class UniqueJobs {
   #stateOf(offset: Offset): "running" | "waiting" | "ended" {
     const { runs, waiting } = this.window
     const run = offset < runs.start ? undefined : runs.at(offset)
-    if (run === undefined || run.state === "dead") return "ended"
+    if (run === undefined || awaitsLetter(run)) return "ended"
     if (isFinished(run)) return waiting.at(offset) === undefined ? "ended" : "waiting"
     return run.state === "acquired" ? "running" : "waiting"
   }
 
   /** A worker has it, or its dead letter is being stored. */
   #isTaken(offset: Offset): boolean {
-    const state = this.window.runs.at(offset)?.state
-    return state === "acquired" || state === "dead"
+    const run = this.window.runs.at(offset)
+    return run !== undefined && (run.state === "acquired" || awaitsLetter(run))
   }
 
   /**

@@ -25,9 +25,9 @@ test("Kafka's settings are listed, and Ottla's own beside them", () => {
   const kafka: { name: string }[] = JSON.parse(readFileSync("src/core/config/testdata/configs.json", "utf8"))
   const ofKafka = (listed: readonly { name: string }[]) =>
     listed.filter(({ name }) => kafka.some((entry) => entry.name === name)).length
-  assert.equal(ofKafka(describeTopic(none, map())), 33)
-  assert.equal(ofKafka(describeBroker(none)), 340)
-  assert.equal(ofKafka(describeGroup(none, map())), 17)
+  assert.equal(ofKafka(describeTopic(none, map())), 34)
+  assert.equal(ofKafka(describeBroker(none)), 342)
+  assert.equal(ofKafka(describeGroup(none, map())), 19)
   assert.ok(describeTopic(none, map()).some(({ name }) => name === "ottla.flush.policy"))
   assert.ok(describeBroker(none).some(({ name }) => name === "ottla.node.brokers"))
   assert.equal(describeClientMetrics(map()).length, 3)

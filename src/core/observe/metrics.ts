@@ -80,7 +80,7 @@ export const metrics = {
   ottla_topic_dead_letters_total: metric(
     "counter",
     ["node", "topic"],
-    "Records that this broker appended as the leader of a dead-letter topic: one whose name ends in `.dead-letters`, or that a queue or a consumer has named.",
+    "Records that this broker appended as the leader of a dead-letter topic: one whose name ends in `.dead-letters`, that a queue or a consumer has named, or with `errors.deadletterqueue.group.enable`.",
   ),
   ottla_topic_failed_produce_requests_total: metric(
     "counter",

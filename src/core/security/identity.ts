@@ -17,6 +17,9 @@ export const userPrincipal = (name: string): string => `User:${name}`
 /** The principal of connections without authentication. */
 export const anonymous = userPrincipal("ANONYMOUS")
 
+/** A broker that writes on its own behalf. It may do everything, so only StoreLetters may turn a principal into it. */
+export const brokerItself: Identity = { principal: "", address: "" }
+
 export function splitPrincipal(principal: string): { type: string; name: string } {
   const colon = principal.indexOf(":")
   return { type: principal.slice(0, colon), name: principal.slice(colon + 1) }

@@ -1,6 +1,6 @@
 /** Collects the metrics of a broker's partitions, directories, metadata and transactions on request, in short turns. */
 import type { MetadataImage } from "../../broker/metadata/image.js"
-import { letterOwners } from "../../broker/queues/letter-owners.js"
+import { hasLetters } from "../../broker/queues/letter-owners.js"
 import type { Samples } from "../../core/observe/exposition.js"
 import type { LongWork } from "../../core/env/long-work.js"
 import type { Partition, TopicTraffic } from "../../broker/replication/partition.js"
@@ -45,7 +45,7 @@ export async function collectPartitions(
   for (const [topic, { bytesIn, recordsIn, bytesOut, failedWrites, failedBytes }] of topics) {
     samples.add("ottla_topic_bytes_in_total", bytesIn, { topic })
     samples.add("ottla_topic_records_in_total", recordsIn, { topic })
-    if (letterOwners(image, topic) !== undefined) samples.add("ottla_topic_dead_letters_total", recordsIn, { topic })
+    if (hasLetters(image, topic)) samples.add("ottla_topic_dead_letters_total", recordsIn, { topic })
     samples.add("ottla_topic_bytes_out_total", bytesOut, { topic })
     samples.add("ottla_topic_failed_produce_requests_total", failedWrites, { topic })
     samples.add("ottla_topic_rejected_bytes_total", failedBytes, { topic })

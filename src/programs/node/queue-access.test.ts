@@ -1,5 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { acknowledgeTypes } from "../../broker/share/delivery-window.js"
+import { kafkaLetterSettings } from "../../core/config/kafka-letters.js"
 import type { WireClient } from "../../core/net/wire-client.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { createAcls } from "../../core/protocol/messages/create-acls.js"
@@ -8,6 +10,8 @@ import { defineQueue } from "../../core/protocol/messages/queue-definitions.js"
 import { Operation, type OperationName, PatternType, Permission, ResourceType } from "../../core/security/acl.js"
 import type { BrokerWorld } from "./fixtures/broker-world.js"
 import { connectAs, inSecuredWorld, plain } from "./fixtures/secured-world.js"
+import { range, ShareMember } from "./fixtures/share-member.js"
+import { Queue } from "./fixtures/share-rule.js"
 
 const groupResource = 32
 const settings = {
@@ -71,3 +75,22 @@ test("a small request cannot make the definition of a queue large", () =>
     assert.equal(await define(t.client, names.slice(0, 100), "", groupId), Errors.NONE)
     assert.equal(await define(t.client, names.slice(100), "", groupId), Errors.POLICY_VIOLATION)
   }, settings))
+
+test("no user needs a permission on the topic of Kafka's letters, or to create it", () =>
+  inSecuredWorld(
+    async (t) => {
+      const q = new Queue(t)
+      q.topicId = await t.createTopic("t")
+      await t.alter(groupResource, "g", { "share.auto.offset.reset": "earliest", [kafkaLetterSettings.topic]: "dlq.t" })
+      await q.initialize(1, -1)
+      await q.produce(1)
+      await allowBob(t, "read", "group", "g")
+      await allowBob(t, "read", "topic", "t")
+      const member = new ShareMember(await connectAs(t, plain("bob")), "g", "m", q.topicId)
+      assert.equal(await member.take(1), "0:1")
+      await member.acknowledge(range(0, 0, acknowledgeTypes.reject))
+      await t.passTime(1000)
+      assert.equal((await t.offsetAt(-1, { topic: "dlq.t" })).offset, 1)
+    },
+    { ...settings, [kafkaLetterSettings.createsTopics]: "true" },
+  ))

@@ -10,6 +10,10 @@ import type { SettingReads } from "./fixtures/setting-reads.js"
 /** Settings whose readers the observed node does not run, with the folder that must name them. */
 const readElsewhere: Readonly<Record<string, string>> = {
   "config.providers": "programs/command",
+  "errors.deadletterqueue.auto.create.topics.enable": "core/config",
+  "errors.deadletterqueue.copy.record.enable": "core/config",
+  "errors.deadletterqueue.group.enable": "core/config",
+  "errors.deadletterqueue.topic.name.prefix": "core/config",
   "follower.replication.throttled.rate": "programs/node",
   "leader.replication.throttled.rate": "programs/node",
   "mirror.replication.throttled.rate": "programs/node",

@@ -16,6 +16,7 @@ import type { RequestOf } from "../../../core/protocol/message.js"
 import type { brokerRegistration } from "../../../core/protocol/messages/broker-registration.js"
 import { type ControllerView, isReservedDirectory } from "./controller-view.js"
 import { missingDirectories } from "./missing-directories.js"
+import { letterSupportWarning } from "./letter-support.js"
 import { registrationStoreProblem } from "./object-store.js"
 import { noLeader } from "./partition-change.js"
 import type { Place } from "./partition-index.js"
@@ -40,7 +41,7 @@ export interface RegistrationContext {
 export interface Registered {
   readonly records: MetadataRecord[]
   readonly result: Outcome<BrokerEpoch>
-  /** Data on the broker's disks that is missing or older than a crash explains, and brokers without a store. */
+  /** Data on the broker's disks that is missing or older than a crash explains, and what brokers cannot do. */
   readonly warnings: readonly string[]
 }
 
@@ -84,7 +85,8 @@ export function registerBroker(
     },
   })
   const missing = missingDirectories(view, request)
-  const warnings = [...replicas.warnings(), ...[missing, store?.text].filter((text) => text !== undefined)]
+  const letters = letterSupportWarning(view.image, request)
+  const warnings = [...replicas.warnings(), ...[missing, store?.text, letters].filter((text) => text !== undefined)]
   return { records, result: { ok: brokerEpoch }, warnings }
 }
 

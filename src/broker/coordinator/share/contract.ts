@@ -22,7 +22,7 @@ export const pageOfBatchesMax = 5000
 export interface StateBatch {
   readonly firstOffset: Offset
   readonly lastOffset: Offset
-  /** 0: available, 2: acknowledged, 4: archived. */
+  /** 0: available, 2: acknowledged, 3: archiving (KIP-1191), 4: archived. */
   readonly deliveryState: number
   readonly deliveryCount: number
   /** The part of `deliveryCount` that is no attempt. */

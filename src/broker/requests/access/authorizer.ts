@@ -8,7 +8,7 @@ import { AclIndex, type PatternAcls, senderKey, wildcard } from "../../metadata/
 import type { MetadataImage } from "../../metadata/image.js"
 import { Operation, type OperationName, PatternType, Permission, ResourceType } from "../../../core/security/acl.js"
 import type { AuthorizationPolicy } from "../../../core/security/authorization-policy.js"
-import { type Identity, userPrincipal } from "../../../core/security/identity.js"
+import { brokerItself, type Identity, userPrincipal } from "../../../core/security/identity.js"
 
 export const operationSet = (...names: OperationName[]): number =>
   names.reduce((set, name) => set | (1 << Operation[name]), 0)
@@ -64,8 +64,8 @@ export class Authorizer {
     return this.#index.update(acls)
   }
 
-  isUnrestricted({ principal }: Identity): boolean {
-    return !this.policy.isEnforced || this.policy.superUsers.has(principal)
+  isUnrestricted(identity: Identity): boolean {
+    return !this.policy.isEnforced || identity === brokerItself || this.policy.superUsers.has(identity.principal)
   }
 
   /** The result can include operations that the type of resource does not have. */

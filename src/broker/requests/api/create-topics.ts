@@ -9,6 +9,7 @@
  */
 import { withoutHiddenTopic } from "../../controller/rules/collision-texts.js"
 import { zeroUuid } from "../../../core/base/ids.js"
+import { isOn, kafkaLetterSettings } from "../../../core/config/kafka-letters.js"
 import type { Outcome } from "../../controller/rules/outcome.js"
 import type { CreatedTopic } from "../../controller/rules/topics.js"
 import { resourceTypes } from "../../metadata/image.js"
@@ -22,17 +23,21 @@ import { controllerHandler, type ControllerServices } from "../services.js"
 
 type TopicAnswer = ResponseInputOf<typeof createTopics>["topics"][number]
 
+/** Brokers create such a topic for Kafka's dead letters. */
+const allowsLetters = ({ name, value }: RequestedConfig): boolean =>
+  name === kafkaLetterSettings.isEnabled && isOn(value)
+
 export const createTopicsHandler = controllerHandler(createTopics, async (services, request, context) => {
   // The client's id is the same if it repeats the request at another broker.
   const requestId = request.requestId === zeroUuid ? (context.requestId ?? zeroUuid) : request.requestId
   const access = accessOf(services, context)
-  const mayCreate = (name: string) =>
+  const mayCreate = ({ name, configs }: (typeof request.topics)[number]) =>
     access.allowsCluster("create") ||
-    (context.identity.isNode && isInternalTopic(name)) ||
+    (context.identity.isNode && (isInternalTopic(name) || configs.some(allowsLetters))) ||
     access.may("create", "topic", name)
   const results = await unlessRefused(
     request.topics,
-    ({ name }) => (mayCreate(name) ? undefined : { ...refusals.topic, errorMessage: "Authorization failed." }),
+    (topic) => (mayCreate(topic) ? undefined : { ...refusals.topic, errorMessage: "Authorization failed." }),
     (allowed) =>
       services.controller.createTopics(
         allowed,

@@ -57,7 +57,8 @@ export const describeJobsHandler = handler(describeJobs, async (services, reques
     })
     results.push(...(await Promise.all(counting)))
   }
-  const deadLetterTopic = services.shareSettings(groupId).queue?.deadLetterTopic ?? null
+  const { queue, kafkaLetterTopic } = services.shareSettings(groupId)
+  const deadLetterTopic = queue?.deadLetterTopic ?? kafkaLetterTopic ?? null
   const own = groupOverrides(services.image(), groupId)
   const rules = Object.values(ruleSettings).flatMap((name) => (own.has(name) ? { name, value: own.get(name)! } : []))
   return { errorCode: Errors.NONE, deadLetterTopic, rules, partitions: results }

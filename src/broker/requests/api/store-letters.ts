@@ -1,12 +1,14 @@
 /**
  * StoreLetters: appends dead letters for another broker, whose principal need not have Write on their topic.
  *
- * Behaviour: that of a Produce with acks=all from the worker that has defined the queue.
+ * Behaviour: that of a Produce with acks=all from the worker that has defined the queue. Without a principal,
+ *            it needs no permission on the topic.
  */
 import { zeroUuid } from "../../../core/base/ids.js"
 import type { RequestOf, ResponseInputOf } from "../../../core/protocol/message.js"
 import { produce } from "../../../core/protocol/messages/produce.js"
 import { storeLetters } from "../../../core/protocol/messages/queue-definitions.js"
+import { brokerItself } from "../../../core/security/identity.js"
 import { handleOwn } from "../own-context.js"
 import { handler, type Services } from "../services.js"
 import { produceNow } from "./produce.js"
@@ -25,7 +27,8 @@ export async function appendLetters(services: Services, letters: Letters): Promi
     timeoutMs: lettersTimeoutMs,
     topicData: [{ name, topicId, partitionData: [{ index, records }] }],
   })
-  const { responses } = (await handleOwn(services.env, produce, { principal, address }, (context) =>
+  const author = principal === brokerItself.principal ? brokerItself : { principal, address }
+  const { responses } = (await handleOwn(services.env, produce, author, (context) =>
     produceNow(services, request, context),
   )) as ResponseInputOf<typeof produce>
   const { errorCode, errorMessage = null } = responses[0]!.partitionResponses[0]!

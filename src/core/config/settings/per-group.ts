@@ -17,6 +17,12 @@ export const perGroupSettings = [
     valid: "[1,...]",
     serverDefault: "group.consumer.session.timeout.ms",
   }),
+  live("errors.deadletterqueue.copy.record.enable", "boolean", "false", {
+    text: "The dead letters in `errors.deadletterqueue.topic.name` have the key and the value of their record.",
+  }),
+  live("errors.deadletterqueue.topic.name", "string", "", {
+    text: "The topic that gets a dead letter for each record that the share group rejects or gives up. Empty: none.",
+  }),
   live("share.assignment.interval.ms", "int", "1000", {
     text: "Shortest time between two assignments of the share group.",
     valid: "[0,...]",

@@ -36,6 +36,9 @@ export const perTopicSettings = [
     valid: "[0,...]",
     serverDefault: "log.cleaner.delete.retention.ms",
   }),
+  live("errors.deadletterqueue.group.enable", "boolean", "false", {
+    text: "Share groups may have this topic as their `errors.deadletterqueue.topic.name`.",
+  }),
   live("file.delete.delay.ms", "long", "60000", {
     text: "Delay before the files of a deleted segment are removed.",
     valid: "[0,...]",

@@ -2,6 +2,12 @@
 import { live, none, restart } from "../config-entry.js"
 
 export const shareGroupSettings = [
+  live("errors.deadletterqueue.auto.create.topics.enable", "boolean", "false", {
+    text: "Creates the topic in `errors.deadletterqueue.topic.name` of a share group for its first dead letter.",
+  }),
+  live("errors.deadletterqueue.topic.name.prefix", "string", "dlq.", {
+    text: "How the name in `errors.deadletterqueue.topic.name` of a share group must begin. Empty: any name is allowed.",
+  }),
   live("group.share.assignment.interval.ms", "int", "1000", {
     text: "Shortest time between two assignments of a share group.",
     valid: "[0,...]",

@@ -56,6 +56,7 @@ export const storeLetters = api({
   versions: "0",
   flexible: "0+",
   unlisted: true,
+  // an empty principal: the broker itself
   request: { principal: string(), address: string(), topic: string(), partition: int32(), batch: bytes() },
   response: { errorCode: int16(), errorMessage: string({ nullableVersions: "0+", default: null }) },
 })

@@ -31,7 +31,9 @@ export function sharesPart(
   const states = new RoutingStateClient({ ...context, env, local: coordinator, writeTimeoutMs })
   const settings = shareSettings(configs, image)
   const sessionsMax = config.int("group.share.max.share.sessions")
-  const letters: LetterWriter = { write: (groupId, source, jobs) => services().letters.write(groupId, source, jobs) }
+  const letters: LetterWriter = {
+    write: (kind, groupId, source, jobs) => services().letters.write(kind, groupId, source, jobs),
+  }
   const shares = new SharePartitions({ env, letters, states, settings, sessionsMax, services, onBroken })
   return {
     services: { shares, shareSettings: settings, shareCoordinator: coordinator, shareState: states },
