@@ -26,7 +26,7 @@ export { type DeadLetter, unreadableHeader } from "./redrive/letters.js"
 export interface DeadLetterOptions {
   /** The group of a queue or of consumers. Letters of other groups in the same topic are ignored. */
   readonly group: string
-  /** Default: the group's name and ".dead-letters". */
+  /** Default: the group's name and ".dead-letters". It can be the `errors.deadletterqueue.topic.name` of the group. */
   readonly deadLetterTopic?: string | undefined
 }
 
@@ -47,7 +47,7 @@ export interface SendBackOptions extends RedriveOptions {
 export interface Redriven {
   /** Number of records that the group gets again. */
   readonly sent: number
-  /** Number of letters that were passed because their records are damaged, or were too large and are deleted. */
+  /** Number of letters that were passed because they have no content, and their records are damaged or deleted. */
   readonly unreadable: number
   /** Number of letters that were passed because they would replace newer values in a compacted topic, if any. */
   readonly outdated?: number

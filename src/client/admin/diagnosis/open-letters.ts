@@ -1,4 +1,5 @@
-/** Counts the open dead letters of groups: in `GROUP.dead-letters`, and in the topic that a group has named. */
+/** Counts the open dead letters of groups: in `GROUP.dead-letters`, and in the topics that their settings name. */
+import { kafkaLetterSettings } from "../../../core/config/kafka-letters.js"
 import { defaultDeadLetterTopic, lettersSetting } from "../../../core/config/letter-topics.js"
 import type { Admin } from "../admin.js"
 import type { DetailedGroup } from "../group-details.js"
@@ -45,12 +46,17 @@ async function sourcesOf(clients: Inquirer, groups: readonly NamedGroup[]): Prom
   const sources = groups.map(({ groupId: group }): Source => ({ group, topic: defaultDeadLetterTopic(group) }))
   const resources = groups
     .filter(({ details }) => allows(details.authorizedOperations, "describeConfigs"))
-    .map(({ groupId }) => ({ type: "group", name: groupId, keys: [lettersSetting] }) as const)
+    .map(
+      ({ groupId }) => ({ type: "group", name: groupId, keys: [lettersSetting, kafkaLetterSettings.topic] }) as const,
+    )
   const admin = quickAdmin(clients)
-  const hasNames = resources.length > 0 && (await admin.capabilities().catch(withoutResult))?.hasQueues
+  // Brokers with share groups have settings of groups.
+  const hasNames =
+    resources.length > 0 &&
+    (groups.some(({ type }) => type === "share") || (await admin.capabilities().catch(withoutResult))?.hasQueues)
   for (const own of hasNames ? await admin.describeConfigs(resources) : []) {
-    const topic = own.error === undefined ? own.configs[0]?.value : undefined
-    if (topic && topic !== defaultDeadLetterTopic(own.name)) sources.push({ group: own.name, topic })
+    for (const topic of new Set(own.error === undefined ? own.configs.map(({ value }) => value?.trim()) : []))
+      if (topic && topic !== defaultDeadLetterTopic(own.name)) sources.push({ group: own.name, topic })
   }
   const logs = await readLogs(
     clients,

@@ -1,4 +1,5 @@
 /** Reads the dead letters of a group that are neither sent back nor dropped. */
+import { kafkaLetterReasons } from "../../../core/config/kafka-letters.js"
 import type { Admin } from "../../admin/admin.js"
 import { headerPrefix } from "../../consumer/group/failed-records.js"
 import type { ConsumerRecord } from "../../consumer/record.js"
@@ -11,7 +12,10 @@ import { untraced } from "../../options/options.js"
 export interface DeadLetter {
   /** Names the letter in `ids`: its partition and its offset in the dead-letter topic, such as "0:17". */
   readonly id: string
-  /** The record in the dead-letter topic. It has the key, the value and the headers of the record that has failed. */
+  /**
+   * The record in the dead-letter topic. It has the key, the value and the headers of the record that has failed. A
+   * letter for `errors.deadletterqueue.topic.name` has at most its key and value.
+   */
   readonly record: ConsumerRecord
   /** Where the record that has failed is stored. */
   readonly origin: { readonly topic: string; readonly partition: number; readonly offset: bigint }
@@ -22,7 +26,7 @@ export interface DeadLetter {
   readonly stack?: string
   /** The `cause` of that error and the causes behind it, one in each line. */
   readonly cause?: string
-  /** The record was damaged or too large, so the letter has no content. A redrive reads a large one at `origin`. */
+  /** The letter has no content. A redrive reads the record at `origin`, unless it was damaged. */
   readonly isUnreadable: boolean
 }
 
@@ -65,6 +69,11 @@ export const isForbidden = (error: unknown): error is ClientError =>
 
 export const letterHeader = ({ headers }: ConsumerRecord, name: string): string | undefined =>
   headers.findLast(({ key }) => key === headerPrefix + name)?.value?.toString()
+
+const kafkaReasons: ReadonlySet<string | undefined> = new Set(Object.values(kafkaLetterReasons))
+
+/** Whether a broker has written it for `errors.deadletterqueue.topic.name`. */
+export const isKafkaLetter = (record: ConsumerRecord): boolean => kafkaReasons.has(letterHeader(record, "message"))
 
 /** Errors: ConfigError. */
 export function placeOfId(id: string): [partition: number, offset: number] {
@@ -120,6 +129,7 @@ function letterOf(group: string, record: ConsumerRecord): DeadLetter | undefined
   const [topic, partition = "", offset = ""] = [text("topic"), text("partition"), text("offset")]
   if (text("group") !== group || !topic || !/^\d{1,9}$/.test(partition) || !/^\d+$/.test(offset)) return undefined
   const [stack, cause] = [text("stack"), text("cause")]
+  const isBare = record.key === null && record.value === null && isKafkaLetter(record)
   return {
     id: `${record.partition}:${record.offset}`,
     record,
@@ -129,6 +139,6 @@ function letterOf(group: string, record: ConsumerRecord): DeadLetter | undefined
     message: text("message") ?? "",
     ...(stack !== undefined && { stack }),
     ...(cause !== undefined && { cause }),
-    isUnreadable: record.headers.some(({ key }) => key === unreadableHeader),
+    isUnreadable: isBare || record.headers.some(({ key }) => key === unreadableHeader),
   }
 }

@@ -132,7 +132,7 @@ export class Redrive {
     const max = selection.max - this.#closedCount
     for await (const batch of openLetters(letters, [...progress.closed], { ...selection, max })) {
       if (batch.letters.length === 0 && selection.ids !== undefined) continue
-      const parts = this.producer === undefined ? [batch] : withContents(letters, batch)
+      const parts = this.producer === undefined ? [batch] : withContents(letters, batch, (line) => this.#warn(line))
       for await (const part of parts) await this.#close(turn, part)
     }
   }

@@ -60,7 +60,7 @@ async function lettersOf(session: Session, group: string, deadLetterTopic: strin
   const { letters, otherTopic } = await findLetters(session, group, deadLetterTopic)
   if (otherTopic !== undefined)
     session.say(
-      `this command uses ${letters.topic}. For the dead letters of the newest worker, add --dead-letter-topic ${otherTopic}`,
+      `this command uses ${letters.topic}. For the other dead letters of the group, add --dead-letter-topic ${otherTopic}`,
     )
   return letters
 }

@@ -189,3 +189,17 @@ test("a queue whose jobs wait for their next attempt, or are dead, is not listed
       assert.deepEqual((await c.call("groups.list", {})).rows[0]!.reason, { title, tone: "warn" })
     }
   }))
+
+test("a letter of Kafka's kind without content is listed, and can be sent back", () =>
+  inWorld(async (c, client) => {
+    await c.g.t.createTopic("dlq.q", 1, { "errors.deadletterqueue.group.enable": "true" })
+    await c.g.t.alter(32, "q", { "errors.deadletterqueue.topic.name": "dlq.q" })
+    await send(client, ["a"])
+    const queue = client.queue(options)
+    await (await queue.receive())[0]!.reject()
+    await c.g.t.passTime(1000)
+    const { topic, rows } = await c.call("letters.list", { group: "q" })
+    assert.deepEqual([topic, rows!.length, rows![0]!.isUnreadable, rows![0]!.isLost], ["dlq.q", 1, true, false])
+    await c.call("letters.redrive", { group: "q", topic })
+    assert.equal(String((await queue.receive())[0]!.record.value), "a")
+  }))

@@ -13,6 +13,7 @@ import type { OpenLetters } from "../../../client/admin/diagnosis/types.js"
 import { sumOfJobs } from "../../../client/admin/jobs.js"
 import { type DeadLetter, deadLetterTopicOf } from "../../../client/queue/dead-letters.js"
 import { findLetters } from "../../../client/queue/find-letters.js"
+import { needsOrigin } from "../../../client/queue/redrive/omitted-content.js"
 import { progressTopicOf } from "../../../client/queue/redrive/progress.js"
 import { listSchedules } from "../../../client/schedule/stored-ticks.js"
 import { rulesText } from "../../../core/config/queue-rules.js"
@@ -85,20 +86,21 @@ async function countLetters(clients: UserClients): Promise<OpenLetters[]> {
   return openLettersOf(clients, groups, shownLettersMax)
 }
 
-const letterOf = (
-  { id, record, origin, deliveryCount, message, cause, isUnreadable }: DeadLetter,
-  value: Content | null,
-): Letter => ({
-  id,
-  place: { topic: record.topic, partition: record.partition, offset: Number(record.offset) },
-  origin: { ...origin, offset: Number(origin.offset) },
-  timestamp: record.timestamp,
-  deliveryCount,
-  message: message.slice(0, shownLengthMax),
-  cause: cause?.slice(0, shownLengthMax) ?? null,
-  value,
-  isUnreadable,
-})
+function letterOf(letter: DeadLetter, value: Content | null): Letter {
+  const { id, record, origin, deliveryCount, message, cause, isUnreadable } = letter
+  return {
+    id,
+    place: { topic: record.topic, partition: record.partition, offset: Number(record.offset) },
+    origin: { ...origin, offset: Number(origin.offset) },
+    timestamp: record.timestamp,
+    deliveryCount,
+    message: message.slice(0, shownLengthMax),
+    cause: cause?.slice(0, shownLengthMax) ?? null,
+    value,
+    isUnreadable,
+    isLost: isUnreadable && !needsOrigin(letter),
+  }
+}
 
 async function listLetters(
   clients: UserClients,

@@ -62,11 +62,13 @@ export interface Letter {
   /** As in a list of records. */
   readonly value: Content | null
   readonly isUnreadable: boolean
+  /** It has no content, and a redrive does not look for its record either. */
+  readonly isLost: boolean
 }
 
 export interface Letters {
   readonly topic: string
-  /** The newest worker uses this topic instead. */
+  /** The settings of the group also name this topic. */
   readonly otherTopic: string | null
   /** Null: the topic does not exist, or the user may not read it. */
   readonly rows: readonly Letter[] | null

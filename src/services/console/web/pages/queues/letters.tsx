@@ -57,9 +57,9 @@ const withButtons: readonly Column<Letter>[] = [
   {
     title: "Actions",
     width: 11.5,
-    show: ({ id, isUnreadable }) => (
+    show: ({ id, isLost }) => (
       <>
-        {!isUnreadable && <RowButton action="redrive-one" rowKey={id} text="Send back" label={id} />}
+        {!isLost && <RowButton action="redrive-one" rowKey={id} text="Send back" label={id} />}
         <RowButton action="drop" rowKey={id} text="Drop" label={id} />
       </>
     ),
@@ -86,7 +86,7 @@ function LetterTable({ group, letters }: { readonly group: Group; readonly lette
       {otherTopic && (
         <Note>
           <p>
-            The newest worker stores its dead letters in{" "}
+            The group also stores dead letters in{" "}
             <a href={hrefWith({ letters: otherTopic, from: undefined })}>{otherTopic}</a>.
           </p>
         </Note>
