@@ -1,6 +1,7 @@
 /** Decides which topics, groups and topic settings a mirror copies. Exact and translated mirrors use the same rules. */
 import { type CompiledRegex, compileBounded, type Re2js } from "../../core/base/bounded-regex.js"
 import { unbundledRequire } from "../../core/base/optional-packages.js"
+import { kafkaLetterSettings } from "../../core/config/kafka-letters.js"
 import { Operation, Permission, ResourceType } from "../../core/security/acl.js"
 import { ConfigError } from "../errors.js"
 import type { Acl } from "./acls.js"
@@ -98,8 +99,11 @@ const settingsOfContent = [
   "retention.bytes",
   "retention.ms",
 ]
+/** Only Apache Kafka from 4.4 on knows them. A copy is complete without them, so a destination may refuse them. */
+export const settingsOfLetters: readonly string[] = [kafkaLetterSettings.isEnabled]
 /** They are copied if the source's topic sets them. */
 const settingsOfStorage = [
+  ...settingsOfLetters,
   "compression.gzip.level",
   "compression.lz4.level",
   "compression.type",

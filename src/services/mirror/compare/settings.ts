@@ -2,8 +2,10 @@
 import type { ConfigEntry } from "../../../client/admin/configs.js"
 import { matching, ownedSettings, patternsOf, settingsOfRecords } from "../../../client/admin/mirror-rules.js"
 import type { ClientError } from "../../../client/errors.js"
+import { kafkaLetterSettings } from "../../../core/config/kafka-letters.js"
 import { mirrorText } from "../../../core/config/mirror-configs.js"
 import { hasGroupSettings } from "../group-settings.js"
+import { compareKafkaLetters } from "./kafka-letters.js"
 import type { Comparing, TopicPair } from "./subject.js"
 
 const resourcesPerRequestMax = 200
@@ -22,6 +24,7 @@ const aboutData: Readonly<Record<string, IsHarmful>> = {
   "confluent.key.schema.validation": isOnlyInSource,
   "confluent.value.schema.validation": isOnlyInSource,
   "share.isolation.level": () => true,
+  [kafkaLetterSettings.topic]: (source, here) => Boolean(source) && !here,
 }
 /** Clients notice these also as defaults of the brokers. Others are compared only if the topic or group sets them. */
 const noticed = new Set([...Object.keys(aboutData), ...settingsOfRecords, "max.message.bytes", "delete.retention.ms"])
@@ -140,11 +143,17 @@ const isUnsupported = ({ code }: ClientError): boolean => code === "INVALID_REQU
 export async function compareGroupSettings(comparing: Comparing, groups: readonly ComparedGroup[]): Promise<void> {
   const { found, isFailBack } = comparing
   if (groups.length === 0 || !(await hasGroupSettings(comparing.subject.source))) return
+  const byLetterTopic = new Map<string, string[]>()
   for await (const [{ groupId, isQueue }, both] of readBoth(comparing, "group", groups, (each) => each.groupId)) {
+    const topic = both.error
+      ? undefined
+      : both.here.find(({ name }) => name === kafkaLetterSettings.topic)?.value?.trim()
+    if (topic && isQueue) byLetterTopic.set(topic, [...(byLetterTopic.get(topic) ?? []), groupId])
     if (both.error === undefined)
       for (const { name, source, here, text } of differing(both.source, both.here))
         found.add("group-setting", groupId, text, isQueue && aboutData[name]?.(source, here) === true)
     else if (isQueue || !isUnsupported(both.error))
       found.add("unread", `settings of the group ${groupId}`, both.error.message, isQueue && !isFailBack)
   }
+  await compareKafkaLetters(comparing, byLetterTopic)
 }

@@ -26,8 +26,9 @@ export async function provideTopic(
 
 async function create(link: Link, source: ListedTopic, name: string): Promise<string> {
   const { admin } = link.destination
-  const { ownedSettings, recordSettings } = link.settings
-  const described = (await sourceSettings(link.source.admin, [source.name], [...ownedSettings, ...recordSettings]))[0]!
+  const { ownedSettings, letterSettings, recordSettings } = link.settings
+  const asked = [...ownedSettings, ...letterSettings, ...recordSettings]
+  const described = (await sourceSettings(link.source.admin, [source.name], asked))[0]!
   if (described.error !== undefined) throw described.error
   const { values } = described
   await storeFinalSettings(link, [{ topic: name, sourceTopic: source.name, values }])
@@ -35,7 +36,10 @@ async function create(link: Link, source: ListedTopic, name: string): Promise<st
   const replicationFactor = (await replicaCounts(admin, [{ ...source, name }], given)).get(name) ?? -1
   const topic = { name, partitions: source.partitions, replicationFactor }
   const configs = { ...only(values, ownedSettings), "message.timestamp.type": "CreateTime" }
-  const first = await admin.createTopics([{ ...topic, configs: { ...configs, ...only(anyTimestamp, recordSettings) } }])
-  // Apache Kafka before 3.6 does not know these limits, and a managed service may refuse them.
-  return all(isAboutValue(first[0]!.error) ? await admin.createTopics([{ ...topic, configs }]) : first)[0]!.topicId
+  const withLimits = { ...configs, ...only(anyTimestamp, recordSettings) }
+  let results = await admin.createTopics([{ ...topic, configs: { ...withLimits, ...only(values, letterSettings) } }])
+  // Apache Kafka knows the settings of letters since 4.4, and the limits since 3.6. A managed service may refuse them.
+  for (const fewer of [withLimits, configs])
+    if (isAboutValue(results[0]!.error)) results = await admin.createTopics([{ ...topic, configs: fewer }])
+  return all(results)[0]!.topicId
 }

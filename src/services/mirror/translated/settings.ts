@@ -7,6 +7,7 @@ import {
   type NameFilter,
   ownedSettings,
   patternsOf,
+  settingsOfLetters,
   settingsOfRecords,
   settingsOfTiering,
 } from "../../../client/admin/mirror-rules.js"
@@ -25,6 +26,7 @@ export interface Settings {
   readonly includesGroup: NameFilter
   /** The names of topic settings: those that are copied at once, at the stop, and only one time. */
   readonly ownedSettings: string[]
+  readonly letterSettings: string[]
   readonly recordSettings: string[]
   readonly tieringSettings: string[]
   /** Undefined: no ACLs are copied. */
@@ -87,7 +89,10 @@ export function settingsOf({ name, settings }: Pick<Definition, "name" | "settin
       mirrorText(shared, "mirror.groups.include"),
       mirrorText(shared, "mirror.groups.exclude"),
     ),
-    ownedSettings: ownedSettings(isExcluded).filter((setting) => !settingsOfRecords.includes(setting)),
+    ownedSettings: ownedSettings(isExcluded).filter(
+      (setting) => !settingsOfRecords.includes(setting) && !settingsOfLetters.includes(setting),
+    ),
+    letterSettings: settingsOfLetters.filter((setting) => !isExcluded(setting)),
     recordSettings: settingsOfRecords.filter((setting) => !isExcluded(setting)),
     tieringSettings: settingsOfTiering.filter((setting) => !isExcluded(setting)),
     includesAcl:

@@ -40,9 +40,13 @@ export async function copySettingsOf(
   topics: ReadonlyMap<string, string>,
 ): Promise<{ readonly refusals: Refusal[]; readonly errors: ClientError[] }> {
   const { source, destination, registry, definition } = link
-  const { ownedSettings, recordSettings, tieringSettings } = link.settings
+  const { ownedSettings, letterSettings, recordSettings, tieringSettings } = link.settings
   const [from, to] = await Promise.all([
-    sourceSettings(source.admin, [...topics.keys()], [...ownedSettings, ...recordSettings, ...tieringSettings]),
+    sourceSettings(
+      source.admin,
+      [...topics.keys()],
+      [...ownedSettings, ...letterSettings, ...recordSettings, ...tieringSettings],
+    ),
     describeAll(destination.admin, "topic", [...topics.values()]),
   ])
   // A topic that was stopped meanwhile has its final settings.
@@ -58,7 +62,10 @@ export async function copySettingsOf(
   const alterations = (changesOf: (pair: (typeof pairs)[number]) => ConfigChange[]): Alteration[] =>
     pairs.map((pair) => ({ type: "topic", name: pair.topic, changes: changesOf(pair) }))
   const owned = alterations(({ values, current }) => settingChanges(values, current, ownedSettings))
-  const forCopying = alterations(({ present }) => changesForCopying(link, present))
+  const forCopying = alterations(({ values, current, present }) => [
+    ...changesForCopying(link, present),
+    ...settingChanges(values, current, letterSettings),
+  ])
   const tiering = alterations(({ values, current }) => tieringChanges(values, current))
   await storeFinalSettings(link, pairs)
   const { admin } = destination
