@@ -16,6 +16,13 @@ const shard = "broker/coordinator/share/state-shard"
 
 export const shareMutants: readonly Mutant[] = [
   mutant("does not store acquisitions", faults, window, "this.#store(run, stored.available, 0 - lock.keepMs);", ""),
+  mutant(
+    "forgets a rejection that waits for its letter",
+    '"letters":"late"',
+    window,
+    "if (isArchiving) {",
+    "if (false) {",
+  ),
   mutant("does not store acknowledgements", faults, window, "this.#store(run, stored[state]);", ""),
   mutant(
     "delivers before the acquisition is stored",

@@ -4,10 +4,12 @@
  * At the end the faults stop, and the group must finish all records. `queue/judge.ts` has the rules. In calm seeds
  * nothing fails but handlers, so that each count and delay is known.
  */
+import { headerPrefix } from "../../src/client/consumer/group/failed-records.js"
 import type { ConsumerRecord } from "../../src/client/consumer/record.js"
 import { ClientCore } from "../../src/client/core.js"
 import { ClientError } from "../../src/client/errors.js"
 import { retryTopicOf } from "../../src/client/queue/retry-topics.js"
+import { kafkaLetterSettings } from "../../src/core/config/kafka-letters.js"
 import { SeededRandom } from "../../src/core/sim/random.js"
 import type { World } from "../../src/core/sim/world.js"
 import { TestCluster, type WorldTime } from "../../src/programs/testing/cluster.js"
@@ -18,7 +20,15 @@ import { Observer } from "../../src/programs/testing/observer.js"
 import { WorldFaults } from "../../src/programs/testing/world-faults.js"
 import { ViolationError } from "../history.js"
 import { Judge } from "./queue/judge.js"
-import { cleanups, deadLetterTopic, drawQueueOptions, group, type QueueOptions, topic } from "./queue/options.js"
+import {
+  cleanups,
+  deadLetterTopic,
+  drawQueueOptions,
+  group,
+  kafkaLetterTopic,
+  type QueueOptions,
+  topic,
+} from "./queue/options.js"
 import { Worker } from "./queue/worker.js"
 import type { Workload } from "./workload.js"
 
@@ -76,6 +86,12 @@ class QueueRun {
     await cluster.start()
     await observer.createTopics({ [topic]: { partitions: options.partitions, configs: cleanups[options.cleanup] } })
     const client = new ClientCore(cluster.observer.env, { bootstrap: cluster.internalBootstrap })
+    if (options.hasKafkaLetters) {
+      await observer.createTopics({ [kafkaLetterTopic]: { configs: { [kafkaLetterSettings.isEnabled]: "true" } } })
+      const changes = [{ name: kafkaLetterSettings.topic, value: kafkaLetterTopic }]
+      const { error } = (await client.admin().incrementalAlterConfigs([{ type: "group", name: group, changes }]))[0]!
+      if (error !== undefined) throw error
+    }
     const first = client.queue({ group, topics: [topic], from: "earliest" })
     await first.ready()
     await first.close()
@@ -96,6 +112,7 @@ class QueueRun {
     await this.#finished(observer)
     const letters = await this.#records(observer, deadLetterTopic)
     const counts = this.#judge.verify(letters)
+    if (options.hasKafkaLetters) this.#compareLetters(letters, await this.#records(observer, kafkaLetterTopic))
     if (options.redrives && letters.length > 0) {
       this.#judge.repair()
       const disturbed = options.faults === "calm" ? undefined : this.#disturb(workers, brokerFaults)
@@ -110,6 +127,17 @@ class QueueRun {
       await this.#eventually("finished jobs are not deleted", async () => (await observer.records(topic)).length === 0)
     this.#judge.check()
     return counts
+  }
+
+  /** A fault or retention can end a job after the worker's letter and without a rejection. */
+  #compareLetters(own: readonly ConsumerRecord[], kafkas: readonly ConsumerRecord[]): void {
+    const placeOf = ({ headers }: ConsumerRecord): string =>
+      ["partition", "offset"].map((name) => headers.findLast(({ key }) => key === headerPrefix + name)?.value).join("@")
+    const places = new Set(own.map(placeOf))
+    for (const place of kafkas.map(placeOf))
+      if (!places.has(place)) this.#judge.violated(`the job at ${place} has only Kafka's letter`)
+    if (this.options.faults === "calm" && kafkas.length !== places.size)
+      this.#judge.violated(`${places.size} failed jobs have ${kafkas.length} of Kafka's letters`)
   }
 
   async #redrive(client: ClientCore): Promise<void> {

@@ -3,10 +3,11 @@
  *
  * `share/model.ts` checks each delivery: no lock has two owners, no count is used twice or above the limit, and a
  * finished record does not return. In the end each record is accepted or set aside, and the stored start offset is at
- * the end of the log.
+ * the end of the log. In seeds with Kafka's dead letters, each record that was set aside has one.
  */
 import { shareStateTopic } from "../../src/broker/coordinator/share/contract.js"
 import { MirrorSite, topic } from "../../src/programs/node/fixtures/mirror-site.js"
+import { kafkaLetterSettings } from "../../src/core/config/kafka-letters.js"
 import { AbortedTransactions } from "../../src/core/protocol/aborted-transactions.js"
 import { batchBaseOffset, batchProducerId, isControlBatch } from "../../src/core/protocol/batch-header.js"
 import { Errors } from "../../src/core/protocol/errors.js"
@@ -21,12 +22,13 @@ import type { World } from "../../src/core/sim/world.js"
 import { Faults } from "./mirror/faults.js"
 import { entriesOf, expect } from "./mirror/model.js"
 import { Writer } from "./mirror/writer.js"
-import { PartitionModel, type Time } from "./share/model.js"
+import { type Letter, PartitionModel, type Time } from "./share/model.js"
 import { drawOptions, type Options } from "./share/options.js"
 import { groupId, Worker } from "./share/worker.js"
 import type { Workload } from "./workload.js"
 
-const groupResource = 32
+const [brokerResource, groupResource] = [4, 32]
+const letterTopic = "dlq.g"
 /** After all replicas are in sync again, requests from the time of the fault may still end. */
 const afterFaultMs = 500
 
@@ -47,7 +49,7 @@ class ShareRun implements Time {
   readonly #faults: Faults
   readonly #writer: Writer
   readonly #models: PartitionModel[]
-  readonly #counts = { deliveries: 0, redeliveries: 0, renewals: 0, refusals: 0 }
+  readonly #counts = { deliveries: 0, redeliveries: 0, renewals: 0, refusals: 0, letters: 0 }
   #phase: "working" | "finishing" | "over" = "working"
   #calmFromMs = 0
   #fault: Promise<void> | undefined
@@ -91,23 +93,19 @@ class ShareRun implements Time {
 
   async #setUp(): Promise<void> {
     const site = this.#site
-    const { story, partitions, lockMs, deliveryLimit, maxLocks } = this.options
+    const { story, partitions, lockMs, deliveryLimit, maxLocks, letters } = this.options
     await site.startAll()
     const compacted = { "cleanup.policy": "compact", "internal.segment.bytes": "400", "min.cleanable.dirty.ratio": "0" }
     await site.createTopic(partitions, story === "compaction" ? compacted : {})
-    const configs = Object.entries({
+    if (letters !== "late") await this.#allowLetters()
+    await this.#configure(groupResource, groupId, {
       "share.auto.offset.reset": "earliest",
       "share.isolation.level": story === "transactions" ? "read_committed" : "read_uncommitted",
       "share.record.lock.duration.ms": lockMs,
       "share.delivery.count.limit": deliveryLimit,
       "share.partition.max.record.locks": maxLocks,
-    }).map(([name, value]) => ({ name, value: String(value), configOperation: 0 }))
-    const request = {
-      resources: [{ resourceType: groupResource, resourceName: groupId, configs }],
-      validateOnly: false,
-    }
-    await site.until("the group has its settings", async () => {
-      return (await site.askAny(incrementalAlterConfigs, request))?.responses[0]?.errorCode === Errors.NONE
+      [kafkaLetterSettings.topic]: letters === "none" ? "" : letterTopic,
+      [kafkaLetterSettings.copiesRecord]: String(letters !== "headers"),
     })
     await site.until("the group has initialized its partitions", async () => {
       const join = { groupId, memberId: "first", memberEpoch: 0, subscribedTopicNames: [topic] }
@@ -115,6 +113,18 @@ class ShareRun implements Time {
       return answer?.assignment?.topicPartitions[0]?.partitions.length === partitions
     })
     await this.#heal()
+  }
+
+  #allowLetters(): Promise<void> {
+    return this.#configure(brokerResource, "", { [kafkaLetterSettings.createsTopics]: "true" })
+  }
+
+  async #configure(resourceType: number, resourceName: string, values: Record<string, string | number>): Promise<void> {
+    const configs = Object.entries(values).map(([name, value]) => ({ name, value: String(value), configOperation: 0 }))
+    const request = { resources: [{ resourceType, resourceName, configs }], validateOnly: false }
+    await this.#site.until("the settings are stored", async () => {
+      return (await this.#site.askAny(incrementalAlterConfigs, request))?.responses[0]?.errorCode === Errors.NONE
+    })
   }
 
   async #coordinator(keyType: number, key: string): Promise<number> {
@@ -145,6 +155,7 @@ class ShareRun implements Time {
       return true
     })
     if (faultChance > 0 && random.chance(0.3)) await this.#disturb(() => this.#faults.blackout(site))
+    if (this.options.letters === "late") await this.#allowLetters()
     this.#phase = "finishing"
     for (const index of this.#models.keys()) await this.#drain(index)
     // The members wait in long fetches now.
@@ -225,10 +236,25 @@ class ShareRun implements Time {
     const aborted = new AbortedTransactions(abortedIn(batches))
     const hidden = batches.filter((batch) => aborted.passes(batch, 0, batch.length))
     const records = entriesOf(batches.filter((batch) => !hidden.includes(batch)))
-    this.#models[index]!.checkEnd(
-      new Map(records.map(({ offset, value }) => [offset, value!])),
-      new Set(entriesOf(hidden).map(({ offset }) => offset)),
-    )
+    const values = new Map(records.map(({ offset, value }) => [offset, value!]))
+    const hiddenOffsets = new Set(entriesOf(hidden).map(({ offset }) => offset))
+    this.#models[index]!.checkEnd(values, hiddenOffsets)
+    if (this.options.letters === "none") return
+    const letters = await this.#lettersOf(index)
+    this.#counts.letters += letters.length
+    this.#models[index]!.checkLetters(values, hiddenOffsets, letters)
+  }
+
+  async #lettersOf(index: number): Promise<Letter[]> {
+    if (!this.#site.image.topics.has(letterTopic)) return []
+    const { batches } = await this.#site.read(0, letterTopic)
+    return batches
+      .flatMap((batch) => [...recordsOf(batch)])
+      .flatMap(({ headers, value }) => {
+        const [, partition, offset, , count, reason] = headers.map((header) => String(header.value))
+        const letter = { offset: Number(offset), count: Number(count), reason: reason!, value: value?.toString() }
+        return Number(partition) === index ? letter : []
+      })
   }
 }
 

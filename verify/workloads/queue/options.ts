@@ -4,6 +4,7 @@ import type { SeededRandom } from "../../../src/core/sim/random.js"
 export const topic = "jobs"
 export const group = "workers"
 export const deadLetterTopic = "workers.dead-letters"
+export const kafkaLetterTopic = "dlq.workers"
 
 /** Settings of the topic under which the log would soon lose each job. */
 export const cleanups = {
@@ -37,6 +38,8 @@ export interface QueueOptions {
   readonly isBounded: boolean
   /** At the end, all handlers succeed and the letters are sent back. */
   readonly redrives: boolean
+  /** The group also has Kafka's dead letters, in `kafkaLetterTopic`. */
+  readonly hasKafkaLetters: boolean
 }
 
 export function drawQueueOptions(random: SeededRandom): QueueOptions {
@@ -61,5 +64,6 @@ export function drawQueueOptions(random: SeededRandom): QueueOptions {
     cleanup,
     isBounded: cleanup === "size" || (faults !== "calm" && random.chance(0.3)),
     redrives: random.chance(0.3),
+    hasKafkaLetters: random.chance(0.3),
   }
 }

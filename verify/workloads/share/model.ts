@@ -4,6 +4,7 @@
  * A member is sure of a lock from the request that acquired or renewed it until the lock time is over, unless it gives
  * the lock up or a fault happens meanwhile. Without that certainty the broker may keep the lock or end it.
  */
+import { kafkaLetterReasons } from "../../../src/core/config/kafka-letters.js"
 import { expect } from "../mirror/model.js"
 import type { Options } from "./options.js"
 
@@ -20,6 +21,14 @@ export interface Delivery {
   /** An acceptance or a rejection. `possible`: it was sent. `sure`: it was confirmed during the lock. */
   finish: "none" | "possible" | "confirmed" | "sure"
   confirmedMs: number
+  wasRejected: boolean
+}
+
+export interface Letter {
+  readonly offset: number
+  readonly count: number
+  readonly reason: string
+  readonly value: string | undefined
 }
 
 export interface Time {
@@ -91,6 +100,28 @@ export class PartitionModel {
       const unseen = this.#lostFetchesMs.filter((ms) => ms >= (last?.lockedMs ?? 0)).length
       const isExhausted = (last?.count ?? 0) + unseen >= this.options.deliveryLimit
       expect(isExhausted, `${this.name} has lost offset ${offset} after ${last?.count ?? 0} deliveries`)
+    }
+  }
+
+  /** Each record that was not accepted has a letter, and no other. Arguments: as for `checkEnd`. */
+  checkLetters(records: ReadonlyMap<number, string>, hidden: ReadonlySet<number>, letters: readonly Letter[]): void {
+    const { deliveryLimit, faultChance } = this.options
+    const offsets = new Set(letters.map(({ offset }) => offset))
+    expect(faultChance > 0 || offsets.size === letters.length, `${this.name} has a letter twice without a fault`)
+    for (const { offset, count, reason, value } of letters) {
+      const what = `the letter of ${this.name} offset ${offset}`
+      const known = this.#deliveries.get(offset) ?? []
+      const isAccepted = known.some(({ finish, wasRejected }) => finish === "sure" && !wasRejected)
+      expect(!hidden.has(offset) && !isAccepted, `${what} is that of an aborted or accepted record`)
+      const wasRejected = known.some((each) => each.wasRejected && each.count === count)
+      expect(reason === kafkaLetterReasons.rejected ? wasRejected : count === deliveryLimit, `${what} says ${reason}`)
+      const expected = this.options.letters === "headers" ? undefined : (records.get(offset) ?? value)
+      expect(value === expected, `${what} has the value ${value}`)
+    }
+    for (const offset of records.keys()) {
+      const mayBeAccepted = this.#deliveries.get(offset)?.some((each) => each.finish !== "none" && !each.wasRejected)
+      const isSettled = offset < this.deletedBelow || mayBeAccepted === true || offsets.has(offset)
+      expect(isSettled, `${this.name} has given up offset ${offset} without a letter`)
     }
   }
 }

@@ -16,6 +16,8 @@ export function drawOptions(random: SeededRandom) {
     batchRecordsMax: random.pick([3, 25]),
     releaseChance: random.pick([0.05, 0.3, 0.6]),
     updatesPerSnapshot: random.pick([2, 20, 500]),
+    /** Kafka's dead letters. `late`: their topic cannot be created before the last phase. */
+    letters: random.pick(["none", "none", "headers", "copies", "late"] as const),
   }
 }
 

@@ -93,6 +93,7 @@ export class Worker {
       const type = delivery.value === undefined ? gap : (failure ?? (random.chance(0.1) ? reject : accept))
       if (type === release) delivery.givenUpMs = time.nowMs
       else delivery.finish = "possible"
+      delivery.wasRejected = type === reject
       decisions.push([delivery, type])
       return false
     })
@@ -222,6 +223,7 @@ export class Worker {
           givenUpMs: Number.POSITIVE_INFINITY,
           finish: "none",
           confirmedMs: 0,
+          wasRejected: false,
         }
         this.model.delivered(delivery)
         // The new lock replaces one that it has lost.
