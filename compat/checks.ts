@@ -44,6 +44,7 @@ import { unreachableBroker } from "./cluster/unreachable.js"
 import { deployChecks } from "./deploy/checks.js"
 import { groupChecks } from "./groups/checks.js"
 import { copiedSettings } from "./mirror/copied-settings.js"
+import { mirroredLetters } from "./mirror/dead-letters.js"
 import { exactMirrorChecks } from "./mirror/exact.js"
 import { failBackAfterChanges } from "./mirror/fail-back.js"
 import { mirroredDirectory } from "./mirror/in-kafka.js"
@@ -83,6 +84,7 @@ import { tieredStorageChecks } from "./tiered/checks.js"
 import { transactionChecks } from "./transactions/checks.js"
 import { streamsJavaChecks } from "./transactions/streams-java.js"
 import { upgradeChecks } from "./upgrade/checks.js"
+import { upgradedLetters } from "./upgrade/dead-letters.js"
 
 /** Clients, tools and other programs. */
 export const clientChecks: readonly Check[] = [
@@ -162,6 +164,7 @@ export const operationChecks: readonly Check[] = [
   mirroredDirectory,
   mirrorRate,
   copiedSettings,
+  mirroredLetters,
   renewalUnderLoad,
   tlsScan,
   securityQuotas,
@@ -177,6 +180,7 @@ export const operationChecks: readonly Check[] = [
   manualRecovery,
   ...deployChecks,
   ...upgradeChecks,
+  upgradedLetters,
 ]
 
 export const checks: readonly Check[] = [...clientChecks, ...operationChecks]

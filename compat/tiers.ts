@@ -40,6 +40,7 @@ const releaseChecks: readonly string[] = [
   "data-directory-to-kafka",
   "compaction-from-kafka",
   "share-confluent-kafka-python",
+  "share-letters",
   "openapi",
   "openapi-clients",
   "security-kafkajs",

@@ -2,17 +2,20 @@
  * Kills brokers with `kill -9` while workers use a queue, and checks the deliveries afterwards.
  *
  * The workers always release some records and release others once. No accepted record may return, no record may be
- * lost, and none may be delivered more often than its limit or twice with the same count.
+ * lost, and none may be delivered more often than its limit or twice with the same count. With Kafka's dead
+ * letters, they also reject records, and each record that is not accepted must have a letter.
  */
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
+import { Client } from "../../src/client/index.js"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import { until } from "../../verify/harness/until.js"
 import { type Address, withClient } from "../../verify/harness/wire-client.js"
 import { expect, freePort, temporaryDirectory } from "../work.js"
+import { alter, groupSettings, letterTopic, topicSettings } from "./letter-steps.js"
 import { accept, batchOf, coordinatorOf, createQueue, joinGroup, newMemberId, numbers } from "./setup.js"
-import { type Queue, release, shareSettings, topicMetadata, untilFinished } from "./setup.js"
+import { type Queue, reject, release, shareSettings, topicMetadata, untilFinished } from "./setup.js"
 import { type Delivery, Worker } from "./worker.js"
 
 const deliveryLimit = 5
@@ -21,6 +24,9 @@ const workerCount = 5
 const recordsPerPoll = 4
 const pauseMs = 10
 const recordsPerKill = 10_000
+
+const isAlwaysReleased = (offset: number): boolean => offset % 97 === 0
+const isRejected = (offset: number): boolean => offset % 3 === 0
 
 export class History {
   /** By offset. */
@@ -111,7 +117,11 @@ class Load {
   #isOver = false
   readonly #working: Promise<unknown>
 
-  constructor(addresses: readonly Address[], queue: Queue) {
+  constructor(
+    addresses: readonly Address[],
+    queue: Queue,
+    private readonly rejects: boolean,
+  ) {
     this.#working = Promise.all(numbers(workerCount).map(() => this.#work(new Worker(addresses, queue))))
     this.#working.catch(() => {})
   }
@@ -122,8 +132,11 @@ class Load {
       if (deliveries.length === 0) continue
       for (const delivery of deliveries) this.history.delivered(delivery)
       if (!this.isHurried) await sleep(pauseMs)
-      const fails = ({ offset, count }: Delivery) => offset % 97 === 0 || (offset % 7 === 0 && count === 1)
-      const acknowledgements = deliveries.map((each) => ({ offset: each.offset, type: fails(each) ? release : accept }))
+      const fails = ({ offset, count }: Delivery) => isAlwaysReleased(offset) || (offset % 7 === 0 && count === 1)
+      const acknowledgements = deliveries.map((each) => ({
+        offset: each.offset,
+        type: fails(each) ? release : this.rejects && isRejected(each.offset) ? reject : accept,
+      }))
       const isConfirmed = await worker.acknowledge(acknowledgements)
       for (const delivery of deliveries) if (!fails(delivery)) this.history.accepted(delivery, isConfirmed)
       if (isConfirmed) this.confirmedMs.push(performance.now())
@@ -149,6 +162,30 @@ export interface KillResult {
   readonly deliveries: number
   /** For each kill in a cluster. The leader of the partition and the share coordinator are killed in turn. */
   readonly gapsMs: readonly number[]
+  /** How many letters there are. */
+  readonly letters: string | undefined
+}
+
+async function withOttlaClient<T>({ host, port }: Address, use: (client: Client) => Promise<T>): Promise<T> {
+  await using client = new Client({ bootstrap: `${host}:${port}`, logger: {} })
+  return await use(client)
+}
+
+async function enableLetters(client: Client, replicationFactor: number): Promise<void> {
+  const admin = client.admin()
+  await admin.createTopics([{ name: letterTopic, partitions: 1, replicationFactor, configs: topicSettings }])
+  await alter(admin, "group", "jobs", groupSettings)
+}
+
+/** A kill can use up the deliveries of any record, so others may have letters too. */
+async function checkLetters(client: Client, records: number): Promise<string> {
+  const letters = await client.deadLetters({ group: "jobs", deadLetterTopic: letterTopic }).peek({ max: 2 * records })
+  const offsets = new Set(letters.map(({ origin }) => Number(origin.offset)))
+  const lost = numbers(records).filter(
+    (offset) => (isRejected(offset) || isAlwaysReleased(offset)) && !offsets.has(offset),
+  )
+  expect(lost.length === 0, `${lost.length} failed records have no letter: ${lost.slice(0, 10).join(" ")}`)
+  return `${offsets.size} letters, none lost, ${letters.length - offsets.size} repeated`
 }
 
 /** Errors: throws if the deliveries break a rule. */
@@ -156,6 +193,7 @@ export async function killUnderLoad(
   nodeCount: number,
   kills: number,
   directory = temporaryDirectory("share-kills"),
+  hasLetters = false,
 ): Promise<KillResult> {
   const nodes = await Nodes.start(nodeCount, directory)
   const first = nodes.addresses[0]!
@@ -167,7 +205,9 @@ export async function killUnderLoad(
     await joinGroup(client, created, newMemberId())
     return created
   })
-  const load = new Load(nodes.addresses, queue)
+  if (hasLetters) await withOttlaClient(first, (client) => enableLetters(client, nodeCount))
+  const load = new Load(nodes.addresses, queue, hasLetters)
+  let letters: string | undefined
   const gapsMs: number[] = []
   try {
     for (let kill = 0; kill < kills; kill++) {
@@ -181,13 +221,14 @@ export async function killUnderLoad(
     }
     load.isHurried = true
     await withClient(first, (client) => untilFinished(client, queue))
+    if (hasLetters) letters = await withOttlaClient(first, (client) => checkLetters(client, records))
   } finally {
     await load.end()
     await nodes.killAll()
   }
   const problems = load.history.problems(records, kills)
   expect(problems.length === 0, `${problems.length} records break a rule:\n${problems.slice(0, 10).join("\n")}`)
-  return { deliveries: load.history.deliveries, gapsMs }
+  return { deliveries: load.history.deliveries, gapsMs, letters }
 }
 
 const victimOf = (address: Address, { name, topicId }: Queue, role: "leader" | "coordinator") =>

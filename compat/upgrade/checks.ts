@@ -59,7 +59,7 @@ async function runAll<Result>(
   return results
 }
 
-async function isInSync({ admin, cluster }: Stage): Promise<boolean> {
+export async function isInSync({ admin, cluster }: Stage): Promise<boolean> {
   cluster.expectAlive()
   return (await admin.describeTopics()).every(
     (topic) =>
