@@ -12,6 +12,7 @@ import { journalMutants } from "./journal-mutants.js"
 import { lastingMutants } from "./lasting-mutants.js"
 import { mirrorMutants } from "./mirror-mutants.js"
 import { operationsMutants } from "./operations-mutants.js"
+import { pagesMutants } from "./pages-mutants.js"
 import { queueMutants } from "./queue-mutants.js"
 import { readingMutants } from "./reading-mutants.js"
 import { shareMutants } from "./share-mutants.js"
@@ -57,6 +58,7 @@ export interface Mutant {
     | "restore"
     | "waits"
     | "jobs"
+    | "pages"
     | "cleanup"
   /** Runs only seeds whose options contain these words, such as a story of the operations workload. */
   readonly story?: string
@@ -333,6 +335,7 @@ export const mutants: readonly Mutant[] = [
   ...translatedMirrorMutants,
   ...restoreMutants,
   ...waitsMutants,
+  ...pagesMutants,
   ...cleanupMutants,
   ...clusterMutants,
   ...damageMutants,

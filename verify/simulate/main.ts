@@ -41,6 +41,7 @@ const shares: Readonly<Record<string, number>> = {
   moves: 1,
   waits: 1,
   jobs: 2,
+  pages: 1,
 }
 const failuresMaxDefault = 5
 const batchStackFrames = 3

@@ -18,6 +18,7 @@ import { operationsWorkload } from "../workloads/operations-workload.js"
 import { mirrorWorkload } from "../workloads/mirror-workload.js"
 import { movesWorkload } from "../workloads/moves-workload.js"
 import type { Tools } from "../workloads/operations/stories.js"
+import { pagesWorkload } from "../workloads/pages-workload.js"
 import { queueWorkload } from "../workloads/queue-workload.js"
 import { readingWorkload } from "../workloads/reading-workload.js"
 import { shareWorkload } from "../workloads/share-workload.js"
@@ -70,6 +71,7 @@ export const workloads: readonly Workload[] = [
   ),
   waitsWorkload,
   jobsWorkload,
+  pagesWorkload,
   cleanupWorkload(tools),
   batchesWorkload,
   healingWorkload(tools),
