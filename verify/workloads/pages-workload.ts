@@ -105,7 +105,9 @@ class PagesRun {
     }
     for (const endMs = world.nowMs + 2 * options.writesMs; this.#isWriting && world.nowMs < endMs; ) {
       await world.sleep(random.between(200, 3_000))
-      await this.#strike(random.int(options.instances), random)
+      const index = random.int(options.instances)
+      const hitsLinks = options.faults === "all" && options.brokers > 1 && random.chance(0.5)
+      await (hitsLinks ? this.#strikeLinks(index, random) : this.#strike(index, random))
     }
     requestFaults.clear()
     await brokerFaults.end()
@@ -126,6 +128,23 @@ class PagesRun {
       this.#instances[index] = new Instance(this.#site, machine)
       this.#site.count("instanceCrashes")
     }
+  }
+
+  /**
+   * One broker is slow for one instance, whose partitions then advance unevenly. Or the broker loses the others, and
+   * answers the instances as a leader that it no longer is.
+   */
+  async #strikeLinks(index: number, random: SeededRandom): Promise<void> {
+    const { network } = this.world
+    const [broker, ...others] = random.shuffle(this.#site.cluster.members.map(({ machine }) => machine.name))
+    const { name } = this.#instances[index]!.machine
+    const delayNs = random.between(100, 700) * 1e6
+    const isSlow = random.chance(0.5)
+    if (isSlow) network.slowLink(broker!, name, { least: delayNs, spread: delayNs })
+    else for (const other of others) network.cutLink(broker!, other)
+    await this.world.sleep(random.between(2_000, 6_000))
+    if (isSlow) network.quickLink(broker!, name)
+    else for (const other of others) network.healLink(broker!, other)
   }
 
   /** A wrong record or position tells more than the wait that it causes, so it is reported first. */

@@ -65,7 +65,7 @@ export class Stream extends Visitor {
   }
 
   #take(event: string): void {
-    if (event.startsWith("event: error")) return this.failedWith(event)
+    if (event.startsWith("event: error")) this.failedWith(event)
     const [head, position, name] = /^id: (.*)\nevent: (\w+)\ndata: /.exec(event) ?? []
     if (position === undefined) return
     const { trail, site } = this

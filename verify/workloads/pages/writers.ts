@@ -75,11 +75,12 @@ export class Writers {
       if (this.#history.records.some(({ partition, offset = -1 }) => offset >= (ends[partition] ?? 0)))
         return "the log lacks acknowledged records"
       this.#history.ends = ends
-      for (const { offset, value } of await site.observer.records(topic, { isolationLevel: "read_committed" })) {
-        const written = byId.get(Number.parseInt(value!.toString("latin1", 0, 10), 10))
-        if (written === undefined || written.outcome === "aborted" || (written.offset ?? offset) != offset)
+      for (const record of await site.observer.records(topic, { isolationLevel: "read_committed" })) {
+        const offset = Number(record.offset)
+        const written = byId.get(Number.parseInt(record.value!.toString("latin1", 0, 10), 10))
+        if (written === undefined || written.outcome === "aborted" || (written.offset ?? offset) !== offset)
           return `the log has a record at offset ${offset} that was not committed there`
-        Object.assign(written, { offset: Number(offset), outcome: "committed" })
+        Object.assign(written, { offset, outcome: "committed" })
       }
       return undefined
     })
