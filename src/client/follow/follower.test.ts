@@ -157,6 +157,19 @@ test("a position before the start of the log fails, and a later one beside it co
     assert.deepEqual(values, { status: "fulfilled", value: ["2"] })
   }))
 
+test("a position fails in deleted records that the live consumer has skipped before the follower came", () =>
+  inFollowWorld(async (f) => {
+    const from = await f.position()
+    const first = f.follow("a", from)
+    await first.start()
+    await f.send("a:1@0")
+    await f.writer.admin().deleteRecords([{ topic: "t", partition: 0, before: 1n }])
+    const other = f.follow("b")
+    await other.start()
+    await Promise.all([assert.rejects(valuesOf(first), { reason: "deleted" }), valuesOf(other)])
+    await assert.rejects(valuesOf(f.follow("a", from)), { reason: "deleted" })
+  }))
+
 test("a gap from which compaction has removed records fails", () =>
   inFollowWorld(async (f) => {
     const settings = { "cleanup.policy": "compact", "segment.ms": "1000", "min.cleanable.dirty.ratio": "0" }

@@ -282,6 +282,8 @@ export class SharedReader implements SubscriptionOwner {
     if (why !== "lost") {
       const failed = role === "live" ? this.#needing(partition, to) : this.#gaps.needing(partition, from, to)
       if (failed.length > 0) this.#fail(failed, new PositionError(why, topic))
+      // The jump is reported only once. A subscription that joins later must meet the hole in its gap.
+      if (role === "live") this.#moveTo(partition, to)
     } else if (isStrict) this.#failAll(new PositionError(why, topic))
     else
       this.#moveLive(() => {
