@@ -9,7 +9,7 @@ import type { Env, Timer } from "../../core/env/env.js"
 import { inBackground } from "../background.js"
 import type { Consumer } from "../consumer/consumer.js"
 import { UnreadableError } from "../errors.js"
-import { distance } from "./offsets.js"
+import { distance, type Offsets } from "./offsets.js"
 import type { Run, Subscription } from "./subscription.js"
 import type { Subscriptions } from "./subscriptions.js"
 
@@ -51,8 +51,11 @@ interface Sweep {
 export class GapReader {
   /** In the order of their turns. */
   readonly #waiting = new Set<Subscription>()
-  /** The subscriptions of the present turn. */
-  #riders = new Set<Subscription>()
+  /**
+   * The subscriptions of the present turn, and where their gaps have ended at its start. What a gap gains later is left
+   * to the next turn, because this one may have passed it already.
+   */
+  #riders = new Map<Subscription, Offsets>()
   #sweeps = new Map<number, Sweep>()
   #opened: (OpenConsumer & { readonly partitions: readonly number[] }) | undefined
   #isWorking = false
@@ -76,13 +79,13 @@ export class GapReader {
 
   remove(subscription: Subscription): void {
     this.#waiting.delete(subscription)
-    if (this.#riders.delete(subscription)) this.#settle(subscription)
+    this.#settle(subscription)
   }
 
   /** The subscriptions of the present turn that need some of these offsets. */
   needing(partition: number, from: number, to: number): Subscription[] {
-    return [...this.#riders].filter((each) => {
-      const [start, end] = [each.searched[partition] ?? 0, each.gapEnd[partition] ?? 0]
+    return [...this.#riders.keys()].filter((each) => {
+      const [start, end] = [each.searched[partition] ?? 0, this.#riders.get(each)![partition] ?? 0]
       return Math.max(start, from) < Math.min(end, to)
     })
   }
@@ -120,21 +123,21 @@ export class GapReader {
   async #turn(): Promise<void> {
     const leader = this.#nextLeader()
     const reach = distance(leader.searched, leader.gapEnd)
-    this.#riders = new Set([...this.#waiting].filter(({ searched }) => distance(searched, leader.searched) <= reach))
-    this.#sweeps = sweepsFor(this.#riders)
+    const riders = [...this.#waiting].filter(({ searched }) => distance(searched, leader.searched) <= reach)
+    this.#riders = new Map(riders.map((each) => [each, each.gapEnd]))
+    this.#sweeps = sweepsFor(riders)
     try {
       await this.#sweep(leader)
     } catch (error) {
       const failed =
         error instanceof UnreadableError
           ? this.needing(error.partition, Number(error.offset), Number(error.nextOffset))
-          : [...this.#riders]
+          : [...this.#riders.keys()]
       // A consumer repeats its error until it seeks, and the next turn may begin where it is.
       this.close()
       for (const each of failed) this.owner.failed(each, error)
     }
-    for (const each of this.#riders) {
-      this.#riders.delete(each)
+    for (const each of this.#riders.keys()) {
       this.#settle(each)
       if (distance(each.searched, each.gapEnd) === 0) this.owner.closed(each)
     }
@@ -183,25 +186,22 @@ export class GapReader {
   #handOut(records: Run): Subscription[] {
     const filled: Subscription[] = []
     this.owner.subscriptions.match(records, (subscription, wanted) => {
-      const { partition } = wanted[0]!
-      if (!this.#riders.has(subscription) || !this.#covers(subscription, partition)) return
-      subscription.add(wanted, subscription.gapEnd[partition] ?? 0)
+      const gapEnd = this.#riders.get(subscription)
+      if (gapEnd === undefined) return
+      subscription.add(wanted, gapEnd[wanted[0]!.partition] ?? 0)
       if (subscription.isFull) filled.push(subscription)
     })
     return filled
   }
 
-  /** False: the gap has grown during the turn, in a partition whose sweep has begun later or is missing. */
-  #covers({ searched }: Subscription, partition: number): boolean {
-    return (this.#sweeps.get(partition)?.start ?? Number.POSITIVE_INFINITY) <= (searched[partition] ?? 0)
-  }
-
-  /** Notes how far the present turn has searched for the subscription. */
+  /** Takes the subscription out of the present turn, and notes how far that has searched for it. */
   #settle(subscription: Subscription): void {
-    const { searched, gapEnd } = subscription
+    const { searched } = subscription
+    const gapEnd = this.#riders.get(subscription)
+    if (gapEnd === undefined) return
+    this.#riders.delete(subscription)
     for (const [partition, { at }] of this.#sweeps)
-      if (this.#covers(subscription, partition))
-        searched[partition] = Math.max(searched[partition] ?? 0, Math.min(at, gapEnd[partition] ?? 0))
+      searched[partition] = Math.max(searched[partition] ?? 0, Math.min(at, gapEnd[partition] ?? 0))
   }
 
   #consumerAtStarts(): Consumer {
