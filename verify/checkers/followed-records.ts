@@ -9,7 +9,7 @@ import type { PositionReason } from "../../src/client/follow/position-error.js"
 import { groupBy } from "../../src/core/base/group-by.js"
 
 export interface Written {
-  /** Its index in `TopicHistory.records` of all lives. The value begins with it. */
+  /** Unique in all lives of the topic. The value begins with it. */
   readonly id: number
   readonly key: string
   readonly partition: number
@@ -134,6 +134,9 @@ function hasCause(history: TopicHistory, failure: NonNullable<Trail["failure"]>,
       return history.records.some(
         (each) => each.sentMs <= atMs && isAhead(each.partition, each.offset) && isRemovable(history, each),
       )
+    case "lost":
+      // A deletion inside an open transaction raises the last stable offset. A new leader may not know of it yet.
+      return history.trims.some((trim) => trim.atMs <= atMs && trim.before === offsets[trim.partition])
     case "too-old":
     case "too-slow":
       return gapAt(history, atMs, offsets) > maxGap
