@@ -55,7 +55,7 @@ export async function* eventsOf<R>(follower: Follower<R>, forms: EventForms<R>):
       const id = eventIdOf(follower)
       const text = record === undefined ? forms.position(id) : await forms.record(record, id)
       yield typeof text === "string" ? Buffer.from(text) : text
-      record = await follower.take(forms.heartbeatMs)
+      record = (await follower.next(forms.heartbeatMs)).value
     }
   } catch (error) {
     // The last piece can wait long for a page that does not read.

@@ -127,7 +127,7 @@ test("a follower that pauses delays no other and gets all records later, unless 
 test("a follower with a position beyond the live consumer of its instance gets no record again", () =>
   inFollowWorld(async (f) => {
     const paused = f.follow("a", await f.position())
-    await Promise.all([paused.take(1), f.send("a:1@0", "a:2@0")])
+    await Promise.all([paused.next(1), f.send("a:1@0", "a:2@0")])
     await f.send("b:before@0", "b:before@1")
     const follower = f.follow("b", await f.position("b"))
     await f.send("b:1@0")

@@ -3,7 +3,7 @@
  *
  * Invariant: `position` is after each record that was returned and before each other one, also after an error.
  */
-import { deferred } from "../../core/env/waiting.js"
+import { type Deferred, deferred } from "../../core/env/waiting.js"
 import { ClosedError, ConfigError, UnreadableError } from "../errors.js"
 import { limitOption } from "../options/options.js"
 import type { ConsumerRecord } from "../consumer/record.js"
@@ -13,12 +13,16 @@ import { type FollowConfig, type FollowedKey, followedKey, maxGapDefault } from 
 import { PositionError } from "./position-error.js"
 import type { Subscription } from "./subscription.js"
 
+const ended = { done: true, value: undefined } as const
+
 export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisposable {
+  /** @internal */
+  onClosed: (() => void) | undefined
   readonly #followed: FollowedKey
   readonly #gapMax: number
   readonly #signal: AbortSignal | undefined
-  readonly #closed = deferred()
-  readonly #started: Promise<void>
+  /** Undefined: it has started, failed or is closed. */
+  #starting: Deferred | undefined = deferred()
   #start: (Located & { readonly from: Offsets }) | undefined
   #failure: { readonly error: unknown } | undefined
   /** It begins with the first call for a record, so nothing is read for a follower that is never used. */
@@ -37,10 +41,11 @@ export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisp
     this.#signal = config.signal
     this.#signal?.addEventListener("abort", this.#close, { once: true })
     followers.open.add(this)
-    const found = this.#findStart(config.from ?? "").catch((error: unknown) => {
-      this.#failure = { error }
-    })
-    this.#started = Promise.race([found, this.#closed.promise])
+    void this.#findStart(config.from ?? "")
+      .catch((error: unknown) => {
+        this.#failure = { error }
+      })
+      .then(() => this.#endStart())
     if (this.#signal?.aborted || followers.isClosed) this.#close()
   }
 
@@ -51,7 +56,12 @@ export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisp
     // A broker that does not know a new partition yet cannot tell its end.
     if (distance(end.offsets, from.slice(0, end.offsets.length)) > 0) throw new PositionError("lost", topic)
     if (distance(from, end.offsets) > this.#gapMax) throw new PositionError("too-old", topic)
-    this.#start = { ...located, from }
+    this.#start = { topic, key: located.key, texts, end, from }
+  }
+
+  #endStart(): void {
+    this.#starting?.resolve()
+    this.#starting = undefined
   }
 
   /**
@@ -72,65 +82,68 @@ export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisp
     return this.#isClosed
   }
 
-  /** @internal */
-  get closed(): Promise<void> {
-    return this.#closed.promise
-  }
-
   /**
    * Resolves when `position` is known, or the follower is closed. Errors: as the iteration.
    * @internal
    */
   async start(): Promise<void> {
-    await this.#started
+    await this.#starting?.promise
     if (this.#failure !== undefined && !this.#isClosed) throw this.#failure.error
   }
 
   /**
-   * Returns the next record. Undefined: the time is over, or the follower is closed. Errors: as the iteration.
-   * @internal
+   * The iteration ends when `signal` aborts, or the follower or its client is closed. Leaving the loop closes the
+   * follower. Errors: PositionError; CodecError and SchemaRegistryError for a typed topic; those of a consumer.
    */
-  async take(timeoutMs?: number): Promise<R | undefined> {
-    if (this.#isTaking) throw new ConfigError("follow: another iteration is already reading this follower")
-    this.#isTaking = true
-    try {
-      if (this.#subscription === undefined) await this.start()
-      if (this.#isClosed) return undefined
-      const subscription = (this.#subscription ??= this.followers.subscribe(
-        this.#start!,
-        this.#start!.from,
-        this.#gapMax,
-      ))
-      while (subscription.first === undefined && subscription.state !== "over")
-        if (!(await subscription.wait(timeoutMs))) return undefined
-      if (this.#isClosed) return undefined
-      if (subscription.first === undefined) throw this.#errorFor(subscription.failure!.error)
-      const { topic } = this.#followed
-      const [raw] = subscription.first
-      const record = typeof topic === "string" ? raw : await topic.decode(raw!)
-      if (this.#isClosed) return undefined
-      subscription.shift()
-      return record as R
-    } finally {
-      this.#isTaking = false
-    }
-  }
-
-  #errorFor(error: unknown): unknown {
-    return error instanceof UnreadableError ? new PositionError("unreadable", this.topic, error) : error
+  [Symbol.asyncIterator](): AsyncIterableIterator<R> {
+    return this as AsyncIterableIterator<R>
   }
 
   /**
-   * Ends when `signal` aborts, or the follower or its client is closed. Leaving the loop closes the follower.
-   * Errors: PositionError; CodecError and SchemaRegistryError for a typed topic; those of a consumer.
+   * The value is undefined if the time is over. This is no generator and no async function: thousands of followers wait
+   * at the same time, and their suspended calls would need most of the memory.
+   * @internal
    */
-  async *[Symbol.asyncIterator](): AsyncGenerator<R> {
+  next(timeoutMs?: number): Promise<IteratorResult<R | undefined, undefined>> {
+    if (this.#isTaking) return Promise.reject(new ConfigError("follow: another iteration is reading this follower"))
+    this.#isTaking = true
+    if (this.#starting === undefined) return this.#next(timeoutMs)
+    return this.#starting.promise.then(() => this.#next(timeoutMs))
+  }
+
+  /** @internal */
+  async return(): Promise<IteratorResult<R, undefined>> {
+    this.#close()
+    return ended
+  }
+
+  #next(timeoutMs: number | undefined): Promise<IteratorResult<R | undefined, undefined>> {
+    if (this.#isClosed || this.#start === undefined) return this.#result()
+    const subscription = (this.#subscription ??= this.followers.subscribe(this.#start, this.#start.from, this.#gapMax))
+    if (subscription.first !== undefined || subscription.state === "over") return this.#result()
+    return new Promise((resolve) => subscription.whenReady(timeoutMs, () => resolve(this.#result())))
+  }
+
+  async #result(): Promise<IteratorResult<R | undefined, undefined>> {
+    // The shared reader may be in the middle of handing out records.
+    await undefined
     try {
-      for (let record = await this.take(); record !== undefined; record = await this.take()) yield record
+      if (this.#isClosed) return ended
+      const { topic } = this.#followed
+      const [raw] = this.#subscription?.first ?? []
+      const failure = this.#failure ?? this.#subscription!.failure
+      if (raw === undefined && failure !== undefined) throw failure.error
+      if (raw === undefined) return { done: false, value: undefined }
+      const record = typeof topic === "string" ? raw : await topic.decode(raw)
+      if (this.#isClosed) return ended
+      this.#subscription!.shift()
+      return { done: false, value: record as R }
     } catch (error) {
-      if (!(error instanceof ClosedError)) throw error
-    } finally {
       this.#close()
+      if (error instanceof ClosedError) return ended
+      throw error instanceof UnreadableError ? new PositionError("unreadable", this.topic, error) : error
+    } finally {
+      this.#isTaking = false
     }
   }
 
@@ -139,7 +152,8 @@ export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisp
     this.#signal?.removeEventListener("abort", this.#close)
     this.followers.open.delete(this)
     this.#subscription?.close()
-    this.#closed.resolve()
+    this.#endStart()
+    this.onClosed?.()
   }
 
   /** Ends the iteration. `position` keeps its last value. */

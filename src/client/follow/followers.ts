@@ -19,7 +19,8 @@ const bytesMax = (): number => followerBytesMax
 /** A key and the present end of its topic. */
 export interface Located {
   readonly topic: string
-  readonly key: Buffer
+  /** Its bytes as latin1. */
+  readonly key: string
   readonly end: TopicEnd
   readonly texts: PositionTexts
 }
@@ -71,7 +72,7 @@ export class Followers {
         closed: () => this.#readers.delete(name),
       })
     this.#readers.set(name, reader)
-    return reader.subscribe({ key: key.toString("latin1"), from, gapMax, bytesMax })
+    return reader.subscribe({ key, from, gapMax, bytesMax })
   }
 
   /** Ends the present followers and all later ones, so that their pages go to another instance. */

@@ -39,9 +39,9 @@ export function followedKey({ topic, key }: PositionConfig): FollowedKey {
   return { topic, name, key }
 }
 
-/** Errors: CodecError, SchemaRegistryError. */
-export async function encodedKey({ topic, key }: FollowedKey): Promise<Buffer> {
+/** Returns the bytes as latin1. A small Buffer would keep its whole pool. Errors: CodecError, SchemaRegistryError. */
+export async function encodedKey({ topic, key }: FollowedKey): Promise<string> {
   const typed = topic as Topic<unknown, unknown>
   const encoded = typeof topic === "string" ? key : (await typed.encode({ key, value: null })).key
-  return Buffer.from(encoded as string)
+  return Buffer.from(encoded as string).toString("latin1")
 }

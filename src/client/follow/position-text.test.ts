@@ -5,7 +5,7 @@ import { crc32c } from "../../core/base/crc32c.js"
 import { eventIdLengthMax } from "./events.js"
 import { PositionTexts } from "./position-text.js"
 
-const textsOf = (topic = "t", id = "id", key = "a") => new PositionTexts(topic, id, Buffer.from(key))
+const textsOf = (topic = "t", id = "id", key = "a") => new PositionTexts(topic, id, key)
 const offsets = [5, 0, 2 ** 40, 7]
 const text = textsOf().textOf(offsets)
 

@@ -145,7 +145,7 @@ async function writeTo<R>(response: NodeResponse, follower: Follower<R>, forms: 
     isGone = true
     void follower.close()
   })
-  void follower.closed.then(() => wake())
+  follower.onClosed = () => wake()
   try {
     const refusal = isGone ? undefined : await refusalOf(follower)
     if (isGone) return

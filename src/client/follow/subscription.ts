@@ -5,7 +5,7 @@
  * partition. In the state "live" that also holds up to the offsets of the live reader.
  */
 import { Buffer } from "node:buffer"
-import type { Timers } from "../../core/env/env.js"
+import type { Timer, Timers } from "../../core/env/env.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import { advance, type Offsets } from "./offsets.js"
 
@@ -71,6 +71,7 @@ export class Subscription {
   #held: Run[] = []
   #heldBytes = 0
   #wake: (() => void) | undefined
+  #timer: Timer | undefined
 
   constructor(
     private readonly owner: SubscriptionOwner,
@@ -86,7 +87,10 @@ export class Subscription {
 
   shift(): void {
     this.#readyBytes -= sizeOf(this.#ready.shift()!)
-    if (this.#ready.length === 0) this.owner.drained(this)
+    if (this.#ready.length > 0) return
+    // An empty array keeps the room that it once had.
+    this.#ready = []
+    this.owner.drained(this)
   }
 
   /** Where a later subscription continues with the first record that this one has not taken. */
@@ -97,20 +101,22 @@ export class Subscription {
     return offsets
   }
 
-  /** Resolves when there may be records, when it is over, or after the time. Returns false in the last case. */
-  wait(timeoutMs?: number): Promise<boolean> {
-    return new Promise((resolve) => {
-      const timer = timeoutMs === undefined ? undefined : this.owner.timers.after(timeoutMs, () => resolve(false))
-      this.#wake = () => {
-        timer?.cancel()
-        resolve(true)
-      }
-    })
+  /** Calls `wake` once: when there are records, when it is over, or after the time. */
+  whenReady(timeoutMs: number | undefined, wake: () => void): void {
+    this.#wake = wake
+    if (timeoutMs !== undefined) this.#timer = this.owner.timers.after(timeoutMs, () => this.wakeUp())
+  }
+
+  /** Like `whenReady`. Returns false if the time is over. */
+  async wait(timeoutMs?: number): Promise<boolean> {
+    await new Promise<void>((resolve) => this.whenReady(timeoutMs, resolve))
+    return this.first !== undefined || this.state === "over"
   }
 
   wakeUp(): void {
     const wake = this.#wake
-    this.#wake = undefined
+    this.#timer?.cancel()
+    this.#wake = this.#timer = undefined
     wake?.()
   }
 

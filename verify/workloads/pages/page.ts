@@ -67,10 +67,12 @@ export class Page extends Visitor {
         steps.push({ record: record && receivedOf(record), position })
     }
     for (;;) {
-      const record = await during(follower.take(this.#heartbeatMs)).catch((error: unknown) => {
-        note()
-        throw error
-      })
+      const record = await during(follower.next(this.#heartbeatMs).then(({ value }) => value)).catch(
+        (error: unknown) => {
+          note()
+          throw error
+        },
+      )
       // A record that was taken at this moment has not reached the page.
       if (signal.aborted) return
       note(record)
