@@ -6,7 +6,8 @@ import type { ReaderRole } from "./shared-reader.js"
 export const addedPartitionsMs = 5_000
 /** A fetch of a gap that has reached the end of the log must not keep the next gap waiting. */
 export const gapWaitMs = 20
-const readAheadBytes = 4 << 20
+/** The consumer of gaps drops this much at each seek. */
+const readAheadBytes = 1 << 20
 
 export const followingConfig = (topic: string, partitions: readonly number[], role: ReaderRole): ConsumerConfig =>
   untraced({

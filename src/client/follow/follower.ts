@@ -11,6 +11,7 @@ import type { Followers, Located } from "./followers.js"
 import { distance, type Offsets } from "./offsets.js"
 import { type FollowConfig, type FollowedKey, followedKey, maxGapDefault } from "./options.js"
 import { PositionError } from "./position-error.js"
+import type { PositionTexts } from "./position-text.js"
 import type { Subscription } from "./subscription.js"
 
 const ended = { done: true, value: undefined } as const
@@ -23,6 +24,8 @@ export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisp
   readonly #signal: AbortSignal | undefined
   /** Undefined: it has started, failed or is closed. */
   #starting: Deferred | undefined = deferred()
+  #texts: PositionTexts | undefined
+  /** Set from its start until it has a subscription. */
   #start: (Located & { readonly from: Offsets }) | undefined
   #failure: { readonly error: unknown } | undefined
   /** It begins with the first call for a record, so nothing is read for a follower that is never used. */
@@ -56,7 +59,8 @@ export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisp
     // A broker that does not know a new partition yet cannot tell its end.
     if (distance(end.offsets, from.slice(0, end.offsets.length)) > 0) throw new PositionError("lost", topic)
     if (distance(from, end.offsets) > this.#gapMax) throw new PositionError("too-old", topic)
-    this.#start = { topic, key: located.key, texts, end, from }
+    this.#texts = texts
+    this.#start = { ...located, from }
   }
 
   #endStart(): void {
@@ -69,7 +73,7 @@ export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisp
    * has no records. Undefined: the follower has not started yet.
    */
   get position(): string | undefined {
-    return this.#start?.texts.textOf(this.#subscription?.offsets ?? this.#start.from)
+    return this.#texts?.textOf(this.#subscription?.offsets ?? this.#start!.from)
   }
 
   /** @internal */
@@ -118,8 +122,13 @@ export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisp
   }
 
   #next(timeoutMs: number | undefined): Promise<IteratorResult<R | undefined, undefined>> {
-    if (this.#isClosed || this.#start === undefined) return this.#result()
-    const subscription = (this.#subscription ??= this.followers.subscribe(this.#start, this.#start.from, this.#gapMax))
+    if (this.#isClosed || this.#texts === undefined) return this.#result()
+    const subscription = (this.#subscription ??= this.followers.subscribe(
+      this.#start!,
+      this.#start!.from,
+      this.#gapMax,
+    ))
+    this.#start = undefined
     if (subscription.first !== undefined || subscription.state === "over") return this.#result()
     return new Promise((resolve) => subscription.whenReady(timeoutMs, () => resolve(this.#result())))
   }

@@ -60,6 +60,7 @@ const ownCopyOf = (record: ConsumerRecord): ConsumerRecord => ({
 
 export class Subscription {
   state: SubscriptionState = "full"
+  readonly options: Omit<SubscriptionOptions, "from">
   readonly searched: number[]
   gapEnd: Offsets = []
   /** Why it is over. It applies after the waiting records. */
@@ -75,9 +76,10 @@ export class Subscription {
 
   constructor(
     private readonly owner: SubscriptionOwner,
-    readonly options: SubscriptionOptions,
+    { key, from, gapMax, bytesMax }: SubscriptionOptions,
   ) {
-    this.searched = Array.from(options.from, (offset) => offset ?? 0)
+    this.options = { key, gapMax, bytesMax }
+    this.searched = [...from].map((offset) => offset ?? 0)
   }
 
   /** The next records. They stay until `shift`. */
