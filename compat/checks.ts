@@ -54,6 +54,8 @@ import { promotion } from "./mirror/promotion.js"
 import { mirrorRate } from "./mirror/rate.js"
 import { debezium } from "./neighbours/debezium.js"
 import { flink } from "./neighbours/flink.js"
+import { pagesBrowser } from "./pages/browser.js"
+import { pageChecks } from "./pages/faults.js"
 import { partialSample } from "./partial/command.js"
 import { platformChecks } from "./platforms/checks.js"
 import { postgresDrivers } from "./postgres/drivers.js"
@@ -109,6 +111,8 @@ export const clientChecks: readonly Check[] = [
   openapiClients,
   schemathesis,
   dashboardBrowser,
+  ...pageChecks,
+  pagesBrowser,
   consoleKafka,
   gatewayKeys,
   kafkajs,

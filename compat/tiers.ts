@@ -43,6 +43,7 @@ const releaseChecks: readonly string[] = [
   "share-letters",
   "openapi",
   "openapi-clients",
+  "pages",
   "security-kafkajs",
   "registry-clients",
   "connect-standalone",

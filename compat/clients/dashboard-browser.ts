@@ -1,39 +1,19 @@
 /**
  * Tests the dashboard example in Chromium behind nginx, while the broker is killed and started again.
  *
- * nginx has its default settings, and one host name for each kind of proxy. Chromium resolves these names to this
- * machine and resolves no others.
+ * nginx has its default settings, and one host name for each kind of proxy.
  */
-import { createRequire } from "node:module"
 import type { AddressInfo } from "node:net"
-import { join } from "node:path"
 import { serveDashboard } from "../../examples/live-dashboard.js"
 import { Client } from "../../src/client/index.js"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import { until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
+import { type Browser, launchChromium, type Page, playwright } from "../chromium.js"
 import { startNginx } from "../nginx.js"
-import { expectEqual, freePort, npmPackages, pathOf, temporaryDirectory } from "../work.js"
+import { expectEqual, freePort, temporaryDirectory } from "../work.js"
 
-/** The used parts of playwright-core. */
-interface Page {
-  goto(url: string): Promise<{ status(): number }>
-  evaluate<T>(expression: string): Promise<T>
-  fill(selector: string, text: string): Promise<void>
-  click(selector: string): Promise<void>
-  on(event: "response", listener: (response: { status(): number }) => void): void
-}
-interface Browser {
-  newPage(): Promise<Page>
-  close(): Promise<void>
-}
-
-const playwright = "playwright-core@1.64.1"
 const topic = "events"
-const chromiumFlags = [
-  ...["--disable-gpu", "--disable-quic", "--disable-background-networking", "--no-proxy-server"],
-  "--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND",
-]
 
 export const dashboardBrowser: Check = {
   name: "dashboard-browser",
@@ -41,10 +21,6 @@ export const dashboardBrowser: Check = {
   needsBroker: false,
   async run({ against }) {
     if (against === "kafka") return "Apache Kafka has no HTTP API"
-    const executablePath = await pathOf("chromium", "chromium-browser")
-    const { chromium } = createRequire(join(await npmPackages("playwright", [playwright]), "/"))("playwright-core") as {
-      chromium: { launch(options: object): Promise<Browser> }
-    }
     const [port, apiPort, proxyPort] = [await freePort(), await freePort(), await freePort()]
     const originOf = (name: string): string => `http://${name}.test:${proxyPort}`
     const settings = {
@@ -63,7 +39,7 @@ export const dashboardBrowser: Check = {
       const server = await serveDashboard(topic, 0)
       closers.push(() => server.close().closeAllConnections())
       closers.push(await startProxies(proxyPort, (server.address() as AddressInfo).port, apiPort))
-      const browser = await chromium.launch({ executablePath, args: chromiumFlags })
+      const browser = await launchChromium()
       closers.push(() => browser.close())
 
       const pages = [
