@@ -3,12 +3,15 @@
  * under load.
  *
  * The broker has its default settings. The mails in the logs of the instances show when each order was handled.
+ * Some orders have an open page, whose script runs in this process.
  */
 import { setTimeout as sleep } from "node:timers/promises"
+import { runInNewContext } from "node:vm"
 import { Client } from "../../src/client/index.js"
 import { RunningTool } from "../../verify/harness/running-tool.js"
 import { eventually, until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
+import { EventSource } from "../pages/event-source.js"
 import { PostgresServer } from "../postgres/server.js"
 import { RestartableBroker } from "../restartable-broker.js"
 import { expect, expectEqual, freePort, run, start, tail, temporaryDirectory } from "../work.js"
@@ -16,6 +19,7 @@ import { installPacked } from "./packed.js"
 
 const replacements = 20
 const orderEveryMs = 50
+const ordersPerPage = 5
 /** A member learns of a partition with its next heartbeat, after up to 5 s, and the broker assigns once a second. */
 const waitMsMax = 8_000
 const reminderDelayMs = 3_000
@@ -34,6 +38,14 @@ interface Instance {
   readonly url: string
 }
 
+interface Page {
+  readonly id: number
+  readonly events: EventSource
+  readonly shown: { textContent: string }
+}
+
+const emailOf = (id: number): string => `customer${id % 100}@example.com`
+
 async function readinessOf(url: string): Promise<{ ready: boolean; parts: { state: string }[] }> {
   return (await fetch(`${url}/ready`)).json() as never
 }
@@ -44,6 +56,7 @@ export class Deployment {
   /** The ready instances, oldest first. */
   readonly serving: Instance[] = []
   readonly warnings: string[] = []
+  readonly pages: Page[] = []
   readonly #started: RunningTool[] = []
   #request: Promise<unknown> = Promise.resolve()
 
@@ -86,7 +99,7 @@ export class Deployment {
 
   async place(id: number): Promise<void> {
     const { url, tool } = this.serving[id % this.serving.length]!
-    const body = JSON.stringify({ id: `${id}`, email: `customer${id % 100}@example.com`, item: "tea" })
+    const body = JSON.stringify({ id: `${id}`, email: emailOf(id), item: "tea" })
     const answer = fetch(`${url}/orders`, {
       method: "POST",
       headers: { "Content-Type": "application/json" },
@@ -99,6 +112,27 @@ export class Deployment {
     expectEqual(await answer, `202 {"id":"${id}"}`, `the response of ${tool.name}`)
   }
 
+  /** The page connects to the oldest instance, which is the next one to be replaced. */
+  async openPage(id: number): Promise<void> {
+    const [pathname, search] = [`/orders/${id}`, `?email=${emailOf(id)}`]
+    const loaded = fetch(this.serving.at(-1)!.url + pathname + search).then((response) => response.text())
+    this.#request = loaded
+    const script = /<script>(.*)<\/script>/s.exec(await loaded)?.[1]
+    expect(script !== undefined, `the page of order ${id}: ${await loaded}`)
+    const shown = { textContent: "" }
+    const { pages, serving } = this
+    runInNewContext(script, {
+      document: { getElementById: () => shown },
+      location: { pathname, search, reload: () => this.warnings.push(`the page of order ${id} was told to reload`) },
+      EventSource: class extends EventSource {
+        constructor(path: string) {
+          super(() => serving[0]!.url + path)
+          pages.push({ id, events: this, shown })
+        }
+      },
+    })
+  }
+
   /** A new group waits for further members before it assigns partitions, and each new instance extends that wait. */
   async untilAllWork(): Promise<void> {
     // The first part is the relay, which works in only one instance.
@@ -109,6 +143,7 @@ export class Deployment {
   }
 
   async kill(): Promise<void> {
+    for (const { events } of this.pages) events.close()
     for (const tool of this.#started) await tool.kill()
   }
 
@@ -128,8 +163,12 @@ export class Deployment {
 
 async function replaceUnderLoad(deployment: Deployment): Promise<void> {
   let isOver = false
+  const order = async (id: number): Promise<void> => {
+    await deployment.place(id)
+    if (id % ordersPerPage === 0) await deployment.openPage(id)
+  }
   const load = async (): Promise<void> => {
-    while (!isOver) await Promise.all([deployment.place(deployment.newOrder()), sleep(orderEveryMs)])
+    while (!isOver) await Promise.all([order(deployment.newOrder()), sleep(orderEveryMs)])
   }
   const replace = async (): Promise<void> => {
     for (let round = 0; round < replacements && !isOver; round++) {
@@ -172,6 +211,16 @@ async function sendInvalidRecords({ bootstrap, serving }: Deployment): Promise<v
   }
 }
 
+/** Closes the pages, and returns how often they have connected again. */
+async function expectAllSteps({ pages, warnings }: Deployment): Promise<number> {
+  const lacking = () => pages.filter(({ shown }) => shown.textContent !== "placed, confirmed, reminded")
+  const lineOf = ({ id, shown, events }: Page) => `order ${id}: ${shown.textContent} ${events.refusal ?? ""}`
+  const state = () => [...lacking().map(lineOf), ...warnings].join("\n")
+  await until("each page shows all steps", () => lacking().length === 0, { withinMs: settleMs, state })
+  for (const { events } of pages) events.close()
+  return pages.reduce((sum, { events }) => sum + events.streams - 1, 0)
+}
+
 async function deploy(deployment: Deployment): Promise<string> {
   const { orders, serving, warnings } = deployment
   const idsOf = (matches: (order: Order) => boolean) => orders.flatMap((order, id) => (matches(order) ? [id] : []))
@@ -185,6 +234,7 @@ async function deploy(deployment: Deployment): Promise<string> {
   await until("each order has both mails", () => lacking().length === 0, { withinMs: settleMs, state })
   for (const instance of serving)
     await eventually("all orders are counted", () => expectCounts(instance, orders.length), { withinMs: settleMs })
+  const returns = await expectAllSteps(deployment)
   while (serving.length > 0) await deployment.remove()
 
   const waitMs = ({ sentMs, confirmedMs }: Order) => confirmedMs[0]! - sentMs
@@ -198,7 +248,8 @@ async function deploy(deployment: Deployment): Promise<string> {
   }).flatMap(([fault, ids]) => (ids.length === 0 ? [] : [`these orders ${fault}: ${ids}`]))
   expect(faults.length === 0, [`longest wait ${longestMs} ms`, ...faults, ...new Set(warnings)].join("\n"))
   const summary = `${orders.length} orders over ${replacements} replacements, each confirmed, reminded and counted once; longest wait ${longestMs} ms`
-  return [summary, ...new Set(warnings)].join("\n")
+  const ofPages = `${deployment.pages.length} pages show all steps, after ${returns} reconnections`
+  return [`${summary}; ${ofPages}`, ...new Set(warnings)].join("\n")
 }
 
 /** Returns the folder of a copy of the shop, in which these scripts have run. */

@@ -12,7 +12,7 @@ interface ShopModules {
 }
 
 const rights = [
-  ...["orders", "reminders*", "confirmations*", "reports*", "ottla-*"].flatMap((name) => ["--topic", name]),
+  ...["orders", "reminders*", "confirmations*", "reports*", "progress", "ottla-*"].flatMap((name) => ["--topic", name]),
   ...["--group", "confirmations", "--group", "reminders", "--group", "reports", "--transactional-id", "ottla-*"],
 ]
 
@@ -24,7 +24,7 @@ export const shop: Work = {
     const server = await PostgresServer.start()
     const login = await site.createUser("shop")
     await site.command("acl", "allow", "shop", "--operation", "all", ...rights)
-    for (const topic of ["orders", "reminders", "reports"]) await site.createTopic(topic, 1)
+    for (const topic of ["orders", "reminders", "reports", "progress"]) await site.createTopic(topic, 1)
     const clients = await Promise.all([site.connect(login), site.connect(login)])
     const stores = await Promise.all(clients.map(async (client) => (await openDatabase(client, server.url)).store))
     const mails = { confirmations: 0, reminders: 0 }

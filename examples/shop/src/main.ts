@@ -37,7 +37,7 @@ const streams = new Streams(statistics, {
   // The counts are in one of the instances. The others read them through this port.
   http: { host: HOST, port: 0, token: PEER_TOKEN },
 })
-const server = createServer({ logger, store, parts, streams })
+const server = createServer({ logger, client, store, parts, streams })
 
 await server.listen({ host: HOST, port: Number(PORT) })
 closeOnSignal(server, streams, client, close)

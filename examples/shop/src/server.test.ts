@@ -16,7 +16,7 @@ async function startShop(broker: Broker) {
   const { parts, run } = createWorkers(client, store, { sendMail: async () => {}, reminderDelay: "1h" })
   void run()
   const { app: streams } = await broker.streams(statistics, { group: "statistics" })
-  return createServer({ logger: pino({ enabled: false }), store, parts, streams })
+  return createServer({ logger: pino({ enabled: false }), client, store, parts, streams })
 }
 
 test("a valid order is stored, and an invalid one is refused", async () => {
@@ -26,6 +26,33 @@ test("a valid order is stored, and an invalid one is refused", async () => {
   expect((await server.inject().post("/orders").body({ item: "tea" })).statusCode).toBe(400)
   await broker.clock.advance("1s")
   expect(await broker.records("orders")).toHaveLength(1)
+})
+
+test("the page of an order has its steps so far, and its events have the later ones", async () => {
+  await using broker = await createBroker({ clock: "manual" })
+  const server = await startShop(broker)
+  await server.inject().post("/orders").body(order)
+  await broker.clock.advance("1m")
+  const { body } = await server.inject(`/orders/7?email=${order.email}`)
+  expect(body).toContain('["placed","confirmed"]')
+
+  // The page connects only after the reminder.
+  await broker.clock.advance("1h")
+  const url = `/orders/7/events?email=${order.email}&${/from=[\w-]+/.exec(body)}`
+  let events = ""
+  for await (const bytes of (await server.inject({ url, payloadAsStream: true })).stream()) {
+    events += bytes
+    if (events.includes("reminded")) break
+  }
+  expect(events.match(/^data: ".*/gm)).toEqual(['data: "reminded"'])
+})
+
+test("only its customer sees an order", async () => {
+  await using broker = await createBroker({ clock: "manual" })
+  const server = await startShop(broker)
+  await server.inject().post("/orders").body(order)
+  for (const url of ["/orders/7", "/orders/7/events", "/orders/7/events?email=bob@example.com"])
+    expect((await server.inject(url)).statusCode).toBe(404)
 })
 
 test("orders are counted by their minute", async () => {

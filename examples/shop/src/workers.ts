@@ -1,6 +1,6 @@
 /** Confirms each order with a consumer, reminds its customer later with a queue, and sends a daily report. */
 import type { Client, Duration } from "ottla/client"
-import type { Store } from "./database.js"
+import { addStep, type Store } from "./database.js"
 import { orders, reminders, reports } from "./topics.js"
 
 export interface WorkerOptions {
@@ -29,6 +29,7 @@ export function createWorkers(client: Client, store: Store, { sendMail, reminder
         await tx.query(count, [order.email])
         await sendMail({ to: order.email, subject: `We have your order ${order.id}` })
         await reminders.send(store.outbox(tx), { key: order.id, value: order, delay: reminderDelay })
+        await addStep(store, tx, order.id, "confirmed")
       }),
       // One order does not depend on another. Work that must stay in order needs endless retries instead.
       { retry: { attempts: 4, delay: "1s" }, deadLetterTopic: "confirmations.dead-letters" },
@@ -41,6 +42,7 @@ export function createWorkers(client: Client, store: Store, { sendMail, reminder
         if (order === null) return
         await tx.query("UPDATE customers SET reminders = reminders + 1 WHERE email = $1", [order.email])
         await sendMail({ to: order.email, subject: `Please rate your order ${order.id}` })
+        await addStep(store, tx, order.id, "reminded")
       }),
     )
 
