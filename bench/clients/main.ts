@@ -1,5 +1,6 @@
 /**
- * `npm run bench -- clients [floods] [awaited] [partitions]`: compares Ottla's client with other TypeScript clients.
+ * `npm run bench -- clients [floods] [awaited] [partitions] [followers]`: compares Ottla's client with other TypeScript
+ * clients.
  *
  * Floods run against Ottla and Apache Kafka, with the settings of `worker.ts`. The libraries alternate, and the first
  * run of each is a warm-up. Each part writes a section of bench/RESULTS.md, unless `--no-write` is given.
@@ -15,6 +16,7 @@ import { Processes } from "../processes.js"
 import { median } from "../../verify/harness/statistics.js"
 import { host, kafka, ottla, type System } from "../systems.js"
 import { kafkaJars } from "../tools.js"
+import { followersText } from "./followers.js"
 import { install, type Library, type Result, runWorker, versions } from "./libraries.js"
 import { awaitedSends, partitionsText } from "./plain-programs.js"
 
@@ -148,6 +150,7 @@ async function main(): Promise<void> {
     ["floods", "Clients", floods],
     ["awaited", "Awaited sends", awaited],
     ["partitions", "A client with many partitions", () => partitionsText(setup).then(dated)],
+    ["followers", "Followers of keys", () => followersText(setup).then(dated)],
   ] as const
   const named = parts.filter(([name]) => process.argv.includes(name))
   for (const [, title, measure] of named.length > 0 ? named : parts) {

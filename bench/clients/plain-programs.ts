@@ -26,9 +26,9 @@ export interface Table {
 }
 
 const worker = fileURLToPath(new URL("./awaited-worker.js", import.meta.url))
-const shown = (figure: number): string => figure.toLocaleString("en", { maximumSignificantDigits: 3 })
+export const shown = (figure: number): string => figure.toLocaleString("en", { maximumSignificantDigits: 3 })
 
-async function withBroker<T>(directory: string, work: (port: number) => Promise<T>): Promise<T> {
+export async function withBroker<T>(directory: string, work: (port: number) => Promise<T>): Promise<T> {
   const system = ottla(process.cwd())
   rmSync(directory, { recursive: true, force: true })
   await system.prepare(directory)

@@ -1,0 +1,112 @@
+/** Measures followers of keys that all leave and return, as in a deployment, and their latency beside a consumer's. */
+import { once } from "node:events"
+import { setTimeout as sleep } from "node:timers/promises"
+import { fileURLToPath } from "node:url"
+import { SeededRandom } from "../../compat/random.js"
+import { succeeded } from "../../compat/upgrade/stage.js"
+import { heartbeatMsDefault } from "../../src/client/follow/events.js"
+import { Client } from "../../src/client/index.js"
+import { median } from "../../verify/harness/statistics.js"
+import { ProcessError, type Processes, stop } from "../processes.js"
+import { host } from "../systems.js"
+import type { Steps } from "./followers-worker.js"
+import { type Setup, shown, withBroker } from "./plain-programs.js"
+
+const worker = fileURLToPath(new URL("./followers-worker.js", import.meta.url))
+const [rate, recordBytes, sendEveryMs] = [2000, 200, 5]
+/** The first two together are longer than the interval of heartbeats. */
+const [warmUpMs, liveMs, awayMs, spreadMs, returnedMs] = [8000, 8000, 30_000, 1000, 10_000]
+
+export interface Shape {
+  readonly keys: number
+  readonly partitions: number
+}
+
+type Call = <Name extends keyof Steps>(name: Name, ...args: Parameters<Steps[Name]>) => ReturnType<Steps[Name]>
+
+/** A value has its number within its key, and the time of its send. Returns how many were sent. */
+async function sendUntil(signal: AbortSignal, client: Client, topic: string, keys: number): Promise<number> {
+  const [producer, random, counts] = [client.producer(), new SeededRandom(1), new Uint32Array(keys)]
+  const sends: Promise<unknown>[] = []
+  for (const startMs = performance.now(); !signal.aborted; await sleep(sendEveryMs))
+    while (sends.length < ((performance.now() - startMs) * rate) / 1000) {
+      const [key, value] = [random.int(keys), Buffer.alloc(recordBytes)]
+      value.writeUInt32BE(counts[key]!++, 0)
+      value.writeDoubleBE(Number(process.hrtime.bigint()) / 1e6, 4)
+      sends.push(producer.send({ topic, key: `${key}`, value }))
+    }
+  return (await Promise.all(sends)).length
+}
+
+let topics = 0
+
+/** Runs a worker on a new topic. `afterLive` is what happens between its live records and its end. */
+async function run<T>(
+  processes: Processes,
+  bootstrap: string,
+  kind: "followers" | "consumer",
+  { keys, partitions }: Shape,
+  afterLive: (call: Call) => Promise<T>,
+) {
+  await using client = new Client({ bootstrap })
+  const topic = `followed-${topics++}`
+  succeeded(await client.admin().createTopics([{ name: topic, partitions }]))
+  const child = processes.start(process.execPath, [worker, kind, bootstrap, topic, `${keys}`], {
+    stdio: ["ignore", "inherit", "inherit", "ipc"],
+  })
+  const ended = once(child, "exit").then(([code]) => Promise.reject(new ProcessError(`${kind}: exit code ${code}`)))
+  const call = (async (...message: unknown[]) => {
+    child.send(message)
+    return (await Promise.race([once(child, "message"), ended]))[0]
+  }) as Call
+  const sending = new AbortController()
+  try {
+    await call("start")
+    const sent = sendUntil(sending.signal, client, topic, keys)
+    await sleep(warmUpMs)
+    const figures = { ...(await call("live", liveMs)), ...(await afterLive(call)) }
+    sending.abort()
+    return { ...figures, sent: await sent, ...(await call("end", await sent)) }
+  } finally {
+    sending.abort()
+    await stop(child, "SIGKILL")
+  }
+}
+
+export async function measureFollowers(processes: Processes, bootstrap: string, shape: Shape) {
+  const consumer = await run(processes, bootstrap, "consumer", shape, async () => ({}))
+  const followers = await run(processes, bootstrap, "followers", shape, async (call) => {
+    await call("leave")
+    await sleep(awayMs)
+    return { returnCores: await call("return", spreadMs, returnedMs) }
+  })
+  return { consumer, followers }
+}
+
+export async function followersText({ processes, directory, runs }: Setup): Promise<string> {
+  const shape = { keys: 10_000, partitions: 12 }
+  const all: Awaited<ReturnType<typeof measureFollowers>>[] = []
+  await withBroker(directory, async (port) => {
+    while (all.length < runs) all.push(await measureFollowers(processes, `${host}:${port}`, shape))
+  })
+  const [followers, consumers] = [all.map((each) => each.followers), all.map((each) => each.consumer)]
+  const middle = <Key extends string>(of: readonly Record<NoInfer<Key>, number>[], key: Key): string =>
+    shown(median(of.map((each) => each[key]))!)
+  const sum = (key: "sent" | "lost" | "repeated"): string =>
+    followers.reduce((sum, each) => sum + each[key], 0).toLocaleString("en")
+  const ofBoth = (key: keyof (typeof consumers)[number]): string[] => [middle(followers, key), middle(consumers, key)]
+  const rows = [
+    [`lost and repeated, of ${sum("sent")} records`, `${sum("lost")} and ${sum("repeated")}`, ""],
+    ["from the return until a follower has caught up, p99 in ms", middle(followers, "catchUpP99Ms"), ""],
+    [`cores in the ${returnedMs / 1000} s from the first return`, middle(followers, "returnCores"), ""],
+    ["cores with live records", ...ofBoth("liveCores")],
+    ["most resident memory, MB", ...ofBoth("residentMb")],
+    ["from send to a live reader, p50 in ms", ...ofBoth("p50Ms")],
+    ["the same, p99 in ms", ...ofBoth("p99Ms")],
+  ]
+  return `\`npm run bench -- clients followers\` sends ${shown(rate)} records of ${recordBytes} B a second to ${shape.partitions} partitions of one node, with random keys. Another process follows all ${shown(shape.keys)} keys, without HTTP. Its followers leave together, and return after ${awayMs / 1000} s within ${spreadMs / 1000} s. Each has the position of its last record or heartbeat, which was up to ${heartbeatMsDefault / 1000} s old when it left. A plain consumer reads the same load in a run of its own. ${runs === 1 ? "Figures are of one run" : `Times, cores and memory are medians of ${runs} runs`}.
+
+| | followers | a plain consumer |
+|---|---:|---:|
+${rows.map((cells) => `| ${cells.join(" | ")} |`).join("\n")}`
+}
