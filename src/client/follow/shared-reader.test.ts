@@ -22,11 +22,15 @@ test("a gap that grows during its turn is read again where that turn has passed 
     const limits = { gapMax: 100, bytesMax: () => 2_000 }
     reader.subscribe({ key: "b", from: [1, 1, 0], ...limits })
     const subscription = reader.subscribe({ key: "a", from: [0, 0, 0], ...limits })
-    await subscription.wait()
+    const wait = async (): Promise<boolean> => {
+      await new Promise<void>((resolve) => subscription.whenReady(10_000, resolve))
+      return subscription.first !== undefined
+    }
+    await wait()
     await f.send(`a:${"large".padEnd(2_000)}@2`)
     isSlow = false
     const values: string[] = []
-    while (subscription.first !== undefined || (await subscription.wait(10_000)))
+    while (subscription.first !== undefined || (await wait()))
       for (; subscription.first !== undefined; subscription.shift())
         values.push(String(subscription.first[0]!.value).trim())
     assert.deepEqual(values.sort(), ["gap", "held", "large", "slow"])

@@ -53,7 +53,7 @@ export class TopicReplaced extends PositionError {
 export class SharedReader implements SubscriptionOwner {
   readonly offsets: number[]
   readonly life: TopicLife
-  readonly timers: Env["timers"]
+  readonly env: Env
   readonly #subscriptions = new Subscriptions()
   /** The live subscriptions without waiting records. */
   readonly #hungry = new Set<Subscription>()
@@ -65,14 +65,11 @@ export class SharedReader implements SubscriptionOwner {
   #isReading = false
   #isClosed = false
 
-  private readonly env: Env
-
   constructor(private readonly options: SharedReaderOptions) {
     const { topic, ids, partitions, start, gapIdleMs } = options
     this.offsets = Array.from(start, (offset) => offset ?? 0)
     this.#live = this.#open(partitions, "live", ids)
     this.env = this.#live.consumer.env
-    this.timers = this.env.timers
     this.life = this.#live.consumer.lives.of(topic)
     for (const partition of partitions) this.#seek(partition, start[partition] ?? 0)
     this.#gaps = new GapReader(this.env, {
@@ -223,7 +220,7 @@ export class SharedReader implements SubscriptionOwner {
   async #read(): Promise<void> {
     const { consumer } = this.#live
     // Other subscriptions that take their last records in this turn of the event loop do not fall behind.
-    await new Promise<void>((resolve) => this.timers.soon(resolve))
+    await new Promise<void>((resolve) => this.env.timers.soon(resolve))
     while (this.#hungry.size > 0) {
       let records: Run
       try {

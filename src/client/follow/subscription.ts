@@ -5,7 +5,7 @@
  * partition. In the state "live" that also holds up to the offsets of the live reader.
  */
 import { Buffer } from "node:buffer"
-import type { Timer, Timers } from "../../core/env/env.js"
+import type { Env, Timer } from "../../core/env/env.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import { advance, type Offsets } from "./offsets.js"
 
@@ -29,7 +29,7 @@ export interface SubscriptionOptions {
 }
 
 export interface SubscriptionOwner {
-  readonly timers: Timers
+  readonly env: Pick<Env, "clock" | "timers">
   /** The offsets of the live reader. */
   readonly offsets: Offsets
   /** Called when the subscription has taken its last waiting record. */
@@ -73,6 +73,8 @@ export class Subscription {
   #heldBytes = 0
   #wake: (() => void) | undefined
   #timer: Timer | undefined
+  /** The end of the last wait. */
+  #dueMs = 0
 
   constructor(
     private readonly owner: SubscriptionOwner,
@@ -106,19 +108,28 @@ export class Subscription {
   /** Calls `wake` once: when there are records, when it is over, or after the time. */
   whenReady(timeoutMs: number | undefined, wake: () => void): void {
     this.#wake = wake
-    if (timeoutMs !== undefined) this.#timer = this.owner.timers.after(timeoutMs, () => this.wakeUp())
+    const dueMs = this.owner.env.clock.monotonicMs() + (timeoutMs ?? Number.POSITIVE_INFINITY)
+    const isEarlier = dueMs < this.#dueMs
+    this.#dueMs = dueMs
+    if (timeoutMs !== undefined && (isEarlier || this.#timer === undefined)) this.#checkAfter(timeoutMs)
   }
 
-  /** Like `whenReady`. Returns false if the time is over. */
-  async wait(timeoutMs?: number): Promise<boolean> {
-    await new Promise<void>((resolve) => this.whenReady(timeoutMs, resolve))
-    return this.first !== undefined || this.state === "over"
+  /** The timer outlasts a wait, because a new one for each record would cost more than the record. */
+  #checkAfter(ms: number): void {
+    const { clock, timers } = this.owner.env
+    this.#timer?.cancel()
+    this.#timer = timers.after(ms, () => {
+      this.#timer = undefined
+      const leftMs = this.#dueMs - clock.monotonicMs()
+      if (leftMs < 1) this.wakeUp()
+      else if (Number.isFinite(leftMs)) this.#checkAfter(Math.floor(leftMs))
+    })
   }
 
   wakeUp(): void {
     const wake = this.#wake
-    this.#timer?.cancel()
-    this.#wake = this.#timer = undefined
+    this.#wake = undefined
+    if (this.state === "over") this.#timer?.cancel()
     wake?.()
   }
 

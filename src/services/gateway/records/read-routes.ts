@@ -11,6 +11,7 @@ import { answerBytesMax, answerRecordsMax } from "../limits.js"
 import { earliestTimestamp, type Isolation, isolations, latestTimestamp } from "../../../client/cluster/lookup.js"
 import type { TopicIds } from "../../../client/consumer/topic-lives.js"
 import { logicalTypesSchema, offsetOutOfRange, outputRecordSchema, topicNameSchema, valueForms } from "./payload.js"
+import { alsoAccepted } from "../../../core/http/json-schema.js"
 import { badField } from "../../../core/http/problem.js"
 import { problemOf } from "../../../client/http-problems.js"
 import { accepts, integerText, type Route, route } from "../../../core/http/route.js"
@@ -178,6 +179,7 @@ export function readRoutes(services: Services): Route[] {
         value: valueFormSchema,
         key: v.pipe(
           v.optional(v.pipe(v.string(), v.minLength(1, "key: write a key, or omit it"))),
+          v.metadata({ [alsoAccepted]: [{ enum: ["schema"] }] }),
           v.description(
             "Sends only the committed records with this key. The word `schema` is no key: it decodes the keys of all records with the registry, as `keyJson`.",
           ),

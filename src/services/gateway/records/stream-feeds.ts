@@ -128,11 +128,13 @@ export class StreamFeeds {
     stream.subscription = subscription
     feed.streams++
     try {
-      while (!stream.isGone) {
+      const ready = (resolve: () => void): void => subscription.whenReady(heartbeatMsDefault, resolve)
+      for (;;) {
+        if (subscription.first === undefined && subscription.state !== "over") await new Promise<void>(ready)
+        if (stream.isGone) return
         if (subscription.first !== undefined) yield await this.#take(stream, subscription, feed.reader.life)
         else if (subscription.failure !== undefined) throw subscription.failure.error
-        else if (!(await subscription.wait(heartbeatMsDefault)))
-          yield Buffer.from(stream.kind.asLines ? "\n" : ": alive\n\n")
+        else yield Buffer.from(stream.kind.asLines ? "\n" : ": alive\n\n")
       }
     } finally {
       stream.ids = feed.reader.life
