@@ -20,7 +20,7 @@ test("an ApiVersions request has no body in version 0, and names the client in v
   const request = { clientSoftwareName: "kcat", clientSoftwareVersion: "1.7" }
   const golden = bytes("05 6b636174 04 312e37 00")
   assert.deepEqual(apiVersions.request.encodeToBuffer(request, 3), golden)
-  assert.deepEqual(apiVersions.request.decode(new Reader(golden), 3), request)
+  assert.deepEqual(apiVersions.request.decode(new Reader(golden), 3), apiVersions.request.create(request))
 })
 
 test("an ApiVersions response of version 0 has an error and the ranges", () => {

@@ -21,7 +21,7 @@ test("the client id may be null", () => {
 })
 
 test("headers of unsupported versions are read", () => {
-  const header = decodeRequestHeader(reader("0012 0005 00000001 ffff 00"))
+  const header = decodeRequestHeader(reader("0012 0006 00000001 ffff 00"))
   assert.equal(header.api, apiVersions)
   assert.equal(header.api!.supports(header.apiVersion), false)
 })

@@ -75,6 +75,8 @@ test("a fetch that waits for bytes responds when they are available, not before"
       answered = true
       return answer
     })
+    // A fetch also ends when records become readable that were written before it arrived.
+    await t.passTime(100)
     for (let number = 0; number < 3; number++) {
       await t.produce(`v${number}`)
       await t.passTime(100)
