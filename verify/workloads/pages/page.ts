@@ -1,5 +1,4 @@
 /** A page that follows one key. After a PositionError it takes a new position, as if it loaded its state again. */
-import { Buffer } from "node:buffer"
 import type { ConsumerRecord } from "../../../src/client/consumer/record.js"
 import { maxGapDefault } from "../../../src/client/follow/options.js"
 import { PositionError } from "../../../src/client/follow/position-error.js"
@@ -29,7 +28,7 @@ export class Page extends Visitor {
   }
 
   offsetsIn({ topicId }: TopicHistory): OffsetsOf {
-    const texts = new PositionTexts(topic, topicId, Buffer.from(this.#key))
+    const texts = new PositionTexts(topic, topicId, this.#key)
     return (position) => {
       try {
         return texts.offsetsOf(position)
