@@ -7,7 +7,6 @@
 import { partitionsIn, sameAssignment } from "../../../../core/assignment/assignor.js"
 import type { Offset } from "../../../../core/base/ids.js"
 import { Errors } from "../../../../core/protocol/errors.js"
-import { groupOverrides, topicsSetting } from "../../../metadata/queues.js"
 import type { ShareKey } from "../../share/contract.js"
 import { writeError } from "../classic/responses.js"
 import { joiningEpoch, leavingEpoch } from "../consumer/consumer-member.js"
@@ -107,12 +106,8 @@ export class Heartbeats {
     const planned = this.#plan(group, described, hasNewTopics ? `member ${memberId} ${change}` : undefined, live, now)
     const isCurrent = !hasNewTopics && before.memberEpoch === planned.assignmentEpoch
     const member = isCurrent ? described : advanced(membership, described, planned)
-    // An added partition is read from its start. For a queue its leader decides that, also if no worker has run.
     const startOffsetOf = ({ topicId }: ShareKey): Offset =>
-      group.partitions.initialized.has(topicId) &&
-      !groupOverrides(membership.context.image(), groupId).has(topicsSetting)
-        ? 0
-        : -1
+      group.partitions.initialized.has(topicId) && states.readsAddedFromStart(groupId) ? 0 : -1
     const initializing =
       planned.missing.size === 0 || states.isRunning(groupId)
         ? nothingToWrite

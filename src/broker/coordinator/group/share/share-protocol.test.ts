@@ -186,13 +186,28 @@ test("new topics and partitions receive a state, existing states remain, and del
 test("an initialization that has failed or was interrupted is repeated, with growing pauses", async () => {
   const w = new Workers()
   w.harness.shareStates.fails = ({ partition }) => (partition === 1 ? Errors.COORDINATOR_NOT_AVAILABLE : undefined)
-  assert.deepEqual(await w.round("a"), ["t0"])
+  assert.deepEqual(await w.round("a"), [""])
   w.harness.advance(4000)
   assert.equal(w.send("a").heartbeatIntervalMs, 2000)
   w.harness.reload()
   w.harness.shareStates.fails = () => undefined
   assert.deepEqual(await w.round("a"), ["t0,t1"])
   assert.equal(w.group!.partitions.initializing.size, 0)
+})
+
+test("only an added partition begins at offset 0, also if its initialization is repeated", async () => {
+  const w = new Workers()
+  for (const count of [2, 4]) {
+    w.harness.image = imageOf({ t: count })
+    w.harness.shareStates.fails = (key) => (key.partition === count - 1 ? Errors.COORDINATOR_NOT_AVAILABLE : undefined)
+    await w.round("a")
+    w.harness.shareStates.fails = () => undefined
+    await w.round("a")
+  }
+  assert.deepEqual(
+    w.states.map((state) => state.split(", ")[1]),
+    ["-1", "-1", "0", "0"],
+  )
 })
 
 test("a state that an earlier group with the same id has left behind is replaced", async () => {

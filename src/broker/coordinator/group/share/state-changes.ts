@@ -7,6 +7,7 @@
 import type { Assignment } from "../../../../core/assignment/assignor.js"
 import type { Offset, Uuid } from "../../../../core/base/ids.js"
 import { topicById } from "../../../metadata/image.js"
+import { groupOverrides, topicsSetting } from "../../../metadata/queues.js"
 import { type ErrorCode, errorByCode, Errors } from "../../../../core/protocol/errors.js"
 import type { ShareKey, StateResult } from "../../share/contract.js"
 import { writeError } from "../classic/responses.js"
@@ -51,6 +52,11 @@ export class StateChanges {
     return this.#running.get(groupId)?.ended !== undefined
   }
 
+  /** Whether an added partition gets the start offset 0. For a queue its leader decides, also if no worker has run. */
+  readsAddedFromStart(groupId: string): boolean {
+    return !groupOverrides(this.membership.context.image(), groupId).has(topicsSetting)
+  }
+
   /** `startOffsetOf` returns -1 if the partition's leader chooses the offset. */
   initialize(
     { groupId, partitions: before }: ShareGroup,
@@ -77,7 +83,11 @@ export class StateChanges {
         return result
       },
       finish: ({ partitions: now, metadata }, failed) => {
-        const done = without(partitions, union(failed.map(({ key }) => new Map([[key.topicId, [key.partition]]]))))
+        const open = union(failed.map(({ key }) => new Map([[key.topicId, [key.partition]]])))
+        // A new topic counts only as a whole. Otherwise the next attempt would read its other partitions from offset 0.
+        const isWhole = ended === undefined && this.readsAddedFromStart(groupId)
+        const counts = (topicId: Uuid) => !isWhole || now.initialized.has(topicId) || !open.has(topicId)
+        const done = without(ofTopics(partitions, counts), open)
         const after = {
           ...now,
           initializing: without(now.initializing, done),
