@@ -1,9 +1,10 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import type { ComparingMirrors } from "../../client/admin/mirror-types.js"
-import { kafkaLetterSettings } from "../../core/config/kafka-letters.js"
+import { kafkaLetterReasons, kafkaLetterSettings } from "../../core/config/kafka-letters.js"
 import { bothKinds, ownSettings, setSettings } from "./fixtures/both-kinds.js"
 import { withTwoClusters } from "./translated/fixtures/two-clusters.js"
+import { all } from "./translated/side.js"
 
 const { topic, copiesRecord, isEnabled, prefix } = kafkaLetterSettings
 
@@ -34,3 +35,18 @@ for (const { kind, start } of bothKinds)
       },
       { settings: { "share.coordinator.state.topic.num.partitions": "1" } },
     ))
+
+for (const guarantee of ["exactly_once", "at_least_once"])
+  test(`after a translated mirror with ${guarantee}, a letter without a copy does not send another record back`, () =>
+    withTwoClusters(async (a, b) => {
+      await Promise.all([a.create("t"), a.create("dlq.g")])
+      await a.send("t", ["deleted", "failed", "finished"])
+      all(await a.admin.deleteRecords([{ topic: "t", partition: 0, before: 1n }]))
+      const facts = { topic: "t", partition: "0", offset: "1", group: "g", message: kafkaLetterReasons.rejected }
+      const headers = Object.entries(facts).map(([name, value]) => ({ key: `__dlq.errors.${name}`, value }))
+      await a.producer.send({ topic: "dlq.g", value: null, headers })
+      await b.mirror("m", a, { "mirror.guarantee": guarantee })
+      await Promise.all([b.has("t", ["failed", "finished"]), b.has("dlq.g", ["null"])])
+      const result = await b.client.deadLetters({ group: "g", deadLetterTopic: "dlq.g" }).redrive()
+      assert.deepEqual([result, await b.values("t")], [{ sent: 0, unreadable: 1 }, ["failed", "finished"]])
+    }))

@@ -1,9 +1,10 @@
 /**
  * Finds those of Kafka's letters that a producer has copied, such as that of a translated mirror.
  *
- * Their headers have the offsets of another cluster. The batches of a broker have no producer id.
+ * Their headers have the offsets of another cluster. The batches of a broker have no sequence number. Those of an
+ * idempotent producer have one, and so have all those of a translated mirror.
  */
-import { batchLastOffset, batchProducerId } from "../../../core/protocol/batch-header.js"
+import { batchBaseSequence, batchLastOffset } from "../../../core/protocol/batch-header.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { fetch } from "../../../core/protocol/messages/fetch.js"
 import { batchesIn } from "../../../core/protocol/record-batch.js"
@@ -43,7 +44,7 @@ export async function copiedLetters(topic: LetterTopic, letters: readonly DeadLe
     const bytes = await batchesFrom(topic, first)
     for (const { start } of batchesIn(bytes))
       for (; at < letters.length && letters[at]!.record.offset <= batchLastOffset(bytes, start); at++)
-        if (batchProducerId(bytes, start) >= 0) copied.push(letters[at]!)
+        if (batchBaseSequence(bytes, start) >= 0) copied.push(letters[at]!)
     if (letters[at] === first) throw new TimeoutError(`${topic.topic} does not return the dead letter ${first.id}`)
   }
   return copied

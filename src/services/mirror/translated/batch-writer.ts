@@ -115,7 +115,8 @@ export class BatchWriter {
       bytes[22] = (bytes[22]! & attributeBits.compression) | (isNumbered ? attributeBits.transactional : 0)
       setInt64(bytes, 43, this.#identity.producerId)
       bytes.writeInt16BE(this.#identity.producerEpoch, 51)
-      setInt32(bytes, 53, isNumbered ? sequence : -1)
+      // Brokers ignore the sequence of a batch without a producer id. It shows a redrive that dead letters are copies.
+      setInt32(bytes, 53, isNumbered ? sequence : 0)
       sealBatch(bytes, 0, bytes.length)
       sequence = sequencePlus(sequence, batchRecordCount(bytes))
     }
