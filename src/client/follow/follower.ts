@@ -64,6 +64,8 @@ export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisp
   }
 
   #endStart(): void {
+    // The client keeps only a follower that is waited for. A framework can drop a response without cancelling its body.
+    if (!this.#isTaking && this.onClosed === undefined) this.followers.open.delete(this)
     this.#starting?.resolve()
     this.#starting = undefined
   }
@@ -83,7 +85,7 @@ export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisp
 
   /** @internal */
   get isClosed(): boolean {
-    return this.#isClosed
+    return this.#isClosed || this.followers.isClosed
   }
 
   /**
@@ -92,7 +94,7 @@ export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisp
    */
   async start(): Promise<void> {
     await this.#starting?.promise
-    if (this.#failure !== undefined && !this.#isClosed) throw this.#failure.error
+    if (this.#failure !== undefined && !this.isClosed) throw this.#failure.error
   }
 
   /**
@@ -122,7 +124,9 @@ export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisp
   }
 
   #next(timeoutMs: number | undefined): Promise<IteratorResult<R | undefined, undefined>> {
+    if (this.followers.isClosed) this.#close()
     if (this.#isClosed || this.#texts === undefined) return this.#result()
+    if (this.#subscription === undefined) this.followers.open.add(this)
     const subscription = (this.#subscription ??= this.followers.subscribe(
       this.#start!,
       this.#start!.from,

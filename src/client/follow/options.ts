@@ -15,10 +15,10 @@ export interface PositionConfig<T extends ReadTopic = ReadTopic> {
 
 export interface FollowConfig<T extends ReadTopic = ReadTopic> extends PositionConfig<T> {
   /**
-   * A position of this topic and key, such as the header Last-Event-ID as it has arrived. Empty or missing: the
-   * follower starts at the end of the topic.
+   * A position of this topic and key, such as the header Last-Event-ID or a parameter of the query as it has arrived.
+   * A list or an object is an invalid position. Empty or missing: the follower starts at the end of the topic.
    */
-  readonly from?: string | readonly string[] | null | undefined
+  readonly from?: string | readonly unknown[] | Readonly<Record<string, unknown>> | null | undefined
   /** The largest number of records of all keys that are searched for a follower that is behind. Default: 1,000,000. */
   readonly maxGap?: number | undefined
 }

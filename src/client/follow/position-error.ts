@@ -2,7 +2,7 @@
 import { ClientError } from "../errors.js"
 
 const explanations = {
-  invalid: "the position is not one of this topic and key",
+  invalid: "from is not a position that client.position or a follower has given for this topic and key",
   "too-old": "more than maxGap records were written since the position",
   "too-slow": "the follower has read too slowly, and is behind by more than maxGap records",
   deleted: "records after the position were deleted",

@@ -91,3 +91,56 @@ test("a response of Node that is not read stops the writing, and is destroyed wh
     await sent
     assert.ok(response.destroyed)
   }))
+
+test("the client does not keep the follower of a response that is never read, and still ends it", () =>
+  inFollowWorld(async (f) => {
+    const follower = f.follow("a")
+    const response = await serverSentEvents(follower)
+    assert.equal(follower.followers.open.size, 0)
+    await f.client.close()
+    await response.text()
+    assert.ok(follower.isClosed)
+  }))
+
+test("nothing is read for a request HEAD, or for a page that has left its stream of HTTP/2", () =>
+  inFollowWorld(async (f) => {
+    for (const [more, expected] of [
+      [{ req: { method: "HEAD" } }, [200, "end"]],
+      [{ stream: { destroyed: true } }, []],
+    ] as const) {
+      const calls: unknown[] = []
+      const response = {
+        ...more,
+        writeHead: (status: number) => calls.push(status),
+        write: () => assert.fail("it has a body"),
+        end: () => calls.push("end"),
+        destroy() {},
+        on() {},
+      }
+      const follower = f.follow("a")
+      await serverSentEvents(follower, response)
+      assert.deepEqual([calls, follower.isClosed], [expected, true])
+    }
+  }))
+
+test("a second argument that is no response of Node is refused, so the option data is never ignored", () =>
+  inFollowWorld(async (f) => {
+    class Reply {
+      raw = {}
+    }
+    const call = serverSentEvents as (...given: unknown[]) => Promise<unknown>
+    for (const rest of [[undefined, { data: () => "public" }], [{}, { writeHead() {} }], [new Reply()]])
+      await assert.rejects(call(f.follow("a"), ...rest), /ConfigError: .* is no response of node:http/)
+  }))
+
+test("`from` takes a parameter of a query as Express types it, and refuses all but a position", () =>
+  inFollowWorld(async (f) => {
+    interface Query {
+      [name: string]: undefined | string | Query | (string | Query)[]
+    }
+    for (const from of ["earliest", { a: "1" }, ["1", { a: "1" }]] as Query[string][])
+      assert.equal((await serverSentEvents(f.client.follow({ topic: "t", key: "a", from }))).status, 400)
+    // @ts-expect-error: `await` is missing.
+    const follower = f.client.follow({ topic: "t", key: "a", from: Promise.resolve("") })
+    await assert.rejects(follower.start(), /from is not a position that client.position or a follower has given/)
+  }))

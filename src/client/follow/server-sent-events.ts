@@ -36,7 +36,10 @@ export interface ServerSentEventsOptions<R> {
 
 /** The part of a response of `node:http` or `node:http2` that is used. */
 export interface NodeResponse {
-  readonly destroyed: boolean
+  readonly destroyed?: boolean
+  /** A response of `node:http2` has `destroyed` only here. */
+  readonly stream?: { readonly destroyed: boolean }
+  readonly req?: { readonly method?: string | undefined }
   readonly writeHead: (status: number, headers: Record<string, string>) => unknown
   readonly write: (chunk: Uint8Array) => boolean
   readonly end: () => unknown
@@ -46,6 +49,14 @@ export interface NodeResponse {
 
 const eventHeaders = { "content-type": "text/event-stream", ...streamHeaders }
 const textHeaders = { "content-type": "text/plain; charset=utf-8", "cache-control": "no-store" }
+
+const noResponseText =
+  "serverSentEvents: its second argument is no response of node:http. With Fastify, Hono and similar frameworks, " +
+  "return serverSentEvents(follower) or serverSentEvents(follower, options) from the route"
+
+/** Tells the reply or context of a framework from options. A test runner can have another `Object.prototype`. */
+const isOfClass = (given: unknown): boolean =>
+  typeof given === "object" && given !== null && Object.getPrototypeOf(Object.getPrototypeOf(given) ?? given) !== null
 
 /** All followers of a reader fail with the same error, which is logged once. */
 const logged = new WeakSet<object>()
@@ -64,14 +75,15 @@ export function serverSentEvents<R>(
 export async function serverSentEvents<R>(
   follower: Follower<R>,
   second: NodeResponse | ServerSentEventsOptions<R> = {},
-  third: ServerSentEventsOptions<R> = {},
+  third?: ServerSentEventsOptions<R>,
 ): Promise<unknown> {
   if (!(follower instanceof Follower))
     throw new ConfigError("serverSentEvents: its first argument must be the result of client.follow")
   const isNode = typeof (second as Partial<NodeResponse> | null)?.writeHead === "function"
   let forms: EventForms<R>
   try {
-    forms = formsOf(follower, isNode ? third : (second as ServerSentEventsOptions<R>))
+    if (!isNode && (third !== undefined || isOfClass(second))) throw new ConfigError(noResponseText)
+    forms = formsOf(follower, isNode ? (third ?? {}) : (second as ServerSentEventsOptions<R>))
   } catch (error) {
     await follower.close()
     throw error
@@ -138,7 +150,7 @@ async function refusalOf(follower: Follower<unknown>): Promise<{ status: number;
 }
 
 async function writeTo<R>(response: NodeResponse, follower: Follower<R>, forms: EventForms<R>): Promise<void> {
-  let isGone = response.destroyed
+  let isGone = response.destroyed === true || response.stream?.destroyed === true
   let wake = (): void => {}
   response.on("drain", () => wake())
   response.on("close", () => {
@@ -150,6 +162,8 @@ async function writeTo<R>(response: NodeResponse, follower: Follower<R>, forms: 
     const refusal = isGone ? undefined : await refusalOf(follower)
     if (isGone) return
     response.writeHead(refusal?.status ?? 200, refusal === undefined ? eventHeaders : textHeaders)
+    // Node sends the headers for HEAD only with the end.
+    if (response.req?.method === "HEAD") return void response.end()
     let isBlocked = false
     for await (const bytes of refusal === undefined ? eventsOf(follower, forms) : [Buffer.from(refusal.text)]) {
       if (isGone) return
