@@ -30,6 +30,8 @@ export interface GapOwner {
   /** The subscription has got all records of its gap. */
   closed(subscription: Subscription): void
   filled(subscription: Subscription): void
+  /** Its turn has read nothing. */
+  stalled(subscription: Subscription): void
   failed(subscription: Subscription, error: unknown): void
 }
 
@@ -180,6 +182,8 @@ export class GapReader {
       for (const each of filled) this.owner.filled(each)
     }
     for (const partition of unfinished.keys()) consumer.setPaused({ topic, partition }, true)
+    const hasRead = [...this.#sweeps.values()].some(({ start, at }) => at > start)
+    if (!hasRead && this.#riders.has(leader)) this.owner.stalled(leader)
   }
 
   /** Returns the subscriptions that are full now. */

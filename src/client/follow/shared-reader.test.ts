@@ -35,3 +35,13 @@ test("a gap that grows during its turn is read again where that turn has passed 
         values.push(String(subscription.first[0]!.value).trim())
     assert.deepEqual(values.sort(), ["gap", "held", "large", "slow"])
   }))
+
+test("a follower with a gap fails like a live one when its topic stays deleted", () =>
+  inFollowWorld(async (f) => {
+    const from = await f.position()
+    await f.send("a:1@0")
+    const follower = f.follow("a", from)
+    await follower.start()
+    await f.writer.admin().deleteTopics(["t"])
+    await assert.rejects(follower.next(90_000), /topic t: not found/)
+  }))

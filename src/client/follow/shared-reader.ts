@@ -55,7 +55,7 @@ export class SharedReader implements SubscriptionOwner {
   readonly life: TopicLife
   readonly env: Env
   readonly #subscriptions = new Subscriptions()
-  /** The live subscriptions without waiting records. */
+  /** The live subscriptions without waiting records, and those whose gap has stalled. */
   readonly #hungry = new Set<Subscription>()
   readonly #full = new Set<Subscription>()
   readonly #live: OpenConsumer
@@ -80,6 +80,8 @@ export class SharedReader implements SubscriptionOwner {
       expectsGaps: () => this.#full.size > 0,
       closed: (subscription) => this.#goLive(subscription),
       filled: (subscription) => this.#leaveOut(subscription),
+      // Only the live consumer reports a topic that stays deleted.
+      stalled: (subscription) => this.#feed(subscription),
       failed: (subscription, error) => this.#fail([subscription], error),
     })
   }
@@ -161,6 +163,7 @@ export class SharedReader implements SubscriptionOwner {
 
   #goLive(subscription: Subscription): void {
     this.#gaps.remove(subscription)
+    this.#hungry.delete(subscription)
     subscription.state = "live"
     subscription.gapEnd = []
     subscription.release()
