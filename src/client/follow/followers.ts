@@ -13,7 +13,12 @@ import { type TopicEnd, TopicEnds } from "./topic-end.js"
 /** The size of the records that may wait for a follower. Further ones are read again when it has taken these. */
 export const followerBytesMax = 256 << 10
 
-const rules: SharingRules = { isStrict: true, leadMax: 100_000, gapIdleMs: 5_000 }
+const rules: SharingRules = {
+  isStrict: true,
+  leadMax: 100_000,
+  keptBytesMax: Number.POSITIVE_INFINITY,
+  gapIdleMs: 5_000,
+}
 const bytesMax = (): number => followerBytesMax
 
 /** A key and the present end of its topic. */

@@ -9,7 +9,7 @@ test("a gap that grows during its turn is read again where that turn has passed 
     await f.send("a:gap@0", "a:slow@1", "a:held@0")
     let isSlow = true
     const reader = new SharedReader({
-      ...{ isStrict: true, leadMax: 100, gapIdleMs: 0 },
+      ...{ isStrict: true, leadMax: 100, keptBytesMax: 2_000, gapIdleMs: 0 },
       ...{ topic: "t", ids: undefined, partitions: [0, 1, 2], start: [1, 1, 0] },
       open(partitions, role) {
         const consumer = f.client.consumer(followingConfig("t", partitions, role))

@@ -23,6 +23,8 @@ export interface SharingRules {
   readonly isStrict: boolean
   /** The live consumer jumps to a subscription that is ahead by more offsets than this, so that it need not wait. */
   readonly leadMax: number
+  /** A live subscription that becomes full keeps this much of its waiting records. The others become its gap. */
+  readonly keptBytesMax: number
   /** See `GapOwner.idleMs`. */
   readonly gapIdleMs: number
 }
@@ -248,7 +250,9 @@ export class SharedReader implements SubscriptionOwner {
       if (subscription.state === "live") {
         subscription.add(wanted)
         if (subscription.first !== undefined) this.#hungry.delete(subscription)
-        if (subscription.isFull) this.#leaveOut(subscription)
+        if (!subscription.isFull) return
+        this.#leaveOut(subscription)
+        subscription.keepOnly(this.options.keptBytesMax)
       } else if (subscription.state === "gap") {
         subscription.hold(wanted)
         if (!subscription.holdsTooMuch) return

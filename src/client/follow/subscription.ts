@@ -168,6 +168,15 @@ export class Subscription {
     if (this.#ready.length > 0) this.wakeUp()
   }
 
+  /** Drops the latest waiting records until this size is left, but never `first`. Call it in the state "full". */
+  keepOnly(bytesMax: number): void {
+    while (this.#readyBytes > bytesMax && this.#ready.length > 1) {
+      const run = this.#ready.pop()!
+      this.#readyBytes -= sizeOf(run)
+      this.searched[run[0]!.partition] = Number(run[0]!.offset)
+    }
+  }
+
   dropHeld(): void {
     this.#held = []
     this.#heldBytes = 0

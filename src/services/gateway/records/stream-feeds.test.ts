@@ -87,6 +87,18 @@ test("a stream that is not read holds up no other, later reads what was dropped,
     for (const each of [fast, slow]) await each.close()
   }))
 
+test("a stream that is not read keeps few records, however many streams there are", () =>
+  inGatewayWorld(async (g) => {
+    const { counts, open, produce } = await feedsIn(g)
+    const [slow, ...others] = upTo(16).map(() => open())
+    await Promise.all([...[slow!, ...others].map((each) => each.readTo(1)), produce(1)])
+    await Promise.all([others[0]!.readTo(25), produce(24, 100_000)])
+    await slow!.readTo(25)
+    const readAgain = counts.encoded - 25
+    assert.ok(readAgain >= 16, `it has kept ${24 - readAgain} records`)
+    for (const each of [slow!, ...others]) await each.close()
+  }))
+
 test("streams that start, pause and end at any time get each record once, in order", () =>
   inGatewayWorld(async (g) => {
     const { counts, open, produce, env } = await feedsIn(g)

@@ -16,7 +16,9 @@ import { type RecordText, writeRecord } from "./record-text.js"
 import { isPartition, renewMark } from "./topic-mark.js"
 import type { ReaderOptions, Services } from "../services.js"
 
-const rules: SharingRules = { isStrict: false, leadMax: 1_000, gapIdleMs: 0 }
+/** Streams that stop reading at different times share no records, so each of them keeps few. */
+const keptBytesMax = 512 << 10
+const rules: SharingRules = { isStrict: false, leadMax: 1_000, keptBytesMax, gapIdleMs: 0 }
 /** Streams share their waiting records, so each further stream raises the limit for all. */
 const waitingBytesPerStream = 128 << 10
 const waitingBytesMax = 4 << 20
