@@ -42,7 +42,7 @@ export function eventStreamOf<R>(
   gone: () => void = () => {},
 ): ReadableStream<Uint8Array> {
   return streamOf(eventsOf(follower, forms), () => {
-    void follower.close()
+    follower.end()
     gone()
   })
 }

@@ -4,6 +4,7 @@
  * Invariant: `position` is after each record that was returned and before each other one, also after an error.
  */
 import { type Deferred, deferred } from "../../core/env/waiting.js"
+import { inBackground } from "../background.js"
 import { ClosedError, ConfigError, UnreadableError } from "../errors.js"
 import { limitOption } from "../options/options.js"
 import type { ConsumerRecord } from "../consumer/record.js"
@@ -42,14 +43,17 @@ export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisp
     this.#followed = followedKey(config)
     this.#gapMax = limitOption("maxGap", config.maxGap, maxGapDefault, 0, Number.POSITIVE_INFINITY)
     this.#signal = config.signal
-    this.#signal?.addEventListener("abort", this.#close, { once: true })
+    this.#signal?.addEventListener("abort", this.end, { once: true })
     followers.open.add(this)
-    void this.#findStart(config.from ?? "")
-      .catch((error: unknown) => {
-        this.#failure = { error }
-      })
-      .then(() => this.#endStart())
-    if (this.#signal?.aborted || followers.isClosed) this.#close()
+    const found = this.#findStart(config.from ?? "").catch((error: unknown) => {
+      this.#failure = { error }
+    })
+    inBackground(
+      followers.env,
+      "starting a follower",
+      found.then(() => this.#endStart()),
+    )
+    if (this.#signal?.aborted || followers.isClosed) this.end()
   }
 
   async #findStart(position: unknown): Promise<void> {
@@ -119,12 +123,12 @@ export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisp
 
   /** @internal */
   async return(): Promise<IteratorResult<R, undefined>> {
-    this.#close()
+    this.end()
     return ended
   }
 
   #next(timeoutMs: number | undefined): Promise<IteratorResult<R | undefined, undefined>> {
-    if (this.followers.isClosed) this.#close()
+    if (this.followers.isClosed) this.end()
     if (this.#isClosed || this.#texts === undefined) return this.#result()
     if (this.#subscription === undefined) this.followers.open.add(this)
     const subscription = (this.#subscription ??= this.followers.subscribe(
@@ -152,7 +156,7 @@ export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisp
       this.#subscription!.shift()
       return { done: false, value: record as R }
     } catch (error) {
-      this.#close()
+      this.end()
       if (error instanceof ClosedError) return ended
       throw error instanceof UnreadableError ? new PositionError("unreadable", this.topic, error) : error
     } finally {
@@ -160,9 +164,10 @@ export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisp
     }
   }
 
-  readonly #close = (): void => {
+  /** @internal */
+  readonly end = (): void => {
     this.#isClosed = true
-    this.#signal?.removeEventListener("abort", this.#close)
+    this.#signal?.removeEventListener("abort", this.end)
     this.followers.open.delete(this)
     this.#subscription?.close()
     this.#endStart()
@@ -171,7 +176,7 @@ export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisp
 
   /** Ends the iteration. `position` keeps its last value. */
   async close(): Promise<void> {
-    this.#close()
+    this.end()
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -31,7 +31,7 @@ export interface Located {
 }
 
 export class Followers {
-  readonly open: Set<{ close(): Promise<void> }> = new Set()
+  readonly open: Set<{ end(): void }> = new Set()
   isClosed = false
   readonly #ends: TopicEnds
   /** By the name and the id of their topic. */
@@ -83,6 +83,6 @@ export class Followers {
   /** Ends the present followers and all later ones, so that their pages go to another instance. */
   close(): void {
     this.isClosed = true
-    for (const follower of this.open) void follower.close()
+    for (const follower of this.open) follower.end()
   }
 }

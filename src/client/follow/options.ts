@@ -1,6 +1,6 @@
 /** The options of `follow` and `position`, and their checks. */
 import { Buffer } from "node:buffer"
-import { inspect } from "node:util"
+import { inspect, types } from "node:util"
 import { optionError } from "../errors.js"
 import { nameOfTopic, type ReadTopic, type Sent } from "../options/read-topics.js"
 import type { Topic } from "../typed/topic.js"
@@ -30,18 +30,24 @@ export interface FollowedKey extends Pick<PositionConfig, "topic"> {
   readonly key: unknown
 }
 
+const isBytes = (key: unknown): boolean => typeof key === "string" || types.isUint8Array(key)
+
 /** Errors: ConfigError. */
-export function followedKey({ topic, key }: PositionConfig): FollowedKey {
+export function followedKey({ topic, key, signal }: PositionConfig): FollowedKey {
   const name = nameOfTopic(topic)
+  if (signal !== undefined && typeof signal?.addEventListener !== "function")
+    throw optionError("signal", "it is no AbortSignal. Of an AbortController, give its property signal")
   if (key === undefined || key === null) throw optionError("key", "it is missing. To read all keys, use a consumer")
-  if (typeof topic === "string" && typeof key !== "string" && !ArrayBuffer.isView(key))
+  if (typeof topic === "string" && !isBytes(key))
     throw optionError("key", `${inspect(key)} is neither a text nor bytes. For other keys, use a typed topic`)
   return { topic, name, key }
 }
 
-/** Returns the bytes as latin1. A small Buffer would keep its whole pool. Errors: CodecError, SchemaRegistryError. */
+/** Returns the bytes as latin1. A small Buffer would keep its whole pool. Errors: those of its codec. */
 export async function encodedKey({ topic, key }: FollowedKey): Promise<string> {
   const typed = topic as Topic<unknown, unknown>
   const encoded = typeof topic === "string" ? key : (await typed.encode({ key, value: null })).key
+  if (!isBytes(encoded))
+    throw optionError("key", `the codec of the topic makes neither text nor bytes of ${inspect(key)}`)
   return Buffer.from(encoded as string).toString("latin1")
 }

@@ -155,7 +155,7 @@ async function writeTo<R>(response: NodeResponse, follower: Follower<R>, forms: 
   response.on("drain", () => wake())
   response.on("close", () => {
     isGone = true
-    void follower.close()
+    follower.end()
   })
   follower.onClosed = () => wake()
   try {

@@ -178,7 +178,7 @@ export function readRoutes(services: Services): Route[] {
         partition: v.optional(partitionText),
         value: valueFormSchema,
         key: v.pipe(
-          v.optional(v.pipe(v.string(), v.minLength(1, "key: write a key, or omit it"))),
+          v.optional(v.pipe(v.string(), v.regex(/[\s\S]/, "write a key, or omit it"))),
           v.metadata({ [alsoAccepted]: [{ enum: ["schema"] }] }),
           v.description(
             "Sends only the committed records with this key. The word `schema` is no key: it decodes the keys of all records with the registry, as `keyJson`.",
