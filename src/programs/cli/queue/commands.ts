@@ -9,7 +9,10 @@ import type { PauseFlags } from "./pause.js"
 import type { WorkFlags } from "./work.js"
 
 const group = oneName("group", "Share group")
-const deadLetterTopic = text("topic", "Topic of the dead letters; default: GROUP.dead-letters")
+const deadLetterTopic = text(
+  "topic",
+  "Topic of the dead letters; default: GROUP.dead-letters if it exists, or else the topic in the settings of the group",
+)
 const id = texts("id", "Only the dead letter with this id, which peek shows; may be given several times")
 const max = (brief: string) => parsed(wholeNumber("--max", 1, 2 ** 31 - 1), "count", brief)
 const duration = (flag: string, min: string, brief: string) =>

@@ -1,8 +1,10 @@
 /** `ottla queue peek`, `redrive` and `drop`. */
 import { isUtf8 } from "node:buffer"
+import { answerMsMax, withoutResult } from "../../../client/admin/diagnosis/inquirer.js"
 import type { DeadLetter, DeadLetters } from "../../../client/index.js"
 import { findLetters } from "../../../client/queue/find-letters.js"
 import { includeOutdatedText } from "../../../client/queue/redrive/left-out.js"
+import { plural } from "../../../core/base/format.js"
 import { UsageError } from "../../command/errors.js"
 import type { OutputForm } from "../forms.js"
 import type { Io } from "../../command/io.js"
@@ -56,7 +58,22 @@ function rowOf({ id, origin, record, deliveryCount, message, stack, cause }: Dea
 const shortened = (text: string): string =>
   text.length > shownLengthMax ? `${text.slice(0, shownLengthMax - 3)}...` : text
 
+/** Names the failed jobs whose letters cannot be stored, because the list of letters lacks them. */
+async function sayHeldUp({ admin, say }: Session, group: string): Promise<void> {
+  // Only a share group on Ottla's brokers has such jobs, and the command also works without this remark.
+  const jobs = await admin.describeJobs(group, { deadMax: 0, timeoutMs: answerMsMax }).catch(withoutResult)
+  const held = (jobs ?? [])
+    .flatMap(({ topic, partitions }) => partitions.map((each) => ({ ...each, topic })))
+    .filter(({ awaitingLetter, obstacle }) => awaitingLetter > 0 && obstacle !== null)
+  if (held.length === 0) return
+  const count = held.reduce((sum, each) => sum + each.awaitingLetter, 0)
+  const { topic, partition, obstacle } = held[0]!
+  const lack = count === 1 ? "has no dead letter" : "have no dead letters"
+  say(`${plural(count, "failed job")} ${lack} yet. In ${topic}-${partition}: ${obstacle}`)
+}
+
 async function lettersOf(session: Session, group: string, deadLetterTopic: string | undefined): Promise<DeadLetters> {
+  await sayHeldUp(session, group)
   const { letters, otherTopic } = await findLetters(session, group, deadLetterTopic)
   if (otherTopic !== undefined)
     session.say(

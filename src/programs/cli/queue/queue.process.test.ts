@@ -133,3 +133,15 @@ test("list and describe show the rules of a queue, its replaced and cancelled jo
   assert.equal(await ok("ottla queue resume u && ottla queue work u --topic pages -- sh -c 'cat; kill $PPID'"), "3")
   assert.match((await broker.shell("ottla queue pause typo")).err, /there is no queue typo/)
 })
+
+test("peek and redrive name the cause for which failed jobs have no letters yet", async () => {
+  await ok("ottla topic create held -p 1 && ottla topic create dlq.held -p 1 && echo a | ottla produce held")
+  await ok("ottla config set group/h errors.deadletterqueue.topic.name=dlq.held")
+  await using client = new Client({ bootstrap: broker.bootstrap })
+  await (await client.queue({ group: "h", topics: ["held"], from: "earliest" }).receive())[0]!.reject()
+  for (const command of ["peek", "redrive"])
+    assert.match(
+      (await broker.shell(`ottla queue ${command} h`)).err,
+      /1 failed job has no dead letter yet\. In held-0: .*dlq\.held needs errors\.deadletterqueue\.group\.enable=true/,
+    )
+})
