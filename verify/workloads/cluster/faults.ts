@@ -154,8 +154,9 @@ export class ClusterFaults {
       case "pause": {
         const pauseMs = Math.min(ms, pauseMsMax)
         const node = random.chance(0.8) && someone !== undefined ? someone.node : random.pick(this.clients)
-        this.#lastPauseEndsMs = Math.max(this.#lastPauseEndsMs, world.nowMs + pauseMs)
         node.pause(pauseMs)
+        // The pause of a node that is paused already begins after the first one.
+        this.#lastPauseEndsMs = Math.max(this.#lastPauseEndsMs, node.incarnation.pausedUntilNs / 1e6)
         return () => {}
       }
       case "rolling restart":
