@@ -331,7 +331,7 @@ function refusalText(code: number, request: RequestInputOf<typeof brokerRegistra
     case Errors.DUPLICATE_BROKER_REGISTRATION:
       return `another running broker has node.id=${request.brokerId}: give this broker a different node.id`
     case Errors.UNSUPPORTED_VERSION:
-      return "the cluster uses features that this version of Ottla does not have. If Apache Kafka 4.4 or later has formatted its directories, start Kafka on them again, and copy its topics to a new cluster with a mirror (ottla mirror create)"
+      return "the cluster uses features that this version of Ottla does not have. If Apache Kafka 4.4 or later has formatted its directories, start Kafka on them again, and copy its topics to a new cluster with a mirror (ottla mirror create). For a new cluster, use empty directories: Ottla needs no formatting"
     case Errors.INVALID_REGISTRATION:
       return `the controller refused listeners or directories of node ${request.brokerId}; the controller's log has the details`
     default:
