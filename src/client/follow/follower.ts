@@ -58,13 +58,13 @@ export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisp
 
   async #findStart(position: unknown): Promise<void> {
     const located = await this.followers.locate(this.#followed)
-    const { topic, texts, end } = located
-    const from = position === "" ? end.offsets : texts.offsetsOf(position)
-    // A broker that does not know a new partition yet cannot tell its end.
-    if (distance(end.offsets, from.slice(0, end.offsets.length)) > 0) throw new PositionError("lost", topic)
+    const { topic, texts } = located
+    const from = position === "" ? located.end.offsets : texts.offsetsOf(position)
+    const end = await this.followers.ends.notBefore(topic, located.end, from)
+    if (end === undefined) throw new PositionError("lost", topic)
     if (distance(from, end.offsets) > this.#gapMax) throw new PositionError("too-old", topic)
     this.#texts = texts
-    this.#start = { ...located, from }
+    this.#start = { ...located, end, from }
   }
 
   #endStart(): void {

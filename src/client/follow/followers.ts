@@ -33,7 +33,7 @@ export interface Located {
 export class Followers {
   readonly open: Set<{ end(): void }> = new Set()
   isClosed = false
-  readonly #ends: TopicEnds
+  readonly ends: TopicEnds
   /** By the name and the id of their topic. */
   readonly #readers = new Map<string, SharedReader>()
 
@@ -42,14 +42,14 @@ export class Followers {
     client: ClientCore,
     private readonly consumerOf: (topic: string, partitions: readonly number[], role: ReaderRole) => Consumer,
   ) {
-    this.#ends = new TopicEnds(env, client)
+    this.ends = new TopicEnds(env, client)
   }
 
   /** Errors: CodecError, and those of a consumer. */
   async locate(followed: FollowedKey): Promise<Located> {
     const topic = followed.name
     const key = await encodedKey(followed)
-    const end = await this.#ends.of(topic)
+    const end = await this.ends.of(topic)
     return { topic, key, end, texts: new PositionTexts(topic, end.topicId, key) }
   }
 

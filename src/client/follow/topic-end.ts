@@ -1,5 +1,6 @@
 /** Finds the id of a topic and the end of its committed records. Callers that arrive together share the requests. */
 import type { Env } from "../../core/env/env.js"
+import { pause } from "../../core/env/waiting.js"
 import type { TopicView } from "../cluster/cluster.js"
 import { MissingTopics } from "../consumer/missing-topics.js"
 import type { ClientCore } from "../core.js"
@@ -8,17 +9,26 @@ import type { Offsets } from "./offsets.js"
 
 /** How long a follower waits at its start for the brokers, and for its topic. */
 const startMsMax = 60_000
+/** How long a leader that has been replaced may still respond as the leader. */
+const formerLeaderMsMax = 10_000
+const searchPauseMs = 500
 
 export interface TopicEnd {
   readonly topicId: string
   readonly clusterId: TopicView["clusterId"]
   readonly offsets: Offsets
+  /** Of the leaders that have reported them. */
+  readonly leaderEpochs: readonly number[]
 }
 
 interface Search {
   readonly result: Promise<TopicEnd>
   hasBegun: boolean
 }
+
+/** The partitions that end before the position. */
+const shortOf = ({ offsets }: TopicEnd, position: Offsets): number[] =>
+  [...offsets.keys()].filter((partition) => offsets[partition]! < (position[partition] ?? 0))
 
 export class TopicEnds {
   /** The last search for each topic, until it is over. */
@@ -50,11 +60,36 @@ export class TopicEnds {
     const { topicId, clusterId, partitions } = await this.#describe(topic)
     const queries = Array.from(partitions, (_, partition) => ({ topic, partition }))
     const admin = this.client.admin({ timeout: startMsMax })
-    const offsets = (await admin.listOffsets(queries, { readCommitted: true })).map((end) => {
+    const ends = (await admin.listOffsets(queries, { readCommitted: true })).map((end) => {
       if (end.error !== undefined) throw end.error
-      return Number(end.offset)
+      return end
     })
-    return { topicId, clusterId, offsets }
+    const offsets = ends.map(({ offset }) => Number(offset))
+    return { topicId, clusterId, offsets, leaderEpochs: ends.map(({ leaderEpoch }) => leaderEpoch) }
+  }
+
+  /**
+   * Returns an end that is not before the position. Undefined: the log has lost records.
+   *
+   * A leader that is cut off reports an old end until it notices that, so the search is repeated for a while. Only a
+   * later leader can prove the position right. If the same one reaches it, other records have replaced the lost ones.
+   */
+  async notBefore(topic: string, first: TopicEnd, position: Offsets): Promise<TopicEnd | undefined> {
+    const { clock, timers } = this.env
+    const deadlineMs = clock.monotonicMs() + formerLeaderMsMax
+    let end = first
+    // A broker that does not know a new partition yet cannot tell its end.
+    for (let short = shortOf(end, position); short.length > 0; short = shortOf(end, position)) {
+      if (clock.monotonicMs() >= deadlineMs) return undefined
+      await pause(timers, searchPauseMs)
+      const later = await this.of(topic)
+      const hasGrown = (partition: number): boolean =>
+        later.leaderEpochs[partition]! <= end.leaderEpochs[partition]! &&
+        later.offsets[partition]! >= position[partition]!
+      if (later.topicId !== first.topicId || short.some(hasGrown)) return undefined
+      end = later
+    }
+    return end
   }
 
   /** Waits for a missing topic, and has it created, as a consumer does. */
