@@ -143,6 +143,11 @@ export class MetadataController {
     return this.#decisions.isActive
   }
 
+  /** See `Decisions.head`. */
+  get head(): MetadataImage {
+    return this.#decisions.head
+  }
+
   /** See `Decisions.refusals`. */
   get refusals(): number {
     return this.#decisions.refusals

@@ -30,7 +30,8 @@ export const deleteTopicsHandler = controllerHandler(deleteTopics, async (servic
   const named: { name: string | null; topicId: Uuid }[] =
     version >= 6 ? request.topics : request.topicNames.map((name) => ({ name, topicId: zeroUuid }))
   const enabled = services.limits.deleteTopicEnable
-  const image = services.image()
+  // The committed image of a controller that has just taken over can lack topics, after a restart even all of them.
+  const image = services.controller.head
   const counts = new Map<string, number>()
   for (const key of named.map(keyOf)) counts.set(key, (counts.get(key) ?? 0) + 1)
   const givenIds = new Set(named.flatMap(({ name, topicId }) => (name === null ? [topicId] : [])))
@@ -91,10 +92,9 @@ export const deleteTopicsHandler = controllerHandler(deleteTopics, async (servic
       }
     })
   const deletable = wanted.filter(({ error }) => error === undefined)
-  const results = await services.controller.deleteTopics(
-    deletable.map(({ topicId }) => topicId),
-    context.admitPartitions,
-  )
+  // The id that no topic has makes the response wait until the image is committed, also if nothing is deleted.
+  const topicIds = deletable.length === 0 ? [zeroUuid] : deletable.map(({ topicId }) => topicId)
+  const results = await services.controller.deleteTopics(topicIds, context.admitPartitions)
   const outcomes = new Map(deletable.map(({ topicId }, index) => [topicId, results[index]!]))
   return {
     responses: wanted.map(({ name, topicId, error, message }) => {
