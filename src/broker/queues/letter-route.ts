@@ -43,7 +43,7 @@ export function letterRoute(services: NodeServices, groupId: string, topic: stri
 }
 
 /**
- * No user needs a permission for Kafka's letters: the topic itself must allow them. The error lasts until somebody
+ * No user needs a permission for Kafka's letters: the topic itself must allow them. The error lasts until a user
  * changes the settings or creates the topic.
  */
 export function kafkaLetterRoute({ image, configs }: NodeServices, groupId: string): LetterRoute | Error {

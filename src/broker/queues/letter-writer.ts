@@ -37,7 +37,7 @@ export class RoutingLetterWriter implements LetterWriter {
     if (!services.image().topics.has(topic)) {
       const failure = await (kind === "queue" ? this.#create(groupId, route) : this.#createAsKafka(topic))
       if (failure !== undefined) return errorOf(`the topic ${topic} cannot be created`, failure)
-      // Somebody else may have been first, with a topic that does not allow the letters.
+      // A client may have created the topic first, without allowing the letters.
       const again = kind === "queue" ? route : kafkaLetterRoute(services, groupId)
       if (again instanceof Error) return again
     }

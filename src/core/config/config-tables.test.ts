@@ -15,7 +15,7 @@ const kafka = JSON.parse(
   required?: boolean
 })[]
 
-/** Settings of functions that Ottla lacks. It does not know them, so that nobody can store one that has no effect. */
+/** Settings of functions that Ottla lacks. Ottla refuses them as unknown, because they would have no effect. */
 const lacking = [
   /assignor\.offload\.enable$/,
   /^group\.share\.dlq\.manager\.class\.name$/,
