@@ -66,11 +66,11 @@ export class Administration {
     const epoch = group.metadata.epoch + 1
     const partitions = assignmentFrom([...offsets].map(([topicId, all]) => ({ topicId, partitions: [...all.keys()] })))
     context.note(groupId, { type: "offsets-reset", generation: epoch, partitions: partitionsIn(partitions) }, now)
-    const outcome = this.states.initialize(
+    const outcome = this.states.reset(
       group,
       epoch,
       partitions,
-      ({ topicId, partition }) => offsets.get(topicId)!.get(partition)!,
+      ({ topicId, partition }) => offsets.get(topicId)!.get(partition),
       (result) => {
         if (typeof result === "number") return respond({ ...failure(result), responses: [] })
         const failed = new Map(result.map(({ key, ...error }) => [`${key.topicId} ${key.partition}`, error]))

@@ -5,9 +5,7 @@
  * Source: KIP-932; Kafka's GroupMetadataManager for the errors.
  */
 import { partitionsIn, sameAssignment } from "../../../../core/assignment/assignor.js"
-import type { Offset } from "../../../../core/base/ids.js"
 import { Errors } from "../../../../core/protocol/errors.js"
-import type { ShareKey } from "../../share/contract.js"
 import { writeError } from "../classic/responses.js"
 import { joiningEpoch, leavingEpoch } from "../consumer/consumer-member.js"
 import { type Refused, refusal, refused } from "../consumer/heartbeat-request.js"
@@ -106,12 +104,10 @@ export class Heartbeats {
     const planned = this.#plan(group, described, hasNewTopics ? `member ${memberId} ${change}` : undefined, live, now)
     const isCurrent = !hasNewTopics && before.memberEpoch === planned.assignmentEpoch
     const member = isCurrent ? described : advanced(membership, described, planned)
-    const startOffsetOf = ({ topicId }: ShareKey): Offset =>
-      group.partitions.initialized.has(topicId) && states.readsAddedFromStart(groupId) ? 0 : -1
     const initializing =
       planned.missing.size === 0 || states.isRunning(groupId)
         ? nothingToWrite
-        : states.initialize(group, planned.groupEpoch, planned.missing, startOffsetOf)
+        : states.initialize(group, planned.groupEpoch, planned.missing)
 
     const records: GroupRecord[] = [
       ...(described === before ? [] : [record.memberMetadata(groupId, memberId, metadata)]),

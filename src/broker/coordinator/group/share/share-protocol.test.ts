@@ -227,9 +227,28 @@ test("each reset has a higher state epoch, creates a missing group, and is kept 
     assert.equal(errorName(asked.answer.responses[0]!.partitions[0]!), "NONE")
   }
   await w.round("a")
-  assert.deepEqual(w.states, ["t:0: 3, 3", "t:1: 4, 0"])
+  assert.deepEqual(w.states, ["t:0: 3, 3", "t:1: 4, -1"])
   for (const asked of [w.alter(0), w.deleteOffsets("t")]) assert.equal(errorName(asked.answer), "NON_EMPTY_GROUP")
   assert.equal(w.deleteGroup().answer, Errors.NON_EMPTY_GROUP)
+})
+
+test("a partition that the first reset has left out is no added partition, also after a failed attempt", async () => {
+  const w = new Workers()
+  w.harness.shareStates.fails = ({ partition }) => (partition === 1 ? Errors.COORDINATOR_NOT_AVAILABLE : undefined)
+  for (const expected of ["COORDINATOR_NOT_AVAILABLE", "NONE"]) {
+    const asked = w.alter(5)
+    await w.settle()
+    assert.deepEqual(asked.answer.responses[0]!.partitions.map(errorName), [expected])
+    w.harness.shareStates.fails = () => undefined
+  }
+  assert.deepEqual([...w.group!.partitions.initialized.values()], [[0]])
+  w.harness.image = imageOf({ t: 3 })
+  w.harness.reload()
+  await w.round("a")
+  assert.deepEqual(
+    w.states.map((state) => state.split(", ")[1]),
+    ["5", "-1", "0"],
+  )
 })
 
 test("a reset reports the error of the share coordinator, and the end of the coordinator's leadership", async () => {

@@ -35,6 +35,13 @@ interface Change {
   readonly ended: Ended | undefined
 }
 
+interface Initialization extends Pick<Change, "partitions" | "ended"> {
+  /** Returns the start offset, or the failure that has prevented its choice. With -1 the partition's leader chooses. */
+  readonly startOf: (key: ShareKey) => Promise<Offset | StateResult>
+  /** Returns the partitions that count as initialized if the calls for `open` have failed. */
+  readonly done: (open: Assignment) => Assignment
+}
+
 /** Calls of one group that run at the same time. */
 const stateCallsMax = 1000
 
@@ -52,18 +59,79 @@ export class StateChanges {
     return this.#running.get(groupId)?.ended !== undefined
   }
 
+  /** Gives a state to the partitions that members have subscribed to. */
+  initialize(group: ShareGroup, stateEpoch: number, missing: Assignment): GroupOutcome {
+    const { groupId, partitions: before } = group
+    const { shareStates } = this.membership.context
+    const readsAdded = this.#readsAddedFromStart(groupId)
+    const announced = new Map([...before.initializing].map(([topicId, all]) => [topicId, new Set(all)]))
+    return this.#initialize(group, stateEpoch, {
+      partitions: missing,
+      ended: undefined,
+      startOf: async (key) => {
+        if (!readsAdded || !before.initialized.has(key.topicId)) return -1
+        if (announced.get(key.topicId)?.has(key.partition) !== true) return 0
+        // Either an earlier attempt for an added partition has failed, or a reset has left the partition out.
+        const found = await shareStates.summary(key)
+        if (found.errorCode !== Errors.NONE) return found
+        return found.stateEpoch > 0 && found.startOffset === -1 ? -1 : 0
+      },
+      // A new topic counts only as a whole. Otherwise the next attempt would read its other partitions from offset 0.
+      done: (open) => {
+        const counts = (topicId: Uuid) => !readsAdded || before.initialized.has(topicId) || !open.has(topicId)
+        return without(ofTopics(missing, counts), open)
+      },
+    })
+  }
+
+  /**
+   * Replaces the states of partitions. An offset of -1 lets the partition's leader choose.
+   *
+   * The other partitions of a new topic get a state too, so that they are not taken for added ones later. They stay
+   * announced, because the group's offsets do not list them before a member has joined.
+   */
+  reset(
+    group: ShareGroup,
+    stateEpoch: number,
+    partitions: Assignment,
+    offsetOf: (key: ShareKey) => Offset | undefined,
+    ended: Ended,
+  ): GroupOutcome {
+    const image = this.membership.context.image()
+    const isNew = (topicId: Uuid) => !group.partitions.initialized.has(topicId)
+    const newTopics = this.#readsAddedFromStart(group.groupId) ? [...partitions.keys()].filter(isNew) : []
+    const leftOut = without(allPartitions(newTopics.flatMap((topicId) => topicById(image, topicId) ?? [])), partitions)
+    const failsAsWhole = (topicId: Uuid) => leftOut.has(topicId)
+    return this.#initialize(group, stateEpoch, {
+      partitions: union([partitions, leftOut]),
+      startOf: async (key) => offsetOf(key) ?? -1,
+      done: (open) =>
+        without(
+          ofTopics(partitions, (topicId) => !(failsAsWhole(topicId) && open.has(topicId))),
+          open,
+        ),
+      ended: (result) => {
+        if (typeof result === "number") return ended(result)
+        const ofTopic = new Map(result.map((failed) => [failed.key.topicId, failed]))
+        const others = [...ofTopic].flatMap(([topicId, failed]) =>
+          failsAsWhole(topicId)
+            ? partitions.get(topicId)!.map((partition) => ({ ...failed, key: { ...failed.key, partition } }))
+            : [],
+        )
+        ended([...others, ...result])
+      },
+    })
+  }
+
   /** Whether an added partition gets the start offset 0. For a queue its leader decides, also if no worker has run. */
-  readsAddedFromStart(groupId: string): boolean {
+  #readsAddedFromStart(groupId: string): boolean {
     return !groupOverrides(this.membership.context.image(), groupId).has(topicsSetting)
   }
 
-  /** `startOffsetOf` returns -1 if the partition's leader chooses the offset. */
-  initialize(
+  #initialize(
     { groupId, partitions: before }: ShareGroup,
     stateEpoch: number,
-    partitions: Assignment,
-    startOffsetOf: (key: ShareKey) => Offset,
-    ended?: Ended,
+    { partitions, startOf, done: doneOf, ended }: Initialization,
   ): GroupOutcome {
     const { image, shareStates } = this.membership.context
     const initializing = union([before.initializing, partitions])
@@ -76,18 +144,16 @@ export class StateChanges {
       partitions,
       ended,
       call: async (key) => {
-        const result = await shareStates.initialize(key, stateEpoch, startOffsetOf(key))
+        const start = await startOf(key)
+        if (typeof start !== "number") return start
+        const result = await shareStates.initialize(key, stateEpoch, start)
         if (result.errorCode !== Errors.FENCED_STATE_EPOCH) return result
         const found = await shareStates.summary(key)
         fencingEpoch = Math.max(fencingEpoch, found.stateEpoch)
         return result
       },
       finish: ({ partitions: now, metadata }, failed) => {
-        const open = union(failed.map(({ key }) => new Map([[key.topicId, [key.partition]]])))
-        // A new topic counts only as a whole. Otherwise the next attempt would read its other partitions from offset 0.
-        const isWhole = ended === undefined && this.readsAddedFromStart(groupId)
-        const counts = (topicId: Uuid) => !isWhole || now.initialized.has(topicId) || !open.has(topicId)
-        const done = without(ofTopics(partitions, counts), open)
+        const done = doneOf(union(failed.map(({ key }) => new Map([[key.topicId, [key.partition]]]))))
         const after = {
           ...now,
           initializing: without(now.initializing, done),
