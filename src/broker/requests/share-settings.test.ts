@@ -52,7 +52,7 @@ test("a value outside the broker's limits is refused, and one that is stored alr
   const { of, set, configs } = world()
   assert.equal(
     configs.rules.problem(resourceTypes.group, "share.delivery.count.limit", "11"),
-    "share.delivery.count.limit must be less than or equal to group.share.max.delivery.count.limit",
+    "share.delivery.count.limit must be in the range 2 to 10 inclusive.",
   )
   set("jobs", { "share.record.lock.duration.ms": "1000", "share.partition.max.record.locks": "9000" })
   assert.deepEqual([of("jobs").lockMs, of("jobs").maxLocks], [15_000, 4000])

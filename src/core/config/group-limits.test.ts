@@ -72,14 +72,11 @@ test("the setting of a group stays within the broker's limits", () => {
   }
   const limit = (name: string) => limits[name]!
   const name = "consumer.session.timeout.ms"
-  assert.equal(
-    groupOverrideProblem(name, 44999, limit),
-    "consumer.session.timeout.ms must be greater than or equal to group.consumer.min.session.timeout.ms",
-  )
-  assert.equal(
-    groupOverrideProblem(name, 60001, limit),
-    "consumer.session.timeout.ms must be less than or equal to group.consumer.max.session.timeout.ms",
-  )
+  for (const value of [44999, 60001])
+    assert.equal(
+      groupOverrideProblem(name, value, limit),
+      "consumer.session.timeout.ms must be in the range 45000 to 60000 inclusive.",
+    )
   assert.equal(groupOverrideProblem(name, 45000, limit), undefined)
   assert.equal(groupOverrideProblem("share.auto.offset.reset", Number.NaN, limit), undefined)
   assert.deepEqual(

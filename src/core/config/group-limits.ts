@@ -86,8 +86,11 @@ export function groupOverrideProblem(
   brokerNumber: (name: string) => number,
 ): string | undefined {
   const { min, max } = limits.get(name) ?? {}
-  if (min !== undefined && value < brokerNumber(min)) return `${name} must be greater than or equal to ${min}`
-  if (max !== undefined && value > brokerNumber(max)) return `${name} must be less than or equal to ${max}`
+  if (max === undefined) return undefined
+  const highest = brokerNumber(max)
+  if (min === undefined) return value > highest ? `${name} must be less than or equal to ${highest}` : undefined
+  const lowest = brokerNumber(min)
+  if (value < lowest || value > highest) return `${name} must be in the range ${lowest} to ${highest} inclusive.`
   return undefined
 }
 
