@@ -50,7 +50,8 @@ export async function classPathFor(isOttla: boolean): Promise<string> {
   const compileOnly = ["-sourcepath", join(source, "compile-only"), "-implicit:none", "-Xprefer:source"]
   await runOk("javac", ["-proc:none", ...compileOnly, "-cp", libs, "-d", classes, ...files], { timeoutMs: 600_000 })
   if (!isOttla) rmSync(join(classes, "kafka/server"), { recursive: true })
-  return [classes, libs].join(delimiter)
+  // The source folder supplies the list of extensions for JUnit.
+  return [classes, join(source, "adapter"), libs].join(delimiter)
 }
 
 /** Runs the methods of the class that match the expression, and appends the output of the tests to the log. */

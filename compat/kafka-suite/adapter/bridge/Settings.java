@@ -82,7 +82,7 @@ final class Settings {
             if (name.equals("principal.builder.class")) continue;
             for (var value : all.getProperty(name).split(",")) {
                 var found = Settings.class.getResource("/" + value.trim().replace('.', '/') + ".class");
-                if (found != null && found.toString().contains("-test.jar")) throw new NeedsInternals("a plugin for " + name);
+                if (found != null && found.toString().matches(".*-test(-fixtures)?[.]jar.*")) throw new NeedsInternals("a plugin for " + name);
             }
         }
     }

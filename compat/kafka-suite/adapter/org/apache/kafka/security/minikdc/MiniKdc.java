@@ -1,4 +1,4 @@
-package kafka.security.minikdc;
+package org.apache.kafka.security.minikdc;
 
 import java.io.File;
 import java.util.Properties;
