@@ -100,25 +100,25 @@ function monitoringPage() {
   const alerts = [...rules.matchAll(/alert: (\w+).*?remedy: "(.*?)"/gs)].map(([, name, remedy]) => [code(name), remedy])
   return `# Monitoring
 
-A cluster hides the failure of one node from its clients, so you need monitoring to learn of it before a second one fails. Use a command for a quick check, and Prometheus for alerts.
+A cluster keeps working when one node fails, so you need monitoring to learn of the failure before a second node fails. Use a command for a quick check, and Prometheus for alerts.
 
 ## Health
 
-\`ottla cluster health\` and the [console](console.md) check the whole cluster. They report problems such as partitions without a leader, replicas that are out of sync, and brokers that do not respond. The command then ends with exit code 1.
+\`ottla cluster health\` and the [console](console.md) check the whole cluster. Both report problems such as partitions without a leader, replicas that are out of sync, and brokers that do not respond. The command then ends with exit code 1.
 
-They also warn early, with a remedy, of [conditions](../reference/metrics.md#conditions) such as a disk that is nearly full or a certificate that expires soon. A warning does not change the exit code.
+Both also warn early, with a remedy, of [conditions](../reference/metrics.md#conditions) such as a disk that is nearly full or a certificate that expires soon. A warning does not change the exit code.
 
-For probes and metrics, each broker serves these paths, by default at \`http://127.0.0.1:8082\`:
+For liveness and readiness probes and for metrics, each broker serves these paths, by default at \`http://127.0.0.1:8082\`:
 
 | path | meaning |
 |---|---|
 | \`/healthz\` | Status 200 if the process runs. |
 | \`/readyz\` | Status 200 if requests can be served. Otherwise status 503 with the checks that fail. |
-| \`/metrics\` | Metrics in Prometheus' text format. On a secured node it [needs a login](#prometheus). |
+| \`/metrics\` | Metrics in Prometheus' text format. A secured node [requires a login](#prometheus). |
 
 ## Prometheus
 
-On a [secured cluster](tls.md#create-a-secured-cluster), Prometheus needs a user of its own. Run these commands as \`admin\`. Without these ACLs a scrape succeeds, but lacks the metrics of topics, groups and disks:
+On a [secured cluster](tls.md#create-a-secured-cluster), Prometheus needs a separate user. Run these commands as \`admin\`. Without these ACLs a scrape succeeds, but lacks the metrics of topics, groups and disks:
 
 \`\`\`sh
 (umask 077 && openssl rand -hex 16 > prometheus.password)
@@ -127,7 +127,7 @@ ottla acl allow prometheus --operation describe --topic '*' --group '*' --cluste
 ottla acl allow prometheus --operation describe-configs --cluster
 \`\`\`
 
-Put that file, the cluster's \`ca.pem\` and the package's \`dashboards/alerts.yml\` beside this \`prometheus.yml\`, and let the user of Prometheus read them:
+Put \`prometheus.password\`, the cluster's \`ca.pem\` and the package's \`dashboards/alerts.yml\` beside this \`prometheus.yml\`, and make the files readable for Prometheus:
 
 \`\`\`yaml
 rule_files: [alerts.yml]
@@ -141,19 +141,19 @@ scrape_configs:
       - targets: ["kafka1:9095", "kafka2:9095", "kafka3:9095"]
 \`\`\`
 
-Without security, use the addresses of \`ottla.http.listeners\`, and leave out \`scheme\`, \`tls_config\` and \`basic_auth\`. A controller without a broker has no default for \`ottla.http.listeners\`, so set it there.
+Without security, use the addresses of \`ottla.http.listeners\`, and leave out \`scheme\`, \`tls_config\` and \`basic_auth\`. On a node that is only a controller, you must set \`ottla.http.listeners\`, which has no default there.
 
-Check that \`up\` is 1 for each node. A job that has never reached a node, for example with a wrong password, causes no alert.
+Check that \`up\` is 1 for each node. If Prometheus has never reached a node, for example because of a wrong password, no alert fires.
 
 ## Alerts
 
-[dashboards/alerts.yml](../../dashboards/alerts.yml) has the rules below. They need a job for each cluster that scrapes all its nodes, including the controllers, at least once a minute. Scrape the [runners of translated mirrors](mirroring-translated.md) in another job. A rolling restart causes no alert if each partition can spare a replica and each node is back within five minutes.
+[dashboards/alerts.yml](../../dashboards/alerts.yml) has the rules below. The rules need one scrape job per cluster, which scrapes all nodes, including the controllers, at least once a minute. Scrape the [runners of translated mirrors](mirroring-translated.md) in another job. A rolling restart causes no alert if each partition can spare a replica and each node is back within five minutes.
 
 ${table(["alert", "remedy"], alerts)}
 
-Of applications, these rules watch only the [dead letters](../reference/queues.md#where-dead-letters-show). For consumers and [SQL queries](query-service.md#records-that-fail), add a rule with your own limit, such as \`ottla_group_lag_max_seconds > 600\`.
+In your applications, these rules watch only the [dead-letter queues](../reference/queues.md#where-dead-letters-show). For consumer lag, including that of [SQL queries](query-service.md#records-that-fail), add a rule with your own limit, such as \`ottla_group_lag_max_seconds > 600\`.
 
-[dashboards/ottla.json](../../dashboards/ottla.json) is a Grafana dashboard with all [metrics](../reference/metrics.md). If you have rules and dashboards for Apache Kafka, look up [the counterparts of its metrics](../reference/kafka-metrics.md).
+[dashboards/ottla.json](../../dashboards/ottla.json) is a Grafana dashboard with all [metrics](../reference/metrics.md). If you have rules and dashboards for Apache Kafka, look up [the counterparts of Kafka's metrics](../reference/kafka-metrics.md).
 `
 }
 
