@@ -1,9 +1,11 @@
 /** Generates bench/RESULTS.md, and the figures of the README and of the performance page, from the stored results. */
 import { withSection } from "../verify/harness/page.js"
 import { besideText } from "./beside/section.js"
+import { faultyNodeText, faultyNodeTitle } from "./faulty-node-text.js"
+import { librariesText, librariesTitle } from "./library-figures.js"
 import { missionText, withGenerated } from "./mission/pages.js"
 import { largeBatchText, largeBatchTitle } from "./ordinary/large-text.js"
-import { speedText } from "./readme.js"
+import { speedImage, speedSection } from "./readme.js"
 import { type Results, resultsText } from "./report.js"
 import { summaryChart, summaryText } from "./summary.js"
 
@@ -46,9 +48,13 @@ export function pagesOf(store: Store, version: string, read: (path: string) => s
     else texts.set(path, insert(texts.get(path) ?? read(path), title, text))
   }
   const summary = summaryText(current)
-  renew("README.md", "Speed", speedText(current))
+  const speed = speedSection(current)
+  renew("README.md", "Speed", speed?.text)
+  if (speed !== undefined) texts.set(speedImage, speed.chart)
   renew(performancePage, "Three replicas", missionText(current), (page, _title, text) => withGenerated(page, text))
   renew(performancePage, largeBatchTitle, largeBatchText(current))
+  renew(performancePage, faultyNodeTitle, faultyNodeText(current))
+  renew(performancePage, librariesTitle, librariesText(current))
   renew(performancePage, "Beside Apache Kafka", summary)
   if (summary !== undefined) texts.set("docs/images/performance.svg", summaryChart(current))
   return { texts, outdated }

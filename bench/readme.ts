@@ -1,84 +1,132 @@
-/** Returns the README's section on speed. Where there are several like rows, it has their range or their extremes. */
+/** Returns the README's section on speed, and its picture. Each pair has a fixed row, whichever system wins it. */
 import { rows as besideRows } from "./beside/rows.js"
+import { awaitedId, jobsId } from "./library-figures.js"
+import { higherPeerRow } from "./ordinary/large-text.js"
+import { largeBatchRows } from "./ordinary/rows.js"
+import { type Pair, pairsChart, pairsText, shown } from "./pairs-chart.js"
 import { peerName, type Results } from "./report.js"
-import { faultyNodes } from "./rows.js"
+import { type Figure, figures } from "./rows.js"
+import { comparedLines } from "./summary.js"
 
-/** A figure without a unit is a rate. */
-type Line = readonly [ids: readonly string[], label: string, unit?: string]
+export const speedImage = "docs/images/speed.svg"
 
-/** The sends per second of one caller that awaits each, with Ottla's client. */
-export const awaitedId = "awaited/rate"
-
-const codecIds = ["lz4", "snappy", "zstd", "gzip"].flatMap((codec) =>
-  [10, 100].map((partitions) => `flood/${codec}/${partitions}/50/rate`),
-)
-const loadLines: readonly Line[] = [
-  [codecIds, "Records per second in small batches, with lz4, snappy, zstd or gzip"],
-  [["flood/lz4/1000/150/100/rate"], "The same with records of 100 B in 1,000 partitions, with lz4"],
-  [["flood/none/100/1/rate"], "Records per second, each in its own request"],
-  [["latency/p99"], "p99 when idle: one record at a time", "ms"],
-  [["steady/lz4/100/10000/p99"], "p99 at 10,000 records per second", "ms"],
-  [["beside/quiet"], "p99 at 500 records per second, in the worst 3 s", "ms"],
-]
-const startLines: readonly Line[] = [
-  [["start/time"], "Time to start", "ms"],
-  [["start/resident"], "Memory after the start", "MB"],
-]
-const otherWork = Object.entries(besideRows)
-  .filter(([name]) => name !== "quiet" && name !== "partitions")
-  .map(([name, { text }]) => ({ id: `beside/${name}`, text }))
+const largeRow = "flood/lz4/30/500"
+const replicatedRow = `3x1/${largeRow}`
+const smallId = "flood/lz4/100/50/rate"
+const latencyId = "steady/lz4/100/10000/p99"
 const replicaId = (rate: number): string => `mission/${rate}/p99`
-const gapIds = (kind: keyof typeof faultyNodes): string[] =>
-  Object.keys(faultyNodes[kind]).map((fault) => `faulty-node/${fault}`)
 
-const comparedIds = [...loadLines, ...startLines].flatMap(([ids]) => ids)
-const ownIds = [...[200, 1000, 5000].map(replicaId), awaitedId, ...gapIds("dead"), ...gapIds("slow")]
-export const readmeIds: readonly string[] = [...comparedIds, ...otherWork.map(({ id }) => id), ...ownIds]
+type Comparison = Pick<Figure, "id" | "work" | "unit" | "better">
 
-/** More digits would only show the noise. */
-const shown = (value: number): string => Number(value.toPrecision(2)).toLocaleString("en-US")
+/** The figures among which the worst case is searched. */
+const comparisons: readonly Comparison[] = [
+  ...comparedLines(largeBatchRows).map(([id, work]) => ({ ...figures.find((figure) => figure.id === id)!, work })),
+  ...Object.entries(besideRows).map(
+    ([name, { text }]): Comparison => ({
+      id: `beside/${name}`,
+      work: `the p99 latency of a light stream ${text.startsWith("no ") ? "with" : "while"} ${text}`,
+      unit: "ms",
+      better: "less",
+    }),
+  ),
+]
+const withKafkaIds = [
+  ...[largeRow, replicatedRow].flatMap((row) => [`${row}/rate`, `header/${row}/rate`]),
+  ...[smallId, latencyId, "start/time", "start/resident"],
+]
+const withLibraryIds = [awaitedId, jobsId]
+export const readmeIds: readonly string[] = [
+  ...comparisons.map(({ id }) => id),
+  ...withLibraryIds,
+  ...[200, 5000].map(replicaId),
+]
 
-const range = (values: readonly number[]): string =>
-  [...new Set([Math.min(...values), Math.max(...values)].map(shown))].join(" to ")
+const largeRateOfKafka = (results: Results, row: string): number =>
+  results[`${higherPeerRow(results, row)}/rate`]!.kafka!
 
-const ratioOf = (results: Results, id: string): number => results[id]!.ottla! / results[id]!.kafka!
-
-/** The best and the worst row beside Apache Kafka, and the one with Ottla's highest latency if that is a third. */
-function besideLines(results: Results): Line[] {
-  const compared = otherWork.filter(({ id }) => results[id]!.kafka !== undefined)
-  const byRatio = compared.toSorted((a, b) => ratioOf(results, a.id) - ratioOf(results, b.id))
-  const highest = compared.toSorted((a, b) => results[a.id]!.ottla! - results[b.id]!.ottla!).at(-1)
-  const ranks = [`the best ratio among ${compared.length} such loads`, "worst ratio", "where Ottla's p99 is highest"]
-  return [...new Set([byRatio[0], byRatio.at(-1), highest])].flatMap((row, rank): Line[] =>
-    row === undefined ? [] : [[[row.id], `The same while ${row.text} (${ranks[rank]})`, "ms"]],
-  )
+function pairsOf(results: Results): Pair[] {
+  const withKafka = (id: string, value = results[id]!.kafka!) => ({
+    own: results[id]!.ottla!,
+    peer: { name: "Apache Kafka", value },
+  })
+  const withLibrary = (id: string, name: string) => ({
+    own: results[id]!.ottla!,
+    peer: { name, value: results[id]!.library!.value },
+  })
+  const memory = results["start/resident"]!
+  return [
+    {
+      name: "Large compressed batches",
+      load: "writing batches of 500 records with lz4, default settings",
+      better: "more",
+      unit: "records/s",
+      ...withKafka(`${largeRow}/rate`, largeRateOfKafka(results, largeRow)),
+      remark: `Ottla with ottla.batch.validation=header: ${shown(results[`header/${largeRow}/rate`]!.ottla!)} records/s`,
+    },
+    {
+      name: "Small batches",
+      load: "writing batches of 50 records with lz4",
+      better: "more",
+      unit: "records/s",
+      ...withKafka(smallId),
+    },
+    {
+      name: "Latency",
+      load: "p99 from producer to consumer, at a steady 10,000 records/s",
+      better: "less",
+      unit: "ms",
+      ...withKafka(latencyId),
+    },
+    {
+      name: "Start and memory",
+      load: "time until the broker's first response",
+      better: "less",
+      unit: "ms",
+      ...withKafka("start/time"),
+      remark: `Memory after the start: Ottla ${shown(memory.ottla!)} MB, Apache Kafka ${shown(memory.kafka!)} MB`,
+    },
+    {
+      name: "Awaited sends",
+      load: "one caller awaits each send of the client library",
+      better: "more",
+      unit: "sends/s",
+      ...withLibrary(awaitedId, "kafkajs"),
+    },
+    {
+      name: "Jobs",
+      load: "four workers run a backlog of 100 B jobs with an empty handler",
+      better: "more",
+      unit: "jobs/s",
+      ...withLibrary(jobsId, "BullMQ"),
+    },
+  ]
 }
 
-function tableLine(results: Results, [ids, label, unit]: Line): string {
-  const cell = (system: "ottla" | "kafka"): string =>
-    `${range(ids.map((id) => results[id]![system]!))} ${unit ?? ""}`.trim()
-  return `| ${label} | ${cell("ottla")} | ${cell("kafka")} | ${range(ids.map((id) => ratioOf(results, id)))} |`
+function worstCase(results: Results): string {
+  const compared = comparisons.filter(({ id }) => results[id]!.kafka !== undefined)
+  const lossOf = ({ id, better }: Comparison): number =>
+    (results[id]!.ottla! / results[id]!.kafka!) ** (better === "less" ? 1 : -1)
+  const { id, work, unit } = compared.toSorted((a, b) => lossOf(b) - lossOf(a))[0]!
+  const { ottla, kafka } = results[id]!
+  return `**Ottla's worst case** in ${compared.length} comparisons with Apache Kafka is ${work}: ${shown(ottla!)} ${unit} against ${shown(kafka!)} ${unit}.`
 }
 
 /** Undefined: a figure is missing. */
-export function speedText(results: Results): string | undefined {
+export function speedSection(results: Results): { readonly text: string; readonly chart: string } | undefined {
   if (readmeIds.some((id) => results[id]?.ottla === undefined)) return undefined
-  if (comparedIds.some((id) => results[id]!.kafka === undefined)) return undefined
-  const table = [...loadLines, ...besideLines(results), ...startLines].map((line) => tableLine(results, line))
-  const own = (id: string): number => results[id]!.ottla!
-  const ofThree = (rate: number): string => shown(own(replicaId(rate)))
-  const gap = (kind: keyof typeof faultyNodes): string => range(gapIds(kind).map((id) => own(id) / 1000))
-  return `<!-- Generated by npm run bench. -->
+  if (withKafkaIds.some((id) => results[id]!.kafka === undefined)) return undefined
+  if (withLibraryIds.some((id) => results[id]!.library === undefined)) return undefined
+  const pairs = pairsOf(results)
+  const own = (id: string): string => shown(results[id]!.ottla!)
+  const library = (id: string): string => results[id]!.library!.name
+  const text = `<!-- Generated by npm run bench. -->
 
-Brokers and clients share two cores. Most loads have one broker and records of 1 KB. Both brokers have their default settings: Ottla confirms a record when it is safe on the disk, and Apache Kafka before that. p99 is the time within which 99 of 100 records get from the producer to the consumer. A higher ratio is better for rates, and a lower one elsewhere.
+![${pairsText(pairs)}](${speedImage})
 
-| | Ottla ${results[awaitedId]!.version} | ${peerName(readmeIds.map((id) => results[id]))} | Ottla ÷ Kafka |
-|---|---:|---:|---:|
-${table.join("\n")}
+- **Conditions:** one broker shares two cores with its load; records have 1 KB, and the batches are prepared in advance, without a client library; Ottla ${results[awaitedId]!.version} syncs to the disk before it acknowledges, and ${peerName(readmeIds.map((id) => results[id]))} does not; ${library(awaitedId)} sends to Ottla's broker; ${library(jobsId)} also syncs each write (\`appendfsync always\`, which is slower than Redis's default).
+- ${worstCase(results)}
+- **Three replicas** on the same two cores store ${own(`${replicatedRow}/rate`)} records/s in large batches (Apache Kafka: ${shown(largeRateOfKafka(results, replicatedRow))}), and their p99 latency is ${own(replicaId(200))} ms at 200 records/s and ${own(replicaId(5000))} ms at 5,000.
 
-- **An awaited send** of Ottla's client takes ${shown(1000 / own(awaitedId))} ms on average, with one broker.
-- **Three replicas** on the same two cores have a p99 of ${ofThree(200)} ms at 200 records per second, ${ofThree(1000)} ms at 1,000 and ${ofThree(5000)} ms at 5,000.
-- **If one of three machines dies**, writes wait for ${gap("dead")} s. If its disk or processor only becomes slow, they wait for ${gap("slow")} s.
-
-Figures vary widely between runs. [Performance](docs/reference/performance.md) has more loads, their spread and the method. [All results](bench/RESULTS.md) name their machine and their version of Node, which differ between rows.`
+[Performance](docs/reference/performance.md) has more loads, the machines and the method.`
+  return { text, chart: pairsChart(pairs) }
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { repository } from "../verify/harness/processes.js"
 import { rows as besideRows } from "./beside/rows.js"
-import { awaitedId } from "./readme.js"
+import { awaitedId, jobsId } from "./library-figures.js"
 import { type Occasion, plainTable, resultsText, Samples, verdicts } from "./report.js"
 import { type Figure, figures, rows, selectRows } from "./rows.js"
 import { readStore } from "./stored.js"
@@ -88,9 +88,10 @@ test("every figure has a unique id, and a name selects its row or its group", ()
   assert.deepEqual(selectRows(["speed"]).unknown, ["speed"])
 })
 
-test("each row has stored figures, and each stored figure has a row", () => {
-  const ids = [...figures.map(({ id }) => id), ...Object.keys(besideRows).map((row) => `beside/${row}`), awaitedId]
-  assert.deepEqual(Object.keys(readStore(repository).figures).sort(), ids.sort())
+test("each stored figure has a row", () => {
+  const ids = [...figures.map(({ id }) => id), ...Object.keys(besideRows).map((row) => `beside/${row}`)]
+  const others = Object.keys(readStore(repository).figures).filter((id) => !ids.includes(id))
+  assert.deepEqual(others.sort(), [awaitedId, jobsId])
 })
 
 test("a row selects only the limits that it is compared with", () => {

@@ -27,6 +27,8 @@ export interface Medians extends Occasion {
   readonly kafka?: number
   /** The version of Apache Kafka that has the figure `kafka`. */
   readonly peer?: string
+  /** The figure of another library for the same work. The name includes the version. */
+  readonly library?: { readonly name: string; readonly value: number }
   /** The lowest and the highest ratio of a run of Ottla to the run of Apache Kafka beside it. */
   readonly spread?: readonly [number, number]
   readonly limit?: number

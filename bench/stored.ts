@@ -3,6 +3,7 @@ import { spawnSync } from "node:child_process"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { version } from "../src/services/gateway/version.js"
+import type { ReportTitle } from "./outdated.js"
 import { pagesOf, type Store } from "./pages.js"
 import type { Occasion, Results } from "./report.js"
 
@@ -35,5 +36,5 @@ function add(root: string, { figures, reports }: Store): void {
 export const storeFigures = (root: string, figures: Results): void => add(root, { figures, reports: {} })
 
 /** Replaces the report with this title. `figures`: those of its numbers that other pages show. */
-export const storeReport = (root: string, title: string, text: string, figures: Results = {}): void =>
+export const storeReport = (root: string, title: ReportTitle, text: string, figures: Results = {}): void =>
   add(root, { figures, reports: { [title]: { version, lines: text.trim().split("\n") } } })

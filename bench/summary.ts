@@ -3,7 +3,7 @@ import { ratioChart } from "./chart.js"
 import { ordinaryRows } from "./ordinary/rows.js"
 import { type Shape, shapeOf } from "./ordinary/shape.js"
 import { formatValue, peerName, type Results } from "./report.js"
-import { rows } from "./rows.js"
+import { type Row, rows } from "./rows.js"
 
 type Line = readonly [id: string, label: string]
 
@@ -44,6 +44,17 @@ const others: readonly Line[] = [
   ["start/resident", "memory after the start"],
 ]
 const ids = [...floods, ...latencies, ...others].map(([id]) => id)
+
+/** The figures of the summary and the rates of these floods, each with a name that needs no table around it. */
+export function comparedLines(moreFloods: readonly Row[]): Line[] {
+  const named = (id: string, label: string): Line => [id, `the load "${label}"`]
+  const more = moreFloods.map(({ row }) => named(`${row}/rate`, row))
+  const own = [...floods, ...latencies, ...others].map(([id, label], index, all) => {
+    const [, before = ""] = all[index - 1] ?? []
+    return named(id, label.replace("the same", before.replace(/: p50$/, "")))
+  })
+  return [...own, ...more]
+}
 
 /** This name selects `summaryRows`. */
 export const summaryName = "summary"

@@ -1,12 +1,20 @@
-// Fails if the README or the performance page has figures that were not measured with this version.
+// Fails if the README, the performance page or bench/RESULTS.md has figures that were not measured with this version.
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
+import { outdatedResults } from "../build/bench/outdated.js"
 import { pagesOf } from "../build/bench/pages.js"
 import { readStore } from "../build/bench/stored.js"
 import { version } from "../build/src/services/gateway/version.js"
 import { root } from "./prepare.mjs"
 
-const { outdated } = pagesOf(readStore(root), version, (path) => readFileSync(join(root, path), "utf8"))
-for (const section of outdated) process.stdout.write(`${section} is NOT MEASURED with ${version}\n`)
-if (outdated.length === 0) process.stdout.write(`the README and the performance page have figures of ${version}\n`)
-process.exitCode = outdated.length === 0 ? 0 : 1
+const store = readStore(root)
+const { outdated } = pagesOf(store, version, (path) => readFileSync(join(root, path), "utf8"))
+const lines = [
+  ...outdated.map((section) => `${section} is NOT MEASURED with ${version}`),
+  ...outdatedResults(store, version).map(
+    ({ title, command }) => `"${title}" in bench/RESULTS.md is NOT MEASURED with ${version}: ${command}`,
+  ),
+]
+const success = `the README, the performance page and bench/RESULTS.md have figures of ${version}`
+process.stdout.write(`${lines.length === 0 ? success : lines.join("\n")}\n`)
+process.exitCode = lines.length === 0 ? 0 : 1

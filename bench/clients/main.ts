@@ -8,7 +8,7 @@
 import { readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { machineLine, settleDisk } from "../../verify/harness/machine.js"
-import { awaitedId } from "../readme.js"
+import { awaitedId } from "../library-figures.js"
 import type { Medians } from "../report.js"
 import { occasionOn, storeReport } from "../stored.js"
 import { WireClient } from "../../verify/harness/wire-client.js"
@@ -143,7 +143,9 @@ async function main(): Promise<void> {
   const figures: Record<string, Medians> = {}
   const awaited = async (): Promise<string> => {
     const { text, first } = await awaitedSends(setup, install(modules, libraries, say), modules)
-    figures[awaitedId] = { ...occasionOn(machineLine(work)), runs, ottla: first }
+    const library =
+      first.kafkajs === undefined ? {} : { library: { name: `kafkajs ${versions.kafkajs}`, value: first.kafkajs } }
+    figures[awaitedId] = { ...occasionOn(machineLine(work)), runs, ottla: first.ottla!, ...library }
     return dated(text)
   }
   const parts = [

@@ -11,7 +11,7 @@ import type { Outcome } from "../ordinary/shape.js"
 import type { Processes } from "../processes.js"
 import { bullMqVersion, installBullMq, startRedis } from "../queues/redis.js"
 import { host, ottla } from "../systems.js"
-import type { Library } from "./libraries.js"
+import { type Library, versions } from "./libraries.js"
 
 export interface Setup {
   readonly processes: Processes
@@ -21,8 +21,8 @@ export interface Setup {
 
 export interface Table {
   readonly text: string
-  /** The first figure of the first column. */
-  readonly first: number
+  /** The figures of the first row, by the names of the columns. */
+  readonly first: Readonly<Record<string, number>>
 }
 
 const worker = fileURLToPath(new URL("./awaited-worker.js", import.meta.url))
@@ -60,10 +60,10 @@ async function compare({ processes, runs }: Setup, columns: Record<string, reado
     return `| ${[row, shown(own!), ...others.map((each) => `${shown(each)} (${shown(own! / each)})`)].join(" | ")} |`
   })
   const text = [`| | ${names.join(" | ")} |`, `|---|${"---:|".repeat(names.length)}`, ...lines].join("\n")
-  return { text, first: mediansOf(rows[0]!)[0]! }
+  return { text, first: Object.fromEntries(mediansOf(rows[0]!).map((each, column) => [names[column], each])) }
 }
 
-/** `first` is the rate of one caller with the first library. */
+/** `first` has the rate of one caller with each library. */
 export async function awaitedSends(setup: Setup, libraries: readonly Library[], modules: string): Promise<Table> {
   const { processes, directory, runs } = setup
   const redisVersion = await installBullMq(processes)
@@ -76,7 +76,8 @@ export async function awaitedSends(setup: Setup, libraries: readonly Library[], 
     const jobs = compare(setup, { ottla: ["jobs", "ottla", port], BullMQ: ["jobs", "bullMq", redis.port] })
     return [records, await jobs.finally(() => redis.kill())] as const
   })
-  const text = `\`npm run bench -- clients awaited\` runs programs that await each send of a keyed record of 1 KB, with default options and one warm Ottla node. The libraries alternate, in the versions of [Clients](#clients). BullMQ ${bullMqVersion} uses Redis ${redisVersion} with a sync for each write. Figures are medians of ${runs} runs of 2 s. The brackets have Ottla's figure divided by that one.
+  const others = libraries.filter((name) => name !== "ottla").map((name) => `${name} ${versions[name]}`)
+  const text = `\`npm run bench -- clients awaited\` runs programs that await each send of a keyed record of 1 KB, with default options and one warm Ottla node. The client of Ottla alternates with ${others.join(", ")}. BullMQ ${bullMqVersion} uses Redis ${redisVersion} with a sync for each write. Figures are medians of ${runs} runs of 2 s. The brackets have Ottla's figure divided by that one.
 
 ${ofRecords.text}
 

@@ -1,7 +1,9 @@
 /**
- * `npm run bench -- queues`: measures share groups beside Apache Kafka and jobs beside BullMQ, and writes the section
- * in bench/RESULTS.md. Words select parts: `throughput`, `memory`, `fail-over`, `jobs`, `keys`.
- * Options: `--runs N`, `--concurrency N` of each worker in `jobs`, `--quick`, `--no-write`.
+ * `npm run bench -- queues`: measures share groups beside Apache Kafka and jobs beside BullMQ, and writes their
+ * sections in bench/RESULTS.md. Words select parts: `throughput`, `memory` and `fail-over`, which are stored only
+ * together, `jobs` and `keys`.
+ * Options: `--runs N`, `--concurrency N` of each worker in `jobs`, `--quick`, `--no-write`. The last three store
+ * nothing.
  */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { join } from "node:path"
@@ -10,7 +12,9 @@ import { jars } from "../../compat/kafka.js"
 import { killUnderLoad } from "../../compat/share/kills.js"
 import { atEnd, endEverything, expect, repository } from "../../compat/work.js"
 import { machineLine } from "../../verify/harness/machine.js"
-import { storeReport } from "../stored.js"
+import { jobsId } from "../library-figures.js"
+import type { Medians } from "../report.js"
+import { occasionOn, storeReport } from "../stored.js"
 import { Processes } from "../processes.js"
 import { median } from "../../verify/harness/statistics.js"
 import { deletesSoon, kafka, ottla, type Server, type System } from "../systems.js"
@@ -50,6 +54,7 @@ const settings = [
   "share.coordinator.state.topic.replication.factor=1",
   "share.coordinator.state.topic.min.isr=1",
 ]
+const figures: Record<string, Medians> = {}
 const processes = new Processes(endEverything)
 
 const text = (value: number): string => (value >= 100 ? Math.round(value).toLocaleString("en") : value.toPrecision(3))
@@ -120,27 +125,27 @@ async function jobsText(folder: string): Promise<string> {
         await server.kill()
         process.stderr.write(`${system}: ${JSON.stringify(results[system].at(-1))}\n`)
       }
-    return (work: string, name: keyof R): string => {
-      const [own = 0, other = 0] = Object.values(results).map((all) => median(all.map((each) => Number(each[name]))))
-      return `| ${work} | ${text(own)} | ${text(other)} |`
-    }
+    return (name: keyof R): number[] =>
+      Object.values(results).map((all) => median(all.map((each) => Number(each[name])))!)
   }
+  const row = (work: string, medians: readonly number[]): string => `| ${work} | ${medians.map(text).join(" | ")} |`
   const ofBacklog = await measure(backlog, backlogJobs, runs)
   const ofUnique = await measure(uniqueBacklog, backlogJobs, runs)
   const ofDelayed = await measure(delayed, delayedJobs, 1)
-  return `### Beside BullMQ
+  const name = `BullMQ ${bullMqVersion} on Redis ${redisVersion}`
+  const [own, other] = ofBacklog("jobsPerSecond")
+  figures[jobsId] = { ...occasionOn(machineLine(folder)), runs, ottla: own!, library: { name, value: other! } }
+  return `${jobWorkers} worker processes with a concurrency of ${concurrency} run jobs of ${jobBytes} bytes with an empty handler. Ottla has one partition, and Redis has \`appendfsync always\`. Each run has a new server. The backlog counts from its first job to its last, as the median of ${runs} alternating runs. The delayed jobs have different times, and are sent while the workers run. An arrival lasts from the send to the handler.
 
-${jobWorkers} worker processes with a concurrency of ${concurrency} run jobs of ${jobBytes} bytes with an empty handler. Ottla has one partition, and Redis has \`appendfsync always\`. Each run has a new server. The backlog counts from its first job to its last, as the median of ${runs} alternating runs. The delayed jobs have different times, and are sent while the workers run. An arrival lasts from the send to the handler.
-
-| work | Ottla | BullMQ ${bullMqVersion}, Redis ${redisVersion} |
+| work | Ottla | ${name} |
 |---|---|---|
-${ofBacklog(`backlog of ${text(backlogJobs)} jobs, jobs/s`, "jobsPerSecond")}
-${ofUnique("as many unique jobs, each requested twice, with the time for sending and starting, jobs/s", "jobsPerSecond")}
-${ofBacklog("bytes that workers receive for each byte of a job", "bytesPerJobByte")}
-${ofDelayed(`arrival of a ready job directly after ${text(delayedJobs)} delayed ones, ms`, "firstMs")}
-${ofDelayed(`the next ${readyJobs} ready jobs, median, ms`, "medianMs")}
-${ofDelayed("the slowest of them, ms", "slowestMs")}
-${ofDelayed("growth of the server's resident memory with the delayed jobs, MB", "growthMb")}`
+${row(`backlog of ${text(backlogJobs)} jobs, jobs/s`, ofBacklog("jobsPerSecond"))}
+${row("as many unique jobs, each requested twice, with the time for sending and starting, jobs/s", ofUnique("jobsPerSecond"))}
+${row("bytes that workers receive for each byte of a job", ofBacklog("bytesPerJobByte"))}
+${row(`arrival of a ready job directly after ${text(delayedJobs)} delayed ones, ms`, ofDelayed("firstMs"))}
+${row(`the next ${readyJobs} ready jobs, median, ms`, ofDelayed("medianMs"))}
+${row("the slowest of them, ms", ofDelayed("slowestMs"))}
+${row("growth of the server's resident memory with the delayed jobs, MB", ofDelayed("growthMb"))}`
 }
 
 async function keysText(folder: string): Promise<string> {
@@ -149,9 +154,7 @@ async function keysText(folder: string): Promise<string> {
     const { growthMb, gapMs } = await waitingKeys(count, join(folder, `keys-${count}`))
     lines.push(`| ${text(count)} | ${text(growthMb)} | ${text(gapMs)} |`)
   }
-  return `### Waiting keys
-
-Unique jobs with different delays wait in one partition with three replicas. The gap lasts from \`kill -9\` of its leader until a new job has run. Each figure is one run.
+  return `Unique jobs with different delays wait in one partition with three replicas. The gap lasts from \`kill -9\` of its leader until a new job has run. Each figure is one run.
 
 | keys | growth of the leader's resident memory, MB | gap, ms |
 |---|---|---|
@@ -165,21 +168,30 @@ const parts = {
   jobs: jobsText,
   keys: keysText,
 }
+const sections = [
+  ["Queues", ["throughput", "memory", "fail-over"]],
+  ["Beside BullMQ", ["jobs"]],
+  ["Waiting keys", ["keys"]],
+] as const
 for (const word of words) expect(Object.hasOwn(parts, word), `${word}: use ${Object.keys(parts).join(", ")}`)
 
 try {
   mkdirSync(join(repository, "bench", ".work"), { recursive: true })
   const folder = mkdtempSync(join(repository, "bench", ".work", "queues-"))
   atEnd(() => rmSync(folder, { recursive: true, force: true }))
-  const paragraphs = [
-    "`npm run bench -- queues` measures share groups.",
-    `${machineLine(folder)}, ${new Date().toISOString().slice(0, 10)}.`,
-  ]
-  for (const [name, measure] of Object.entries(parts))
-    if (words.length === 0 || words.includes(name)) paragraphs.push(await measure(folder))
-  const section = `${paragraphs.join("\n\n")}\n`
-  process.stdout.write(section)
-  if (!options["no-write"] && !options.quick && words.length === 0) storeReport(repository, "Queues", section)
+  const writes = !options["no-write"] && !options.quick && options.concurrency === undefined
+  for (const [title, names] of sections) {
+    const selected = names.filter((name) => words.length === 0 || words.includes(name))
+    if (selected.length === 0) continue
+    const paragraphs = [
+      `\`npm run bench -- queues ${selected.join(" ")}\` measures this section.`,
+      `${machineLine(folder)}, ${new Date().toISOString().slice(0, 10)}.`,
+    ]
+    for (const name of selected) paragraphs.push(await parts[name](folder))
+    const section = `${paragraphs.join("\n\n")}\n`
+    process.stdout.write(section)
+    if (writes && selected.length === names.length) storeReport(repository, title, section, figures)
+  }
 } catch (error) {
   process.stderr.write(`bench: ${error instanceof Error ? error.stack : error}\n`)
   process.exitCode = 1
