@@ -47,7 +47,10 @@ test("the worst case is the lowest rate or the highest time beside Apache Kafka'
     /worst case.*/.exec(pagesWith({ "start/time": { ottla: 200 }, [id]: { ottla } }).texts.get("README.md")!)![0]
   assert.match(worst("beside/deletion", 300), /while a topic of 800 MB is deleted: 300 ms against 100 ms/)
   assert.match(worst("latency/p99", 300), /one record at a time, until it is read: p99.: 300 ms/)
-  assert.match(worst("3x1/flood/zstd/30/500/rate", 10), /zstd.*: 10 records\/s against 100/)
+  assert.match(
+    worst("3x1/flood/zstd/30/500/rate", 10),
+    /three nodes, batches of 500, zstd.*: 10 records\/s against 100/,
+  )
   assert.match(worst("3x1/flood/zstd/30/500/rate", 900), /start until the first response.: 200 ms/)
 })
 

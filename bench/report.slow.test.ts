@@ -89,9 +89,14 @@ test("every figure has a unique id, and a name selects its row or its group", ()
 })
 
 test("each stored figure has a row", () => {
-  const ids = [...figures.map(({ id }) => id), ...Object.keys(besideRows).map((row) => `beside/${row}`)]
+  const ids = [
+    ...figures.map(({ id }) => id),
+    ...Object.keys(besideRows).map((row) => `beside/${row}`),
+    awaitedId,
+    jobsId,
+  ]
   const others = Object.keys(readStore(repository).figures).filter((id) => !ids.includes(id))
-  assert.deepEqual(others.sort(), [awaitedId, jobsId])
+  assert.deepEqual(others, [])
 })
 
 test("a row selects only the limits that it is compared with", () => {

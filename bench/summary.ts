@@ -1,7 +1,7 @@
 /** Returns the tables and the chart of docs/reference/performance.md. */
 import { ratioChart } from "./chart.js"
 import { ordinaryRows } from "./ordinary/rows.js"
-import { type Shape, shapeOf } from "./ordinary/shape.js"
+import { isFlood, type Shape, shapeOf } from "./ordinary/shape.js"
 import { formatValue, peerName, type Results } from "./report.js"
 import { type Row, rows } from "./rows.js"
 
@@ -9,12 +9,16 @@ type Line = readonly [id: string, label: string]
 
 const count = (value: number): string => value.toLocaleString("en-US")
 
-function labelOf({ isCloud, kind, codec, partitions, amount, recordBytes }: Shape): string {
+function labelOf(shape: Shape): string {
+  const { isCloud, isHeaderOnly, nodeBrokers, kind, codec, partitions, amount, recordBytes } = shape
   const parts = [
     isCloud && "cloud volume",
-    kind === "replicated" && "three nodes",
+    nodeBrokers > 0 && `three nodes${nodeBrokers > 1 ? ` with ${nodeBrokers} brokers each` : ""}`,
+    isHeaderOnly && "`ottla.batch.validation=header`",
+    kind === "read" && "five reading groups",
+    kind === "producers" && "two Java producers",
     kind === "group" && "group of three",
-    kind !== "flood" ? `${count(amount)}/s` : amount === 1 ? "single records" : `batches of ${amount}`,
+    !isFlood(shape) ? `${count(amount)}/s` : amount === 1 ? "single records" : `batches of ${amount}`,
     recordBytes !== 1000 && `${count(recordBytes)} B each`,
     codec !== "none" && codec,
     `${count(partitions)} partitions`,
@@ -48,7 +52,7 @@ const ids = [...floods, ...latencies, ...others].map(([id]) => id)
 /** The figures of the summary and the rates of these floods, each with a name that needs no table around it. */
 export function comparedLines(moreFloods: readonly Row[]): Line[] {
   const named = (id: string, label: string): Line => [id, `the load "${label}"`]
-  const more = moreFloods.map(({ row }) => named(`${row}/rate`, row))
+  const more = moreFloods.map(({ row }) => named(`${row}/rate`, labelOf(shapeOf(row)!)))
   const own = [...floods, ...latencies, ...others].map(([id, label], index, all) => {
     const [, before = ""] = all[index - 1] ?? []
     return named(id, label.replace("the same", before.replace(/: p50$/, "")))
