@@ -125,7 +125,7 @@ export function speedSection(results: Results): { readonly text: string; readonl
 
 - **Conditions:** one broker shares two cores with its load; records have 1 KB, and the batches are prepared in advance, without a client library; Ottla ${results[awaitedId]!.version} syncs to the disk before it acknowledges, and ${peerName(readmeIds.map((id) => results[id]))} does not; ${library(awaitedId)} sends to Ottla's broker; ${library(jobsId)} also syncs each write (\`appendfsync always\`, which is slower than Redis's default).
 - ${worstCase(results)}
-- **Three replicas** on the same two cores store ${own(`${replicatedRow}/rate`)} records/s in large batches (Apache Kafka: ${shown(largeRateOfKafka(results, replicatedRow))}), and their p99 latency is ${own(replicaId(200))} ms at 200 records/s and ${own(replicaId(5000))} ms at 5,000.
+- **Three replicas**, which also share two cores, store ${own(`${replicatedRow}/rate`)} records/s in large batches (Apache Kafka: ${shown(largeRateOfKafka(results, replicatedRow))}), and their p99 latency is ${own(replicaId(200))} ms at 200 records/s and ${own(replicaId(5000))} ms at 5,000.
 
 [Performance](docs/reference/performance.md) has more loads, the machines and the method.`
   return { text, chart: pairsChart(pairs) }
