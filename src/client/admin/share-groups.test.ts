@@ -5,6 +5,7 @@ import { exposition } from "../../core/observe/exposition.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { findCoordinator } from "../../core/protocol/messages/find-coordinator.js"
 import { joinGroup } from "../../core/protocol/messages/join-group.js"
+import { defineQueue } from "../../core/protocol/messages/queue-definitions.js"
 import { shareFetch } from "../../core/protocol/messages/share-fetch.js"
 import { shareGroupHeartbeat } from "../../core/protocol/messages/share-group-heartbeat.js"
 import type { Admin } from "./admin.js"
@@ -181,4 +182,16 @@ test("a group that starts at the end reads an added partition from its start", (
       (await progress(admin)).map(([offset]) => offset),
       [-1n, -1n, 0n],
     )
+  }, options))
+
+test("a partition that was added before a group became a queue is read from its start", () =>
+  inAdminWorld(async (t, admin) => {
+    const { epoch } = await join(t)
+    await admin.createPartitions([{ name: "t", count: 3 }])
+    await t.produce(batchOf(["early"]), { partition: 2 })
+    const definition = defineQueue.request.create({ groupId: "jobs", topics: [{ name: "t", fromStart: false }] })
+    assert.equal((await t.client.send(defineQueue, 0, definition)).errorCode, Errors.NONE)
+    await beat(t, epoch)
+    await t.passTime(1000)
+    assert.deepEqual((await progress(admin))[2], [0n, 1n])
   }, options))

@@ -7,7 +7,6 @@
 import type { Assignment } from "../../../../core/assignment/assignor.js"
 import type { Offset, Uuid } from "../../../../core/base/ids.js"
 import { topicById } from "../../../metadata/image.js"
-import { groupOverrides, topicsSetting } from "../../../metadata/queues.js"
 import { type ErrorCode, errorByCode, Errors } from "../../../../core/protocol/errors.js"
 import type { ShareKey, StateResult } from "../../share/contract.js"
 import { writeError } from "../classic/responses.js"
@@ -59,17 +58,16 @@ export class StateChanges {
     return this.#running.get(groupId)?.ended !== undefined
   }
 
-  /** Gives a state to the partitions that members have subscribed to. */
+  /** Gives a state to the partitions that members have subscribed to. An added partition begins at offset 0. */
   initialize(group: ShareGroup, stateEpoch: number, missing: Assignment): GroupOutcome {
-    const { groupId, partitions: before } = group
+    const before = group.partitions
     const { shareStates } = this.membership.context
-    const readsAdded = this.#readsAddedFromStart(groupId)
     const announced = new Map([...before.initializing].map(([topicId, all]) => [topicId, new Set(all)]))
     return this.#initialize(group, stateEpoch, {
       partitions: missing,
       ended: undefined,
       startOf: async (key) => {
-        if (!readsAdded || !before.initialized.has(key.topicId)) return -1
+        if (!before.initialized.has(key.topicId)) return -1
         if (announced.get(key.topicId)?.has(key.partition) !== true) return 0
         // Either an earlier attempt for an added partition has failed, or a reset has left the partition out.
         const found = await shareStates.summary(key)
@@ -78,7 +76,7 @@ export class StateChanges {
       },
       // A new topic counts only as a whole. Otherwise the next attempt would read its other partitions from offset 0.
       done: (open) => {
-        const counts = (topicId: Uuid) => !readsAdded || before.initialized.has(topicId) || !open.has(topicId)
+        const counts = (topicId: Uuid) => before.initialized.has(topicId) || !open.has(topicId)
         return without(ofTopics(missing, counts), open)
       },
     })
@@ -99,7 +97,7 @@ export class StateChanges {
   ): GroupOutcome {
     const image = this.membership.context.image()
     const isNew = (topicId: Uuid) => !group.partitions.initialized.has(topicId)
-    const newTopics = this.#readsAddedFromStart(group.groupId) ? [...partitions.keys()].filter(isNew) : []
+    const newTopics = [...partitions.keys()].filter(isNew)
     const leftOut = without(allPartitions(newTopics.flatMap((topicId) => topicById(image, topicId) ?? [])), partitions)
     const failsAsWhole = (topicId: Uuid) => leftOut.has(topicId)
     return this.#initialize(group, stateEpoch, {
@@ -121,11 +119,6 @@ export class StateChanges {
         ended([...others, ...result])
       },
     })
-  }
-
-  /** Whether an added partition gets the start offset 0. For a queue its leader decides, also if no worker has run. */
-  #readsAddedFromStart(groupId: string): boolean {
-    return !groupOverrides(this.membership.context.image(), groupId).has(topicsSetting)
   }
 
   #initialize(
