@@ -151,9 +151,17 @@ Check that \`up\` is 1 for each node. If Prometheus has never reached a node, fo
 
 ${table(["alert", "remedy"], alerts)}
 
-In your applications, these rules watch only the [dead-letter queues](../reference/queues.md#where-dead-letters-show). For consumer lag, including that of [SQL queries](query-service.md#records-that-fail), add a rule with your own limit, such as \`ottla_group_lag_max_seconds > 600\`.
-
 [dashboards/ottla.json](../../dashboards/ottla.json) is a Grafana dashboard with all [metrics](../reference/metrics.md). If you have rules and dashboards for Apache Kafka, look up [the counterparts of Kafka's metrics](../reference/kafka-metrics.md).
+
+## Consumer lag
+
+The rules above report [dead letters](../reference/queues.md#where-dead-letters-show), but not the lag of consumers, queues or [SQL queries](query-service.md#records-that-fail). Add a rule with your own limit:
+
+\`\`\`yaml
+- alert: ConsumerLag
+  expr: ottla_group_lag_max_seconds > 600
+  for: 5m
+\`\`\`
 `
 }
 
