@@ -12,7 +12,7 @@ import { readStore, storeFigures, storeReport } from "./stored.js"
 
 const read = (path: string) => readFileSync(join(repository, path), "utf8").replaceAll("\r\n", "\n")
 const usual = { version: "1.0.0", date: "2026-01-01", machine: "one", runs: 3, ottla: 100, kafka: 100 }
-const library = { name: "other 1.0", value: 50 }
+const library = { name: "other 1.0", value: 50, withDefaults: 70 }
 
 function pagesWith(changes: Record<string, object>) {
   const figures = Object.fromEntries(readmeIds.map((id) => [id, { ...usual, library, ...changes[id] }]))

@@ -98,6 +98,7 @@ function pairsOf(results: Results): Pair[] {
       better: "more",
       unit: "jobs/s",
       ...withLibrary(jobsId, "BullMQ"),
+      remark: `BullMQ with Redis's defaults, without syncs: ${shown(results[jobsId]!.library!.withDefaults!)} jobs/s`,
     },
   ]
 }
@@ -116,6 +117,7 @@ export function speedSection(results: Results): { readonly text: string; readonl
   if (readmeIds.some((id) => results[id]?.ottla === undefined)) return undefined
   if (withKafkaIds.some((id) => results[id]!.kafka === undefined)) return undefined
   if (withLibraryIds.some((id) => results[id]!.library === undefined)) return undefined
+  if (results[jobsId]!.library!.withDefaults === undefined) return undefined
   const pairs = pairsOf(results)
   const own = (id: string): string => shown(results[id]!.ottla!)
   const library = (id: string): string => results[id]!.library!.name
@@ -123,7 +125,7 @@ export function speedSection(results: Results): { readonly text: string; readonl
 
 ![${pairsText(pairs)}](${speedImage})
 
-- **Conditions:** one broker shares two cores with its load; records have 1 KB, and the batches are prepared in advance, without a client library; Ottla ${results[awaitedId]!.version} syncs to the disk before it acknowledges, and ${peerName(readmeIds.map((id) => results[id]))} does not; ${library(awaitedId)} sends to Ottla's broker; ${library(jobsId)} also syncs each write (\`appendfsync always\`, which is slower than Redis's default).
+- **Conditions:** one broker shares two cores with its load; records have 1 KB, and the batches are prepared in advance, without a client library; Ottla ${results[awaitedId]!.version} syncs to the disk before it acknowledges, and ${peerName(readmeIds.map((id) => results[id]))} does not; ${library(awaitedId)} sends to Ottla's broker; ${library(jobsId)} also syncs each write (\`appendfsync always\`).
 - ${worstCase(results)}
 - **Three replicas**, which also share two cores, store ${own(`${replicatedRow}/rate`)} records/s in large batches (Apache Kafka: ${shown(largeRateOfKafka(results, replicatedRow))}), and their p99 latency is ${own(replicaId(200))} ms at 200 records/s and ${own(replicaId(5000))} ms at 5,000.
 

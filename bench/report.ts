@@ -27,8 +27,11 @@ export interface Medians extends Occasion {
   readonly kafka?: number
   /** The version of Apache Kafka that has the figure `kafka`. */
   readonly peer?: string
-  /** The figure of another library for the same work. The name includes the version. */
-  readonly library?: { readonly name: string; readonly value: number }
+  /**
+   * The figure of another library for the same work. The name includes the version. If `value` needs a setting,
+   * `withDefaults` is the figure without it.
+   */
+  readonly library?: { readonly name: string; readonly value: number; readonly withDefaults?: number }
   /** The lowest and the highest ratio of a run of Ottla to the run of Apache Kafka beside it. */
   readonly spread?: readonly [number, number]
   readonly limit?: number

@@ -112,15 +112,15 @@ async function failOverText(folder: string): Promise<string> {
 
 async function jobsText(folder: string): Promise<string> {
   const redisVersion = await installBullMq(processes)
-  const starts: Record<JobSystem, (directory: string) => Promise<JobServer>> = {
+  const starts: Record<JobSystem, (directory: string, syncs: boolean) => Promise<JobServer>> = {
     ottla: (directory) => started(ottla(repository, { settings }), directory),
-    bullMq: (directory) => startRedis(processes, directory),
+    bullMq: (directory, syncs) => startRedis(processes, directory, syncs),
   }
-  const measure = async <R>(load: (load: JobLoad) => Promise<R>, count: number, times: number) => {
+  const measure = async <R>(load: (load: JobLoad) => Promise<R>, count: number, times: number, syncs = true) => {
     const results: Record<JobSystem, R[]> = { ottla: [], bullMq: [] }
     for (let run = 0; run < times; run++)
       for (const system of ["ottla", "bullMq"] as const) {
-        const server = await starts[system](join(folder, `${system}-${load.name}-${run}`))
+        const server = await starts[system](join(folder, `${system}-${load.name}-${syncs}-${run}`), syncs)
         results[system].push(await load({ processes, system, server, name: "jobs", count, concurrency }))
         await server.kill()
         process.stderr.write(`${system}: ${JSON.stringify(results[system].at(-1))}\n`)
@@ -130,16 +130,23 @@ async function jobsText(folder: string): Promise<string> {
   }
   const row = (work: string, medians: readonly number[]): string => `| ${work} | ${medians.map(text).join(" | ")} |`
   const ofBacklog = await measure(backlog, backlogJobs, runs)
+  const withDefaults = (await measure(backlog, backlogJobs, runs, false))("jobsPerSecond")
   const ofUnique = await measure(uniqueBacklog, backlogJobs, runs)
   const ofDelayed = await measure(delayed, delayedJobs, 1)
   const name = `BullMQ ${bullMqVersion} on Redis ${redisVersion}`
   const [own, other] = ofBacklog("jobsPerSecond")
-  figures[jobsId] = { ...occasionOn(machineLine(folder)), runs, ottla: own!, library: { name, value: other! } }
+  figures[jobsId] = {
+    ...occasionOn(machineLine(folder)),
+    runs,
+    ottla: own!,
+    library: { name, value: other!, withDefaults: withDefaults[1]! },
+  }
   return `${jobWorkers} worker processes with a concurrency of ${concurrency} run jobs of ${jobBytes} bytes with an empty handler. Ottla has one partition, and Redis has \`appendfsync always\`. Each run has a new server. The backlog counts from its first job to its last, as the median of ${runs} alternating runs. The delayed jobs have different times, and are sent while the workers run. An arrival lasts from the send to the handler.
 
 | work | Ottla | ${name} |
 |---|---|---|
 ${row(`backlog of ${text(backlogJobs)} jobs, jobs/s`, ofBacklog("jobsPerSecond"))}
+${row("the backlog with Redis's defaults, which sync no write, jobs/s", withDefaults)}
 ${row("as many unique jobs, each requested twice, with the time for sending and starting, jobs/s", ofUnique("jobsPerSecond"))}
 ${row("bytes that workers receive for each byte of a job", ofBacklog("bytesPerJobByte"))}
 ${row(`arrival of a ready job directly after ${text(delayedJobs)} delayed ones, ms`, ofDelayed("firstMs"))}

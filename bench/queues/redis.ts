@@ -40,10 +40,11 @@ export async function installBullMq(processes: Processes): Promise<string> {
   return /v=(\S+)/.exec(await processes.run(program, ["--version"], { env: environment() }))![1]!
 }
 
-export async function startRedis(processes: Processes, dir: string): Promise<JobServer> {
+/** With `syncs`, Redis syncs each write. Its defaults only save a snapshot from time to time. */
+export async function startRedis(processes: Processes, dir: string, syncs = true): Promise<JobServer> {
   mkdirSync(dir, { recursive: true })
   const port = await freePort()
-  const settings = { bind: host, port, dir, appendonly: "yes", appendfsync: "always", save: "" }
+  const settings = { bind: host, port, dir, ...(syncs && { appendonly: "yes", appendfsync: "always", save: "" }) }
   const args = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, String(value)])
   const child = processes.start(program, args, { env: environment() })
   const output = collect(child)
