@@ -5,6 +5,7 @@
  * filled, so that every run finds the same free memory and disk.
  */
 import { readdirSync } from "node:fs"
+import { Errors } from "../src/core/protocol/errors.js"
 import { deleteTopics } from "../src/core/protocol/messages/delete-topics.js"
 import { until } from "../verify/harness/until.js"
 import { BrokerError, type WireClient } from "../verify/harness/wire-client.js"
@@ -71,7 +72,9 @@ export async function deleteTopic(client: WireClient, topic: string, logDirector
 export async function removeTopic(client: WireClient, topic: string, logDirectories: readonly string[]): Promise<void> {
   const request = { topics: [], topicNames: [topic], timeoutMs: deleteTimeoutMs }
   const { errorCode } = (await client.request(deleteTopics, deleteTopicsVersion, request)).responses[0]!
-  if (errorCode !== 0) throw new BrokerError(`topic ${topic} is not deleted`, errorCode)
+  // With a busy disk, Apache Kafka can answer that the topic is unknown. The folders show whether it was deleted.
+  if (errorCode !== 0 && errorCode !== Errors.UNKNOWN_TOPIC_OR_PARTITION)
+    throw new BrokerError(`topic ${topic} is not deleted`, errorCode)
   const isThere = () => logDirectories.some((path) => readdirSync(path).some((name) => name.startsWith(`${topic}-`)))
   await until(`the files of topic ${topic} are deleted`, () => !isThere())
 }
