@@ -5,43 +5,43 @@
  */
 export const measuredCosts = {
   /** In CPU-s/GB: write records of 1 KB, one in each request. */
-  writeSingle: { figure: "flood/none/100/1/cpu", value: 31 },
+  writeSingle: { figure: "flood/none/100/1/cpu", value: 23.1 },
   /** In CPU-s/GB: write records of 1 KB in batches of 16. */
-  writeBatch: { figure: "flood/none/10/16/cpu", value: 5.48 },
+  writeBatch: { figure: "flood/none/10/16/cpu", value: 3.45 },
   /** In CPU-s/GB: write batches of 50 records with lz4, per GB before compression. */
-  lz4: { figure: "flood/lz4/10/50/cpu", value: 2.5 },
+  lz4: { figure: "flood/lz4/10/50/cpu", value: 1.52 },
   /** In CPU-s/GB: the same with batches of 500 and lz4. */
-  lz4Large: { figure: "flood/lz4/30/500/cpu", value: 1.22 },
+  lz4Large: { figure: "flood/lz4/30/500/cpu", value: 1.24 },
   /** In CPU-s/GB: write batches of 50 records with snappy, per GB before compression. */
-  snappy: { figure: "flood/snappy/10/50/cpu", value: 2.59 },
+  snappy: { figure: "flood/snappy/10/50/cpu", value: 1.93 },
   /** In CPU-s/GB: the same with batches of 500 and snappy. */
-  snappyLarge: { figure: "flood/snappy/30/500/cpu", value: 1.5 },
+  snappyLarge: { figure: "flood/snappy/30/500/cpu", value: 1.43 },
   /** In CPU-s/GB: write batches of 50 records with zstd, per GB before compression. */
-  zstd: { figure: "flood/zstd/10/50/cpu", value: 4.59 },
+  zstd: { figure: "flood/zstd/10/50/cpu", value: 2.72 },
   /** In CPU-s/GB: the same with batches of 500 and zstd. */
-  zstdLarge: { figure: "flood/zstd/30/500/cpu", value: 1.97 },
+  zstdLarge: { figure: "flood/zstd/30/500/cpu", value: 2.07 },
   /** In CPU-s/GB: write batches of 50 records with gzip, per GB before compression. */
-  gzip: { figure: "flood/gzip/10/50/cpu", value: 4.25 },
+  gzip: { figure: "flood/gzip/10/50/cpu", value: 2.72 },
   /** In CPU-s/GB: the same with batches of 500 and gzip. */
-  gzipLarge: { figure: "flood/gzip/30/500/cpu", value: 1.99 },
+  gzipLarge: { figure: "flood/gzip/30/500/cpu", value: 1.85 },
   /** In CPU-s/GB: write records of 1 KB, one replica. */
-  write: { figure: "produce-1k/cpu", value: 1.4 },
+  write: { figure: "produce-1k/cpu", value: 0.885 },
   /** In CPU-s/GB: write records of 100 B, one replica. */
-  writeSmall: { figure: "produce-100/cpu", value: 2.73 },
+  writeSmall: { figure: "produce-100/cpu", value: 1.4 },
   /** In CPU-s/GB: write records of 1 KB, three replicas together. */
-  writeReplicated: { figure: "replicated/cpu", value: 8.02 },
+  writeReplicated: { figure: "replicated/cpu", value: 4.07 },
   /** In CPU-s/GB: write records of 1 KB with TLS, one replica. */
-  writeTls: { figure: "tls-produce/cpu", value: 7.55 },
+  writeTls: { figure: "tls-produce/cpu", value: 3.61 },
   /** In CPU-s/GB: read records from another host. */
-  read: { figure: "remote-cached/cpu", value: 0.275 },
+  read: { figure: "remote-cached/cpu", value: 0.273 },
   /** In CPU-s/GB: read records with TLS. */
-  readTls: { figure: "tls-consume/cpu", value: 2.28 },
+  readTls: { figure: "tls-consume/cpu", value: 1.03 },
   /** In cores: each further broker of a machine, with small batches. */
-  furtherBroker: { figure: "3x8/flood/lz4/96/50/cpu", value: 0.0503 },
+  furtherBroker: { figure: "3x8/flood/lz4/96/50/cpu", value: 0.0514 },
   /** In cores: the same with large batches. */
-  furtherBrokerLarge: { figure: "header/3x8/flood/zstd/96/500/cpu", value: 0.0503 },
+  furtherBrokerLarge: { figure: "header/3x8/flood/zstd/96/500/cpu", value: 0.0538 },
   /** In MB: memory of a broker without partitions. */
-  emptyBroker: { figure: "start/resident", value: 92.1 },
+  emptyBroker: { figure: "start/resident", value: 92.7 },
   /** In MB: memory of a broker with 10,000 replicas. */
-  fullBroker: { figure: "many-replicas/resident", value: 187 },
+  fullBroker: { figure: "many-replicas/resident", value: 205 },
 }
