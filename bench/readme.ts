@@ -12,6 +12,7 @@ export const speedImage = "docs/images/speed.svg"
 
 const largeRow = "flood/lz4/30/500"
 const replicatedRow = `3x1/${largeRow}`
+const replicatedZstdRow = "3x1/flood/zstd/30/500"
 const smallId = "flood/lz4/100/50/rate"
 const latencyId = "steady/lz4/100/10000/p99"
 const replicaId = (rate: number): string => `mission/${rate}/p99`
@@ -24,14 +25,14 @@ const comparisons: readonly Comparison[] = [
   ...Object.entries(besideRows).map(
     ([name, { text }]): Comparison => ({
       id: `beside/${name}`,
-      work: `the p99 latency of a light stream ${text.startsWith("no ") ? "with" : "while"} ${text}`,
+      work: `the p99 latency of a light load ${text.startsWith("no ") ? "with" : "while"} ${text}`,
       unit: "ms",
       better: "less",
     }),
   ),
 ]
 const withKafkaIds = [
-  ...[largeRow, replicatedRow].flatMap((row) => [`${row}/rate`, `header/${row}/rate`]),
+  ...[largeRow, replicatedRow, replicatedZstdRow].flatMap((row) => [`${row}/rate`, `header/${row}/rate`]),
   ...[smallId, latencyId, "start/time", "start/resident"],
 ]
 const withLibraryIds = [awaitedId, jobsId]
@@ -72,7 +73,7 @@ function pairsOf(results: Results): Pair[] {
     },
     {
       name: "Latency",
-      load: "p99 from producer to consumer, at a steady 10,000 records/s",
+      load: "p99 to the consumer at 10,000 records/s, with 5 ms of batching",
       better: "less",
       unit: "ms",
       ...withKafka(latencyId),
@@ -87,14 +88,14 @@ function pairsOf(results: Results): Pair[] {
     },
     {
       name: "Awaited sends",
-      load: "one caller awaits each send of the client library",
+      load: "Ottla's client or kafkajs, and one caller that awaits each send",
       better: "more",
       unit: "sends/s",
       ...withLibrary(awaitedId, "kafkajs"),
     },
     {
       name: "Jobs",
-      load: "four workers run a backlog of 100 B jobs with an empty handler",
+      load: "four workers with an empty handler; Redis syncs each write",
       better: "more",
       unit: "jobs/s",
       ...withLibrary(jobsId, "BullMQ"),
@@ -109,7 +110,7 @@ function worstCase(results: Results): string {
     (results[id]!.ottla! / results[id]!.kafka!) ** (better === "less" ? 1 : -1)
   const { id, work, unit } = compared.toSorted((a, b) => lossOf(b) - lossOf(a))[0]!
   const { ottla, kafka } = results[id]!
-  return `**Ottla's worst case** in ${compared.length} comparisons with Apache Kafka is ${work}: ${shown(ottla!)} ${unit} against ${shown(kafka!)} ${unit}.`
+  return `**Ottla's worst case** in ${compared.length} comparisons of speed and memory with Apache Kafka is ${work}: ${shown(ottla!)} ${unit} against ${shown(kafka!)} ${unit}.`
 }
 
 /** Undefined: a figure is missing. */
@@ -125,9 +126,9 @@ export function speedSection(results: Results): { readonly text: string; readonl
 
 ![${pairsText(pairs)}](${speedImage})
 
-- **Conditions:** one broker shares two cores with its load; records have 1 KB, and the batches are prepared in advance, without a client library; Ottla ${results[awaitedId]!.version} syncs to the disk before it acknowledges, and ${peerName(readmeIds.map((id) => results[id]))} does not; ${library(awaitedId)} sends to Ottla's broker; ${library(jobsId)} also syncs each write (\`appendfsync always\`).
+- **Conditions:** one broker shares two cores with its load; records have 1 KB and jobs 100 bytes; the first two loads send prepared batches, without a client library; Ottla ${results[awaitedId]!.version} syncs to the disk before it acknowledges, and ${peerName(readmeIds.map((id) => results[id]))} does not; ${library(awaitedId)} sends to Ottla's broker, and jobs are compared with ${library(jobsId)}.
 - ${worstCase(results)}
-- **Three replicas**, which also share two cores, store ${own(`${replicatedRow}/rate`)} records/s in large batches (Apache Kafka: ${shown(largeRateOfKafka(results, replicatedRow))}), and their p99 latency is ${own(replicaId(200))} ms at 200 records/s and ${own(replicaId(5000))} ms at 5,000.
+- **Three replicas**, which also share two cores, store ${own(`${replicatedRow}/rate`)} records/s in large batches with lz4 and ${own(`${replicatedZstdRow}/rate`)} with zstd (Apache Kafka: ${shown(largeRateOfKafka(results, replicatedRow))} and ${shown(largeRateOfKafka(results, replicatedZstdRow))}); without batching, their p99 latency is ${own(replicaId(200))} ms at 200 records/s and ${own(replicaId(5000))} ms at 5,000.
 
 [Performance](docs/reference/performance.md) has more loads, the machines and the method.`
   return { text, chart: pairsChart(pairs) }

@@ -70,7 +70,7 @@ function table(results: Results, lines: readonly Line[]): string {
   const texts = lines.map(([id, label]) => {
     const { unit, better } = rows.flatMap(({ figures }) => figures).find((figure) => figure.id === id)!
     const { ottla, kafka, spread } = results[id]!
-    const shown = (value: number): string => formatValue(Number(value.toPrecision(3)), unit)
+    const shown = (value: number): string => formatValue(value < 100 ? value : Number(value.toPrecision(3)), unit)
     const mark = (better === "more" ? ottla! < kafka! : ottla! > kafka!) ? "**" : ""
     const cpu = id.endsWith("/p99") ? undefined : results[id.replace(/\w+$/, "cpu")]
     const cells = [
