@@ -222,18 +222,21 @@ class MirrorRun {
     await b.alter("pause")
     await b.reach("PAUSED")
     const before = await b.read(0)
+    const endsAtGap = this.#random.chance(0.4)
     await a.until("records are deleted", async () => {
       await writer.surely(0)
       await writer.deleteSome(0)
-      return (await a.offset(0, -2)) > before.highWatermark
+      const start = await a.offset(0, -2)
+      return start > before.highWatermark && (!endsAtGap || start === writer.endOf(0))
     })
-    await writer.surely(0)
+    if (!endsAtGap) await writer.surely(0)
     await b.alter("resume")
     await this.#disturb(b)
     await this.#catchUp(b, a)
     if (this.#random.chance(0.5)) await this.#faults.blackout(b)
     const after = await b.read(0)
-    expect(after.highWatermark === (await a.offset(0, -1)), "the records after a gap are lost")
+    const end = endsAtGap ? Math.max(after.highWatermark, b.mirrored(0)!.gapEndOffset) : after.highWatermark
+    expect(end === (await a.offset(0, -1)), "the records after a gap are lost")
     // Records from an open transaction on are moved to a file.
     if (this.options.hasTransactions || before.batches.length === 0) return
     checkPrefix("before a gap", before, after, before.highWatermark)
@@ -298,10 +301,8 @@ class MirrorRun {
           : story === "late-compaction" || activeState !== "MIRRORING"
             ? 0
             : this.#mirrored[index]!
-      expect(
-        Math.max(end, gapEndOffset) >= least || remark?.includes("saved") === true,
-        `${name} ends at ${end}, below ${least}`,
-      )
+      expect(end >= least || remark?.includes("saved") === true, `${name} ends at ${end}, below ${least}`)
+      expect(copy.highWatermark >= gapEndOffset, `${name} would use the offsets of its gap again`)
       this.#compare(name, source, copy, end, ending === "planned" && !this.options.hasTransactions)
       expect(copy.logStartOffset <= source.logStartOffset || story === "deletion", `${name} starts after the source`)
       const { leaderEpoch } = b.partition(index)

@@ -106,12 +106,12 @@ function checkGroups({ before, second, after, saved }: Outcome): void {
     view.offsets.find((each) => placeOf(each) === placeOf(at))?.offset
   const logOf = ({ topic, partition }: SeenOffset): SeenLog | undefined => after.topics.get(topic)?.logs[partition]
   for (const at of second.offsets.filter(({ topic }) => second.topics.has(topic))) {
-    const { start } = logOf(at)!
-    expectSame(
-      Math.max(start, offsetIn(after, at) ?? Number.NaN),
-      Math.max(start, at.offset),
-      `the offset of ${placeOf(at)}`,
-    )
+    const { start, all } = logOf(at)!
+    const [found, wanted] = [Math.max(start, offsetIn(after, at) ?? Number.NaN), Math.max(start, at.offset)]
+    // A copy that ends at a gap has the group before it.
+    const isDeleted = found < wanted && wanted <= second.topics.get(at.topic)!.logs[at.partition]!.start
+    if (!isDeleted || all.some(({ offset }) => offset >= found && offset < wanted))
+      expectSame(found, wanted, `the offset of ${placeOf(at)}`)
     const resource = `group ${at.groupId}`
     expectSame(after.ownSettings.get(resource), second.ownSettings.get(resource), `the settings of the ${resource}`)
   }

@@ -209,7 +209,7 @@ export class PartitionCopy implements Fetched {
       this.#followStart()
       return undefined
     }
-    if ((hasGaps || baseOffset > log.logEndOffset) && !partition.acceptsGaps) return this.#then(() => this.#allowGaps())
+    if ((hasGaps || baseOffset > log.logEndOffset) && !partition.acceptsGaps) return this.#then(() => allowGaps(step))
     const result = partition.appendMirrored(bytes, { nowMs: home.env.clock.wallMs(), release: frame.hold() })
     if (!result.ok) throw new Setback("passing", `The records cannot be appended: ${result.message}.`)
     this.fetchOffset = this.#endOffset = log.logEndOffset
@@ -242,12 +242,11 @@ export class PartitionCopy implements Fetched {
     if (!(await wait(home.truncate(partition, partition.leaderEpoch, begin))))
       throw new Setback("passing", "The log is busy.")
   }
+}
 
-  async #allowGaps(): Promise<undefined> {
-    const { home, partition, wait } = this.step
-    if (!(await wait(partition.allowGaps(() => home.checkpoint(partition)))))
-      throw new Setback("passing", "The log directory cannot store its checkpoint.")
-  }
+export async function allowGaps({ home, partition, wait }: Step): Promise<undefined> {
+  if (!(await wait(partition.allowGaps(() => home.checkpoint(partition)))))
+    throw new Setback("passing", "The log directory cannot store its checkpoint.")
 }
 
 /** Resolves when the in-sync replicas have the records below `offset`. */

@@ -5,9 +5,15 @@
  * The controller has raised the leader epoch together with the state, which ends the fetching. Everything here follows
  * from the log, so any leader can repeat it, and the source is not needed. Source: KIP-1279.
  */
-import { buildBatch, controlRecordKey, controlRecordTypes } from "../../../core/protocol/record-batch.js"
+import {
+  type BatchInput,
+  buildBatch,
+  controlRecordKey,
+  controlRecordTypes,
+} from "../../../core/protocol/record-batch.js"
+import type { AppendResult } from "../../storage/log/log.js"
 import { markerBatch } from "../partition-transactions.js"
-import { committed } from "./copying.js"
+import { allowGaps, committed } from "./copying.js"
 import { Setback } from "./setback.js"
 import type { Change, Step } from "./step.js"
 
@@ -15,9 +21,16 @@ export async function stop(step: Step): Promise<Change> {
   const { home, partition, mirror } = step
   const { log } = partition
   const nowMs = home.env.clock.wallMs()
-  const append = (batch: Buffer): void => {
-    const result = partition.appendAsLeader(batch, { origin: "coordinator", requiredAcks: -1, nowMs })
+  const check = (result: AppendResult): void => {
     if (!result.ok) throw new Setback("passing", `${result.message}.`)
+  }
+  const append = (batch: Buffer): void =>
+    check(partition.appendAsLeader(batch, { origin: "coordinator", requiredAcks: -1, nowMs }))
+  if (mirror.gapEndOffset > log.logEndOffset) {
+    // Continue after the gap. A program that stores its own offsets would skip new records with the source's offsets.
+    await allowGaps(step)
+    const place = { baseOffset: mirror.gapEndOffset, leaderEpoch: partition.leaderEpoch }
+    check(partition.appendMirrored(resetBatch(nowMs, place), { nowMs }))
   }
   const isReset = log.latestEpoch >= mirror.stopEpoch && log.producers.size === 0
   for (const producer of [...log.producers.entries()])
@@ -30,8 +43,9 @@ export async function stop(step: Step): Promise<Change> {
 }
 
 /** It has no producer id, so Apache Kafka 4.3 does not read it as a marker. The value is a version. */
-const resetBatch = (nowMs: number): Buffer =>
+const resetBatch = (nowMs: number, place?: Pick<BatchInput, "baseOffset" | "leaderEpoch">): Buffer =>
   buildBatch({
+    ...place,
     records: [{ key: controlRecordKey(controlRecordTypes.producerReset), value: Buffer.alloc(3) }],
     timestamp: nowMs,
     isControl: true,

@@ -178,9 +178,12 @@ async function atMove(
   const [wanted, here] = [Math.max(translated, pair.here.start), Math.max(position.here, pair.here.start)]
   // In a translated copy, the marker of a transaction can lie between two offsets with the same next record.
   const isNear = !isExact && Math.abs(here - wanted) === 1 && here <= pair.here.end
+  // So can a gap: offsets that the source deleted before they were copied.
+  const mayBeAtGap = here < wanted && source <= pair.source.start
   if (
     here === wanted ||
-    (isNear && !(await comparing.here.hasRecords(pair.here, Math.min(here, wanted), Math.max(here, wanted))))
+    ((isNear || mayBeAtGap) &&
+      !(await comparing.here.hasRecords(pair.here, Math.min(here, wanted), Math.max(here, wanted))))
   )
     return undefined
   const text = `it continues at offset ${here} of ${name} here, and the source's position is ${wanted}`

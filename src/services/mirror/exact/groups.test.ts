@@ -95,3 +95,33 @@ test("during a pause no offset is copied, and the time since the last copy grows
     assert.equal(await copy.offsetOf("g"), undefined)
     assert.ok((await describe()).tasks.find(({ task }) => task === "groups")!.sinceSuccessMs! > 8000)
   }))
+
+test("a copy that ends at a gap is promoted, and uses none of the source's offsets again", () =>
+  inTwoClusters(
+    async ({ source, copy, mirrors, describe, interval }) => {
+      await mirrors.start("m")
+      await interval()
+      await mirrors.pause("m")
+      await source.send("orders", 5)
+      await source.commit("g", "orders", 15)
+      await source.admin.deleteRecords([{ topic: "orders", partition: 0, before: 15n }])
+      await mirrors.resume("m")
+      await interval()
+      await interval()
+      assert.deepEqual((await describe()).skipped, [])
+      await mirrors.promote("m")
+      const { differences } = await mirrors.compare("m")
+      assert.deepEqual(
+        differences.filter(({ isHarmful }) => isHarmful),
+        [],
+      )
+      await copy.send("orders", 1)
+      const consumer = copy.client.consumer({ groupId: "g", topics: ["orders"] })
+      assert.deepEqual(
+        (await consumer.poll({ timeoutMs: 10_000 })).map(({ offset }) => offset),
+        [16n],
+      )
+      await consumer.close()
+    },
+    { nodes: [1, 2] },
+  ))

@@ -3,6 +3,7 @@
  *
  * Offsets are committed without a leader epoch, because a consumer waits for ever for an epoch that is unknown here.
  */
+import { partitionMirror } from "../../../broker/metadata/mirrors.js"
 import type { CommittedOffset, NewOffset } from "../../../client/admin/group-offsets.js"
 import type { ListedGroup } from "../../../client/admin/groups.js"
 import { groupFilter } from "../../../client/admin/mirror-rules.js"
@@ -33,6 +34,8 @@ interface Copy extends TopicPartition {
 interface Log {
   readonly start: number
   readonly end: number
+  /** The source has nothing more to copy below this offset. It is after `end` if the log ends at a gap. */
+  readonly copiedEnd: number
 }
 
 /** While this value exists, the group is known to commit here without being a member. */
@@ -166,9 +169,9 @@ export class GroupCopier {
         copies.set(key, { ...copy!, wasMissing: true })
         if (copy!.wasMissing === true) deletions.push(copy!)
       } else if ("offset" in decision) {
-        const missing = Number(wanted!.offset) - decision.offset
+        const missing = Number(wanted!.offset) - log.copiedEnd
         // Programs store positions relative to the offset in its metadata.
-        const metadata = missing === 0 ? wanted!.metadata : ""
+        const metadata = Number(wanted!.offset) === decision.offset ? wanted!.metadata : ""
         if (decision.action === "commit" || here.get(key)!.metadata !== metadata)
           commits.push({ topic, partition, offset: BigInt(decision.offset), metadata })
         if (decision.action === "keep") copies.set(key, { topic, partition, offset: decision.offset })
@@ -207,7 +210,14 @@ async function readLogs(run: LinkRun, partitions: readonly TopicPartition[], err
     const start = starts[index]!
     if (start.error !== undefined) errors.push(start.error)
     else if (end.error !== undefined) errors.push(end.error)
-    else logs.set(nameOf(end), { start: Number(start.offset), end: Number(end.offset) })
+    else {
+      const topicId = run.image().topics.get(end.topic)?.topicId ?? ""
+      const copiedEnd = Math.max(
+        Number(end.offset),
+        partitionMirror(run.image(), topicId, end.partition)?.gapEndOffset ?? 0,
+      )
+      logs.set(nameOf(end), { start: Number(start.offset), end: Number(end.offset), copiedEnd })
+    }
   }
   return logs
 }
