@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { simulate, type World } from "../../core/sim/world.js"
-import { askInTurn } from "./ask-in-turn.js"
+import { askInTurn, hostsInTurn } from "./ask-in-turn.js"
 
 async function inWorld(story: (world: World) => Promise<void>): Promise<void> {
   await simulate(1, story)
@@ -95,3 +95,8 @@ for (const [name, patienceMs, candidates, expected] of cases)
       assert.equal(`${asked.join(" ")}: ${found} after ${Math.round(world.nowMs / 10) * 10}`, expected)
     }),
   )
+
+test("hosts take turns, and the brokers of one host keep their order", () => {
+  const ordered = (names: string) => hostsInTurn(names.split(" "), (name) => name[0]!).join(" ")
+  assert.deepEqual(["b2 b1 b3 a1 c1 a2", "a3 a1 a2"].map(ordered), ["b2 a1 c1 b1 a2 b3", "a3 a1 a2"])
+})

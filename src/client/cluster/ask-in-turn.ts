@@ -6,6 +6,20 @@ import { afterInput } from "../../core/net/link-progress.js"
 const askedAtOnceMax = 2
 
 /**
+ * Orders candidates so that their hosts take turns. The first one stays. All brokers of a frozen machine are silent,
+ * so the two that are asked at once must be on different ones.
+ */
+export function hostsInTurn<C>(candidates: readonly C[], hostOf: (candidate: C) => string): C[] {
+  const counts = new Map<string, number>()
+  const ranked = candidates.map((candidate) => {
+    const turn = counts.get(hostOf(candidate)) ?? 0
+    counts.set(hostOf(candidate), turn + 1)
+    return { candidate, turn }
+  })
+  return ranked.sort((a, b) => a.turn - b.turn).map(({ candidate }) => candidate)
+}
+
+/**
  * `ask` resolves with undefined if the candidate has failed; its rejection ends the whole call. After `patienceMs`, a
  * candidate at another place is asked too. Resolves with the first result, or with undefined if all have failed.
  */

@@ -22,7 +22,7 @@ import { type Observer, unobserved } from "../tracing/observer.js"
 import { Reachability } from "../connections/reachability.js"
 import { TopicInterest, topicIdleMsMax } from "./topic-interest.js"
 import { AwaitedTopics } from "./awaited-topics.js"
-import { askInTurn } from "./ask-in-turn.js"
+import { askInTurn, hostsInTurn } from "./ask-in-turn.js"
 import { describeError, placeOf, UnreachableAddresses } from "../connections/unreachable-addresses.js"
 
 export interface ClusterOptions {
@@ -433,7 +433,12 @@ export class Cluster {
     const all: (readonly [string, PeerAddress])[] = [...known, ...bootstrap]
     const silent = this.#connections.silentPlaces()
     const isSilent = ([, address]: (typeof all)[number]) => silent.has(placeOf(address))
-    const ordered = [...all.filter((each) => !isSilent(each)), ...all.filter(isSilent)]
+    const mayAnswer = (each: (typeof all)[number]) => !isSilent(each)
+    const ordered = [
+      ...hostsInTurn(known.filter(mayAnswer), ([, { host }]) => host),
+      ...bootstrap.filter(mayAnswer),
+      ...all.filter(isSilent),
+    ]
     const turns = { timers: this.env.timers, patienceMs: onlyReads(api) ? silentMsMin : undefined }
     const found = await askInTurn(
       turns,
