@@ -92,6 +92,21 @@ for (const [which, retentionMs, exclude] of [
       assert.deepEqual(await a.values("t"), ["a", "b", "c"])
     }))
 
+for (const [which, retentionMs] of [
+  ["has expired", "60000"],
+  ["was trimmed", "-1"],
+] as const)
+  test(`the way back copies no record twice into a partition that ${which} completely`, () =>
+    withTwoClusters(async (a, b) => {
+      await move(a, b, { "retention.ms": retentionMs })
+      await b.send("t", ["d"])
+      all(await a.admin.deleteRecords([{ topic: "t", partition: 0, before: 3n }]))
+      await a.mirror("back", b)
+      await a.has("t", ["d"])
+      if (retentionMs === "-1") await assert.rejects(a.mirrors.promote("back"), /3 are missing here/)
+      else await a.mirrors.promote("back")
+    }))
+
 test("keys that do not fit into the memory are compared in parts", () =>
   withTwoClusters(async (a, b) => {
     const keys = Array.from({ length: 30 }, (_, index) => String(index))

@@ -55,10 +55,13 @@ export async function hasAt(link: Link, { source }: Pair, offset: number, record
   return found?.offset === BigInt(offset) && isDeepStrictEqual(contentOf(found), contentOf(record))
 }
 
-/** Returns the offset after the last record that both have. 0: none. `differing`: an offset where they differ. */
-async function commonEnd(link: Link, pair: Pair, differing: number): Promise<number> {
+/** Returns the offset after the last record that both have. 0: none. `last`: of the destination. */
+async function commonEnd(link: Link, pair: Pair, last: ConsumerRecord | undefined): Promise<number> {
+  if (last === undefined) return 0
+  const lastOffset = Number(last.offset)
+  if (await hasAt(link, pair, lastOffset, last)) return lastOffset + 1
   let end = 0
-  for (let low = Math.max(pair.source.start, pair.destination.start), high = differing; low < high; ) {
+  for (let low = Math.max(pair.source.start, pair.destination.start), high = lastOffset; low < high; ) {
     const middle = Math.floor((low + high) / 2)
     const [record] = (await link.destination.page(pair.destination, middle, 1)).records
     const offset = Number(record?.offset ?? high)
@@ -76,16 +79,14 @@ export async function place(link: Link, pair: Pair, exactEnd?: number): Promise<
   const { source, destination } = pair
   const last = await lastRecord(link.destination, destination)
   const fromStart = { next: source.start, runs: [{ source: 0, destination: destination.end, count: 0 }] }
-  if (last === undefined) return fromStart
-  const lastOffset = Number(last.offset)
-  const isSame = exactEnd === undefined && (await hasAt(link, pair, lastOffset, last))
-  const common = exactEnd ?? (isSame ? lastOffset + 1 : await commonEnd(link, pair, lastOffset))
-  const hasOthers = common <= lastOffset
+  // Records that the destination has deleted count too, because its groups have read them.
+  const common = exactEnd === undefined ? await commonEnd(link, pair, last) : Math.min(exactEnd, destination.end)
+  const hasOthers = last !== undefined && common <= last.offset
   if (hasOthers && !link.settings.allowsNonEmpty)
     return common === 0
       ? `partition ${destination.partition} of the destination has records that the source does not have. ${allowAdvice}`
       : `partition ${destination.partition} is the same in both clusters below offset ${common}, but the destination got other records after that. ${allowAdvice}; the source's new records then follow them`
   if (common === 0) return fromStart
-  const runs = [{ source: 0, destination: 0, count: Math.min(common, destination.end) }]
+  const runs = [{ source: 0, destination: 0, count: common }]
   return { next: common, runs: [...runs, { source: common, destination: destination.end, count: 0 }] }
 }
