@@ -6,7 +6,6 @@
  */
 import type { Uuid } from "../../core/base/ids.js"
 import type { Env } from "../../core/env/env.js"
-import { within } from "../../core/env/waiting.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { shareGroupHeartbeat } from "../../core/protocol/messages/share-group-heartbeat.js"
 import type { Cluster } from "../cluster/cluster.js"
@@ -37,11 +36,10 @@ export const noShareGroups = (group: string, detail: string | null): BrokerError
 export class ShareMembership {
   readonly assigned = new Map<string, TopicPartition>()
   readonly #coordinator: Coordinator
-  readonly #membership: ConsumerMembership
   readonly #loop: MembershipLoop
 
   constructor(
-    private readonly env: Env,
+    env: Env,
     cluster: Cluster,
     { group: groupId, topics }: { readonly group: string; readonly topics: readonly string[] },
     memberId: string,
@@ -61,7 +59,7 @@ export class ShareMembership {
       return found
     }
     this.#coordinator = new Coordinator(env, cluster, groupId)
-    this.#membership = new ConsumerMembership({
+    const membership = new ConsumerMembership({
       ...{ groupId, topics, memberId, instanceId: null, rackId: "", serverAssignor: null, rebalanceTimeoutMs: 0 },
       ...{ sessionTimeoutMs, heartbeatIntervalMs, requestTimeoutMs, retryBackoffMs },
       topicNamed,
@@ -93,21 +91,16 @@ export class ShareMembership {
       failed: (error: ClientError) => events.failed(forQueues(error, groupId), true),
       denied: (error: ClientError) => events.failed(error, false),
     }
-    this.#loop = new MembershipLoop(env, cluster, this.#coordinator, this.#membership, host, topics)
+    this.#loop = new MembershipLoop(env, cluster, this.#coordinator, membership, host, topics)
   }
 
   join(): void {
     this.#loop.stir()
   }
 
-  /** If the coordinator does not receive the request, it removes the member when its session ends. */
   async leave(withinMs: number): Promise<void> {
     this.#loop.end()
-    const leaving = this.#membership.leave()
-    if (leaving !== undefined) {
-      const left = this.#coordinator.ask("offsets", leaving.api, leaving.request, withinMs, () => undefined)
-      await within(this.env.timers, withinMs, left)
-    }
+    await this.#loop.leave(withinMs, "the queue was closed")
     this.#coordinator.close()
   }
 }

@@ -7,7 +7,6 @@
  */
 import { boundedStop } from "../../../core/env/bounded-stops.js"
 import type { Env } from "../../../core/env/env.js"
-import { within } from "../../../core/env/waiting.js"
 import { type Abortable, unlessAborted } from "../../abort.js"
 import type { Admin } from "../../admin/admin.js"
 import { inBackground } from "../../background.js"
@@ -505,18 +504,8 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     this.#offsets.end()
     this.lives.end()
     this.#processed.clear()
-    await this.#leave()
+    await this.#loop.leave(Math.min(this.options.requestTimeoutMs, goodbyeMs), "the consumer was closed")
     this.#coordinator.close()
-  }
-
-  async #leave(): Promise<void> {
-    const leaving = this.#membership.leave("the consumer was closed")
-    if (leaving === undefined) return
-    const { api, request } = leaving
-    const withinMs = Math.min(this.options.requestTimeoutMs, goodbyeMs)
-    const left = this.#coordinator.ask("offsets", api, request, withinMs, () => undefined)
-    // If the coordinator does not receive the request, it removes the member when its session ends.
-    await within(this.env.timers, withinMs, left)
   }
 }
 

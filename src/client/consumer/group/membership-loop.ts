@@ -2,10 +2,11 @@
  * Carries out the decisions of a membership: sends its requests, takes and gives up partitions, and calls it again in
  * time.
  *
- * There is one request in flight, one change of partitions and one timer at a time. Invariant: after `end` nothing is
- * sent and no timer runs.
+ * There is one request in flight, one change of partitions and one timer at a time. Invariant: after `end` only
+ * `leave` sends something, and no timer runs.
  */
 import type { Env, Timer } from "../../../core/env/env.js"
+import { within } from "../../../core/env/waiting.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { inBackground } from "../../background.js"
 import type { Cluster } from "../../cluster/cluster.js"
@@ -45,7 +46,8 @@ const creationErrors: readonly number[] = [Errors.UNKNOWN_TOPIC_OR_PARTITION, Er
 
 export class MembershipLoop {
   #joiningSinceMs: number | undefined
-  #isAsking = false
+  /** The API of the request in flight. */
+  #asking: Outgoing["api"] | undefined
   #isWorking = false
   #isPumping = false
   #awaitsTopics = false
@@ -116,7 +118,7 @@ export class MembershipLoop {
     this.#timer?.cancel()
     this.#timer = undefined
     let dueMs = nowMs < deadlineMs ? deadlineMs : Number.POSITIVE_INFINITY
-    if (!this.#isAsking) {
+    if (this.#asking === undefined) {
       const next = membership.next(nowMs)
       if (typeof next === "number") dueMs = Math.min(dueMs, next)
       else inBackground(this.env, "sending a request to the coordinator", this.#ask(next), (error) => this.#end(error))
@@ -153,7 +155,7 @@ export class MembershipLoop {
   }
 
   async #ask({ api, request, timeoutMs, answered }: Outgoing): Promise<void> {
-    this.#isAsking = true
+    this.#asking = api
     const sentMs = this.env.clock.monotonicMs()
     if (api.name === "JoinGroup") this.#joiningSinceMs ??= sentMs
     const { coordinator, membership } = this
@@ -169,7 +171,7 @@ export class MembershipLoop {
       if (error instanceof AuthenticationError) this.host.denied(error)
       else if (!(error instanceof ConnectionError)) this.#end(error)
     }
-    this.#isAsking = false
+    this.#asking = undefined
     // A join that has reached its time limit is sent again, which continues the same wait.
     if (this.env.clock.monotonicMs() - sentMs < timeoutMs) this.#joiningSinceMs = undefined
     this.stir()
@@ -246,5 +248,16 @@ export class MembershipLoop {
     this.#timer?.cancel()
     this.#timer = undefined
     this.cluster.interest.remove(this.#neededTopics)
+  }
+
+  /** Call it after `end`. If the coordinator does not get the request, it removes the member when its session ends. */
+  async leave(withinMs: number, reason: string): Promise<void> {
+    const leaving = this.membership.leave(reason)
+    if (leaving === undefined) return
+    // Send it behind a heartbeat that is in flight. If that one joins and arrives later, it adds the member again.
+    // LeaveGroup uses the other connection, because the response to a JoinGroup can take long.
+    const lane = this.#asking === leaving.api ? "membership" : "offsets"
+    const left = this.coordinator.ask(lane, leaving.api, leaving.request, withinMs, () => undefined)
+    await within(this.env.timers, withinMs, left)
   }
 }
