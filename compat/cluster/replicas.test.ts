@@ -19,12 +19,13 @@ interface Replica {
   /** The batches of each segment, in the order of their base offsets. */
   readonly segments: readonly (readonly Buffer[])[]
   readonly highWatermark: number
+  readonly compactedEnd?: number
 }
 
 function compare(...replicas: readonly Replica[]): readonly string[] {
   const home = mkdtempSync(join(tmpdir(), "ottla-replicas-"))
   try {
-    const directories = replicas.map(({ segments, highWatermark }, index) => {
+    const directories = replicas.map(({ segments, highWatermark, compactedEnd = 0 }, index) => {
       const directory = join(home, String(index))
       mkdirSync(join(directory, "a-0"), { recursive: true })
       for (const [number, batches] of segments.entries())
@@ -32,6 +33,10 @@ function compare(...replicas: readonly Replica[]): readonly string[] {
       writeFileSync(
         join(directory, "replication-offset-checkpoint"),
         encodeOffsetCheckpoint([{ topic: "a", partition: 0, offset: highWatermark }]),
+      )
+      writeFileSync(
+        join(directory, "cleaner-offset-checkpoint"),
+        encodeOffsetCheckpoint([{ topic: "a", partition: 0, offset: compactedEnd }]),
       )
       return directory
     })
@@ -68,4 +73,15 @@ test("a replica that ends before the high watermark of another replica is report
 
 test("a replica whose log starts later is compared from its first offset on", () => {
   assert.deepEqual(compare({ segments: [[one, two]], highWatermark: 4 }, { segments: [[two]], highWatermark: 4 }), [])
+})
+
+test("a replica may lack records that compaction has removed, but not have other ones", () => {
+  const beside = (...batches: Buffer[]) =>
+    compare(
+      { segments: [[one, two, three]], highWatermark: 6 },
+      { segments: [batches], highWatermark: 6, compactedEnd: 4 },
+    )
+  assert.deepEqual(beside(one, three), [])
+  assert.deepEqual(beside(batch(0, "ONE"), three), ["a-0: the replicas have different records at offset 0"])
+  assert.match(beside(one, batch(4, "THREE")).join(), /the batch at offset 4 differs/)
 })

@@ -2,12 +2,17 @@
  * Compares the files of the nodes: replicas must hold the same bytes up to the high watermark.
  *
  * The nodes must be stopped. If the log of one replica starts later, only the part that all replicas have is compared.
+ * Each replica is compacted at its own time, so in a compacted part only the records that several still have are.
  */
-import { readdirSync, readFileSync, statSync } from "node:fs"
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs"
 import { join } from "node:path"
 import { batchBaseOffset, batchLastOffset } from "../../src/core/protocol/batch-header.js"
-import { batchesIn } from "../../src/core/protocol/record-batch.js"
-import { decodeOffsetCheckpoint } from "../../src/broker/storage/files/checkpoint-files.js"
+import { batchesIn, recordsOf } from "../../src/core/protocol/record-batch.js"
+import {
+  cleanerOffsetFile,
+  decodeOffsetCheckpoint,
+  highWatermarkFile,
+} from "../../src/broker/storage/files/checkpoint-files.js"
 
 export interface Comparison {
   readonly partitions: number
@@ -31,11 +36,14 @@ function batchesOf(directory: string): Batches {
   return batches
 }
 
-function highWatermarkOf(directory: string, partition: string): number {
-  const checkpoint = decodeOffsetCheckpoint(readFileSync(join(directory, "replication-offset-checkpoint")))
-  if (checkpoint === undefined) throw new Error(`${directory} has no valid replication-offset-checkpoint`)
+function offsetIn(directory: string, file: string, partition: string): number {
+  const checkpoint = decodeOffsetCheckpoint(readFileSync(join(directory, file)))
+  if (checkpoint === undefined) throw new Error(`${directory} has no valid ${file}`)
   return checkpoint.get(partition)?.offset ?? 0
 }
+
+const compactedEndOf = (directory: string, partition: string): number =>
+  existsSync(join(directory, cleanerOffsetFile)) ? offsetIn(directory, cleanerOffsetFile, partition) : 0
 
 const partitionsIn = (directory: string): string[] =>
   readdirSync(directory).filter((name) => /-\d+$/.test(name) && statSync(join(directory, name)).isDirectory())
@@ -55,7 +63,7 @@ export function compareReplicas(directories: readonly string[], needed: readonly
   let bytes = 0
   for (const [name, homes] of places) {
     const replicas = homes.map((home) => batchesOf(join(home, name)))
-    const highWatermark = Math.max(...homes.map((home) => highWatermarkOf(home, name)))
+    const highWatermark = Math.max(...homes.map((home) => offsetIn(home, highWatermarkFile, name)))
     // The node that stopped first does not have the metadata records that were written while the others stopped.
     const until = name === metadataPartition ? Math.min(highWatermark, ...replicas.map(endOf)) : highWatermark
     const from = Math.max(...replicas.map((batches) => Math.min(...batches.keys(), until)))
@@ -65,7 +73,10 @@ export function compareReplicas(directories: readonly string[], needed: readonly
           `${name}: the log in ${homes[index]} ends at ${endOf(replica)}, below the high watermark ${until}`,
         )
     }
-    bytes += compare(name, homes, replicas, from, until, differences)
+    const compactedEnd = Math.max(...homes.map((home) => compactedEndOf(home, name)))
+    const differing = firstDifferentRecord(replicas, compactedEnd)
+    if (differing !== undefined) differences.push(`${name}: the replicas have different records at offset ${differing}`)
+    bytes += compare(name, homes, replicas, Math.max(from, compactedEnd), until, differences)
   }
   return { partitions: places.size, bytes, differences }
 }
@@ -74,6 +85,17 @@ function endOf(batches: Batches): number {
   let end = 0
   for (const batch of batches.values()) end = Math.max(end, batchLastOffset(batch) + 1)
   return end
+}
+
+function firstDifferentRecord(replicas: readonly Batches[], until: number): number | undefined {
+  const known = new Map<number, string>()
+  for (const [baseOffset, batch] of replicas.flatMap((batches) => [...batches]))
+    for (const { offset, key, value } of baseOffset < until ? recordsOf(batch) : []) {
+      const content = `${key?.toString("hex")} ${value?.toString("hex")}`
+      if ((known.get(offset) ?? content) !== content) return offset
+      known.set(offset, content)
+    }
+  return undefined
 }
 
 function compare(
