@@ -123,10 +123,17 @@ const logsOf = (directory: string, partition: number): string[] =>
     .filter((name) => /^\d{20}\.log$/.test(name))
     .sort()
 
-/** Resolves when everything below the active segment is compacted. */
-async function compacted(directory: string, partition: number, name: string): Promise<void> {
+const activeOf = (directory: string, partition: number): number =>
+  Math.max(...logsOf(directory, partition).map(Number.parseFloat))
+
+/**
+ * Resolves when everything below the active segment is compacted. That segment must begin after `after`, because Ottla
+ * can acknowledge a batch from its journal before the file of a new segment exists.
+ */
+async function compacted(directory: string, partition: number, name: string, after: number): Promise<void> {
   await eventually(`${name} has compacted partition ${partition}`, async () => {
-    const active = Math.max(...logsOf(directory, partition).map(Number.parseFloat))
+    const active = activeOf(directory, partition)
+    expect(active > after, "there is no new segment")
     const offsets = decodeOffsetCheckpoint(readFileSync(join(directory, cleanerOffsetFile)))
     expectEqual(offsets?.get(`${topic}-${partition}`)?.offset, active, "the compacted offset")
   })
@@ -219,12 +226,13 @@ async function compareCompactions(
     const results: string[][] = []
     for (const { name, start } of sides) {
       const directory = join(home, name, "data")
+      const before = numbers.map((partition) => (batches.length === 0 ? -1 : activeOf(directory, partition)))
       const broker = await start(directory)
       const connection = await WireClient.connect(parseAddress(broker.bootstrap))
       for (const partition of numbers)
         await append(connection, partition, untilNextSegment(batches, directory, partition))
       connection.close()
-      for (const partition of numbers) await compacted(directory, partition, name)
+      for (const partition of numbers) await compacted(directory, partition, name, before[partition]!)
       await broker.stop()
       results.push(all(directory))
     }
