@@ -2,9 +2,12 @@
  * Tests Apache Kafka's own command-line tools with the broker, and DumpLogSegments with the files that the broker
  * wrote.
  */
-import { readdirSync, statSync, writeFileSync } from "node:fs"
+import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { batchLastOffset } from "../../src/core/protocol/batch-header.js"
+import { batchesIn } from "../../src/core/protocol/record-batch.js"
 import type { Check, CheckContext } from "../check.js"
+import { eventually } from "../../verify/harness/until.js"
 import { WireClient } from "../../verify/harness/wire-client.js"
 import { type KafkaTool, kafkaTool, kafkaVersion, tryKafkaTool } from "../kafka.js"
 import { expect, expectEqual, Skip, temporaryDirectory } from "../work.js"
@@ -349,6 +352,13 @@ const dumpLog: Check = {
       ...["--producer-props", `bootstrap.servers=${context.bootstrap}`, "batch.size=16384"],
     ])
     const directory = join(context.dataDirectory, `${name}-0`)
+    // Ottla can acknowledge records from its journal before they are in their segment.
+    await eventually("the last segment has the last record", async () => {
+      const logs = readdirSync(directory).filter((file) => file.endsWith(".log"))
+      const bytes = readFileSync(join(directory, logs.sort().at(-1)!))
+      const last = [...batchesIn(bytes)].at(-1)
+      expectEqual(last && batchLastOffset(bytes, last.start), 4999, "the last offset")
+    })
     const files = readdirSync(directory)
       .filter((file) => /\.(log|index|timeindex|snapshot)$/.test(file))
       .filter((file) => statSync(join(directory, file)).size > 0)
