@@ -58,13 +58,16 @@ export const queueMutants: readonly Mutant[] = [
     ")",
     '"time"',
   ),
-  ofBroker(
-    "compaction does not wait",
-    "broker/storage/compaction/log-compaction.js",
-    "common.keptFrom, ",
-    "",
-    '"compact"',
-  ),
+  {
+    name: "queue: compaction does not wait",
+    // It checks when it plans a run, and again before it replaces segments.
+    edits: [
+      { file: "broker/storage/compaction/log-compaction.js", find: "common.keptFrom, ", replace: "" },
+      { file: "broker/storage/compaction/log-compaction.js", find: "common.keptFrom < mappedEnd", replace: "false" },
+    ],
+    workload: "queue",
+    story: '"compact"',
+  },
   ofBroker(
     "leaves out letters",
     "broker/queues/letter-batches.js",
