@@ -47,7 +47,7 @@ export class Poll {
   held = true
   records = 0
   leaseMs = 0
-  /** Monotonic times. A partial commit starts the lease again. */
+  /** Monotonic times. The lease starts when the response leaves, and again with a partial commit. */
   sinceMs = 0
   endsMs = Number.POSITIVE_INFINITY
   /** No partition has been taken from it or moved back. */
@@ -95,6 +95,13 @@ export interface LedgerHost {
 const restMs = 1000
 
 export const isBlocked = ({ poll, state }: Progress): boolean => poll !== undefined && state !== "open"
+
+/**
+ * The first offset of a poll whose response has not left. No worker has its records, so no commit may pass them. One
+ * can name them: an offset from before a seek, or a commit without offsets that overlaps the poll.
+ */
+const firstUnsent = (each: Progress): number =>
+  each.poll?.endsMs === Number.POSITIVE_INFINITY ? each.poll.firsts.get(each)! : Number.POSITIVE_INFINITY
 
 export class PollLedger {
   readonly polls = new Set<Poll>()
@@ -236,9 +243,8 @@ export class PollLedger {
     const results = offsets.map((given) => {
       const each = this.of(given)
       const isFirst = given.offset === each.from
-      const offset = holds
-        ? this.#commitHeld(each, isRight(given) ? given.offset : -1)
-        : this.#commitOpen(each, given.offset)
+      const upTo = Math.min(given.offset, firstUnsent(each))
+      const offset = holds ? this.#commitHeld(each, isRight(given) ? upTo : -1) : this.#commitOpen(each, upTo)
       if (releases && each.poll !== undefined && (offset === given.offset || each.state === "void")) {
         this.#free(each)
         if (isFirst) this.set(each, "resting", this.extend(new Poll(), restMs))
