@@ -38,6 +38,7 @@ export class FetchesWake implements FrameWatcher {
   /** The fetch offsets of the session of each connection. */
   readonly #sessions = new Map<number, ReadonlyMap<number, number>>()
   readonly #open = new Map<WireFrame, OpenFetch>()
+  #excusedUntilMs = 0
 
   constructor(private readonly clock: { readonly nowMs: number }) {}
 
@@ -60,9 +61,10 @@ export class FetchesWake implements FrameWatcher {
     }
   }
 
-  /** Does not judge the open fetches, because a cut link may have delayed them. */
-  excuseOpen(): void {
+  /** Does not judge the open fetches and those of the next `ms`, because a link that was cut may delay them. */
+  excuse(ms: number): void {
     this.#open.clear()
+    this.#excusedUntilMs = this.clock.nowMs + ms
   }
 
   #asked(frame: WireFrame): void {
@@ -73,7 +75,7 @@ export class FetchesWake implements FrameWatcher {
     for (const { topicId, partitions } of request.forgottenTopicsData)
       if (topicId === this.topicId) for (const partition of partitions) offsets.delete(partition)
     this.#sessions.set(frame.connection, offsets)
-    if (offsets.size > 0 && request.maxWaitMs > 0)
+    if (offsets.size > 0 && request.maxWaitMs > 0 && this.clock.nowMs >= this.#excusedUntilMs)
       this.#open.set(frame, { request, isolation: isolationOf(request), sentMs: this.clock.nowMs, offsets })
   }
 

@@ -106,7 +106,8 @@ class WaitsRun {
       return named.every((leaderId) => others.some(({ id }) => id === leaderId))
     })
     network.heal()
-    this.#checker.excuseOpen()
+    // A connection continues only with its next retransmission.
+    this.#checker.excuse(network.options.retransmitNs / 1e6)
     if (isKilled) await site.cluster.start([leader.id])
     const partitions = site.partitions.map((each) => ({ topic, partition: each }))
     await this.#until("the preferred leaders return", () =>
