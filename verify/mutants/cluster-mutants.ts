@@ -159,7 +159,7 @@ const controllerMutants: readonly Mutant[] = [
     },
     {
       file: "broker/controller/rules/directories.js",
-      find: "if (!isNew || before === directoryId) return { directories };",
+      find: "if (!isNew || before === directoryId || before === movedFrom) return { directories };",
       replace: "return { directories };",
     },
   ),

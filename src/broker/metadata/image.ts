@@ -73,6 +73,8 @@ export interface DirectoryAssignment {
   readonly topicId: Uuid
   readonly partition: number
   readonly directoryId: Uuid
+  /** The directory that the metadata names, if the replica has moved from there with all its records. */
+  readonly movedFrom?: Uuid
 }
 
 export interface TopicImage {

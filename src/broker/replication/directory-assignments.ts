@@ -62,9 +62,10 @@ export class DirectoryAssignments {
     // A replica in a failed directory is reported too. Otherwise the controller would still rely on it if the metadata
     // names another directory.
     const directoryId = isLost ? lostDirectory : logs.directoryOf(log).directoryId
-    return state.directories[state.replicas.indexOf(nodeId)] === directoryId
-      ? []
-      : [{ topicId, partition, directoryId }]
+    const named = state.directories[state.replicas.indexOf(nodeId)]
+    if (named === directoryId) return []
+    const movedFrom = hosted.formerDirectories?.find((each) => each === named)
+    return [{ topicId, partition, directoryId, ...(movedFrom !== undefined && { movedFrom }) }]
   }
 
   stop(): void {

@@ -169,8 +169,13 @@ export class DirectoryMoves {
   async #swap(partition: Partition, future: Log): Promise<void> {
     const { env, logs } = this.options
     future.config = partition.log.config
-    await logs.replaceWithFuture(partition.topic, partition.partition, (log) => partition.replaceLog(log))
-    this.options.moved(partition)
+    const { directoryId } = logs.directoryOf(partition.log)
+    // The report does not wait for the deletion of the original, which a failing disk can delay for long.
+    await logs.replaceWithFuture(partition.topic, partition.partition, (log) => {
+      partition.replaceLog(log)
+      partition.formerDirectories = [...new Set(partition.formerDirectories).add(directoryId)]
+      this.options.moved(partition)
+    })
     env.log.log("info", "a replica has moved to another directory", {
       partition: partition.name,
       path: partition.log.path,

@@ -157,6 +157,30 @@ test("a copy that cannot be completed never replaces the original", async () => 
   }
 })
 
+test("the only replica stays usable if its old directory fails at the end of a move", async () => {
+  for (let ms = 0; ms < 6; ms += byTier(2, 0.25))
+    await inBrokerWorld(
+      async (t) => {
+        for (const topic of ["t", "u"]) {
+          await t.moveReplica("/b", topic)
+          await t.createTopic(topic, 1, { "ottla.flush.policy": "flush" })
+        }
+        await t.produce("kept")
+        await t.passTime(1000)
+        await t.moveReplica("/a")
+        await t.passTime(ms)
+        t.disk.intercept = ({ path }) => (path.startsWith("/b/") ? { error: "EIO" } : undefined)
+        await t.produce("fails", { topic: "u" })
+        await t.passTime(3000)
+        assert.equal((await t.produce("more")).errorCode, Errors.NONE, `after ${ms} ms`)
+        t.disk.intercept = undefined
+        await t.crash("kill")
+        assert.deepEqual(await t.readAll(), ["kept", "more"], `after ${ms} ms`)
+      },
+      { settings },
+    )
+})
+
 test("a log that starts inside a batch keeps this start when it moves", async () => {
   await inBrokerWorld(
     async (t) => {

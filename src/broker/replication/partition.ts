@@ -82,6 +82,8 @@ export class Partition implements LogListener {
   leaderReplicatedOffset: Offset = 0
   /** The log is being copied to another directory. */
   isMoving = false
+  /** The directories from which the log has moved since this broker hosts the replica. */
+  formerDirectories: readonly Uuid[] | undefined = undefined
   #log: Log
   #state: PartitionImage
   /** Defined while this replica leads. */

@@ -3,8 +3,8 @@
  *
  * Returns the response and the metadata records that store the directories. A report of the directory that is already
  * stored changes nothing. A replica leaves the ISR if the broker no longer has the reported directory. It also leaves
- * the ISR if its earlier directory is missing, because the replica was then created again and is empty. A replica with
- * a damaged log leaves it only if another replica is in sync. Source: Kafka's
+ * the ISR if its earlier directory is missing and it has not moved from there, because it was then created again and is
+ * empty. A replica with a damaged log leaves it only if another replica is in sync. Source: Kafka's
  * ReplicationControlManager.handleAssignReplicasToDirs.
  */
 import type { BrokerId, Uuid } from "../../../core/base/ids.js"
@@ -19,6 +19,7 @@ import { type PartitionTarget, replicaDirectory } from "./partition-change.js"
 import type { Place } from "./partition-index.js"
 
 type Request = RequestOf<typeof assignReplicasToDirsApi>
+type Replica = Request["directories"][number]["topics"][number]["partitions"][number]
 type Response = ResponseInputOf<typeof assignReplicasToDirsApi>
 
 export function assignReplicasToDirs(
@@ -33,9 +34,9 @@ export function assignReplicasToDirs(
     id,
     topics: topics.map(({ topicId, partitions }) => ({
       topicId,
-      partitions: partitions.map(({ partitionIndex }) => ({
-        partitionIndex,
-        errorCode: assignOne(view, request.brokerId, id, topicId, partitionIndex, records),
+      partitions: partitions.map((replica) => ({
+        partitionIndex: replica.partitionIndex,
+        errorCode: assignOne(view, request.brokerId, id, topicId, replica, records),
       })),
     })),
   }))
@@ -50,7 +51,7 @@ function assignOne(
   brokerId: BrokerId,
   directoryId: Uuid,
   topicId: Uuid,
-  partitionIndex: number,
+  { partitionIndex, movedFrom }: Replica,
   records: Map<string, MetadataRecord>,
 ): ErrorCode {
   const topic = topicById(view.image, topicId)
@@ -59,7 +60,7 @@ function assignOne(
   if (partition === undefined) return Errors.UNKNOWN_TOPIC_OR_PARTITION
   if (!partition.replicas.includes(brokerId)) return Errors.NOT_LEADER_OR_FOLLOWER
   const place = { topic: topic.name, topicId, partition: partitionIndex }
-  const record = view.change(place, assignment(view, place, brokerId, directoryId))
+  const record = view.change(place, assignment(view, place, brokerId, directoryId, movedFrom))
   const key = `${topicId}:${partitionIndex}`
   // If a replica is named twice, the last entry counts: each is decided on the state before the request.
   if (record === undefined) records.delete(key)
@@ -67,7 +68,13 @@ function assignOne(
   return Errors.NONE
 }
 
-function assignment(view: ControllerView, place: Place, brokerId: BrokerId, directoryId: Uuid): PartitionTarget {
+function assignment(
+  view: ControllerView,
+  place: Place,
+  brokerId: BrokerId,
+  directoryId: Uuid,
+  movedFrom: Uuid,
+): PartitionTarget {
   const partition = view.partition(place)
   const directories = new Map([[brokerId, directoryId]])
   const before = replicaDirectory(partition, brokerId)
@@ -78,9 +85,9 @@ function assignment(view: ControllerView, place: Place, brokerId: BrokerId, dire
   if (!hasDirectory(view.image, brokerId, directoryId)) return { directories, isr }
   // The empty log has the broker epoch of the lost one, and often its directory. It must not inherit its position.
   if (before === lostDirectory) return { directories, needsNewEpoch: true }
-  // A replica can move between existing directories. If it appears in another directory while its own one is missing,
-  // it was created again and is empty.
+  // If a replica appears in another directory while its own one is missing, it was created again and is empty. The
+  // exception is a move whose source has failed before this report arrived.
   const isNew = before !== undefined && !isReservedDirectory(before) && !hasDirectory(view.image, brokerId, before)
-  if (!isNew || before === directoryId) return { directories }
+  if (!isNew || before === directoryId || before === movedFrom) return { directories }
   return { directories, isr, uncleanReplica: brokerId, emptyReplica: brokerId }
 }

@@ -17,6 +17,8 @@ export const assignReplicasToDirs = api({
         topicId: uuid(),
         partitions: array({
           partitionIndex: int32(),
+          /** Ottla's own: the replica has moved from this directory with all its records. */
+          movedFrom: uuid({ taggedVersions: "0+", tag: 10_000 }),
         }),
       }),
     }),
