@@ -35,6 +35,8 @@ export class Writers {
     keys: readonly string[],
   ) {
     const settings = ["enable.idempotence=true", `topic.metadata.refresh.interval.ms=${metadataMaxAgeMs}`]
+    // A batch can stay in the queue of a killed broker until it expires, unless librdkafka connects to it again.
+    settings.push("enable.sparse.connections=false")
     // With -E, kcat continues after the loss of a connection.
     const args = ["-b", bootstrap, "-P", "-E", "-t", topic, "-K:", ...settings.flatMap((each) => ["-X", each])]
     this.#kcat = new RunningTool("kcat", start("kcat", args, { stdio: ["pipe", "pipe", "pipe"] }))
