@@ -79,7 +79,7 @@ export const machineStories: readonly Story[] = [
       await t.oneRefuses([node, clone], secondProcess)
       await writing
       await t.end(t.drawEnding(), clone)
-      if (node.process === undefined) t.start(node)
+      if (node.reason !== undefined) t.start(node)
     },
   },
 ]
