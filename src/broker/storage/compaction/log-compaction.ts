@@ -121,7 +121,7 @@ export class LogCompaction {
     const segments = [...common.segments]
     for (const segment of segments.slice(0, -1)) await this.#knowTimestamps(segment)
     // The indexes and the producer snapshot of a full segment are written soon after it.
-    const unfinished = segments.find((segment) => !segment.indexesDurable) ?? common.active
+    const unfinished = segments.find((segment) => !segment.indexesDurable) ?? segments.at(-1)!
     return planCleaning(
       {
         segments: segments.map(({ baseOffset, size, maxTimestamp, rollTimestamp }) => ({
@@ -332,7 +332,7 @@ class CleaningRun {
     const { config } = common
     // The log start offset may not be on the disk yet, so aborted records below it may be readable after a crash.
     const transactions = new TransactionWalk(
-      await this.parts.abortedTransactions(common.segments[0]!.baseOffset, this.plan.endOffset),
+      await this.parts.abortedTransactions(common.segments[0]?.baseOffset ?? 0, this.plan.endOffset),
     )
     let bytesAfter = 0
     for (let next = 0; next < sources.length; ) {

@@ -32,6 +32,7 @@ export class LogCommon extends LogOffsets {
   folder!: string
   #config!: LogConfig
   /** Ordered by base offset and never empty. The last one is active. */
+  /** Empty while a full truncation removes the files. Only appends and tasks of `serially` never see that. */
   segments: Segment[]
   offlineReason: string | undefined
   closing = false

@@ -361,6 +361,19 @@ test("a roll at any moment of a truncation does nothing", () =>
     assert.deepEqual([t.log.segmentCount, t.log.logEndOffset], [1, 500])
   }))
 
+for (const [what, ask] of Object.entries<(t: LogWorld) => number>({
+  "the size of its active segment": ({ log }) => log.activeBytes,
+  "the start of a segment": ({ log }) => log.local.baseOffsetOf(log.logEndOffset),
+}))
+  test(`a log tells ${what} at any moment of a full truncation`, () =>
+    inLogWorld(async (t) => {
+      for (let i = 0; i < 20; i++) t.append(2)
+      let isOver = false
+      const truncating = t.log.truncateFullyAndStartAt(500, anyReason).then(() => (isOver = true))
+      for (; !isOver; await t.world.sleep(0.05)) assert.ok(ask(t) >= 0)
+      await truncating
+    }))
+
 test("a log that is truncated fully continues at the given offset", () =>
   inLogWorld(async (t) => {
     for (let i = 0; i < 20; i++) t.append(2)

@@ -294,7 +294,7 @@ export class Log {
   }
 
   get activeBytes(): number {
-    return this.#common.active.size
+    return this.#common.segments.at(-1)?.size ?? 0
   }
 
   get unwrittenBytes(): number {

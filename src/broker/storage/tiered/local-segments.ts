@@ -66,8 +66,8 @@ export class LocalSegments {
 
   /** The first offset of the segment that has `offset`. */
   baseOffsetOf(offset: Offset): Offset {
-    const { segments } = this.#common
-    return segments[Math.max(0, floorSegment(segments, offset))]!.baseOffset
+    const { segments, localStartOffset } = this.#common
+    return segments[Math.max(0, floorSegment(segments, offset))]?.baseOffset ?? localStartOffset
   }
 
   /** Whether the segment with this offset is full, and all its records are committed and in no open transaction. */
