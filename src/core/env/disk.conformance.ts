@@ -110,7 +110,8 @@ export function diskConformance(name: string, withDisk: WithDisk): void {
     await fileSystem?.sync()
     await fileSystem?.sync()
     await fileSystem?.close()
-    await assert.rejects(disk.syncDirectory(`${root}/no`), code("ENOENT"))
+    // The operation matters: a failed sync ends a log directory, and a folder that was renamed meanwhile does not.
+    await assert.rejects(disk.syncDirectory(`${root}/no`), { code: "ENOENT", operation: "open" })
     await file.close()
   })
 

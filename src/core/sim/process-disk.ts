@@ -187,8 +187,8 @@ export class IncarnationDisk implements Disk {
       () => {
         this.disk.checkHandles(path)
         const named = this.disk.names.find(path)
-        if (named === undefined) throw new DiskError("ENOENT", "syncDirectory", path)
-        if (named instanceof Inode) throw new DiskError("ENOTDIR", "syncDirectory", path)
+        if (named === undefined) throw new DiskError("ENOENT", "open", path)
+        if (named instanceof Inode) throw new DiskError("ENOTDIR", "open", path)
         if (this.disk.syncFails(path)) throw new DiskError("EIO", "syncDirectory", path)
         this.disk.names.syncFolder(named, mark)
       },
