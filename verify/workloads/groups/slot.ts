@@ -129,10 +129,13 @@ export class MemberSlot {
     }
   }
 
-  /** Runs the first process until it notices that another one has replaced it. */
+  /**
+   * Runs the first process until it notices that another one has replaced it, or the member is retired. It is never
+   * replaced if the second process ends before the broker has answered it.
+   */
   async #liveOn(member: GroupMember): Promise<void> {
     const { model } = this
-    while (!model.isOver && !member.isFenced) {
+    while (!model.isOver && !member.isFenced && !this.isRetired) {
       await model.pause(member.env, this.#random.int(member.paceMs))
       if (!member.isFenced) await member.step()
     }
