@@ -131,7 +131,25 @@ class BrokerRun {
     client.close()
   }
 
+  /**
+   * Repeats a request once after a storage error, as clients do. The last move to another directory can end during the
+   * audit, and then a read that has begun in the old log gets this error.
+   */
+  async #despiteMove<T extends { readonly errorCode: number }>(ask: () => Promise<T>): Promise<T> {
+    const result = await ask()
+    return this.options.directories > 1 && result.errorCode === Errors.KAFKA_STORAGE_ERROR ? ask() : result
+  }
+
   async #list(client: WireConnection, topic: TopicModel, index: number, timestamp: number) {
+    const result = await this.#despiteMove(() => this.#listOnce(client, topic, index, timestamp))
+    if (result.errorCode !== Errors.NONE)
+      throw new ViolationError(
+        `liveness: ListOffsets of ${topic.partitionName(index)} returned error ${result.errorCode}, although there are no faults`,
+      )
+    return result
+  }
+
+  async #listOnce(client: WireConnection, topic: TopicModel, index: number, timestamp: number) {
     const response = answered(
       await client.send(
         listOffsets,
@@ -146,12 +164,7 @@ class BrokerRun {
       ),
       `ListOffsets of ${topic.partitionName(index)}`,
     )
-    const result = response.topics[0]!.partitions[0]!
-    if (result.errorCode !== Errors.NONE)
-      throw new ViolationError(
-        `liveness: ListOffsets of ${topic.partitionName(index)} returned error ${result.errorCode}, although there are no faults`,
-      )
-    return result
+    return response.topics[0]!.partitions[0]!
   }
 
   /** Reads a complete partition and passes it to the checkers. Meanwhile only retention may change it. */
@@ -164,7 +177,7 @@ class BrokerRun {
     let records: TimestampedRecord[] = []
     let bytes = 0
     for (let offset = start; offset < end; ) {
-      const data = await this.#fetch(client, topic, index, offset)
+      const data = await this.#despiteMove(() => this.#fetch(client, topic, index, offset))
       if (data.errorCode === Errors.OFFSET_OUT_OF_RANGE) {
         const again = (await this.#list(client, topic, index, -2)).offset
         if (again <= offset)
