@@ -27,7 +27,7 @@ export const healthyWithinMs = 120_000
 
 export type FlushPolicy = "flush" | "replicated"
 
-const policySetting = "ottla.flush.policy"
+export const policySetting = "ottla.flush.policy"
 const minimumSetting = "min.insync.replicas"
 
 /** Configs of every topic. Records are accepted even if clocks are wrong. */

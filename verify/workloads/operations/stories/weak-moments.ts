@@ -6,7 +6,7 @@
  */
 import { returnMetadata } from "../copies.js"
 import type { OperatedNode } from "../operated-node.js"
-import type { Operator } from "../operator.js"
+import { type Operator, policySetting } from "../operator.js"
 import type { NodeSpec } from "../options.js"
 import type { Story } from "../stories.js"
 import { hasThreeControllers } from "./disks.js"
@@ -39,6 +39,13 @@ async function leaveInSync(t: Operator, away: readonly OperatedNode[]): Promise<
     await t.end("stop", node)
     await t.leavesIsr(node)
   }
+}
+
+async function restartWithPolicy(t: Operator, node: OperatedNode, policy: "flush" | "replicated"): Promise<void> {
+  await t.end(t.drawEnding(), node)
+  node.settings = { ...node.settings, [policySetting]: policy }
+  t.start(node)
+  await t.healthy()
 }
 
 const areApart = (nodes: readonly NodeSpec[]): boolean =>
@@ -84,10 +91,9 @@ export const weakMomentStories: readonly Story[] = [
     fits: areApart,
     async run(t) {
       const [node, other, ...away] = t.random.shuffle(t.brokers) as [OperatedNode, OperatedNode, ...OperatedNode[]]
-      await t.end(t.drawEnding(), node)
-      node.settings = { ...node.settings, "ottla.flush.policy": "replicated" }
-      t.start(node)
-      await t.healthy()
+      // An earlier story may have weakened it too. Then neither of the two is known to have all records.
+      if (other.settings[policySetting] === "replicated") await restartWithPolicy(t, other, "flush")
+      await restartWithPolicy(t, node, "replicated")
       await t.createTopic("by-one-file", { "min.insync.replicas": "2" })
       await t.healthy()
       await leaveInSync(t, away)
