@@ -57,6 +57,7 @@ class RestoreRun {
   readonly #sent = new Map(Object.keys(topics).map((topic) => [topic, [] as Sent[]]))
   /** The highest offset before which `plain` was trimmed. */
   #trimmedBelow = 0
+  #trimmedMs = Number.NEGATIVE_INFINITY
   #records = 0
   #transactions = 0
   #failure: unknown
@@ -150,6 +151,7 @@ class RestoreRun {
       for (const each of batch) each.acknowledgedMs = site.clients.env.clock.wallMs()
       if (topic !== "plain" || !random.chance(0.02)) continue
       this.#trimmedBelow = random.between(this.#trimmedBelow, all.length)
+      this.#trimmedMs = site.clients.env.clock.wallMs()
       await site.admin.deleteRecords([{ topic, partition: 0, before: BigInt(this.#trimmedBelow) }]).catch(rethrowBug)
     }
   }
@@ -195,7 +197,9 @@ class RestoreRun {
   async #judgeTopic(site: StoreSite, topic: string, output: string, lostMs: number): Promise<void> {
     const { hasFaults, storeLatencyMs } = this.options
     const completeMs = Date.parse(new RegExp(`^${topic} +1 +(\\S+)`, "m").exec(output)?.[1] ?? "")
-    const isInTime = completeMs >= lostMs - (hasFaults || storeLatencyMs > 5 ? 60_000 : backupIntervalMs)
+    // A trim during a backup makes it begin again.
+    const mayBeLate = hasFaults || storeLatencyMs > 5 || this.#trimmedMs > completeMs
+    const isInTime = completeMs >= lostMs - (mayBeLate ? 60_000 : backupIntervalMs)
     expect(isInTime, () => `${topic} lacks the last ${lostMs - completeMs} ms:\n${output}`)
     const offsetAt = async (at: "earliest" | "latest"): Promise<number> => {
       const [found] = await site.admin.listOffsets([{ topic, partition: 0, at }])
