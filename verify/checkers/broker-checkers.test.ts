@@ -127,4 +127,8 @@ test("retention may remove records that have expired, exceed the size limit or w
   assert.equal(complaints({ retentionMs: -1 }), 1)
   assert.equal(complaints({ retentionMs: -1, retentionBytes: 50 }), 0)
   assert.equal(complaints({ retentionMs: -1, retentionBytes: 51 }), 1)
+  // Offset 3 was never acknowledged. It may have expired after the earlier ones had exceeded the size.
+  assert.equal(complaints({ logStartOffset: 3, retentionBytes: 51 }), 1)
+  assert.equal(complaints({ logStartOffset: 4, retentionBytes: 51 }), 0)
+  assert.equal(complaints({ logStartOffset: 4 }), 1)
 })

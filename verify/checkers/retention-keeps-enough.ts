@@ -27,10 +27,14 @@ export class RetentionKeepsEnough {
     if (logStartOffset <= deletedBelow) return
     if (retentionBytes >= 0 && facts.remainingBytes >= retentionBytes) return
     const hasExpired = (timestamp: number): boolean => retentionMs >= 0 && facts.wallMsMax - timestamp > retentionMs
-    // After a clock was set back, the records that have exceeded the size can expire before the earlier ones would.
+    // The records that have exceeded the size can expire before the earlier ones would, if clocks differ. The time of
+    // a record that was never acknowledged is not known here.
     let judgedFrom = deletedBelow
-    for (const [offset, timestamp] of retentionBytes >= 0 ? timestampOf : [])
-      if (offset < logStartOffset && hasExpired(timestamp)) judgedFrom = Math.max(judgedFrom, offset)
+    if (retentionBytes >= 0 && retentionMs >= 0)
+      for (let offset = deletedBelow; offset < logStartOffset; offset++) {
+        const timestamp = timestampOf.get(offset)
+        if (timestamp === undefined || hasExpired(timestamp)) judgedFrom = offset
+      }
     for (const [offset, timestamp] of timestampOf) {
       if (offset < judgedFrom || offset >= logStartOffset || hasExpired(timestamp)) continue
       this.report(
