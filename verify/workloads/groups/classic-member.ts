@@ -40,6 +40,8 @@ export class ClassicMember extends GroupMember {
   #assignment: readonly TopicPartition[] = []
   /** The protocol of the present generation, as the broker returned it. */
   #protocolName = ""
+  /** The ids of the topics that existed when it asked for its assignment. */
+  #syncedIds: readonly string[] = []
 
   get isSettled(): boolean {
     return !this.#mustJoin && !this.isFenced
@@ -197,6 +199,7 @@ export class ClassicMember extends GroupMember {
     this.#mustRejoin = joined.skipAssignment && model.options.topicChanges > 0
     if (random.chance(0.02) && !model.isEnding) await model.pause(env, random.int(2 * group.rebalanceTimeoutMs))
     const sentMs = model.nowMs
+    this.#syncedIds = model.liveTopics.map(({ topicId }) => topicId)
     const answer = await this.ask(
       syncGroup,
       random.between(instanceId === null ? 0 : 3, syncGroup.maxVersion),
@@ -274,7 +277,9 @@ export class ClassicMember extends GroupMember {
       // The topic is so new that the test does not know its id yet.
       if (topic === undefined) return undefined
       const key = topic.partitionName(index)
-      partitions.set(key, this.owned.get(key) ?? { topic, index, position: undefined, committed: -1 })
+      // A group with both protocols assigns by id, as in Kafka. So another member may own this name in a later topic.
+      if (!this.isClassicOnly && topic.isLive && !this.#syncedIds.includes(topic.topicId)) this.#mustJoin = true
+      else partitions.set(key, this.owned.get(key) ?? { topic, index, position: undefined, committed: -1 })
     }
     return partitions
   }
