@@ -29,6 +29,8 @@ export interface TopicHistory {
   readonly trims: { readonly partition: number; readonly before: number; readonly atMs: number }[]
   /** When its deletion was requested. */
   deletedMs: number
+  /** Until this time, a broker that is behind may describe the deleted topic that had its name. */
+  contestedUntilMs?: number
   /** The end offsets after the last write. Empty for a deleted topic. */
   ends: readonly number[]
 }
@@ -137,6 +139,8 @@ function hasCause(history: TopicHistory, failure: NonNullable<Trail["failure"]>,
     case "lost":
       // A deletion inside an open transaction raises the last stable offset. A new leader may not know of it yet.
       return history.trims.some((trim) => trim.atMs <= atMs && trim.before === offsets[trim.partition])
+    case "recreated":
+      return atMs <= (history.contestedUntilMs ?? 0)
     case "too-old":
     case "too-slow":
       return gapAt(history, atMs, offsets) > maxGap

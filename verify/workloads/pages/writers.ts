@@ -8,6 +8,8 @@ import type { TopicHistory, Written } from "../../checkers/followed-records.js"
 import { topic } from "./options.js"
 import { clientError, type PagesSite } from "./site.js"
 
+/** How long a fault can keep a broker from learning of a change. */
+const behindMsMax = 10_000
 const changesWithinMs = 60_000
 /** More than the lead at which the live consumer of streams jumps. */
 const burstRecords = 1_100
@@ -41,6 +43,7 @@ export class Writers {
       const { topicId } = (await site.observer.topics(topic))[0]!
       if (site.histories.some((each) => each.topicId === topicId)) return "the deleted topic still exists"
       this.#history = { topicId, isCompacted, records: [], trims: [], deletedMs: Number.POSITIVE_INFINITY, ends: [] }
+      if (site.histories.length > 0) this.#history.contestedUntilMs = site.world.nowMs + behindMsMax
       site.histories.push(this.#history)
       return undefined
     })
