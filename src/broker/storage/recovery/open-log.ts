@@ -576,7 +576,14 @@ class LogOpening {
     const offsetIndex = await read(home, pathOf(segmentSuffixes.offsetIndex), parseOffsets, recoveryPoint)
     const timeIndex = await read(home, pathOf(segmentSuffixes.timeIndex), parseTimes, recoveryPoint)
     if (offsetIndex === undefined || timeIndex === undefined) return { position: 0, nextOffset: baseOffset }
-    return resumeFromIndexes(segment, file, { offsetIndex, timeIndex }, recoveryPoint)
+    const from = await resumeFromIndexes(segment, file, { offsetIndex, timeIndex }, recoveryPoint)
+    // A crash can leave further entries, which may not fit the log or each other. The files must be written again
+    // before the recovery point passes them. Of a long index, their number is not known.
+    const hasMore = isLong
+      ? this.options.wasClosed !== true
+      : offsetIndex.entries.count > segment.persistedOffsetEntries
+    if (hasMore) segment.rewinds++
+    return from
   }
 
   #takeInEpoch(header: Buffer, at: number): void {

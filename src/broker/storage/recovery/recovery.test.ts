@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { mediumReadBytesMax } from "../../../core/env/env.js"
 import type { Inode } from "../../../core/sim/inode.js"
-import { inLogWorld, type LogWorld } from "../fixtures/log-world.js"
+import { inLogWorld, type LogWorld, startMs } from "../fixtures/log-world.js"
 
 const options = { config: { segmentBytes: 1 << 30 }, disk: { writeBackChance: 0 } }
 const segment = "/data/t-0/00000000000000000000"
@@ -60,3 +60,53 @@ for (const path of [`${segment}.timeindex`, "/data/recovery-point-offset-checkpo
       await t.manager.checkpoint()
       assert.equal(t.manager.directories[0]!.failureReason, undefined)
     }, options))
+
+/** The next start uses this interval too. */
+function indexEvery(t: LogWorld, indexIntervalBytes: number): void {
+  t.options.config = { ...t.options.config, indexIntervalBytes }
+  t.log.config = t.config
+}
+
+const latestOffset = 6
+
+async function appendSmall(t: LogWorld, batches: number): Promise<void> {
+  for (let left = batches; left > 0; left--)
+    t.append(1, t.log.logEndOffset > latestOffset ? { timestamp: startMs } : {})
+  await t.log.flush()
+}
+
+const indexChanges = {
+  "a start makes fewer index entries": async (t: LogWorld) => {
+    await appendSmall(t, 8)
+    return 4096
+  },
+  "a start has made more index entries": async (t: LogWorld) => {
+    indexEvery(t, 4096)
+    await appendSmall(t, 8)
+    await t.manager.checkpoint()
+    indexEvery(t, 200)
+    await t.crash("kill")
+    return 200
+  },
+}
+
+for (const [name, prepare] of Object.entries(indexChanges))
+  test(`the latest time of a log survives a kill at each step of a checkpoint: ${name}`, async () => {
+    for (let [killMs, isOver] = [0, false]; !isOver; killMs++)
+      await inLogWorld(
+        async (t) => {
+          await appendSmall(t, 4)
+          await t.manager.checkpoint()
+          const intervalBytes = await prepare(t)
+          void t.manager.checkpoint().then(() => (isOver = true))
+          await t.world.sleep(killMs)
+          indexEvery(t, intervalBytes)
+          await t.crash("kill")
+          await t.manager.checkpoint()
+          await t.crash("power", { keep: 0 })
+          const found = await t.log.offsetForTimestamp(startMs + latestOffset)
+          assert.equal(found?.offset, latestOffset, `killed after ${killMs} ms`)
+        },
+        { config: options.config, disk: { writeBackChance: 0, latencyNs: { least: 1e6, spread: 0 } } },
+      )
+  })

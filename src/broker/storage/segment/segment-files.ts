@@ -20,8 +20,9 @@ export async function persistIndexes(disk: Disk, path: string, segment: Segment)
   const { count: timeEntries, bytes: timeBytes } = timeIndex.entries
   const timeTail = Buffer.from(timeIndex.entries.encoded(segment.persistedTimeEntries))
   const { rewinds } = segment
-  await writeTail(disk, `${path}/${segment.fileName(segmentSuffixes.offsetIndex)}`, offsetTail, offsetBytes)
+  // The times are written first: a start takes the largest timestamp up to the last offset entry from them.
   await writeTail(disk, `${path}/${segment.fileName(segmentSuffixes.timeIndex)}`, timeTail, timeBytes)
+  await writeTail(disk, `${path}/${segment.fileName(segmentSuffixes.offsetIndex)}`, offsetTail, offsetBytes)
   // Entries that were undone or rebuilt meanwhile must be written again.
   if (segment.rewinds === rewinds && segment.offsetIndex === offsetIndex) {
     segment.persistedOffsetEntries = offsetEntries

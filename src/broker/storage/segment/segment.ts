@@ -63,7 +63,7 @@ export class Segment {
   /** Entries of the offset and time index that are in their files. */
   persistedOffsetEntries = 0
   persistedTimeEntries = 0
-  /** Calls of `rewind`. After those that are not persisted, the files may have entries of removed records. */
+  /** Calls of `rewind`, and recoveries. After those that are not persisted, the files may have outdated entries. */
   rewinds = 0
   persistedRewinds = 0
   offsetIndex: OffsetIndex | undefined
