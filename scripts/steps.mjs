@@ -8,7 +8,6 @@ const loop = (...args) => [built("compat", ...args, "--seed", "1")]
 
 /** Each step is a list of commands for Node. */
 const ofRelease = {
-  "stored-results": [["scripts/full-report.mjs"], built("verify/soak", "--report"), ["scripts/figures-report.mjs"]],
   types: [
     [tools.nativeTsc, "--noEmit"],
     [tools.nativeTsc, "-p", "src/services/console/web"],
@@ -46,6 +45,8 @@ const ofRelease = {
   regression: [built("bench", "regression")],
   librdkafka: [built("compat", "librdkafka-suite", "--groups", "core")],
   "kafka-suite": [built("compat", "kafka-suite", "--groups", "quick")],
+  // Comes last, so that searches can end while the other steps run.
+  "stored-results": [["scripts/full-report.mjs"], built("verify/soak", "--report"), ["scripts/figures-report.mjs"]],
 }
 
 /** The steps that are too long for the release check. */
