@@ -52,6 +52,7 @@ class ShareRun implements Time {
   readonly #counts = { deliveries: 0, redeliveries: 0, renewals: 0, refusals: 0, letters: 0 }
   #phase: "working" | "finishing" | "over" = "working"
   #calmFromMs = 0
+  #healedLeaders = ""
   #fault: Promise<void> | undefined
   #values = 0
 
@@ -74,7 +75,19 @@ class ShareRun implements Time {
   }
 
   isCalmSince(ms: number): boolean {
+    // Leaderships return to a broker some seconds after its fault has ended.
+    if (this.#calmFromMs > 0 && this.#calmFromMs <= ms && this.#leaders !== this.#healedLeaders) this.#calmDown()
     return this.#calmFromMs <= ms
+  }
+
+  get #leaders(): string {
+    const { topics } = this.#site.image
+    return [topic, shareStateTopic].flatMap((name) => topics.get(name)?.partitions.map(({ leader }) => leader)).join()
+  }
+
+  #calmDown(): void {
+    this.#healedLeaders = this.#leaders
+    this.#calmFromMs = this.nowMs + afterFaultMs
   }
 
   async run(): Promise<Record<string, number>> {
@@ -186,7 +199,7 @@ class ShareRun implements Time {
     this.#calmFromMs = Number.POSITIVE_INFINITY
     await fault()
     await this.#heal()
-    this.#calmFromMs = this.nowMs + afterFaultMs
+    this.#calmDown()
     this.#fault = undefined
   }
 
