@@ -233,7 +233,10 @@ class MirrorRun {
     await b.alter("resume")
     await this.#disturb(b)
     await this.#catchUp(b, a)
+    const isEmpty = endsAtGap && (await b.offset(0, -2)) === writer.endOf(0)
     if (this.#random.chance(0.5)) await this.#faults.blackout(b)
+    // A follower may not have learnt where an empty log begins. As the new leader it asks the source.
+    if (isEmpty) await this.#catchUp(b, a)
     const after = await b.read(0)
     const end = endsAtGap ? Math.max(after.highWatermark, b.mirrored(0)!.gapEndOffset) : after.highWatermark
     expect(end === (await a.offset(0, -1)), "the records after a gap are lost")
