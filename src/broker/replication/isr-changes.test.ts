@@ -46,6 +46,24 @@ test("a proposal is repeated until the controller decides, and stays valid until
   })
 })
 
+test("only a proposal whose request has failed is marked as repeated", (context) =>
+  inReplicationWorld(async (t) => {
+    await t.createTopic()
+    const { mock } = context.mock.method(t.controller, "alterPartition")
+    for (const isReachable of [true, false, true]) {
+      t.crash(2)
+      t.controller.isReachable = isReachable
+      await t.start(2)
+      await t.pass(500)
+      t.controller.isReachable = true
+      await t.converged()
+    }
+    assert.deepEqual(
+      mock.calls.map(({ arguments: [request] }) => request.isRepeated),
+      [false, true, false],
+    )
+  }))
+
 // KIP-841, KIP-903.
 test("a broker that is fenced, shuts down or has restarted since does not join", async () => {
   await inReplicationWorld(async (t) => {

@@ -39,6 +39,8 @@ export class IsrChanges {
   #waiting: Partition[] = []
   #isAsking = false
   #isComing = false
+  /** Some waiting proposals were in a request that has failed, and that may still reach a controller. */
+  #isRepeating = false
   #retry: Timer | undefined
   #stopped = false
 
@@ -75,6 +77,7 @@ export class IsrChanges {
       },
     )
     this.#isAsking = false
+    this.#isRepeating = again.length > 0 || (this.#isRepeating && this.#waiting.length > 0)
     if (this.#stopped) return
     if (again.length === 0) return this.#ask()
     for (const { partition } of again) this.#waiting.push(partition)
@@ -107,6 +110,7 @@ export class IsrChanges {
     return {
       brokerId,
       brokerEpoch,
+      isRepeated: this.#isRepeating,
       topics: [...byTopic].map(([topicId, partitions]) => ({
         topicId,
         partitions: partitions.map(({ partition, leaderEpoch, partitionEpoch }) => {

@@ -3,9 +3,11 @@ import { test } from "node:test"
 import { Reader } from "../../core/base/reader.js"
 import { BufferPool } from "../../core/base/buffer-pool.js"
 import { SharedReceiveBuffer } from "../../core/net/frame-reader.js"
+import { PeerError } from "../../core/net/peer.js"
 import { PeerConnection } from "../../core/net/peer-connection.js"
 import { RequestMemory } from "../../core/net/request-memory.js"
 import { Server } from "../../core/net/server.js"
+import { alterPartition } from "../../core/protocol/messages/alter-partition.js"
 import { apiVersions } from "../../core/protocol/messages/api-versions.js"
 import { describeCluster } from "../../core/protocol/messages/describe-cluster.js"
 import { decodeRequestHeader, encodeResponse } from "../../core/protocol/request-header.js"
@@ -62,6 +64,26 @@ test("a request to a controller that lost power is repeated when it leads again 
     channel.onLeaderChanged({ leaderId: 1, epoch: 2, address })
     assert.equal((await asked).clusterId, "one")
     assert.ok(world.nowMs - fromMs < 1000, `after ${world.nowMs - fromMs} ms`)
+    channel.close()
+  })
+})
+
+test("after an attempt without a response, the request for repetitions is sent", async () => {
+  await simulate("a lost response", async (world) => {
+    const marks: unknown[] = []
+    const peer = {
+      async request(_api: unknown, { isRepeated }: { isRepeated: boolean }) {
+        if (marks.push(isRepeated) === 1) throw new PeerError("closed", "the connection was reset")
+        return { response: { errorCode: 0 } }
+      },
+      close() {},
+    }
+    const { env } = world.addNode("broker")
+    const channel = new ControllerChannel({ env, nodeId: 2, connect: () => peer as never, local: undefined })
+    channel.onLeaderChanged({ leaderId: 1, epoch: 1, address: { host: "controller", port: 9093 } })
+    const request = { brokerId: 2, topics: [], isRepeated: false }
+    await channel.request(alterPartition, request, { timeoutMs: 1000, repeated: { ...request, isRepeated: true } })
+    assert.deepEqual(marks, [false, true])
     channel.close()
   })
 })

@@ -52,6 +52,13 @@ function laneOf({ key }: Api): Lane {
   return [envelope, createTopics, alterMirror, alterQueue].some((api) => api.key === key) ? "clients" : "partitions"
 }
 
+interface RequestOptions<A extends Api> {
+  readonly timeoutMs: number
+  readonly givesUp?: (waitedMs: number) => boolean
+  /** Is sent instead of the request after an attempt without a response. */
+  readonly repeated?: RequestInputOf<A>
+}
+
 export class ControllerChannel {
   #active: ActiveController = { leaderId: -1, epoch: -1, address: undefined }
   readonly #peers = new Map<Lane, Peer>()
@@ -88,11 +95,12 @@ export class ControllerChannel {
   async request<A extends Api>(
     api: A,
     request: RequestInputOf<A>,
-    { timeoutMs, givesUp }: { readonly timeoutMs: number; readonly givesUp?: (waitedMs: number) => boolean },
+    { timeoutMs, givesUp, repeated = request }: RequestOptions<A>,
   ): Promise<ResponseOf<A>> {
     const { clock } = this.options.env
     const deadlineMs = clock.monotonicMs() + timeoutMs
     let last: PeerError | undefined
+    let next = request
     for (;;) {
       const leftMs = deadlineMs - clock.monotonicMs()
       if (this.#closed) throw new PeerError("closed", "this node stops")
@@ -100,7 +108,7 @@ export class ControllerChannel {
         throw last ?? new PeerError("unreachable", "no controller is known")
       const asked = this.#active
       try {
-        const response = await this.#ask(api, request, leftMs)
+        const response = await this.#ask(api, next, leftMs)
         if (response !== undefined && errorCodeOf(response) !== Errors.NOT_CONTROLLER) return response
         if (response !== undefined)
           last = new PeerError("unreachable", `node ${asked.leaderId} is not the active controller`)
@@ -108,6 +116,7 @@ export class ControllerChannel {
         if (!(error instanceof PeerError)) throw error
         if (error.code === "unsupported" || error.code === "malformed") throw error
         last = error
+        next = repeated
       }
       if (this.#active === asked || this.#active.leaderId === -1) await this.#pauses.pause(controllerRetryMs)
     }

@@ -76,6 +76,7 @@ const ownTagsFrom = 10_000
 /** All fields that Ottla adds to messages of Kafka. */
 const ownFields = [
   "AllocateProducerIdsRequest.usedProducerId",
+  "AlterPartitionRequest.isRepeated",
   "AssignReplicasToDirsRequest.directories.topics.partitions.movedFrom",
   "BrokerHeartbeatRequest.backlogs",
   "BrokerHeartbeatRequest.commitWaits",

@@ -158,7 +158,11 @@ export class BrokerRole {
       cluster: {
         connect,
         endpointOf: (brokerId) => this.#endpointOf(brokerId),
-        alterPartition: (request) => this.#ask(alterPartition, request),
+        alterPartition: (request) =>
+          this.channel.request(alterPartition, request, {
+            timeoutMs: controllerRequestTimeoutMs,
+            repeated: { ...request, isRepeated: true },
+          }),
         brokerEpoch: () => this.#lifecycle.brokerEpoch,
         stallsMs,
         throttles: {

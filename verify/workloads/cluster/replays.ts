@@ -5,10 +5,13 @@
  * do not attribute them to the original sender. Responses are ignored.
  */
 import type { Receiver } from "../../../src/core/env/env.js"
+import { Errors } from "../../../src/core/protocol/errors.js"
+import { alterPartition } from "../../../src/core/protocol/messages/alter-partition.js"
 import type { SimulatedNode } from "../../../src/core/sim/node.js"
 import type { SeededRandom } from "../../../src/core/sim/random.js"
 import type { WireFrame } from "../../../src/core/sim/wire-tap.js"
 import { controllerPort } from "./model.js"
+import { decodeRequest, decodeResponse } from "./watch-requests.js"
 
 /** Requests to controllers that are valid only when they are sent, and must have no effect later. */
 const replayedApis = [
@@ -39,6 +42,7 @@ export class Replays {
   ) {}
 
   passed(frame: WireFrame): void {
+    if (frame.request !== undefined && frame.api.key === alterPartition.key) this.#answered(frame, frame.request)
     if (frame.request !== undefined || !(replayedApis as readonly string[]).includes(frame.api.name)) return
     let others = this.#kept.get(frame.api.name)
     if (others === undefined) this.#kept.set(frame.api.name, (others = []))
@@ -49,6 +53,16 @@ export class Replays {
     const one = { to: frame.to, frame: Buffer.concat([size, frame.bytes]) }
     if (others.length < kept) others.push(one)
     else others[this.random.int(kept)] = one
+  }
+
+  /** A refused proposal may be accepted later. Unless its sender has repeated it, no network has a copy of it. */
+  #answered(response: WireFrame, request: WireFrame): void {
+    const answers = decodeResponse(alterPartition, response).topics.flatMap(({ partitions }) => partitions)
+    if (answers.every(({ errorCode }) => errorCode !== Errors.INELIGIBLE_REPLICA)) return
+    if (decodeRequest(alterPartition, request).isRepeated) return
+    const others = this.#kept.get(request.api.name)?.filter(({ frame }) => !frame.subarray(4).equals(request.bytes))
+    if (others?.length) this.#kept.set(request.api.name, others)
+    else this.#kept.delete(request.api.name)
   }
 
   /** Sends one of them again, to the original node or to another one, which may be the leader by now. */

@@ -193,3 +193,15 @@ test("a leader that has recovered from an unclean election reports it with its f
   assert.equal(t.alterIsr("a", [2, 1]), 0)
   assert.equal(t.state("a"), "2@1 isr 2,1")
 })
+
+test("after a repeated proposal is refused, its first request cannot be accepted", () => {
+  const t = cluster()
+  const { partitionEpoch } = t.partition("a")
+  t.fence(3)
+  assert.equal(t.alterIsr("a", [2, 1, 3]), Errors.INELIGIBLE_REPLICA)
+  assert.equal(t.partition("a").partitionEpoch, partitionEpoch)
+  assert.equal(t.alterIsr("a", [2, 1, 3], { isRepeated: true }), Errors.INELIGIBLE_REPLICA)
+  t.unfence(3)
+  assert.equal(t.alterIsr("a", [2, 1, 3], { partitionEpoch }), Errors.INVALID_UPDATE_VERSION)
+  assert.deepEqual(t.partition("a").isr, [2, 1])
+})

@@ -12,7 +12,7 @@ import { changedPartition } from "../../metadata/replay.js"
 import { Errors, type ErrorCode } from "../../../core/protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../../core/protocol/message.js"
 import type { alterPartition as alterPartitionApi } from "../../../core/protocol/messages/alter-partition.js"
-import { type ControllerView, hasDirectory } from "./controller-view.js"
+import { type ControllerView, hasDirectory, partitionChange } from "./controller-view.js"
 import { staleEpoch } from "./heartbeat.js"
 import { leaderRecovery, replicaDirectory } from "./partition-change.js"
 import type { Place } from "./partition-index.js"
@@ -48,7 +48,7 @@ export function alterPartition(
       // The second proposal depends on the state that the first one changes.
       if (seen.has(key)) return refused(proposal, Errors.INVALID_REQUEST)
       seen.add(key)
-      return alterOne(view, request.brokerId, topicId, proposal, records)
+      return alterOne(view, request, topicId, proposal, records)
     }),
   }))
   return { records, response: { throttleTimeMs: 0, errorCode: Errors.NONE, topics } }
@@ -65,7 +65,7 @@ const refused = ({ partitionIndex }: Proposal, errorCode: ErrorCode): PartitionR
 
 function alterOne(
   view: ControllerView,
-  brokerId: BrokerId,
+  { brokerId, isRepeated }: Request,
   topicId: Uuid,
   proposal: Proposal,
   records: MetadataRecord[],
@@ -77,6 +77,9 @@ function alterOne(
   const members = membersOf(proposal)
   const place = { topic: topic.name, topicId, partition: proposal.partitionIndex }
   const error = problem(view, brokerId, place, proposal, members)
+  // An empty change raises the partition's epoch. The leader stops waiting for a refused replica, so the delayed first
+  // request must not add it when it has become eligible.
+  if (error === Errors.INELIGIBLE_REPLICA && isRepeated) records.push(partitionChange(place, {}))
   if (error !== Errors.NONE) return refused(proposal, error)
   const record = view.change(place, {
     isr: members.map((member) => member.brokerId),

@@ -3,7 +3,7 @@
  *
  * New in v2: topic ids (KIP-841); v3: the broker epoch of each in-sync replica (KIP-903).
  */
-import { array, int16, int32, int64, int8, uuid } from "../field.js"
+import { array, bool, int16, int32, int64, int8, uuid } from "../field.js"
 import { api } from "../message.js"
 
 export const alterPartition = api({
@@ -34,6 +34,8 @@ export const alterPartition = api({
         partitionEpoch: int32(),
       }),
     }),
+    // Ottla's own: an earlier request with these proposals got no response, and may still arrive
+    isRepeated: bool({ taggedVersions: "3+", tag: 10_000, default: false, ignorable: true }),
   },
   response: {
     throttleTimeMs: int32(),
