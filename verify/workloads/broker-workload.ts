@@ -218,7 +218,8 @@ class BrokerRun {
         retentionMs,
         retentionBytes,
         wallMsMax: model.wallMsMax,
-        remainingBytes: bytes,
+        // As in Kafka, the size of a log includes the records that are not committed yet.
+        remainingBytes: bytes + (topic.unansweredBytes.get(index) ?? 0),
       },
       topic.timestampsOf(index),
     )

@@ -34,6 +34,8 @@ export class TopicModel {
   isLive = true
   /** By partition: the offset below which a deletion was requested. */
   readonly deletable = new Map<number, number>()
+  /** By partition: the bytes of batches that were sent without a response, which a crash may have removed. */
+  readonly unansweredBytes = new Map<number, number>()
   readonly timestamps = new Map<number, Map<number, number>>()
 
   constructor(

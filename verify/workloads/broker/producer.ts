@@ -242,6 +242,8 @@ export class SimulatedProducer {
     const patienceMs = hasNetworkFaults(this.model.options) ? this.model.options.patienceMs : requestTimeoutMs
     const answer = await client.send(produce, speaks, request, patienceMs)
     if (!answer.ok) {
+      for (const { topic, partition, bytes } of batches)
+        topic.unansweredBytes.set(partition, (topic.unansweredBytes.get(partition) ?? 0) + bytes.length)
       for (const batch of batches) this.#undecided(batch)
       return false
     }
