@@ -64,6 +64,26 @@ test("only a proposal whose request has failed is marked as repeated", (context)
     )
   }))
 
+test("a proposal for a newer epoch is not marked, also if the metadata arrives before the refusal", (context) =>
+  inReplicationWorld(async (t) => {
+    await t.createTopic()
+    t.crash(2)
+    t.controller.isReachable = false
+    await t.start(2)
+    await t.pass(500)
+    const { partitionEpoch } = t.controller.partition("t")
+    const answer = t.controller.alterPartition.bind(t.controller)
+    context.mock.method(t.controller, "alterPartition", (request) => {
+      t.controller.refuseNext.push(Errors.INELIGIBLE_REPLICA)
+      const response = answer(request)
+      if (request.isRepeated) t.controller.change("t", 0, {})
+      return t.world.sleep(1000).then(() => response)
+    })
+    t.controller.isReachable = true
+    await t.pass(10_000)
+    assert.equal(t.controller.partition("t").partitionEpoch, partitionEpoch + 1)
+  }))
+
 // KIP-841, KIP-903.
 test("a broker that is fenced, shuts down or has restarted since does not join", async () => {
   await inReplicationWorld(async (t) => {

@@ -39,8 +39,8 @@ export class IsrChanges {
   #waiting: Partition[] = []
   #isAsking = false
   #isComing = false
-  /** Some waiting proposals were in a request that has failed, and that may still reach a controller. */
-  #isRepeating = false
+  /** The last proposal of each partition whose request has failed. That request may still reach a controller. */
+  readonly #failed = new WeakMap<Partition, Proposal>()
   #retry: Timer | undefined
   #stopped = false
 
@@ -77,10 +77,12 @@ export class IsrChanges {
       },
     )
     this.#isAsking = false
-    this.#isRepeating = again.length > 0 || (this.#isRepeating && this.#waiting.length > 0)
     if (this.#stopped) return
     if (again.length === 0) return this.#ask()
-    for (const { partition } of again) this.#waiting.push(partition)
+    for (const proposal of again) {
+      this.#failed.set(proposal.partition, proposal)
+      this.#waiting.push(proposal.partition)
+    }
     this.#retry = this.options.env.timers.after(isrRetryMs, () => {
       this.#retry = undefined
       void this.#ask()
@@ -110,7 +112,10 @@ export class IsrChanges {
     return {
       brokerId,
       brokerEpoch,
-      isRepeated: this.#isRepeating,
+      isRepeated: proposals.some(({ partition }) => {
+        const failed = this.#failed.get(partition)
+        return failed !== undefined && stands(failed)
+      }),
       topics: [...byTopic].map(([topicId, partitions]) => ({
         topicId,
         partitions: partitions.map(({ partition, leaderEpoch, partitionEpoch }) => {
