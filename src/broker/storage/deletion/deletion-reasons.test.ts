@@ -35,7 +35,7 @@ const places: Readonly<Record<string, readonly [number, string]>> = {
   "broker/storage/producers/inner-snapshots.ts": [1, "snapshots that later ones replace"],
   "broker/storage/files/rewritten-file.ts": [1, "indexes and temporary files"],
   "broker/storage/deletion/segment-deletion.ts": [3, checked],
-  "broker/storage/segment/segment-files.ts": [2, "an index without entries"],
+  "broker/storage/segment/segment-files.ts": [3, "an index without entries, or one that is built again"],
   "broker/storage/space/removals.ts": [5, "files and folders that were deleted with a reason"],
   "broker/storage/space/repeating-disk.ts": [2, "passes calls on"],
   "broker/storage/recovery/tail.ts": [1, "a temporary file"],

@@ -31,8 +31,10 @@ export class LogCommon extends LogOffsets {
   /** The last part of `path`. */
   folder!: string
   #config!: LogConfig
-  /** Ordered by base offset and never empty. The last one is active. */
-  /** Empty while a full truncation removes the files. Only appends and tasks of `serially` never see that. */
+  /**
+   * Ordered by base offset. The last one is active. Empty only while a full truncation removes the files, which appends
+   * and tasks of `serially` never see.
+   */
   segments: Segment[]
   offlineReason: string | undefined
   closing = false

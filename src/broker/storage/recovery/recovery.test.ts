@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { mediumReadBytesMax } from "../../../core/env/env.js"
 import type { Inode } from "../../../core/sim/inode.js"
+import { rewriteFrom } from "../files/rewritten-file.js"
 import { inLogWorld, type LogWorld, startMs } from "../fixtures/log-world.js"
 
 const options = { config: { segmentBytes: 1 << 30 }, disk: { writeBackChance: 0 } }
@@ -110,3 +111,49 @@ for (const [name, prepare] of Object.entries(indexChanges))
         { config: options.config, disk: { writeBackChance: 0, latencyNs: { least: 1e6, spread: 0 } } },
       )
   })
+
+/** Only the first batches have late times, so that an index without their entries hides them. */
+async function appendAndStop(t: LogWorld, isSealed: boolean): Promise<void> {
+  indexEvery(t, 200)
+  await appendSmall(t, 30)
+  if (isSealed) t.log.roll()
+  await appendSmall(t, 1)
+  await t.manager.checkpoint()
+  t.node.crash("kill")
+  t.node.restart()
+}
+
+const latestIn = async (t: LogWorld) => (await t.log.offsetForTimestamp(startMs + latestOffset))?.offset
+
+for (const isSealed of [false, true]) {
+  const kind = isSealed ? "a sealed" : "the active"
+
+  test(`an emptied time index of ${kind} segment is built again`, () =>
+    inLogWorld(async (t) => {
+      await appendAndStop(t, isSealed)
+      await rewriteFrom(t.node.env.disk, `${segment}.timeindex`, 0, Buffer.alloc(0))
+      await t.open()
+      assert.equal(await latestIn(t), latestOffset)
+    }, options))
+
+  for (const lost of [`${segment}.timeindex`, `${segment}.index`, "/data/t-0/leader-epoch-checkpoint"])
+    test(`the latest time of ${kind} segment survives a crash at each step of a rebuild without ${lost}`, async () => {
+      for (const crash of ["kill", "power"] as const)
+        for (let [crashMs, isOver] = [0, false]; !isOver; crashMs++)
+          await inLogWorld(
+            async (t) => {
+              await appendAndStop(t, isSealed)
+              await t.node.env.disk.unlink(lost)
+              t.options.config = { ...t.options.config, indexIntervalBytes: 400 }
+              await t.open()
+              void latestIn(t)
+                .then(() => t.manager.checkpoint())
+                .then(() => (isOver = true))
+              await t.world.sleep(crashMs)
+              await t.crash(crash)
+              assert.equal(await latestIn(t), latestOffset, `${crash} after ${crashMs} ms`)
+            },
+            { config: options.config, disk: { writeBackChance: 0, latencyNs: { least: 1e6, spread: 0 } } },
+          )
+    })
+}

@@ -31,6 +31,8 @@ export async function resumeFromIndexes(
     (await readAhead(file, header, batchHeaderBytes, at, 0)) === batchHeaderBytes
   if (!(await readsHeader(position))) return start
   if (batchLastOffset(header) !== offsetIndex.lastOffset || batchBaseOffset(header) < segment.baseOffset) return start
+  // The time index has lost entries if it ends before this batch's timestamp.
+  if (batchMaxTimestamp(header) > (timeIndex.last?.timestamp ?? 0)) return start
   const nextOffset = batchBaseOffset(header)
   if (await readsHeader(0)) segment.rollTimestamp = batchMaxTimestamp(header)
   segment.offsetIndex = offsetIndex

@@ -47,11 +47,14 @@ export class SegmentIndexes {
   async loadTimestamp(segment: Segment): Promise<void> {
     if (segment.timestampKnown) return
     const { disk } = this.#common.home.env
-    const { log, timeIndex } = segmentSuffixes
-    const [records, times] = await Promise.all([log, timeIndex].map((each) => disk.stat(this.#pathOf(segment, each))))
+    const { log, offsetIndex, timeIndex } = segmentSuffixes
+    const [records, offsets, times] = await Promise.all(
+      [log, offsetIndex, timeIndex].map((each) => disk.stat(this.#pathOf(segment, each))),
+    )
     // The entry before it shows whether damage has made it too old.
     const length = Math.min(times?.size ?? 0, 2 * timeIndexEntryBytes)
-    const isWhole = length > 0 && times!.size % timeIndexEntryBytes === 0
+    // Without the offset index, a crash may have interrupted a rebuild.
+    const isWhole = offsets !== undefined && length > 0 && times!.size % timeIndexEntryBytes === 0
     const bytes = isWhole ? await this.#fileOf(segment, timeIndex).read(times!.size - length, length) : undefined
     const end = bytes && TimeIndex.parse(segment.baseOffset, bytes, this.#endOffsetOf(segment))
     if (records === undefined || records.size === 0 || end?.entries.bytes !== length)
@@ -98,12 +101,15 @@ export class SegmentIndexes {
       this.#readFile(segment, segmentSuffixes.offsetIndex),
       this.#readFile(segment, segmentSuffixes.timeIndex),
     ])
+    if (times?.length === 0) await this.readRollTimestamp(segment, file)
     if (segment.offsetIndex !== undefined) return
+    const hasLostTimes = times?.length === 0 && segment.rollTimestamp > 0
     const offsetIndex = offsets && OffsetIndex.parse(segment.baseOffset, offsets, segment.size)
     const timeIndex = times && TimeIndex.parse(segment.baseOffset, times, endOffset)
     if (
       offsetIndex === undefined ||
       timeIndex === undefined ||
+      hasLostTimes ||
       offsetIndex.lastOffset >= Math.max(endOffset, segment.baseOffset + 1)
     ) {
       this.#common.home.env.log.log("info", "rebuilding the indexes of a segment", {
