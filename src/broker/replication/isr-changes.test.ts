@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { Errors } from "../../core/protocol/errors.js"
 import { inReplicationWorld, type ReplicationTest } from "./fixtures/replication-test.js"
+import type { AlterRequest } from "./fixtures/tiny-controller.js"
 
 const isrOf = (t: ReplicationTest) => [...t.controller.partition("t").isr].sort()
 
@@ -73,7 +74,7 @@ test("a proposal for a newer epoch is not marked, also if the metadata arrives b
     await t.pass(500)
     const { partitionEpoch } = t.controller.partition("t")
     const answer = t.controller.alterPartition.bind(t.controller)
-    context.mock.method(t.controller, "alterPartition", (request) => {
+    context.mock.method(t.controller, "alterPartition", (request: AlterRequest) => {
       t.controller.refuseNext.push(Errors.INELIGIBLE_REPLICA)
       const response = answer(request)
       if (request.isRepeated) t.controller.change("t", 0, {})

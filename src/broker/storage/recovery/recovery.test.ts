@@ -116,7 +116,7 @@ for (const [name, prepare] of Object.entries(indexChanges))
 async function appendAndStop(t: LogWorld, isSealed: boolean): Promise<void> {
   indexEvery(t, 200)
   await appendSmall(t, 30)
-  if (isSealed) t.log.roll()
+  if (isSealed) t.log.roll(startMs)
   await appendSmall(t, 1)
   await t.manager.checkpoint()
   t.node.crash("kill")
