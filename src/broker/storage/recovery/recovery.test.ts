@@ -128,13 +128,14 @@ const latestIn = async (t: LogWorld) => (await t.log.offsetForTimestamp(startMs 
 for (const isSealed of [false, true]) {
   const kind = isSealed ? "a sealed" : "the active"
 
-  test(`an emptied time index of ${kind} segment is built again`, () =>
-    inLogWorld(async (t) => {
-      await appendAndStop(t, isSealed)
-      await rewriteFrom(t.node.env.disk, `${segment}.timeindex`, 0, Buffer.alloc(0))
-      await t.open()
-      assert.equal(await latestIn(t), latestOffset)
-    }, options))
+  for (const zeros of [0, 24])
+    test(`a time index of ${kind} segment with only ${zeros} zeros is built again`, () =>
+      inLogWorld(async (t) => {
+        await appendAndStop(t, isSealed)
+        await rewriteFrom(t.node.env.disk, `${segment}.timeindex`, 0, Buffer.alloc(zeros))
+        await t.open()
+        assert.equal(await latestIn(t), latestOffset)
+      }, options))
 
   for (const lost of [`${segment}.timeindex`, `${segment}.index`, "/data/t-0/leader-epoch-checkpoint"])
     test(`the latest time of ${kind} segment survives a crash at each step of a rebuild without ${lost}`, async () => {

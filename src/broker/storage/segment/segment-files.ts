@@ -20,15 +20,16 @@ export async function persistIndexes(disk: Disk, path: string, segment: Segment)
   const { count: timeEntries, bytes: timeBytes } = timeIndex.entries
   const timeTail = Buffer.from(timeIndex.entries.encoded(segment.persistedTimeEntries))
   const { rewinds } = segment
-  const offsetsPath = `${path}/${segment.fileName(segmentSuffixes.offsetIndex)}`
+  // Compaction and retention can rename the segment between two steps.
+  const pathOf = (suffix: string): string => `${path}/${segment.fileName(suffix)}`
   // Removes the offset index before a rebuild. After a crash, it would make an unfinished time index look complete.
-  if (segment.persistedOffsetEntries === 0 && ((await disk.stat(offsetsPath))?.size ?? 0) > 0) {
-    await disk.unlink(offsetsPath)
+  if (segment.persistedOffsetEntries === 0 && ((await disk.stat(pathOf(segmentSuffixes.offsetIndex)))?.size ?? 0) > 0) {
+    await disk.unlink(pathOf(segmentSuffixes.offsetIndex))
     await disk.syncDirectory(path)
   }
   // The times are written first: a start takes the largest timestamp up to the last offset entry from them.
-  await writeTail(disk, `${path}/${segment.fileName(segmentSuffixes.timeIndex)}`, timeTail, timeBytes)
-  await writeTail(disk, offsetsPath, offsetTail, offsetBytes)
+  await writeTail(disk, pathOf(segmentSuffixes.timeIndex), timeTail, timeBytes)
+  await writeTail(disk, pathOf(segmentSuffixes.offsetIndex), offsetTail, offsetBytes)
   // Entries that were undone or rebuilt meanwhile must be written again.
   if (segment.rewinds === rewinds && segment.offsetIndex === offsetIndex) {
     segment.persistedOffsetEntries = offsetEntries

@@ -101,11 +101,12 @@ export class SegmentIndexes {
       this.#readFile(segment, segmentSuffixes.offsetIndex),
       this.#readFile(segment, segmentSuffixes.timeIndex),
     ])
-    if (times?.length === 0) await this.readRollTimestamp(segment, file)
-    if (segment.offsetIndex !== undefined) return
-    const hasLostTimes = times?.length === 0 && segment.rollTimestamp > 0
-    const offsetIndex = offsets && OffsetIndex.parse(segment.baseOffset, offsets, segment.size)
     const timeIndex = times && TimeIndex.parse(segment.baseOffset, times, endOffset)
+    const hasNoTimes = timeIndex?.entries.count === 0
+    if (hasNoTimes) await this.readRollTimestamp(segment, file)
+    if (segment.offsetIndex !== undefined) return
+    const hasLostTimes = hasNoTimes && segment.rollTimestamp > 0
+    const offsetIndex = offsets && OffsetIndex.parse(segment.baseOffset, offsets, segment.size)
     if (
       offsetIndex === undefined ||
       timeIndex === undefined ||
