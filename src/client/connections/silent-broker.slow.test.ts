@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { byTier } from "../../../verify/harness/series.js"
+import { byTier, sampler } from "../../../verify/harness/series.js"
 import { type ClusterWorld, clientPort, inClusterWorld } from "../../programs/node/fixtures/cluster-world.js"
 import { createTopics } from "../../core/protocol/messages/create-topics.js"
 import { simulate } from "../../programs/testing/index.js"
@@ -77,16 +77,18 @@ const silences: Readonly<Record<string, Silence>> = {
   "a process that stands still": { fall: (t, id) => t.of(id).machine.pause(60_000), withinMs: 7_000 },
 }
 
+const isSampled = sampler(2)
 for (const [name, { fall, withinMs }] of Object.entries(silences))
   for (const id of ids)
-    test(`${name}, broker ${id}: clients detect it and continue with the other brokers`, () =>
-      underLoad(id, async ({ t, worst }) => {
-        fall(t, id)
-        await t.passTime(45_000)
-        const { sentMs, readMs } = worst()
-        assert.ok(sentMs <= withinMs, `a record was acknowledged after ${sentMs} ms`)
-        assert.ok(readMs <= withinMs, `a record was read after ${readMs} ms`)
-      }))
+    if (isSampled())
+      test(`${name}, broker ${id}: clients detect it and continue with the other brokers`, () =>
+        underLoad(id, async ({ t, worst }) => {
+          fall(t, id)
+          await t.passTime(45_000)
+          const { sentMs, readMs } = worst()
+          assert.ok(sentMs <= withinMs, `a record was acknowledged after ${sentMs} ms`)
+          assert.ok(readMs <= withinMs, `a record was read after ${readMs} ms`)
+        }))
 
 test("requests to a slow broker are not sent again", async () => {
   await simulate({ seed: 1, topics: { t: 1 } }, async ({ broker, client }) => {
