@@ -5,7 +5,6 @@
  * `main.ts` runs the checks. A check passes if `run` returns, fails if it throws, and is skipped if it throws `Skip`
  * (`work.ts`). `exactPromises` chooses producer settings for checks that run while leaders move.
  */
-import type { Failures } from "../verify/harness/failures.js"
 
 export interface CheckContext {
   readonly bootstrap: string
@@ -19,10 +18,6 @@ export interface CheckContext {
   readonly brokerSettings: Readonly<Record<string, string>>
   /** While the check runs, partition leaders move between nodes, and nodes are killed. */
   readonly leadersMove: boolean
-  /** The check runs as a part of a tier. */
-  readonly isInTier: boolean
-  /** For a check that has parts of its own, or repeats some. */
-  readonly failures: Failures
   /** Returns a topic name that no other check uses. */
   topic(purpose: string): string
 }

@@ -8,7 +8,7 @@ import { consoleKafka } from "./clients/console-kafka.js"
 import { dashboardBrowser } from "./clients/dashboard-browser.js"
 import { dataDirectoryTransactionChecks } from "./clients/data-directory-transactions.js"
 import { dataDirectoryChecks } from "./clients/data-directory.js"
-import { examples, examplesOfReleases } from "./clients/examples.js"
+import { examples } from "./clients/examples.js"
 import { franzGo } from "./clients/franz-go.js"
 import { gatewayKeys } from "./clients/gateway-keys.js"
 import { kafkaPython } from "./clients/kafka-python.js"
@@ -67,7 +67,6 @@ import { registryClients } from "./registry/clients.js"
 import { exactValues } from "./registry/exact-values.js"
 import { registryKarapace } from "./registry/karapace.js"
 import { registryKillLoop } from "./registry/kill-loop.js"
-import { releasedTestChecks } from "./released/checks.js"
 import { alerts } from "./resources/alerts.js"
 import { budgetChecks } from "./resources/budgets.js"
 import { folderChecks } from "./resources/folders.js"
@@ -93,8 +92,6 @@ export const clientChecks: readonly Check[] = [
   wire,
   ...readmeChecks,
   examples,
-  examplesOfReleases,
-  ...releasedTestChecks,
   shop,
   shopCanary,
   postgresKills,

@@ -192,8 +192,6 @@ async function runChecks(): Promise<boolean> {
     against,
     brokerSettings,
     leadersMove: broker instanceof MovingCluster,
-    isInTier: options.tier !== undefined,
-    failures,
     topic: (purpose) => `${purpose}-${run}`,
   }
   const counts = { PASS: 0, FAIL: 0, SKIP: 0 }

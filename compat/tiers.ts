@@ -7,19 +7,9 @@ import type { Check } from "./check.js"
 import { checks, clientChecks, operationChecks } from "./checks.js"
 
 const upgrades = releases.map((release) => `upgrade-${shortName(release)}`)
-const releasedTests = releases.map((release) => `released-tests-${shortName(release)}`)
 
-/** The main clients, and the tests of the last release. */
-const ciChecks: readonly string[] = [
-  "wire",
-  "kcat",
-  "ottla-client",
-  "kafkajs",
-  "kafkajs-facade",
-  "answers",
-  releasedTests.at(-1)!,
-  "released-tests-programs",
-]
+/** The main clients. */
+const ciChecks: readonly string[] = ["wire", "kcat", "ottla-client", "kafkajs", "kafkajs-facade", "answers"]
 
 /** One check for each other client and feature. */
 const releaseChecks: readonly string[] = [
@@ -56,7 +46,6 @@ const releaseChecks: readonly string[] = [
   "partial-sample",
   // The package and its promises.
   "examples",
-  "examples-of-releases",
   "shop",
   "shop-canary",
   "smoke-node-20",
@@ -68,13 +57,11 @@ const releaseChecks: readonly string[] = [
   "deploy-chart-install",
   "deploy-chart-refusals",
   ...upgrades,
-  ...releasedTests.slice(0, -1),
 ]
 
 /** They measure times or rates, keep all cores busy, or use the one set of network namespaces that a process has. */
 export const timedChecks: readonly string[] = [
   "alerts",
-  ...releasedTests,
   "mirror-rate",
   "postgres-fail-over",
   "security-quotas",

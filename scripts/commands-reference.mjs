@@ -1,15 +1,4 @@
 // Writes the reference of commands and flags from the declarations that `--help` uses.
-import { register } from "node:module"
-
-/** Loading the tree of commands runs the command in `process.argv`, so it gets one that prints nothing. */
-async function loadRoutes(built) {
-  register("../build/verify/promises/table-hook.js", import.meta.url)
-  const { argv } = process
-  process.argv = [...argv.slice(0, 2), "__complete", "no-such-command"]
-  const { privateTables } = await built("programs/cli/main.js")
-  process.argv = argv
-  return privateTables.routes
-}
 
 function commandsOf(name, target) {
   if (!("getAllEntries" in target)) return [{ name, target }]
@@ -58,7 +47,7 @@ function flagRows({ flags = {}, aliases = {} }) {
 const commonCommandsMin = 20
 
 export async function commandsPage({ built, generated, table, code }) {
-  const commands = commandsOf("ottla", await loadRoutes(built))
+  const commands = commandsOf("ottla", (await built("programs/cli/run.js")).routes)
   const all = commands.flatMap(({ target }) => flagRows(target.parameters)).map((row) => JSON.stringify(row))
   const common = [...new Set(all)].filter((row) => all.filter((each) => each === row).length >= commonCommandsMin)
   const isCommon = (row) => common.includes(JSON.stringify(row))

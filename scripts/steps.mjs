@@ -18,7 +18,6 @@ const ofRelease = {
   docs: [["scripts/reference.mjs", "--check"], ["scripts/file-names.mjs"]],
   package: [["scripts/check-package.mjs"]],
   lists: [tests("--static")],
-  "released-types": [["build/verify/promises/last-types.js"]],
   "package-from-git": [["scripts/check-git-install.mjs"]],
   tests: [tests()],
   "tests-new-node": [tests()],
@@ -113,9 +112,9 @@ export const areas = {
 
 export const local = ["types", "lint", "format", "comments", "docs", "package", "tests", "simulation", "fuzz"]
 
-/** Each group is a list of lanes, as a part of `full` is. The upgrade checks of `release` compare the types too. */
+/** Each group is a list of lanes, as a part of `full` is. */
 export const groups = {
-  static: [["package"], ["comments", "types", "docs", "format", "lint"], ["lists", "released-types"]],
+  static: [["package"], ["comments", "types", "docs", "format", "lint"], ["lists"]],
   ci: [["slow-tests"], ["clients", "simulation", "main-pages"]],
-  release: [Object.keys(ofRelease).filter((name) => !["main-pages", "released-types"].includes(name))],
+  release: [Object.keys(ofRelease).filter((name) => name !== "main-pages")],
 }

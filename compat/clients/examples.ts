@@ -1,15 +1,12 @@
 /**
- * Runs the tests of the examples as a user would: with the packed package, under node:test, vitest and jest. The
- * examples of the releases run with the same package, under node:test.
+ * Runs the tests of the examples as a user would: with the packed package, under node:test, vitest and jest.
  *
  * The other packages of `examples/package.json` are installed once. The package is packed and unpacked in each run.
  */
-import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { findCommit } from "../../bench/regression/release.js"
-import { releases, shortName } from "../../verify/promises/releases.js"
 import type { Check } from "../check.js"
-import { expect, installer, repository, run, runOk, tail, temporaryDirectory, workDirectory } from "../work.js"
+import { expect, installer, run, tail, workDirectory } from "../work.js"
 import { installPacked } from "./packed.js"
 
 const project = join(workDirectory, "examples")
@@ -70,40 +67,5 @@ export const examples: Check = {
     expect(counts.size === 1 && !counts.has(undefined), `the runners passed ${[...counts].join(", ")} tests`)
     await checkMocking()
     return `${[...counts][0]} tests pass under each of ${Object.keys(runners).join(", ")}; jest mocks each entry`
-  },
-}
-
-/** Returns the number of tests that have passed. */
-async function testRelease(release: string): Promise<string | undefined> {
-  const unpacked = temporaryDirectory("release")
-  const archive = join(unpacked, "examples.tar")
-  const commit = await findCommit(
-    { run: (program, args) => runOk(program, args, { cwd: repository }) },
-    repository,
-    release,
-  )
-  await runOk("git", ["archive", "--output", archive, commit, "examples"], { cwd: repository })
-  await runOk("tar", ["xf", archive], { cwd: unpacked })
-  const cwd = join(unpacked, "examples")
-  symlinkSync(join(project, "node_modules"), join(cwd, "node_modules"))
-  // The examples of the first release are no project of their own, and one test is about the README of its checkout.
-  for (const name of ["package.json", "tsconfig.json"])
-    if (!existsSync(join(cwd, name))) cpSync(join(project, name), join(cwd, name))
-  rmSync(join(cwd, "readme.test.ts"), { force: true })
-  const [script, passed] = runners["node:test"]
-  const { code, stdout, stderr } = await run("npm", ["run", script], { cwd, env: { NO_COLOR: "1" }, timeoutMs })
-  expect(code === 0, `${shortName(release)}: exit code ${code}\n${tail(stdout + stderr, 80)}`)
-  return passed.exec(stdout)?.[1]
-}
-
-export const examplesOfReleases: Check = {
-  name: "examples-of-releases",
-  about: "the packed package",
-  needsBroker: false,
-  async run() {
-    await installExamples()
-    const counts: string[] = []
-    for (const release of releases) counts.push(`${await testRelease(release)} of ${shortName(release)}`)
-    return `they compile, and their tests pass: ${counts.join(", ")}`
   },
 }

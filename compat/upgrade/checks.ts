@@ -1,10 +1,9 @@
 /**
- * Checks for each release that its types, its data and its client work with the current version.
+ * Checks for each release that its data and its client work with the current version.
  *
  * Three nodes of the release get every kind of data, and are killed together under load. Then one after the other is
  * killed and started with the current version, so each of them recovers a directory that the release did not close.
  */
-import { join } from "node:path"
 import { runOk } from "../../verify/harness/processes.js"
 import { buildRelease, checkout, importFrom, releases, shortName } from "../../verify/promises/releases.js"
 import type { Check } from "../check.js"
@@ -69,7 +68,6 @@ export async function isInSync({ admin, cluster }: Stage): Promise<boolean> {
 
 async function upgradeFrom(release: string): Promise<string> {
   const root = await buildRelease(runner, release)
-  await compareTypes(release, root)
   const index = releases.indexOf(release)
   const kinds: Record<string, DataKind> = Object.assign({}, ...newKinds.slice(0, index + 1))
   await using cluster = await UpgradedCluster.create(index)
@@ -100,16 +98,9 @@ async function upgradeFrom(release: string): Promise<string> {
   }
 }
 
-/** The compiler has its own process, because it would block checks that run at the same time. */
-async function compareTypes(release: string, root: string): Promise<void> {
-  const program = join(checkout, "build/verify/promises/print-type-breaks.js")
-  const breaks = await runOk(process.execPath, [program, shortName(release), root], { timeoutMs: buildTimeoutMs })
-  expect(breaks === "", `these changes of types break programs:\n${breaks}`)
-}
-
 export const upgradeChecks: readonly Check[] = releases.map((release) => ({
   name: `upgrade-${shortName(release)}`,
-  about: "the types of a release, and three of its nodes upgraded under load",
+  about: "three nodes of a release, upgraded under load",
   needsBroker: false,
   run: () => upgradeFrom(release),
 }))

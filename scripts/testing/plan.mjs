@@ -31,7 +31,7 @@ export const staticFiles = [
   "verify/manual-lists.test.ts",
   "verify/manual-types.process.test.ts",
   "verify/mutants/mutants.slow.test.ts",
-  "verify/promises/public-names.process.test.ts",
+  "verify/public-calls.process.test.ts",
 ]
 
 /** Loading and compiling a node takes seconds, so groups are large. Several groups are needed to use all cores. */

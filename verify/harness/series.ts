@@ -1,6 +1,6 @@
 /**
  * Chooses how many seeds, rows and tests of a file run. `npm test -- --long`, a step of `npm run check -- full`, runs
- * all of them. `compat/released/selection.ts` knows these forms, so a file that only adds them counts as unchanged.
+ * all of them.
  */
 
 /** `if (isLong) test(...)` leaves a test to the long series. */

@@ -1,10 +1,8 @@
-/** Lists the released commits, builds them, and finds their stored names. */
-import { existsSync, readFileSync } from "node:fs"
+/** Lists the released commits, and builds them. */
 import { join } from "node:path"
 import { fileURLToPath, pathToFileURL } from "node:url"
 import type { Processes } from "../../bench/processes.js"
 import { buildCommit, findCommit } from "../../bench/regression/release.js"
-import { Names } from "./names.js"
 
 /** Oldest first. The hashes are complete, because git cannot fetch a short one. */
 export const releases: readonly string[] = [
@@ -20,10 +18,6 @@ export const checkout: string = fileURLToPath(new URL("../../..", import.meta.ur
 
 export const shortName = (release: string): string => release.slice(0, 7)
 
-export const namesFile = (name: string): string => join(checkout, "verify/promises", `${name}.txt`)
-
-export const storedNames = (name: string): Names => Names.parse(readFileSync(namesFile(name), "utf8"))
-
 /** Returns the root of the build. A commit that the clone lacks is fetched from origin. Errors: ProcessError. */
 export async function buildRelease(runner: Pick<Processes, "run">, release: string): Promise<string> {
   const hash = await findCommit(runner, checkout, release)
@@ -32,12 +26,3 @@ export async function buildRelease(runner: Pick<Processes, "run">, release: stri
 
 export const importFrom = <Module>(root: string, path: string): Promise<Module> =>
   import(pathToFileURL(join(root, path)).href)
-
-/**
- * Returns the path of a built module, such as `core/observe/metrics`, in a build. The releases up to 0.2.0 have no
- * folders for areas.
- */
-export function modulePath(root: string, module: string): string {
-  const hasAreas = existsSync(join(root, "src/core"))
-  return `build/src/${hasAreas ? module : module.replace(/^(core|services|programs)\//, "")}.js`
-}
