@@ -13,14 +13,7 @@ import { BrokerClocks } from "./rules/broker-clocks.js"
 import { BrokerSessions } from "./rules/broker-sessions.js"
 import type { ControllerView } from "./rules/controller-view.js"
 import { type Handicap, Handicaps } from "./rules/handicaps.js"
-import {
-  brokerState,
-  type HeartbeatRequest,
-  type HeartbeatResult,
-  ignoresMirrors,
-  onHeartbeat,
-  staleEpoch,
-} from "./rules/heartbeat.js"
+import { brokerState, type HeartbeatRequest, type HeartbeatResult, onHeartbeat, staleEpoch } from "./rules/heartbeat.js"
 import { type RegistrationRequest, registerBroker } from "./rules/registration.js"
 import { ReturningLeaders } from "./rules/returning-leaders.js"
 import { type Evidence, type Probation, SlowBrokers } from "./rules/slow-brokers.js"
@@ -30,7 +23,6 @@ import { isDemotedByOperator } from "../metadata/demotions.js"
 import { type BrokerRegistration, type Endpoint, isAlive, type MetadataImage } from "../metadata/image.js"
 import { machinesIn } from "../metadata/machines.js"
 import type { MetadataRecord } from "../metadata/records.js"
-import { RareWarning } from "../../core/observe/rare-warning.js"
 import { Errors, type ErrorCode } from "../../core/protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../core/protocol/message.js"
 import type { brokerHeartbeat } from "../../core/protocol/messages/broker-heartbeat.js"
@@ -128,16 +120,11 @@ export class BrokerLife {
   readonly #clocks = new BrokerClocks()
   /** Brokers whose wall clocks differ from most others. */
   readonly #wrongClocks = new Set<BrokerId>()
-  readonly #withoutMirroring: RareWarning
 
   constructor(private readonly options: BrokerLifeOptions) {
     this.#env = options.env
     this.#decisions = options.decisions
     this.#handOvers = new HandOvers(options.env.log)
-    this.#withoutMirroring = new RareWarning(
-      options.env,
-      "a broker stays fenced, because it would accept writes to mirrored or read-only topics: upgrade it",
-    )
   }
 
   get demoted(): ReadonlySet<BrokerId> {
@@ -349,7 +336,6 @@ export class BrokerLife {
       // It takes a visit to all brokers, and only a broker that stops needs it.
       lowestActiveOffset: shutdownOffset === undefined ? -1 : sessions.lowestActiveOffset(view.image),
     })
-    if (ignoresMirrors(view.image, request)) this.#withoutMirroring.log({ brokerId })
     if (result.state === "controlled-shutdown") sessions.shutsDown(brokerId, nextOffset + records.length - 1)
     this.#noteFault(view, brokerId)
     this.#logChange(view, request, result, records)

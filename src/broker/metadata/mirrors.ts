@@ -205,7 +205,7 @@ export function replayMirrorRecord(image: MetadataImage, change: ValueOf<"Config
   const { resourceType, resourceName: key, name, value } = change
   if (resourceType === types.settings || resourceType === types.values)
     return { ...mirrors, definitions: changedDefinitions(mirrors.definitions, change) }
-  // A version without mirrors keeps the records of a topic that it deletes.
+  // Metadata that Apache Kafka or 0.1 has continued can have these records for a deleted topic.
   if (value === null || !image.topicNames.has(key)) return mirrors
   if (resourceType === types.topic)
     return { ...mirrors, topics: mirrors.topics.set(key, { ...ordinaryTopic, ...JSON.parse(value) }) }

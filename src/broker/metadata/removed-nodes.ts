@@ -2,7 +2,7 @@
  * Remembers the directories of the nodes that `ottla cluster remove-node` has removed, so that they cannot join again.
  *
  * Each directory is a ConfigRecord with a resource type of its own: the name is its id, and the value is the id of its
- * broker or voter. Earlier releases keep such records in their snapshots, in the same order, and do not act on them.
+ * broker or voter.
  */
 import type { BrokerId, Uuid } from "../../core/base/ids.js"
 import { configOverrides, type MetadataImage } from "./image.js"

@@ -4,7 +4,7 @@ import { type BrokerRegistration, configOverrides, type MetadataImage, resourceT
 
 /** What a broker reports in its registration. */
 export const objectStores = {
-  /** Earlier versions and Apache Kafka report nothing. */
+  /** In the registrations that Apache Kafka and releases before 0.3 have stored. */
   unknown: -1,
   none: 0,
   present: 1,

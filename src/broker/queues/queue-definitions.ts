@@ -33,7 +33,7 @@ export class QueueDefinitions {
 
   /**
    * Resolves when this broker's metadata has the settings. `decide` runs again if another change came first.
-   * Errors: REQUEST_TIMED_OUT; UNSUPPORTED_VERSION if the controller is older; POLICY_VIOLATION for too many topics.
+   * Errors: REQUEST_TIMED_OUT; POLICY_VIOLATION for too many topics.
    */
   async change(
     groupId: string,
@@ -59,7 +59,7 @@ export class QueueDefinitions {
         if (errorCode !== Errors.INVALID_UPDATE_VERSION) return errorCode as ErrorCode
       } catch (error) {
         if (!(error instanceof PeerError)) throw error
-        return error.code === "unsupported" ? Errors.UNSUPPORTED_VERSION : Errors.REQUEST_TIMED_OUT
+        return Errors.REQUEST_TIMED_OUT
       }
     }
   }

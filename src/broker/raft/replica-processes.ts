@@ -26,7 +26,7 @@ export class ReplicaProcesses {
   /** A replica has all records below `endOffset`. Returns a message if this shows a problem. */
   fetched(replica: ReplicaKey, processId: Uuid, endOffset: Offset): string | undefined {
     const { directoryId } = replica
-    // Apache Kafka and early versions of Ottla do not send the process id.
+    // Apache Kafka does not send the process id.
     if (processId === zeroUuid || directoryId === zeroUuid) return undefined
     const disk = this.#disks.get(directoryId)
     if (disk === undefined) {

@@ -40,15 +40,8 @@ test("a controller applies the permissions of the client in an Envelope, and tak
       }
       const api = listPartitionReassignments
       assert.equal(await errorOf(api), Errors.CLUSTER_AUTHORIZATION_FAILED)
-      assert.equal(
-        await errorOf(api, { requestPrincipal: null, clientHostAddress: Buffer.from("::1") }),
-        Errors.NONE,
-        "of an earlier version",
-      )
-      assert.equal(
-        await errorOf(api, { requestPrincipal: Buffer.of(0, 0, 9) }),
-        Errors.PRINCIPAL_DESERIALIZATION_FAILURE,
-      )
+      for (const requestPrincipal of [null, Buffer.of(0, 0, 9)])
+        assert.equal(await errorOf(api, { requestPrincipal }), Errors.PRINCIPAL_DESERIALIZATION_FAILURE)
       assert.equal(await errorOf(api, { clientHostAddress: Buffer.of(1) }), Errors.INVALID_REQUEST)
       for (const other of [vote, envelope]) assert.equal(await errorOf(other), Errors.INVALID_REQUEST)
     },

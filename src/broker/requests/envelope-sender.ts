@@ -3,7 +3,7 @@ import { MalformedError, Reader } from "../../core/base/reader.js"
 import type { RequestOf } from "../../core/protocol/message.js"
 import { defaultPrincipalData } from "../../core/protocol/messages/default-principal-data.js"
 import type { envelope } from "../../core/protocol/messages/envelope.js"
-import { anonymous, type Identity, splitPrincipal } from "../../core/security/identity.js"
+import { type Identity, splitPrincipal } from "../../core/security/identity.js"
 import { addressBytes, addressText } from "../../core/security/ip-address.js"
 import { type ErrorCode, Errors } from "../../core/protocol/errors.js"
 
@@ -24,9 +24,7 @@ export function encodeSender({ principal, address, hasToken = false }: Identity)
 
 export function decodeSender({ requestPrincipal, clientHostAddress }: SenderFields): Identity | ErrorCode {
   const address = addressText(clientHostAddress)
-  // Versions of Ottla without authentication send no principal, and IPv6 addresses as text.
-  if (requestPrincipal === null)
-    return { principal: anonymous, address: clientHostAddress.length === 4 ? address! : clientHostAddress.toString() }
+  if (requestPrincipal === null) return Errors.PRINCIPAL_DESERIALIZATION_FAILURE
   try {
     const reader = new Reader(requestPrincipal)
     if (reader.int16() !== principalVersion) return Errors.PRINCIPAL_DESERIALIZATION_FAILURE

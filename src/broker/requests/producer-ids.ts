@@ -13,7 +13,7 @@ export interface ProducerIdsOptions {
   readonly log: Logger
   /**
    * Resolves with a block that was never assigned, or undefined if there is none at present. Controllers of Apache
-   * Kafka and of older versions ignore the reported id.
+   * Kafka ignore the reported id.
    */
   readonly allocate: (usedProducerId: ProducerId) => Promise<ProducerIdBlock | undefined>
   /** The largest id in this broker's logs; -1 without one. */

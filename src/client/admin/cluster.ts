@@ -194,7 +194,7 @@ export async function unregisterBroker(routing: Routing, brokerId: number, optio
 
 /**
  * Removes a stopped broker for good: the cluster refuses its directories, and that of the voter with this id. Resolves
- * with false if the controller can only unregister it, like those of Apache Kafka and of Ottla before 0.4.
+ * with false if the controller can only unregister it, like those of Apache Kafka.
  */
 export async function retireBroker(routing: Routing, brokerId: number, options: CallOptions = {}): Promise<boolean> {
   const { isRetired } = await routing.one(routing.begin(options), async (call) => {

@@ -80,7 +80,7 @@ test("requests that only Ottla's brokers support are traced like all others, and
     const place = `${address.host}:9092`
     assert.equal(
       await errorOf(client.admin().readClusterMetadata()),
-      `UNSUPPORTED_VERSION: ReadClusterMetadata: broker 1 at ${place} closed the connection: only Ottla's brokers answer this request. If it is one, it has stopped or is older`,
+      `UNSUPPORTED_VERSION: ReadClusterMetadata: broker 1 at ${place} closed the connection: only Ottla's brokers answer this request. If it is one, it has stopped`,
     )
     assert.ok(events.some(({ api, address: at, error }) => api === "ReadClusterMetadata" && at === place && error))
     assert.equal((await client.admin().listTopics()).length, 0)

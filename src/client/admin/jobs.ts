@@ -5,7 +5,7 @@ import { resultWithin } from "../../core/env/waiting.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
 import { describeJobs as describeApi } from "../../core/protocol/messages/queue-jobs.js"
-import { brokerCapabilities } from "../cluster/capabilities.js"
+import { clusterCapabilities } from "../cluster/capabilities.js"
 import { BrokerError, ClientError } from "../errors.js"
 import { describeDeliveries } from "./deliveries.js"
 import { type Call, type CallOptions, type ItemOutcome, outcome, type Routing } from "./routing.js"
@@ -29,7 +29,7 @@ const deadMaxDefault = 100_000
 /** Letters are read for this share of the time that a call has left. */
 const readingShare = 0.8
 
-/** Sorted by topic. Errors: UNSUPPORTED_VERSION from Apache Kafka and earlier versions; ClientError. */
+/** Sorted by topic. Errors: UNSUPPORTED_VERSION from Apache Kafka; ClientError. */
 export async function describeJobs(
   routing: Routing,
   countLetters: CountLetters | undefined,
@@ -40,9 +40,9 @@ export async function describeJobs(
   const what = `the jobs of group ${groupId}`
   const topicIds = new Map<string | null, string>()
   const places = await listShareGroupOffsets(routing, groupId, options)
+  if (!(await clusterCapabilities(routing, call)).isOttla)
+    throw new BrokerError(Errors.UNSUPPORTED_VERSION, what, "these brokers do not count jobs")
   await routing.one(call, async () => {
-    const { hasQueues } = await brokerCapabilities(routing, call)
-    if (!hasQueues) throw new BrokerError(Errors.UNSUPPORTED_VERSION, what, "these brokers do not count jobs")
     const { topics } = await routing.topics([...byTopic(places).keys()], call)
     for (const { name, topicId } of topics) topicIds.set(name, topicId)
     return { value: undefined }

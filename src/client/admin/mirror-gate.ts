@@ -70,9 +70,6 @@ export const notCompared = (text: string, isHarmful: boolean): MirrorComparison 
   compared: [],
 })
 
-/** A move that works with an older version is not refused for that version alone. */
-export const tooOld = (who: string): MirrorComparison => notCompared(`${who} is too old to compare. Upgrade it`, false)
-
 export const refusedBy = ({ differences }: MirrorComparison, accept: readonly string[]): MirrorDifference[] =>
   differences.filter(({ kind, isHarmful }) => isHarmful && !accept.includes(kind) && !accept.includes("all"))
 

@@ -4,22 +4,10 @@ import { Errors } from "../../core/protocol/errors.js"
 import type { RequestInputOf, ResponseOf } from "../../core/protocol/message.js"
 import { alterMirror, mirrorActions } from "../../core/protocol/messages/alter-mirror.js"
 import { describeMirrors } from "../../core/protocol/messages/describe-mirrors.js"
-import { brokerCapabilities } from "../cluster/capabilities.js"
-import { BrokerError, ClientError } from "../errors.js"
+import { ClientError } from "../errors.js"
 import { withSchemasApart } from "./mirror-gate.js"
 import { type MirrorDescription, type MirroredPartition, type MirrorSummary, mirrorStates } from "./mirror-types.js"
 import { type Call, outcome, type Result, type Routing } from "./routing.js"
-
-/** Errors: BrokerError if a broker that responds is too old to refuse writes to a mirrored or read-only topic. */
-export async function requireMirroring(routing: Routing, call: Call): Promise<void> {
-  const { brokers } = await routing.one(call, async () => ({ value: await routing.topics([], call) }))
-  const brief = routing.begin({ timeoutMs: brokerWaitMsMax, signal: call.signal })
-  const asked = await Promise.allSettled(brokers.map(({ nodeId }) => brokerCapabilities(routing, brief, nodeId)))
-  const older = brokers[asked.findIndex((each) => each.status === "fulfilled" && !each.value.hasExactMirrors)]
-  if (older === undefined) return
-  const why = `broker ${older.nodeId} has no mirroring, and would accept writes to the topics. Upgrade it first`
-  throw new BrokerError(Errors.UNSUPPORTED_VERSION, "exact mirrors", why)
-}
 
 type Values = Readonly<Record<string, string | null>>
 

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { inTwoClusters, sourceNode } from "../../services/mirror/exact/fixtures/two-clusters.js"
-import { withTwoClusters } from "../../services/mirror/translated/fixtures/two-clusters.js"
 import { changeMirror } from "./mirror-requests.js"
 import { Routing } from "./routing.js"
 
@@ -98,19 +97,3 @@ test("each of many topics in one request is decided on the result of the previou
     )
     assert.equal((await copy.admin.listTopics()).length, 81)
   }))
-
-test("no topic is mirrored or fenced while a broker would accept writes to it", () =>
-  withTwoClusters(
-    async (a, b) => {
-      const { mirrors } = a.clientOn(a.world.addNode("operator")).admin()
-      await a.create("t")
-      assert.ok(await mirrors.isSupported())
-      const create = () => mirrors.create({ name: "m", settings: { "bootstrap.servers": b.cluster.bootstrap } })
-      const older = a.requests.on({ api: "DescribeCluster", broker: 2 }, { error: "UNSUPPORTED_VERSION" })
-      await assert.rejects(create(), /broker 2 has no mirroring/)
-      await assert.rejects(mirrors.setReadOnly(["t"], true), /broker 2 has no mirroring/)
-      older.off()
-      await create()
-    },
-    { sourceBrokers: 3 },
-  ))

@@ -12,16 +12,8 @@ import {
   QuietSource,
   quietMsOf,
   requireAccepted,
-  tooOld,
 } from "./mirror-gate.js"
-import {
-  changeMirror,
-  type MirrorChange,
-  mirrorMetadata,
-  requireMirroring,
-  summaryOf,
-  viewMirror,
-} from "./mirror-requests.js"
+import { changeMirror, type MirrorChange, mirrorMetadata, summaryOf, viewMirror } from "./mirror-requests.js"
 import { aclRules, groupFilter, matching, patternsOf } from "./mirror-rules.js"
 import type {
   ComparingMirrors,
@@ -84,7 +76,7 @@ export class ExactMirrors implements ComparingMirrors {
 
   /** False: the cluster is not Ottla, and all other calls are refused. */
   async isSupported(): Promise<boolean> {
-    return (await this.#capabilities()).hasExactMirrors
+    return (await this.#capabilities()).isOttla
   }
 
   async #begin({ timeoutMs, signal }: MirrorSelection = {}): Promise<Call> {
@@ -95,7 +87,6 @@ export class ExactMirrors implements ComparingMirrors {
 
   async create({ name, settings }: MirrorDefinition): Promise<void> {
     checkPatterns(settings)
-    await requireMirroring(this.#routing(), await this.#begin())
     await this.#change(await this.#begin(), name, "create", { settings })
   }
 
@@ -121,7 +112,6 @@ export class ExactMirrors implements ComparingMirrors {
 
   /** Makes ordinary topics refuse all producers, or accept them again. */
   async setReadOnly(topics: readonly string[], isReadOnly: boolean): Promise<Result<{ readonly name: string }>[]> {
-    if (isReadOnly) await requireMirroring(this.#routing(), await this.#begin())
     const change = { topics: topics.map((name) => ({ name })) }
     return changeMirror(this.#routing(), await this.#begin(), "", isReadOnly ? "makeReadOnly" : "makeWritable", change)
   }
@@ -174,7 +164,7 @@ export class ExactMirrors implements ComparingMirrors {
     const call = await this.#begin({ timeoutMs: request.readMs + comparingMsMax, signal })
     const asked = { ...request, accept: [...request.accept], id: this.#routing().newRequestId() }
     const { comparisons } = await this.#sync(call, name, "compare", topics, [asked])
-    return (comparisons[0] as MirrorComparison | undefined) ?? tooOld("the broker")
+    return comparisons[0] as MirrorComparison
   }
 
   async #requireHarmless(name: string, request: ComparisonRequest, selection: MirrorSelection): Promise<void> {

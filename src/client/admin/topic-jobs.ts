@@ -6,7 +6,7 @@ export interface JobCounts {
   readonly ready: number
   /** They wait for their time or their next attempt. */
   readonly delayed: number
-  /** The part of `delayed` that has had an attempt. Brokers before 0.4 report 0. */
+  /** The part of `delayed` that has had an attempt. */
   readonly retrying: number
   readonly running: number
   /** They have no attempts left, and their dead letters are not stored yet. */
@@ -42,7 +42,7 @@ export interface TopicJobs extends JobCounts {
   readonly replaced?: number
   /** With unique jobs: those that a tombstone has removed. */
   readonly cancelled?: number
-  /** With unique jobs: the tombstones, also those that have found no job. Brokers of 0.5 report 0. */
+  /** With unique jobs: the tombstones, also those that have found no job. */
   readonly cancellations?: number
 }
 

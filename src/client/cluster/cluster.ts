@@ -503,7 +503,7 @@ export class Cluster {
       if (error.code === "unsupported") throw unsupported(api, error)
       if (api.isUnlisted && error.code === "closed" && !error.isUnsent && !this.#isClosed) {
         const where = `broker ${nodeId} at ${address.host}:${address.port}`
-        const detail = `${where} closed the connection: only Ottla's brokers answer this request. If it is one, it has stopped or is older`
+        const detail = `${where} closed the connection: only Ottla's brokers answer this request. If it is one, it has stopped`
         throw new BrokerError(Errors.UNSUPPORTED_VERSION, api.name, detail)
       }
       throw (

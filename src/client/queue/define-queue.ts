@@ -1,16 +1,17 @@
 /**
  * Tells Ottla's brokers that a share group is a queue, so that they keep its jobs and store its dead letters.
  *
- * A worker also runs without the definition: with Apache Kafka, during a rolling upgrade, and while there is no
- * controller. It sends the definition again from time to time, which changes nothing if the brokers have it.
+ * A worker also runs without the definition: with Apache Kafka, and while there is no controller. It sends the
+ * definition again from time to time, which changes nothing if the brokers have it.
  */
 import { pause } from "../../core/env/waiting.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
+import { describeCluster } from "../../core/protocol/messages/describe-cluster.js"
 import { defineQueue as defineApi, queueAttemptsMax } from "../../core/protocol/messages/queue-definitions.js"
 import { outcome, Routing } from "../admin/routing.js"
 import { inBackground } from "../background.js"
-import { brokerCapabilities } from "../cluster/capabilities.js"
+import { capabilityQuestion } from "../cluster/capabilities.js"
 import type { Cluster } from "../cluster/cluster.js"
 import { BrokerError, ClientError, ConnectionError } from "../errors.js"
 
@@ -64,8 +65,8 @@ export async function defineQueue(
   const what = `the queue ${groupId}`
   const [result] = await routing.byCoordinator([{ groupId }], call, async (nodeId) => {
     // Other brokers close the connection after an unknown API key.
-    const { hasQueues } = await brokerCapabilities(routing, call, nodeId)
-    if (!hasQueues) throw new BrokerError(Errors.UNSUPPORTED_VERSION, what)
+    const { isOttla } = await routing.node(nodeId, describeCluster, capabilityQuestion, call)
+    if (!isOttla) throw new BrokerError(Errors.UNSUPPORTED_VERSION, what)
     const answer: ResponseOf<typeof defineApi> = await routing.node(nodeId, defineApi, request, call).catch(asStopped)
     return [outcome(answer.errorCode, what, { ...answer, nodeId })]
   })
@@ -84,7 +85,7 @@ export async function defineQueue(
   return { isNew: value.isNew }
 }
 
-/** The broker is known to have the API, so a closed connection does not mean that it is older. */
+/** The broker is known to have the API, so a closed connection means that it has stopped. */
 function asStopped(error: unknown): never {
   throw error instanceof BrokerError ? new ConnectionError(error.message) : error
 }

@@ -3,7 +3,7 @@ import { inspect } from "node:util"
 import { isRetryTopic } from "../../core/config/letter-topics.js"
 import { hasLimit, limitNeeds, queueRulesOf, ruleSettings, rulesText } from "../../core/config/queue-rules.js"
 import type { Admin } from "../admin/admin.js"
-import { CapabilityWatch } from "../cluster/capabilities.js"
+import { brokerCapabilities } from "../cluster/capabilities.js"
 import type { Cluster } from "../cluster/cluster.js"
 import { ClientError, ConfigError } from "../errors.js"
 import { refuseUnknownOptions } from "../options/option-names.js"
@@ -51,8 +51,8 @@ export const setsRules = (settings: GroupSettings): boolean =>
 
 /** Errors: ClientError. */
 export async function refuseOtherBrokers(cluster: Cluster, what: string): Promise<void> {
-  if (await new CapabilityWatch(cluster, "hasQueueRules").isEverywhere()) return
-  throw new ClientError("UNSUPPORTED_VERSION", `${what}: all brokers must be Ottla 0.5 or later`, false)
+  if ((await brokerCapabilities(cluster)).isOttla) return
+  throw new ClientError("UNSUPPORTED_VERSION", `${what}: the brokers must be Ottla 0.6 or later`, false)
 }
 
 /** Call it before the settings are stored. Errors: ConfigError; those of the admin client. */

@@ -37,8 +37,8 @@ export class SharePartition {
   /** The broker's session contains it. */
   isInSession = false
   /**
-   * The broker treats the group as a queue, and has SettleJobs. Each response with records sets this again, because
-   * leaders differ during an upgrade, and a group can become a queue while its workers run.
+   * The broker treats the group as a queue, and has SettleJobs. Each response with records sets this again, because a
+   * group can become a queue while its workers run.
    */
   isQueue = false
   /** By their first offset. */

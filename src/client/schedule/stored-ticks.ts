@@ -1,8 +1,7 @@
 /**
  * Names and reads the records of the topic `ottla-schedules`, which has the state of each schedule.
  *
- * A schedule is a name with a topic. Its key is the name, unless the schedule of another topic has that key. Clients
- * of 0.5 know only this key, so they share the state of such a schedule with later clients.
+ * A schedule is a name with a topic. Its key is the name, unless the schedule of another topic has that key.
  */
 import { readable } from "../admin/diagnosis/inquirer.js"
 import type { ConsumerRecord } from "../consumer/record.js"
@@ -60,7 +59,7 @@ export class States {
     this.#byKey.set(key, state)
     if (state === "unreadable") return
     this.#byKey.delete(keyWithTopic(key, state.topic))
-    // A client of 0.5 also takes a name that another topic has.
+    // In the records that 0.5 has stored, a schedule also takes a name that another topic has.
     if (typeof before === "object" && before.topic !== state.topic)
       this.#byKey.set(keyWithTopic(key, before.topic), before)
   }

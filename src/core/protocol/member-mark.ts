@@ -24,7 +24,7 @@ export interface MemberMark {
   /** False: the writer is a separate gateway. */
   readonly isOfNode: boolean
   readonly use: Use
-  /** It ends the field of the writer, where Ottla 0.4 passes over it. */
+  /** It ends the field of the writer. */
   readonly mode?: PollMode | undefined
   readonly leaseMs: number
   readonly consumerId: string

@@ -48,7 +48,7 @@ export function damageConditions(
     const text = `${log.damage.describe(located)}; ${state}${others > 0 ? `; ${plural(others, "more place")}` : ""}`
     const remedy = isLost
       ? `restore the file from a backup or from a -stray folder of a replica and restart the node, or let readers continue at offset ${endOffset}. A replica that lacks these records catches up only after \`ottla topic trim\` has deleted all records before that offset`
-      : "start, repair or upgrade the other replicas, or remove those from the partition that are gone"
+      : "start or repair the other replicas, or remove those from the partition that are gone"
     return { kind, level: "reached", text, remedy }
   })
   for (const { unreadable } of checks)

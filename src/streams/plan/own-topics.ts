@@ -1,7 +1,7 @@
 /**
  * Names the topics that an application has beside those of its topology.
  *
- * They do not end like the name of a changelog, so versions that do not know them ignore them.
+ * They do not end like the name of a changelog, so tools that do not know them ignore them.
  */
 export const formatsTopic = (applicationId: string): string => `${applicationId}-ottla-codecs`
 export const offsetCopiesTopic = (applicationId: string): string => `${applicationId}-ottla-offsets`

@@ -81,7 +81,7 @@ export class DiskStore implements KeptStore {
       await checkLmdbFile(this.env.disk, `${files.path}.lmdb`, files.isOnlyCopy === true)
       let file = await this.#open()
       if (file.header !== undefined) parseHeader(files, file.header)
-      // Earlier releases refuse a file with checksums, so they would lose the only copy.
+      // A file of 0.1 has no checksums. The only copy stays so, because a failed conversion deletes the file.
       if (!file.hasChecksums && files.isOnlyCopy !== true) file = await this.#addChecksums(file)
       const pages: Page[] = []
       const pending = await readSnapshot(this.env.disk, files, journal, (page) => pages.push(page))

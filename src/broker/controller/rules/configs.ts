@@ -13,7 +13,6 @@ import { isValidTopicName } from "../../../core/base/ids.js"
 import { Errors, type ErrorCode } from "../../../core/protocol/errors.js"
 import { elrFeature } from "./controller-view.js"
 import { clearElr } from "./elr-clearing.js"
-import { letterSupportProblem } from "./letter-support.js"
 import { settingsStoreProblem } from "./object-store.js"
 import { type Failure, failure, type Outcome } from "./outcome.js"
 import { stateTopicProblem, type StateTopicRules } from "./state-topics.js"
@@ -272,8 +271,7 @@ function each<Resource extends ConfigResource>(
     const conflict =
       rules.conflict(resource.resourceType, values, overrides) ??
       stateTopicProblem(image, resource, values, rules) ??
-      settingsStoreProblem(image, resource.resourceType, values, overrides) ??
-      letterSupportProblem(image, values, overrides)
+      settingsStoreProblem(image, resource.resourceType, values, overrides)
     if (conflict !== undefined) return failure(Errors.INVALID_CONFIG, conflict)
     for (const [name, value] of changes.ok) {
       if ((overrides.get(name) ?? null) === value) continue

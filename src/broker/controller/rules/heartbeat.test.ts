@@ -1,6 +1,5 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { mirrorSettingRecord, ordinaryTopic, topicMirrorRecord } from "../../metadata/mirrors.js"
 import { place } from "./topic-assignment.js"
 import { staleEpoch } from "./heartbeat.js"
 import { ClusterTest, directoryOf } from "./fixtures/cluster-test.js"
@@ -63,21 +62,6 @@ for (const [start, { behind = false, othersAt = 0, ...wants }, expected] of tabl
     if (expected === "controlled-shutdown") assert.equal(inControlledShutdown, true)
   })
 }
-
-for (const start of ["fenced", "leading"] as const)
-  for (const kind of ["a mirror", "a read-only topic"])
-    test(`a broker without mirroring that is ${start} does not serve beside ${kind}`, () => {
-      const t = cluster(start)
-      const topicId = t.topic("b", [[2]])
-      const record = (exists: boolean) =>
-        kind === "a mirror"
-          ? mirrorSettingRecord("m", "bootstrap.servers", exists ? "source:9092" : null)
-          : topicMirrorRecord(topicId, { ...ordinaryTopic, isReadOnly: exists })
-      t.apply([record(true)])
-      assert.deepEqual([t.heartbeat(1, { wallMs: -1 }).state, t.heartbeat(2).state], ["fenced", "unfenced"])
-      t.apply([record(false)])
-      assert.equal(t.heartbeat(1, { wallMs: -1 }).state, "unfenced")
-    })
 
 test("a heartbeat of an earlier process is stale (KIP-631)", () => {
   const t = cluster("unfenced")

@@ -5,7 +5,7 @@
  * ReplicationControlManager.processBrokerHeartbeat; KIP-631, 841, 858.
  */
 import type { Offset } from "../../../core/base/ids.js"
-import type { BrokerRegistration, MetadataImage } from "../../metadata/image.js"
+import type { BrokerRegistration } from "../../metadata/image.js"
 import type { MetadataRecord } from "../../metadata/records.js"
 import { Errors, type ErrorCode } from "../../../core/protocol/errors.js"
 import type { RequestOf } from "../../../core/protocol/message.js"
@@ -59,13 +59,6 @@ export function staleEpoch(
 export const brokerState = ({ fenced, inControlledShutdown }: BrokerRegistration): BrokerState =>
   fenced ? "fenced" : inControlledShutdown ? "controlled-shutdown" : "unfenced"
 
-/**
- * Whether the broker would accept writes to mirrored or read-only topics of this cluster. Every release that refuses
- * them also reports its wall clock.
- */
-export const ignoresMirrors = ({ mirrors }: MetadataImage, { wallMs }: HeartbeatRequest): boolean =>
-  wallMs === -1 && (mirrors.definitions.size > 0 || [...mirrors.topics.values()].some(({ isReadOnly }) => isReadOnly))
-
 /** The caller has checked the epoch. */
 export function onHeartbeat(
   view: ControllerView,
@@ -80,7 +73,7 @@ export function onHeartbeat(
   const newlyOffline = directoriesOffline(view, brokerId, request.offlineLogDirs)
   const isLost = broker.logDirs.length > 0 && broker.logDirs.every((id) => request.offlineLogDirs.includes(id))
   const wishes = {
-    wantFence: request.wantFence || isLost || ignoresMirrors(view.image, request),
+    wantFence: request.wantFence || isLost,
     wantShutDown: request.wantShutDown,
     // A broker must not get leaderships of replicas in a directory that has just failed.
     mayUnfence: isCaughtUp && newlyOffline.length === 0,

@@ -16,7 +16,6 @@ import type { RequestOf } from "../../../core/protocol/message.js"
 import type { brokerRegistration } from "../../../core/protocol/messages/broker-registration.js"
 import { type ControllerView, isReservedDirectory } from "./controller-view.js"
 import { missingDirectories } from "./missing-directories.js"
-import { letterSupportWarning } from "./letter-support.js"
 import { registrationStoreProblem } from "./object-store.js"
 import { noLeader } from "./partition-change.js"
 import type { Place } from "./partition-index.js"
@@ -85,8 +84,7 @@ export function registerBroker(
     },
   })
   const missing = missingDirectories(view, request)
-  const letters = letterSupportWarning(view.image, request)
-  const warnings = [...replicas.warnings(), ...[missing, store?.text, letters].filter((text) => text !== undefined)]
+  const warnings = [...replicas.warnings(), ...[missing, store?.text].filter((text) => text !== undefined)]
   return { records, result: { ok: brokerEpoch }, warnings }
 }
 

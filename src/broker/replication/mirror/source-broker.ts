@@ -112,7 +112,7 @@ export class SourceBroker {
         if (error.code !== "unsupported") throw peerSetback(error)
       })
     cluster?.release()
-    if (cluster?.response.describesLoad !== true) return []
+    if (cluster?.response.isOttla !== true) return []
     const { topics } = await this.ask(describeMirrors, { topics: [...new Set(asked.map(({ topic }) => topic))] })
     return inOrder(asked, flat(topics)).map((each) =>
       each?.lastMirroredClusterId

@@ -33,7 +33,7 @@ export const describeBrokersHandler = handler(describeCluster, (services, reques
     principal: request.asksForLoad ? context.identity.principal : "",
     forwardsHttp: request.asksForLoad && services.answerHttp !== undefined,
     isTemporary: request.asksForLoad && services.isTemporary === true,
-    hasQueueRules: request.asksForLoad,
+    isOttla: request.asksForLoad,
     hasQueues: request.asksForLoad,
     describesLoad: request.asksForLoad,
     describesConditions: request.asksForLoad,

@@ -6,7 +6,6 @@ import type { ResponseOf } from "../../../core/protocol/message.js"
 import { describeCluster } from "../../../core/protocol/messages/describe-cluster.js"
 import { describeConditions } from "../../../core/protocol/messages/describe-conditions.js"
 import type { BrokerConnection } from "../../connections/broker-connection.js"
-import { capabilitiesOf } from "../../cluster/capabilities.js"
 import type { Cluster } from "../../cluster/cluster.js"
 import { describeError } from "../../connections/unreachable-addresses.js"
 import type { Admin } from "../admin.js"
@@ -16,7 +15,7 @@ import { allows } from "./inquirer.js"
 type Report = ResponseOf<typeof describeConditions>
 
 export interface NodeSurvey {
-  /** Nodes of Apache Kafka and of older versions have no report. Nor has any for a user without the permission. */
+  /** Nodes of Apache Kafka have no report. Nor has any for a user without the permission. */
   readonly reports: Map<BrokerId, Report>
   /** Unfenced brokers that do not respond, each with the reason. */
   readonly silent: Map<BrokerId, string>
@@ -63,7 +62,7 @@ async function askBroker(
   const error = await withConnection(cluster, broker, async (connection) => {
     const probe = { includeClusterAuthorizedOperations: true, includeFencedBrokers: false, asksForLoad: true }
     const { response } = await connection.request(describeCluster, probe, { timeoutMs })
-    if (capabilitiesOf(response).describesConditions && allows(response.clusterAuthorizedOperations, "describe"))
+    if (response.isOttla && allows(response.clusterAuthorizedOperations, "describe"))
       await addReport(connection, broker.id, timeoutMs, survey)
   })
   if (error === undefined || error.code === "unsupported" || broker.isFenced) survey.silent.delete(broker.id)

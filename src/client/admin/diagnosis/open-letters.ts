@@ -53,7 +53,7 @@ async function sourcesOf(clients: Inquirer, groups: readonly NamedGroup[]): Prom
   // Brokers with share groups have settings of groups.
   const hasNames =
     resources.length > 0 &&
-    (groups.some(({ type }) => type === "share") || (await admin.capabilities().catch(withoutResult))?.hasQueues)
+    (groups.some(({ type }) => type === "share") || (await admin.capabilities().catch(withoutResult))?.isOttla)
   for (const own of hasNames ? await admin.describeConfigs(resources) : []) {
     for (const topic of new Set(own.error === undefined ? own.configs.map(({ value }) => value?.trim()) : []))
       if (topic && topic !== defaultDeadLetterTopic(own.name)) sources.push({ group: own.name, topic })

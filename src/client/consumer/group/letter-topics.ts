@@ -64,7 +64,7 @@ export class LetterTopics {
     const group = { type: "group", name: groupId, changes: [{ name: lettersSetting, value: topic }] } as const
     this.#hasNamed = true
     try {
-      if (!(await admin.capabilities()).hasQueues) return
+      if (!(await admin.capabilities()).isOttla) return
       const { error } = (await admin.incrementalAlterConfigs([group], { signal }))[0]!
       if (error !== undefined) throw error
     } catch (error) {

@@ -43,7 +43,7 @@ export function readsRetryTopic({ group }: LetterTopic, queue: DescribedQueue, f
   const name = retryTopicOf(group, source)
   // The leader of a retry topic would have a limit of its own.
   if (hasLimit(queueRulesOf(queue.setting))) return false
-  // Present members know best: the group may have gone back to an earlier version.
+  // Present members know best: the group may have changed to workers of another client.
   if (queue.subscribedTopics.includes(source)) return queue.subscribedTopics.includes(name)
   return isDefined(queue, name) || found.some(({ record }) => letterHeader(record, "retry.topic") === name)
 }

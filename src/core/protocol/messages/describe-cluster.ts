@@ -2,8 +2,8 @@
  * DescribeCluster: returns the brokers or controllers of the cluster (KIP-700).
  *
  * New in v1: the request selects brokers or controllers (KIP-919); v2: it can also ask for fenced brokers (KIP-1073).
- * Beyond Kafka: tag 10000 asks whether the broker supports DescribeLoad and DescribeConditions, which Apache Kafka
- * would log as errors.
+ * Beyond Kafka: tag 10000 asks for the tagged fields of the response. They tell whether the broker has Ottla's own
+ * APIs, which Apache Kafka would log as errors.
  */
 import { array, bool, int16, int32, int8, string } from "../field.js"
 import { api } from "../message.js"
@@ -36,14 +36,15 @@ export const describeCluster = api({
       isFenced: bool({ versions: "2+" }),
     }),
     clusterAuthorizedOperations: int32({ default: -(2 ** 31) }),
+    // clients and nodes of 0.6 read these three fields to recognise Ottla
     describesLoad: bool({ taggedVersions: "0+", tag: 10_000 }),
     describesConditions: bool({ taggedVersions: "0+", tag: 10_001 }),
     hasQueues: bool({ taggedVersions: "0+", tag: 10_005 }),
-    // of the sender; a broker that returns it has RecordAudit
+    // of the sender
     principal: string({ taggedVersions: "0+", tag: 10_006 }),
     forwardsHttp: bool({ taggedVersions: "0+", tag: 10_007 }),
     // the broker is `ottla dev` or that of a test
     isTemporary: bool({ taggedVersions: "0+", tag: 10_008 }),
-    hasQueueRules: bool({ taggedVersions: "0+", tag: 10_009 }),
+    isOttla: bool({ taggedVersions: "0+", tag: 10_009 }),
   },
 })

@@ -2,7 +2,7 @@
 import { array, bool, int16, int32, int64, string } from "../field.js"
 import { api } from "../message.js"
 
-/** Special values of `dataCheckAgeMs`. Controllers and nodes before 0.5 do not check. */
+/** Special values of `dataCheckAgeMs`. Controllers do not check. */
 export const dataCheckAges = { notComplete: -1, notChecked: -2 } as const
 
 export const describeConditions = api({

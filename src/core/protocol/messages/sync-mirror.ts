@@ -17,7 +17,7 @@ export const syncSteps = {
   copyMetadata: 2,
   /** Finds topics, and then returns `ends`. */
   readEnds: 3,
-  /** Compares the clusters. An older broker treats it as `readEnds`. */
+  /** Compares the clusters. */
   compare: 4,
 } as const
 

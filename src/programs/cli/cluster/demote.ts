@@ -6,7 +6,7 @@
 import type { Admin, TopicPartition } from "../../../client/index.js"
 import { some } from "../../../client/admin/diagnosis/health.js"
 import { brokersOfNode, unknownMachine } from "../../../client/admin/placement/nodes.js"
-import { brokerTimeoutMs, nameOf } from "../../../client/admin/placement/read-state.js"
+import { nameOf } from "../../../client/admin/placement/read-state.js"
 import type { BrokerId } from "../../../core/base/ids.js"
 import { demotedSetting } from "../../../core/config/demoted-brokers.js"
 import { pause } from "../../../core/env/waiting.js"
@@ -30,6 +30,8 @@ interface Placed extends TopicPartition {
 
 export async function demoteNode(session: Session, flags: DemoteFlags, id: BrokerId): Promise<CommandResult> {
   const { admin } = session
+  // Apache Kafka would store the setting without an effect.
+  if (!(await admin.capabilities()).isOttla) throw new CommandError("only Ottla 0.6 or later can demote a node")
   const brokers = await brokersOf(admin, id)
   const isOwn = (brokerId: BrokerId): boolean => brokers.includes(brokerId)
   const before = await partitionsOf(admin)
@@ -65,7 +67,7 @@ export async function demoteNode(session: Session, flags: DemoteFlags, id: Broke
   return { data: { node: id, brokers, demoted: true, moved, kept: kept.map(nameOf) }, text }
 }
 
-/** Errors: NotFoundError; CommandError if `id` is not that of a node, or the cluster has no demotions. */
+/** Errors: NotFoundError; CommandError if `id` is not that of a node. */
 async function brokersOf(admin: Admin, id: BrokerId): Promise<BrokerId[]> {
   const { brokers } = await admin.describeCluster({ includeFenced: true })
   const all = brokers.map((each) => ({ ...each, machine: unknownMachine(each.id), fenced: each.isFenced }))
@@ -73,11 +75,6 @@ async function brokersOf(admin: Admin, id: BrokerId): Promise<BrokerId[]> {
   if (!own.includes(id))
     throw new NotFoundError(`there is no broker ${id}; there are ${all.map((each) => each.id).join(", ")}`)
   if (own[0] !== id) throw new CommandError(`${id} is a broker of node ${own[0]}: give the id of the node`)
-  const asked = all.find((each) => !each.fenced && !own.includes(each.id))?.id ?? id
-  const resources = [{ type: "broker", name: String(asked), keys: [demotedSetting] }] as const
-  const [described] = await admin.describeConfigs(resources, { timeoutMs: brokerTimeoutMs })
-  if (described?.error === undefined && described?.configs.length === 0)
-    throw new CommandError(`broker ${asked} does not know ${demotedSetting}: all nodes must run Ottla 0.5 or later`)
   return own
 }
 

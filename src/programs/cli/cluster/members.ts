@@ -119,7 +119,7 @@ export async function removeNode(
   if (voter !== undefined) await admin.removeVoter({ id, directoryId: voter.directoryId })
   const onReturn = retired.every(Boolean)
     ? "disable its service: the cluster refuses it with its old disk. To add it again, set it up like a new node, with empty data directories"
-    : `warning: the version of the controller cannot refuse a removed node, so ${mayReturn(id)}`
+    : `warning: a controller of Apache Kafka cannot refuse a removed node, so ${mayReturn(id)}`
   return { data, text: [`node ${id} is removed (${parts.join(", ")})`, onReturn, ...next] }
 }
 

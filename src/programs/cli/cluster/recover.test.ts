@@ -28,11 +28,14 @@ test("recover names the remedy: start another replica, or update a broker", () =
     )
     assert.equal(await run(true), lines)
 
-    // Answers of an earlier version, or of Apache Kafka.
+    // Answers of Apache Kafka.
     const describeReplicaLogs: typeof admin.describeReplicaLogs = async (replicas) =>
       replicas.map((replica) => ({ ...replica, error: new BrokerError(Errors.UNSUPPORTED_VERSION, "it", "no") }))
     Object.assign(admin, { describeReplicaLogs })
-    assert.match((await run())!, /^1 partition must wait for broker 2, whose version cannot report .*: update it/)
+    assert.match(
+      (await run())!,
+      /^1 partition must wait for broker 2, which cannot report .* use kafka-leader-election/,
+    )
     await client.close()
   }))
 

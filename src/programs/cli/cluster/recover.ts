@@ -29,8 +29,8 @@ export interface RecoverFlags {
 interface Choice extends PartitionState {
   readonly best: ReplicaLog | undefined
   readonly missing: readonly BrokerId[]
-  /** The brokers of `missing` that run a version without this request. */
-  readonly tooOld: readonly BrokerId[]
+  /** The brokers of `missing` that lack this request, as those of Apache Kafka do. */
+  readonly unable: readonly BrokerId[]
   /** No replica has a record, and none proves that the partition is unused. */
   readonly isLost: boolean
   /** Defined if the log is that of the object store. */
@@ -133,7 +133,7 @@ function storeTexts(choices: readonly Choice[], result: string): string[] {
 /** Messages about replicas that do not respond, with what to do. */
 function unaskedTexts(waiting: readonly Choice[]): string[] {
   const ids = (all: readonly BrokerId[]) => [...new Set(all)].sort((a, b) => a - b).join(", ")
-  const silentOf = ({ missing, tooOld }: Choice) => missing.filter((id) => !tooOld.includes(id))
+  const silentOf = ({ missing, unable }: Choice) => missing.filter((id) => !unable.includes(id))
   const silent = waiting.filter((choice) => silentOf(choice).length > 0)
   const lines: string[] = []
   const doubtful = silent.filter(({ best }) => best !== undefined)
@@ -146,10 +146,10 @@ function unaskedTexts(waiting: readonly Choice[]): string[] {
     lines.push(
       `${some(unknown.length, "partition")} must wait, because no replica responds: start broker ${ids(unknown.flatMap(silentOf))} and run this command again`,
     )
-  const old = waiting.filter(({ tooOld }) => tooOld.length > 0)
-  if (old.length > 0)
+  const unasked = waiting.filter(({ unable }) => unable.length > 0)
+  if (unasked.length > 0)
     lines.push(
-      `${some(old.length, "partition")} must wait for broker ${ids(old.flatMap(({ tooOld }) => tooOld))}, whose version cannot report the records of its replicas: update it to this version of Ottla. In a cluster of Apache Kafka, use kafka-leader-election.sh with --election-type unclean`,
+      `${some(unasked.length, "partition")} must wait for broker ${ids(unasked.flatMap(({ unable }) => unable))}, which cannot report the records of its replicas. In a cluster of Apache Kafka, use kafka-leader-election.sh with --election-type unclean`,
     )
   return lines
 }
@@ -163,14 +163,14 @@ async function compare(admin: Session["admin"], partitions: readonly PartitionSt
   return partitions.map((partition) => {
     const own = logs.slice(next, (next += partition.replicas.length))
     const missing = own.flatMap(({ broker, error }) => (error === undefined ? [] : [broker]))
-    const tooOld = own.flatMap(({ broker, error }) => (error?.code === "UNSUPPORTED_VERSION" ? [broker] : []))
+    const unable = own.flatMap(({ broker, error }) => (error?.code === "UNSUPPORTED_VERSION" ? [broker] : []))
     const found = own.filter((log): log is ReplicaLog => log.error === undefined)
     const best = found.reduce<ReplicaLog | undefined>(
       (most, log) => (most === undefined || hasMore(log, most) ? log : most),
       undefined,
     )
     const isLost = best?.endOffset === 0n && !found.some(({ wasInSync }) => wasInSync)
-    return { ...partition, best, missing, tooOld, isLost }
+    return { ...partition, best, missing, unable, isLost }
   })
 }
 

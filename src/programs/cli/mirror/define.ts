@@ -66,10 +66,9 @@ export const create = (io: Io, flags: CreateFlags, name: string): Promise<number
     const settings = await portableSettings(env, sourceProperties(io, flags))
     const source = settings["bootstrap.servers"]
     if (!source) throw new UsageError("name the source with --source HOST:PORT, --source-profile or --source-config")
-    const { hasExactMirrors } = await admin.capabilities()
-    const mode = flags.mode ?? (hasExactMirrors ? "exact" : "translated")
-    if (mode === "exact" && !hasExactMirrors)
-      throw new CommandError("only Ottla stores exact copies: use --mode translated")
+    const { isOttla } = await admin.capabilities()
+    const mode = flags.mode ?? (isOttla ? "exact" : "translated")
+    if (mode === "exact" && !isOttla) throw new CommandError("only Ottla stores exact copies: use --mode translated")
     const other = (await allMirrors(session).catch(() => [])).find((each) => each.name === name && each.mode !== mode)
     if (other !== undefined) throw new CommandError(`the mirror ${name} exists already, in the mode ${other.mode}`)
     if (flags.check) await checkSource(session, settings)

@@ -80,11 +80,9 @@ export const fence = (io: Io, flags: FenceFlags, name: string): Promise<number> 
     return withSource(session, properties, async (admin) => {
       if (mirror !== undefined && (await admin.describeCluster()).clusterId === own)
         throw new CommandError(`${source} is the destination, not the source`)
-      const { hasExactMirrors } = await admin.capabilities()
-      const topics = mirror
-        ? selected.map(({ sourceName }) => sourceName)
-        : await fenceable(admin, hasExactMirrors, patterns!)
-      const results = hasExactMirrors
+      const { isOttla } = await admin.capabilities()
+      const topics = mirror ? selected.map(({ sourceName }) => sourceName) : await fenceable(admin, isOttla, patterns!)
+      const results = isOttla
         ? await admin.mirrors.setReadOnly(topics, !flags.undo)
         : flags.undo
           ? await admin.deleteAcls(topics.map(fenceAcl))
@@ -96,12 +94,8 @@ export const fence = (io: Io, flags: FenceFlags, name: string): Promise<number> 
   })
 
 /** The ACL of a fence can hide its topic from the list of topics. Errors: NotFoundError. */
-async function fenceable(
-  admin: Session["admin"],
-  hasExactMirrors: boolean,
-  patterns: readonly string[],
-): Promise<string[]> {
-  const names = hasExactMirrors
+async function fenceable(admin: Session["admin"], isOttla: boolean, patterns: readonly string[]): Promise<string[]> {
+  const names = isOttla
     ? (await admin.listTopics()).map(({ name }) => name)
     : (await admin.describeAcls({ resourceType: "topic" })).filter(isFenceAcl).map(({ resourceName }) => resourceName)
   const topics = names.filter(topicFilter(patterns))

@@ -1,6 +1,5 @@
 /** `ottla queue describe`: prints the jobs and deliveries of each topic, and why the queue stands. */
 import { jobFindings } from "../../../client/admin/diagnosis/job-findings.js"
-import { ifUnsupported } from "../../../client/admin/jobs.js"
 import type { TopicDeliveries, TopicJobs } from "../../../client/index.js"
 import { rulesText } from "../../../core/config/queue-rules.js"
 import { CommandError } from "../../command/errors.js"
@@ -11,7 +10,7 @@ import type { DescribeFlags } from "./inspect.js"
 import { jobColumns } from "./job-columns.js"
 import { printSchedules } from "./list.js"
 
-/** Brokers of earlier versions do not count `jobs`. */
+/** `jobs` is null for a topic in which the group has no offsets. */
 type Row = TopicDeliveries & { readonly jobs: TopicJobs | null }
 
 const noDeliveries: TopicDeliveries = {
@@ -54,7 +53,7 @@ export const describe = (io: Io, flags: DescribeFlags, groupId: string): Promise
     const group = (await admin.describeGroups([groupId]))[0]!
     if (group.error !== undefined) throw group.error
     if (group.type !== "share") throw new CommandError(`${groupId} is a ${group.type} group, not a share group`)
-    const counted = (await admin.describeJobs(groupId).catch(ifUnsupported)) ?? []
+    const counted = await admin.describeJobs(groupId)
     const found = new Map<string, Row>()
     for (const each of await admin.describeDeliveries(groupId)) found.set(each.topic, { ...each, jobs: null })
     for (const jobs of counted) {

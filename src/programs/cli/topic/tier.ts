@@ -30,7 +30,7 @@ export const tier = (io: Io, flags: DescribeFlags, topic: string): Promise<numbe
   runSession(io, flags, async ({ admin, say }) => {
     const [described] = await admin.describeTopics([topic])
     if (described!.error !== undefined) throw described!.error
-    if (!(await admin.capabilities()).describesRemoteLogs)
+    if (!(await admin.capabilities()).isOttla)
       throw new CommandError("only Ottla reports this. With Apache Kafka: kafka-get-offsets.sh --time earliest-local")
     const logs = await admin.describeRemoteLogs(described!.partitions.map(({ partition }) => ({ topic, partition })))
     const rows = logs.flatMap((each) => (each.error === undefined ? [each] : []))

@@ -40,7 +40,7 @@ async function tiersOf<Row>(
   rowsOf: (partitions: TieredPartition[], topic: string) => Row | Row[],
 ): Promise<Tiers<Row> | null> {
   const admin = quickAdmin(clients)
-  if (!(await admin.capabilities()).describesRemoteLogs) return null
+  if (!(await admin.capabilities()).isOttla) return null
   const places = (await topicsOf(clients, only)).flatMap(({ name, partitions }) =>
     partitions.map((_, partition) => ({ topic: name!, partition })),
   )

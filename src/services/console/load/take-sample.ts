@@ -8,10 +8,10 @@ import { lagKey, type Lags, type Sample, type SourceReport } from "./sample.js"
 
 /** Errors: ClientError. */
 export async function takeSample(cluster: Cluster, list: BrokerList): Promise<Sample> {
-  const report = await (list.capabilities.describesLoad ? readOttla : readKafka)(cluster, list)
+  const report = await (list.capabilities.isOttla ? readOttla : readKafka)(cluster, list)
   return {
     ...report,
-    source: list.capabilities.describesLoad ? "ottla" : "kafka",
+    source: list.capabilities.isOttla ? "ottla" : "kafka",
     mayDescribeCluster: list.mayDescribeCluster,
     brokers: new Map([...report.brokers].map(([id, each]) => [id, each?.sample])),
     lags: lagsOf(report),

@@ -20,7 +20,7 @@ import {
 import type { GatewayAccess } from "../callers/access.js"
 import { GroupMoved } from "./group-problems.js"
 
-/** `anywhere`: the coordinator runs an earlier release, so each node serves the group like a separate gateway. */
+/** `anywhere`: the coordinator has no HTTP API, so each node serves the group like a separate gateway. */
 export type Place = PeerAddress | "here" | "anywhere"
 
 /** How long a place is used before it is looked up again. */

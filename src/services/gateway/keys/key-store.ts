@@ -1,9 +1,9 @@
 /**
- * Brings the entries of a caller's idempotency keys to their coordinators. While a broker of the cluster has no
- * SyncKey, they go to a topic. If the caller may not use that, they stay in the memory of this gateway.
+ * Brings the entries of a caller's idempotency keys to their coordinators. Apache Kafka has no SyncKey, so
+ * there they go to a topic. If the caller may not use that, they stay in the memory of this gateway.
  */
 import { createHash } from "node:crypto"
-import { askAgainMs, CapabilityWatch } from "../../../client/cluster/capabilities.js"
+import { brokerCapabilities } from "../../../client/cluster/capabilities.js"
 import type { Cluster, Lane } from "../../../client/cluster/cluster.js"
 import { BrokerError } from "../../../client/errors.js"
 import { coordinatorPartition } from "../../../core/base/coordinator-key.js"
@@ -16,6 +16,7 @@ import { inDoubt, KeyHistory } from "./key-history.js"
 import { gatewayKeyBytesMax, type KeyLog, keyLogTopic } from "./key-log.js"
 import type { KeyTopic } from "./key-topic.js"
 import { askBroker, stepMsMax, withRetries } from "./retries.js"
+import { askAgainMs, SyncKeySupport } from "./sync-key-support.js"
 
 const localWarning =
   `the topic ${keyLogTopic} cannot be used, so an idempotency key holds only at this gateway and until its ` +
@@ -39,7 +40,7 @@ async function historyOf(sync: Sync, isLocal = false): Promise<KeyHistory> {
 
 export class KeyStore {
   readonly #lane: Lane
-  readonly #syncKey: CapabilityWatch
+  readonly #syncKey: SyncKeySupport
   #leaders: readonly number[] = []
   #hasWarned = false
 
@@ -51,7 +52,7 @@ export class KeyStore {
     private readonly identity: string,
   ) {
     this.#lane = cluster.ownLane()
-    this.#syncKey = new CapabilityWatch(cluster, "hasSyncKey")
+    this.#syncKey = new SyncKeySupport(cluster.env.clock, async () => (await brokerCapabilities(cluster)).isOttla)
   }
 
   /** Reads what earlier requests with the key have done. Errors: Problem. */
@@ -74,7 +75,7 @@ export class KeyStore {
     const inTopic: Sync = (request) => log.sync(topic, { ...request, key: ownKey })
     for (const record of local.expired()) local.replay(record)
     if (local.has(ownKey)) return historyOf(here, true)
-    if (await withRetries(cluster, () => this.#syncKey.isEverywhere())) {
+    if (await withRetries(cluster, () => this.#syncKey.isPresent())) {
       const earlier = (await this.#mayBeInTopic(ownKey)) ? await historyOf(inTopic) : undefined
       if (earlier?.isEmpty === false) return earlier
       return historyOf((request) => withRetries(cluster, () => this.#sync({ ...request, key })))
@@ -87,7 +88,7 @@ export class KeyStore {
     return historyOf(here, true)
   }
 
-  /** After the brokers have got SyncKey, the topic has keys until they expire. */
+  /** After Ottla has taken the place of Apache Kafka, the topic has keys until they expire. */
   async #mayBeInTopic(key: string): Promise<boolean> {
     const { shared, cluster, topic } = this
     const nowMs = cluster.env.clock.monotonicMs()
@@ -114,7 +115,7 @@ export class KeyStore {
         : askBroker(cluster, leader, this.#lane, syncKey, request)
     const response = await asked.catch((error: unknown) => {
       this.#leaders = []
-      // The broker may have returned to an older version.
+      // Apache Kafka may have taken the place of the brokers.
       this.#syncKey.expireWithin(stepMsMax)
       throw error
     })

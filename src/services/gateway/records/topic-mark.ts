@@ -2,8 +2,8 @@
  * Marks the cursor of an event stream with its topic, so that a reader that returns can tell a topic that was created
  * again.
  *
- * The mark is one more entry, for a partition that cannot exist. Gateways of 0.5 and earlier accept and ignore it. Its
- * key is a checksum of the cluster's id, and its value is a part of the topic's id.
+ * The mark is one more entry, for a partition that cannot exist. Its key is a checksum of the cluster's id, and its
+ * value is a part of the topic's id.
  */
 import { Buffer } from "node:buffer"
 import type { TopicIds } from "../../../client/consumer/topic-lives.js"

@@ -200,7 +200,7 @@ async function readChains(
   isRequired: boolean,
 ): Promise<Map<string, readonly string[]>> {
   try {
-    if (!(await clusterCapabilities(routing, routing.begin())).hasExactMirrors) return new Map()
+    if (!(await clusterCapabilities(routing, routing.begin())).isOttla) return new Map()
     const found = await mirrorMetadata(routing, routing.begin(), { mirrors: null, topics })
     return new Map(found.topics.map(({ name, chain }) => [name, chain]))
   } catch (error) {

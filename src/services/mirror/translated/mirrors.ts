@@ -5,7 +5,6 @@ import {
   purposeOf,
   quietMsOf,
   requireAccepted,
-  tooOld,
   withSchemasApart,
 } from "../../../client/admin/mirror-gate.js"
 import { matching, topicFilter } from "../../../client/admin/mirror-rules.js"
@@ -132,16 +131,15 @@ class Mirror {
     const { id, name } = this.definition
     const quietMs = quietMsOf(selection)
     const question: Question = { kind: "question", id, action: side.env.random.uuid(), request, quietMs }
-    const number = await registry.write([question])
+    await registry.write([question])
     const isDone = (): boolean => {
       check()
-      const { applied = -1, compares = false } = this.stored.report ?? {}
-      return registry.current(question)?.answer !== undefined || (applied > number && !compares)
+      return registry.current(question)?.answer !== undefined
     }
     const timeoutMs = (selection.timeoutMs ?? defaultTimeoutMs) + quietMs + request.readMs
     try {
       if (!(await this.until({ ...selection, timeoutMs }, isDone, missing))) throw refusal(noRunner(name))
-      const answer = registry.current(question)?.answer ?? { comparison: tooOld("the runner") }
+      const answer = registry.current(question)!.answer!
       if ("growth" in answer) throw new TimeoutError(answer.growth)
       return answer.comparison
     } finally {

@@ -41,7 +41,7 @@ export interface Order {
 export interface Question {
   readonly kind: "question"
   readonly id: string
-  /** A random name. With this field and the next, older versions compute the same key. */
+  /** A random name. This field and the next give the question a key like that of an order. */
   readonly action: string
   readonly topics?: undefined
   readonly request: ComparisonRequest
