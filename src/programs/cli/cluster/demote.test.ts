@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import type { Admin } from "../../../client/admin/admin.js"
 import { inThreeNodes } from "../../../client/admin/fixtures/admin-world.js"
+import { noCapabilities } from "../../../client/cluster/capabilities.js"
 import type { ClusterWorld } from "../../node/fixtures/cluster-world.js"
 import { balance } from "./change.js"
 import { demoteNode } from "./demote.js"
@@ -36,6 +37,12 @@ test("a node that clients cannot reach is demoted without moving data, and keeps
     ])
     assert.deepEqual(roles(t), ["1 of 1,2,3"])
   }))
+
+test("a cluster that is not Ottla's is refused, because it would store the setting without an effect", async () => {
+  const admin = { capabilities: async () => noCapabilities }
+  const session = { admin } as Parameters<typeof demoteNode>[0]
+  await assert.rejects(demoteNode(session, { undo: false, dryRun: false }, 3), /only Ottla .* can demote/)
+})
 
 test("a demotion outlasts elections of preferred leaders and restarts, is a warning, and ends when it is undone", () =>
   inThreeNodes(async (t, admin) => {
