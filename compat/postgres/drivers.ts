@@ -45,20 +45,6 @@ export const drivers: Readonly<Record<string, readonly [setup: string, insert: s
     'tx.transaction((inner) => inner.insert(pgTable("effects", { name: text() })).values({ name }))',
   ],
   Kysely: ["type Tables = { effects: { name: string } }", 'tx.insertInto("effects").values({ name }).execute()'],
-  "Drizzle of 0.4": [
-    `import { sql } from "drizzle-orm"
-    import { drizzle } from "drizzle-orm/node-postgres"
-    import { pgTable, text } from "drizzle-orm/pg-core"
-    const db = drizzle(pool)
-    const store = postgres<Parameters<Parameters<typeof db.transaction>[0]>[0]>(client, {
-      transaction: (work) => db.transaction(work),
-      async rows(text, values, tx) {
-        const parts = text.split(/\\$(\\d+)/).map((part, at) => (at % 2 ? sql.param(values[+part - 1]) : sql.raw(part)))
-        return (await (tx ?? db).execute(sql.join(parts))).rows
-      },
-    })`,
-    'tx.insert(pgTable("effects", { name: text() })).values({ name })',
-  ],
   Prisma: [
     `import { PrismaPg } from "@prisma/adapter-pg"
     import { type Prisma, PrismaClient } from "./generated/client.js"

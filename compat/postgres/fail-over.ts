@@ -17,8 +17,8 @@ const recoveryMsMax = 30_000
 const partitions = 4
 const records = 200
 const readers = ["consumer", "queue"] as const
-/** The lines of release 0.4 have no `newPool`. The index names the program. */
-const checked = Object.keys(drivers).flatMap((name, index) => (name === "Drizzle of 0.4" ? [] : { name, index }))
+/** The index names the program. */
+const checked = Object.keys(drivers).map((name, index) => ({ name, index }))
 
 const programOf = (lines: string, insert: string): string => `
 import { setTimeout as sleep } from "node:timers/promises"

@@ -1,6 +1,7 @@
 /**
  * Kills and freezes two instances of `billing.ts`, their broker and their database, while eight writers store payments.
- * Meanwhile the instances are upgraded from release 0.4, two databases are restored, and one instance freezes for good.
+ * The service begins with release 0.4, and is stopped for the migration of its tables. Then two databases are restored,
+ * and one instance freezes for good.
  *
  * The amounts of an account are 1, 2, 3 and so on in the order of their commits. The topic and the read model must have
  * them in this order, and each must have one job. One instance uses PgBouncer.
@@ -21,9 +22,10 @@ import { succeeded } from "../upgrade/stage.js"
 import { expect, expectEqual, repository, start } from "../work.js"
 import { PostgresServer } from "./server.js"
 
-const faultsPerStep = 7
+const faultsPerStep = 10
 const databases = ["source", "model", "jobs"]
 const otherJobsMsMax = 5000
+const waitingRowsMin = 50
 const writers = 8
 const accounts = 20
 const writeEveryMs = 200
@@ -82,8 +84,9 @@ async function judge(
   const records = new Map<string, Payment>()
   let count = 0
   const consumer = client.consumer({ topics: ["payments"], until: "latest", isolationLevel: "read_committed" })
-  for await (const { key, value, headers } of consumer) {
-    records.set(`${headers[0]!.value}`, { account: `${key}`, amount: Number(value) })
+  for await (const { partition, offset, key, value, headers } of consumer) {
+    // The rows of 0.4 have no event id.
+    records.set(`${headers[0]?.value ?? [partition, offset]}`, { account: `${key}`, amount: Number(value) })
     count++
   }
   const resent = count - records.size
@@ -122,9 +125,9 @@ class Service {
     this.#instances[index] = new RunningTool("billing", child)
   }
 
-  startWriters(): void {
+  startWriters(source = this.source): void {
     const over = new AbortController()
-    this.#writing = { over, ended: write(this.source, new SeededRandom(2), over.signal) }
+    this.#writing = { over, ended: write(source, new SeededRandom(2), over.signal) }
   }
 
   stopWriters(): Promise<void> {
@@ -161,16 +164,26 @@ class Service {
     await this.#works()
   }
 
+  async #waiting(): Promise<number> {
+    return (await this.server.rows("SELECT id FROM ottla_outbox", "source")).length
+  }
+
+  /** Ends the instances first, so that rows stay in the outbox. */
+  async stop(): Promise<void> {
+    await Promise.all(this.#instances.map((instance) => instance.kill()))
+    await until("rows wait", async () => (await this.#waiting()) >= waitingRowsMin, { everyMs: 200 })
+    await this.stopWriters()
+  }
+
   /** Returns the number of rows that are sent again. The writers rest, because their payments would be lost. */
   async restoreSource(): Promise<number> {
     const { broker, server, state } = this
-    const waiting = async () => (await server.rows("SELECT id FROM ottla_outbox", "source")).length
     broker.signal("SIGSTOP")
-    await until("rows wait", async () => (await waiting()) >= 50, { everyMs: 200 })
+    await until("rows wait", async () => (await this.#waiting()) >= waitingRowsMin, { everyMs: 200 })
     await this.stopWriters()
-    const [restore, count] = [await server.backup("source"), await waiting()]
+    const [restore, count] = [await server.backup("source"), await this.#waiting()]
     broker.signal("SIGCONT")
-    await until("they are sent", async () => (await waiting()) === 0, { everyMs: 200, state })
+    await until("they are sent", async () => (await this.#waiting()) === 0, { everyMs: 200, state })
     await restore()
     this.startWriters()
     return count
@@ -213,23 +226,29 @@ class Service {
 
 async function disturb(broker: RestartableBroker, server: PostgresServer): Promise<string> {
   const old = await buildRelease(runner, releases.find((each) => each.startsWith("b8909f4"))!)
-  const { tablesSql } = await importFrom<{ tablesSql: string }>(old, "dist/postgres.mjs")
+  const oldPostgres = await importFrom<{ postgres: typeof postgres; tablesSql: string }>(old, "dist/postgres.mjs")
+  const { Client: OldClient } = await importFrom<{ Client: typeof Client }>(old, "dist/client.mjs")
   await using client = new Client({ bootstrap: broker.bootstrap })
-  const stores = databases.map((name) =>
-    postgres(client, new pg.Pool({ connectionString: server.urlOf(name), allowExitOnIdle: true })),
-  )
+  await using oldClient = new OldClient({ bootstrap: broker.bootstrap })
+  const poolOf = (name: string) => new pg.Pool({ connectionString: server.urlOf(name), allowExitOnIdle: true })
+  const stores = databases.map((name) => postgres(client, poolOf(name)))
   const own = `CREATE TABLE accounts (name text PRIMARY KEY, last int);
     CREATE TABLE effects (account text, amount int, id serial)`
-  for (const name of databases) await server.createDatabase(name).then(() => server.rows(tablesSql + own, name))
+  for (const name of databases)
+    await server.createDatabase(name).then(() => server.rows(oldPostgres.tablesSql + own, name))
   succeeded(await client.admin().createTopics(["payments", "receipts"].map((name) => ({ name, partitions: 4 }))))
   await using service = new Service(broker, server, [server.url, await server.startBouncer()], stores[0]!)
   let restoreModel!: () => Promise<void>
   let restoredRows = 0
+  const startAll = (root: string, source?: Store) =>
+    Promise.all([service.start(0, root), service.start(1, root), service.startWriters(source)])
   const steps = [
-    () => Promise.all([service.start(0, old), service.start(1, old), service.startWriters()]),
-    () => service.start(0, repository),
-    () => Promise.all([...stores, ...stores].map((store) => store.createTables())),
-    () => service.start(1, repository),
+    () => startAll(old, oldPostgres.postgres(oldClient, poolOf("source"))),
+    async () => {
+      await service.stop()
+      await Promise.all([...stores, ...stores].map((store) => store.createTables()))
+      await startAll(repository)
+    },
     async () => (restoredRows = await service.restoreSource()),
     async () => (restoreModel = await server.backup("model")),
     () => restoreModel(),

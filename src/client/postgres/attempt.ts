@@ -9,8 +9,9 @@ import type { Call, Excuse } from "../handlers/call.js"
 import { Claim, type Claimed } from "./claim.js"
 import { confirmOpen, rowsOf } from "./database.js"
 import { reasonOf, sqlStateOf } from "./driver-errors.js"
-import type { Layout, Layouts } from "./layout.js"
+import type { Layouts } from "./layout.js"
 import type { Positions, Step } from "./positions.js"
+import type { Names } from "./tables.js"
 import { terminate, terminateEarlier } from "./terminate.js"
 import { isPostgresJs, type Transaction, type Transactions } from "./transactions.js"
 import { answerMsMax, LostConnection } from "./watch.js"
@@ -31,7 +32,7 @@ export interface AttemptParts {
   readonly layouts: Layouts
   readonly keepMs: number
   /** Deletes old ids now and then. */
-  expire(layout: Layout, ids: number): Promise<void>
+  expire(names: Names, ids: number): Promise<void>
   /** Counts a connection that has ended although the database works. True: it happens to this record too often. */
   losesConnections(record: string): boolean
 }
@@ -67,13 +68,13 @@ export class Attempt {
     call.excuseFor = (error) => this.#excuse ?? this.#excuseFor(error)
     call.onTimeout = () => void this.#timedOut(ended.promise)
     try {
-      const layout = await parts.layouts.current()
-      await parts.expire(layout, this.#claim.ids.flat().length)
+      const names = await parts.layouts.current()
+      await parts.expire(names, this.#claim.ids.flat().length)
       try {
-        await this.#transact(layout)
+        await this.#transact(names)
       } catch (error) {
         if (this.#state !== "in doubt") throw error
-        await this.#transact(layout)
+        await this.#transact(names)
       }
       call.excuseFor = undefined
     } catch (error) {
@@ -91,24 +92,24 @@ export class Attempt {
     return this.#state !== "begin" && this.#state !== "locked" && this.#state !== "in doubt"
   }
 
-  async #transact(layout: Layout): Promise<void> {
+  async #transact(names: Names): Promise<void> {
     const { call, positions } = this
     const { transactions } = this.parts
-    const step = layout.hasPositions ? await positions?.stepFor(call, this.#state === "in doubt") : undefined
+    const step = await positions?.stepFor(call, this.#state === "in doubt")
     this.#step = step
     const givenUp = this.#giveUp.promise.then(() => Promise.reject(call.aborter.signal.reason))
     // The run reports the time-out, also if no transaction has begun.
     givenUp.catch(() => {})
     try {
       call.aborter.signal.throwIfAborted()
-      await transactions.run((transaction) => this.#inTransaction(transaction, layout, step), givenUp)
+      await transactions.run((transaction) => this.#inTransaction(transaction, names, step), givenUp)
       this.#step?.committed(this.#claimed!)
     } catch (error) {
       if (error instanceof LostConnection) this.#leaveBehind(error)
       const { lock } = this.#claim
       if (
         this.#state === "locked" &&
-        (await terminateEarlier(transactions.driver, layout, [lock, step?.lock ?? lock], call))
+        (await terminateEarlier(transactions.driver, names, [lock, step?.lock ?? lock], call))
       )
         throw new Error("the transaction of an earlier attempt was still open, and is ended now")
       throw error
@@ -128,7 +129,7 @@ export class Attempt {
     this.#step = undefined
   }
 
-  async #inTransaction(transaction: Transaction, names: Layout, move: Step | undefined): Promise<void> {
+  async #inTransaction(transaction: Transaction, names: Names, move: Step | undefined): Promise<void> {
     const { call } = this
     const { env, transactions, keepMs } = this.parts
     const { connection, tx, wait } = (this.#transaction = transaction)
@@ -208,7 +209,7 @@ export class Attempt {
     if (!this.#hasBegun) return this.#state === "locked" || state.startsWith("40") ? "conflict" : "outage"
     if (passingStates.has(state)) return state.startsWith("40") ? "deadlock" : "conflict"
     if (this.#state === "failed") return undefined
-    const write = rowsOf(transactions.driver, `DELETE FROM ${layouts.names?.handled ?? "ottla_handled"} WHERE false`)
+    const write = rowsOf(transactions.driver, `DELETE FROM ${layouts.names.handled} WHERE false`)
     if (!(await this.#succeeds(write))) return "outage"
     // A commit can violate a deferred constraint.
     const isOwn = this.#state === "commit" ? !lostStates.test(state) : env.clock.monotonicMs() >= this.#idleEndMs

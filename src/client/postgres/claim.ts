@@ -43,7 +43,7 @@ const claimSql = (names: Names, moves: boolean): string => `WITH claim AS (
 export class Claim {
   /** The ids of each record. The last one is the most lasting. */
   readonly ids: readonly string[][]
-  /** The lock of the first record, as in release 0.4. */
+  /** The lock of the first record. The lock of its position is not enough, because two attempts can have two slots. */
   readonly lock: string
   readonly #member: readonly string[]
 

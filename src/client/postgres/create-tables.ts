@@ -1,9 +1,8 @@
 /** Creates the tables, or adds what those of release 0.4 lack. */
-import type { Logger } from "../../core/env/env.js"
 import { ConfigError } from "../errors.js"
 import { type Database, rowsOf, type SqlValue } from "./database.js"
 import { reasonOf } from "./driver-errors.js"
-import type { Layouts } from "./layout.js"
+import { type Layouts, migrationAdvice } from "./layout.js"
 import { additions, checkVersion, firstStatements, namesIn, quoted } from "./tables.js"
 
 type Rows = (text: string, ...values: SqlValue[]) => Promise<readonly Record<string, string>[]>
@@ -38,8 +37,20 @@ async function create(rows: Rows, schema: string | undefined): Promise<void> {
   for (const statement of [...firstStatements(namesIn(schema)), ...additions(namesIn(schema))]) await rows(statement)
 }
 
+async function migrate(database: Database<unknown>, schema: string | undefined): Promise<void> {
+  try {
+    await alone(database, async (rows) => {
+      // The statements of other connections would wait behind one that waits for a dump.
+      await rows("SET LOCAL lock_timeout = '2s'")
+      for (const statement of additions(namesIn(schema))) await rows(statement)
+    })
+  } catch (error) {
+    throw new ConfigError(`Ottla's tables cannot be migrated: ${reasonOf(error)}. Try again, or ${migrationAdvice}`)
+  }
+}
+
 /** Errors: ConfigError; those of the driver. */
-export async function createTables(database: Database<unknown>, layouts: Layouts, log: Logger): Promise<void> {
+export async function createTables(database: Database<unknown>, layouts: Layouts): Promise<void> {
   const { schema } = layouts
   await alone(database, async (rows) => {
     const found = await rows(
@@ -49,16 +60,6 @@ export async function createTables(database: Database<unknown>, layouts: Layouts
     if (found.length === 0) await create(rows, schema)
     for (const { version } of await rows(`SELECT version::text FROM ${namesIn(schema).relay}`)) checkVersion(version!)
   })
-  const layout = await layouts.find()
-  if (layout.hasCluster && layout.hasPositions) return
-  try {
-    await alone(database, async (rows) => {
-      // The relay would wait behind a statement that waits for a dump.
-      await rows("SET LOCAL lock_timeout = '2s'")
-      for (const statement of additions(layout)) await rows(statement)
-    })
-  } catch (error) {
-    log.log("warn", "Ottla's tables cannot be migrated, and work as in release 0.4", { reason: reasonOf(error) })
-  }
+  if (await layouts.lacksMigration()) await migrate(database, schema)
   await layouts.find()
 }

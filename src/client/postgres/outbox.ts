@@ -147,7 +147,7 @@ export class TransactionOutbox implements Outbox {
   /** Without a promise if the tables are known, so that a statement is in its transaction's order. */
   #target(): Target | Promise<Target> {
     const { layouts } = this.parts
-    const { names } = layouts
+    const names = layouts.known
     if (names !== undefined && this.#finding === undefined) return { names }
     this.#finding ??= this.#rows<{ txid: string }>("SELECT txid_current()::text AS txid", []).then(async ([row]) => ({
       ...row,

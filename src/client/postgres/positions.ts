@@ -165,8 +165,7 @@ export class Positions implements RunWatcher {
   async #compare(chosen: readonly Assigned[], mayStart = true): Promise<void> {
     const { database, layouts } = this.parts
     const { group, partitions } = this
-    const layout = await layouts.current()
-    if (!layout.hasPositions) return
+    const names = await layouts.current()
     const all = chosen.flatMap((assigned): Expected[] => {
       const { topic, partition } = assigned
       const topicId = unlessZero(assigned.position.life.topicId)
@@ -176,7 +175,7 @@ export class Positions implements RunWatcher {
     })
     const found = await readPositions(
       database,
-      layout,
+      names,
       group,
       all.map(({ place }) => place),
     )
@@ -191,13 +190,13 @@ export class Positions implements RunWatcher {
       else this.#take(each, found[at], firstOffsets.get(each))
     }
     await this.#storeSeeks(
-      layout,
+      names,
       all.filter((_, at) => found[at] !== undefined),
     )
     if (missing.length === 0 || !mayStart) return
     this.#forget(missing)
     const starts = missing.map(({ assigned, place }) => ({ ...place, offset: partitions.offsetOf(assigned) }))
-    await storeStarts(database, layout, { group, token: this.#env.random.uuid().slice(0, 8) }, starts)
+    await storeStarts(database, names, { group, token: this.#env.random.uuid().slice(0, 8) }, starts)
     await this.#compare(
       missing.map(({ assigned }) => assigned),
       false,

@@ -6,15 +6,15 @@
  */
 import type { Timers } from "../../core/env/env.js"
 import { resultWithin } from "../../core/env/waiting.js"
-import { ConnectionError, TimeoutError } from "../errors.js"
+import { ConfigError, ConnectionError, TimeoutError } from "../errors.js"
 import { fromOutbox } from "../producer/event-ids.js"
 import type { ProducerRecord } from "../producer/producer.js"
 import type { Header } from "../producer/producer-batch.js"
 import { type Database, rowsOf, type SqlValue } from "./database.js"
 import { reasonOf, sqlStateOf } from "./driver-errors.js"
-import type { Layout, Layouts } from "./layout.js"
+import type { Layouts } from "./layout.js"
 import type { ClusterIdentity } from "./relay-cluster.js"
-import { checkVersion, durably, tablesVersion } from "./tables.js"
+import { checkVersion, durably, type Names, tablesVersion } from "./tables.js"
 import { noAnswerWithin, statementMsMax } from "./watch.js"
 
 const leaseEnd = "clock_timestamp() + interval '5 seconds'"
@@ -29,7 +29,6 @@ export interface Lease {
   readonly epoch: string
   /** The batch that an earlier relay may have committed. */
   readonly batch: string | null
-  readonly hasCluster: boolean
 }
 
 export interface OutboxRow {
@@ -43,7 +42,7 @@ export interface Overview {
   readonly problem: string | null
 }
 
-type Sql = (layout: Layout) => string
+type Sql = (names: Names) => string
 
 type Columns = Record<"id" | "topic" | "headers" | "timestamp_ms", string> &
   Record<"partition" | "key" | "value" | "not_before_ms", SqlValue>
@@ -103,7 +102,7 @@ export class RelayTables {
 
   /** The name of the outbox in messages. */
   get outbox(): string {
-    return this.layouts.names?.outbox.replace('"public".', "") ?? "ottla_outbox"
+    return this.layouts.names.outbox.replace('"public".', "")
   }
 
   async #repeated<Row>(sql: Sql, values: SqlValue[]): Promise<readonly Row[]> {
@@ -115,16 +114,9 @@ export class RelayTables {
       }
   }
 
-  #rows<Row>(kind: Kind, sql: Sql, ...values: SqlValue[]): Promise<readonly Row[]> {
-    return this.#bounded(kind, this.#repeated<Row>(sql, values))
-  }
-
-  async #hasCluster(): Promise<boolean> {
-    return (await this.#bounded("poll", this.layouts.current())).hasCluster
-  }
-
-  async #bounded<T>(kind: Kind, work: Promise<T>): Promise<T> {
-    const running = work.catch((error: unknown) => {
+  async #rows<Row>(kind: Kind, sql: Sql, ...values: SqlValue[]): Promise<readonly Row[]> {
+    const running = this.#repeated<Row>(sql, values).catch((error: unknown) => {
+      if (error instanceof ConfigError) throw error
       this.layouts.failed(error)
       throw new ConnectionError(`the database has failed: ${reasonOf(error)}`, error)
     })
@@ -135,7 +127,7 @@ export class RelayTables {
     return rows
   }
 
-  /** Errors: ConfigError if the tables have another version. */
+  /** Errors: ConfigError if the tables lack a migration or have another version. */
   async overview(): Promise<Overview> {
     const [row] = await this.#rows<{ version: string; problem: SqlValue; age: SqlValue }>(
       "poll",
@@ -155,33 +147,27 @@ export class RelayTables {
 
   /** Undefined: another relay has the lease, or the outbox belongs to another cluster. */
   async acquire({ clusterId, isTemporary }: ClusterIdentity): Promise<Lease | undefined> {
-    const [changes = "", condition = "", ...values] = (await this.#hasCluster())
-      ? [
-          ", cluster_id = $1::text, cluster_is_temporary = cluster_is_temporary IS NOT FALSE AND $2::text::boolean",
-          "AND (cluster_is_temporary IS NOT FALSE OR cluster_id = $1::text)",
-          ...[clusterId, `${isTemporary}`],
-        ]
-      : []
     const [lease] = await this.#rows<Lease>(
       "poll",
-      ({ relay }) => `UPDATE ${relay} SET epoch = epoch + 1, leased_until = ${leaseEnd} ${changes}
-      WHERE leased_until < clock_timestamp() AND version = ${tablesVersion} ${condition}
+      ({ relay }) => `UPDATE ${relay} SET epoch = epoch + 1, leased_until = ${leaseEnd}, cluster_id = $1::text,
+        cluster_is_temporary = cluster_is_temporary IS NOT FALSE AND $2::text::boolean
+      WHERE leased_until < clock_timestamp() AND version = ${tablesVersion}
+        AND (cluster_is_temporary IS NOT FALSE OR cluster_id = $1::text)
       RETURNING name, epoch::text, batch, ${durably}`,
-      ...values,
+      clusterId,
+      `${isTemporary}`,
     )
-    return lease && { ...lease, hasCluster: values.length > 0 }
+    return lease
   }
 
   /** The id of the only cluster whose relays may send. Undefined: any may. */
   async owner(): Promise<string | undefined> {
-    if (!(await this.#hasCluster())) return undefined
     const sql: Sql = ({ relay }) => `SELECT cluster_id FROM ${relay} WHERE NOT cluster_is_temporary`
     return (await this.#rows<{ cluster_id: string }>("poll", sql))[0]?.cluster_id
   }
 
   /** The noted batch is sent again, because a mirror may have copied its marker without its records. */
   async move({ clusterId, isTemporary }: ClusterIdentity): Promise<void> {
-    if (!(await this.#hasCluster())) return
     await this.#rows(
       "work",
       ({ relay }) => `UPDATE ${relay} SET epoch = epoch + 1, leased_until = 'epoch', cluster_id = $1::text,
@@ -199,9 +185,7 @@ export class RelayTables {
     return (await this.#rows(kind, text, name, epoch, ...values)).length > 0
   }
 
-  /** A lease from before the migration ends, so that the next one stores the cluster. */
-  async renew(lease: Lease, problem: SqlValue): Promise<boolean> {
-    if (!lease.hasCluster && (await this.#hasCluster())) return false
+  renew(lease: Lease, problem: SqlValue): Promise<boolean> {
     return this.#update("poll", lease, `leased_until = ${leaseEnd}, problem = $3::text`, problem)
   }
 

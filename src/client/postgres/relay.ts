@@ -24,7 +24,8 @@ export interface Relay extends AsyncDisposable {
   readonly status: RelayStatus
   /**
    * Sends the rows of the outbox until `signal` aborts, or the relay or its client is closed. It waits while the
-   * database or the brokers are away. Errors: ConfigError if the tables have a newer version; ClosedError.
+   * database or the brokers are away. Errors: ConfigError if the tables lack a migration or have a newer version;
+   * ClosedError.
    */
   run(options?: Abortable): Promise<void>
   /** Finishes the current batch, and leaves the work to another instance. */

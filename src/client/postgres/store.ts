@@ -46,7 +46,10 @@ export interface WrapOptions<Connection, Tx> extends PostgresOptions {
 }
 
 export interface PostgresStore<Tx> {
-  /** Creates the tables, or adds what they lack. Any number of instances may call it at the same time. */
+  /**
+   * Creates the tables, or adds what they lack. Any number of instances may call it at the same time.
+   * Errors: ConfigError if the tables cannot be migrated.
+   */
   createTables(): Promise<void>
   /** Runs `work` in a transaction of the database. It rolls back if `work` or one of its statements fails. */
   transaction<T>(work: (tx: Tx) => T | PromiseLike<T>): Promise<T>
@@ -110,10 +113,10 @@ export function postgres(
   // A typed topic keeps the order of its records for each sender, so a transaction always gets the same one.
   const outboxes = new WeakMap<Transaction, Outbox>()
   return {
-    createTables: () => createTables(database, layouts, env.log),
+    createTables: () => createTables(database, layouts),
     async transaction<T>(work: (tx: unknown) => T | PromiseLike<T>): Promise<T> {
       let result!: T
-      if (layouts.names === undefined) await layouts.find()
+      if (layouts.known === undefined) await layouts.find()
       await transactions.run(async ({ tx, connection }) => {
         result = await work(tx)
         await confirmOpen(database, connection)

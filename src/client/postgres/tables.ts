@@ -1,7 +1,7 @@
 /**
  * Defines the tables. They are a stored format, whose version is in `ottla_relay`.
  *
- * Release 0.4 ignores the additions, so they have not changed the version.
+ * The tables that release 0.4 has created have the same version, and lack the additions.
  */
 import { ConfigError } from "../errors.js"
 
@@ -53,7 +53,7 @@ export const firstStatements = ({ outbox, relay, handled }: Names): string[] => 
   `CREATE INDEX ottla_handled_expiry ON ${handled} (expires_at)`,
 ]
 
-/** They lock no table that the transactions of a running service use. */
+/** They migrate the tables of release 0.4, and lock no table that the transactions of a running service use. */
 export const additions = ({ relay, positions }: Names): string[] => [
   `ALTER TABLE ${relay} ADD IF NOT EXISTS cluster_id text, ADD IF NOT EXISTS cluster_is_temporary boolean`,
   `CREATE TABLE IF NOT EXISTS ${positions} (

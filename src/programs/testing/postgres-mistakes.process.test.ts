@@ -251,19 +251,62 @@ test("batches leave out handled records, and only the records that fail become d
   assert.deepEqual([await t.effects(), await letters(t), Math.max(...sizes)], [expected, 2, 50])
 })
 
-test("tables of 0.4 work without a migration, and a running service notices one", async () => {
+const toTablesOf04 = () =>
+  db.exec("DROP TABLE ottla_positions; ALTER TABLE ottla_relay DROP cluster_id, DROP cluster_is_temporary")
+const lacksMigration = { name: "ConfigError", message: /createTables\(\).*migrationSql\(\{ from: "0\.4" \}\)/ }
+
+for (const options of [{}, { schema: "public" }])
+  test(`each use of the tables of 0.4 is refused with the remedy, with the options ${JSON.stringify(options)}`, async () => {
+    await using t = await postgresSite(db)
+    await toTablesOf04()
+    await produce(t, "1")
+    const store = postgres(t.client, db, options)
+    const send = (tx: Transaction) => store.outbox(tx).send({ topic: "b", value: "1" })
+    await assert.rejects(store.transaction(send), lacksMigration)
+    await assert.rejects(db.transaction(send), lacksMigration)
+    await assert.rejects(store.moveRelay(), lacksMigration)
+    const errors: unknown[] = []
+    for (const run of [
+      store.relay().run(),
+      t.client.consumer(reader).run(store.once(effect), oneAttempt),
+      t.client.queue({ ...reader, group: "jobs" }).run(store.once(effect)),
+    ])
+      run.catch((error: unknown) => errors.push(error))
+    await t.broker.until.is("all runs have ended", () => errors.length === 3, long)
+    for (const error of errors) await assert.rejects(Promise.reject(error), lacksMigration)
+    assert.deepEqual([await t.effects(), await t.column("SELECT id FROM ottla_outbox"), await letters(t)], [[], [], 0])
+  })
+
+test("createTables rejects with the reason and the remedy if it cannot migrate", async () => {
   await using t = await postgresSite(db)
-  await db.exec("DROP TABLE ottla_positions; ALTER TABLE ottla_relay DROP cluster_id, DROP cluster_is_temporary")
-  const store = postgres(t.client, db)
-  void store.relay().run()
-  void t.client.consumer(reader).run(store.once(effect))
-  await t.send("a", "1")
-  await hasEffects(t, 1)
-  assert.equal(t.warnings.filter((line) => line.includes("lack a migration")).length, 1)
-  await t.store.createTables()
-  const stored = "SELECT FROM ottla_positions, ottla_relay WHERE cluster_id IS NOT NULL"
-  await t.broker.until.is("position and cluster are stored", async () => (await db.query(stored)).rows.length > 0, long)
+  await toTablesOf04()
+  const store = t.disturbed((text) => text.startsWith("ALTER TABLE") && Promise.reject(new Error("must be owner")))
+  await assert.rejects(store.createTables(), { name: "ConfigError", message: /must be owner.*migrationSql/ })
 })
+
+for (const way of ["createTables", "migrationSql"])
+  test(`after a migration with ${way}, a row that 0.4 has stored is sent whole, and once stores positions`, async () => {
+    await using t = await postgresSite(db)
+    await toTablesOf04()
+    const timestamp = t.broker.clock.nowMs - 1000
+    await db.exec(`INSERT INTO ottla_outbox (topic, partition, key, value, headers, timestamp_ms)
+      VALUES ('a', 0, 'k', 'v', '[["h","eA=="],["none",null]]', ${timestamp})`)
+    const store = postgres(t.client, db)
+    await assert.rejects(store.relay().run(), lacksMigration)
+    await (way === "createTables" ? store.createTables() : db.exec(migrationSql({ from: "0.4" })))
+    void store.relay().run()
+    const seen: unknown[] = []
+    void t.client.consumer(reader).run(
+      store.once((record, tx) => {
+        seen.push(`${record.key}`, record.timestamp, ...record.headers.map(({ key, value }) => `${key}=${value}`))
+        return effect(record, tx)
+      }),
+    )
+    await hasEffects(t, 1)
+    assert.deepEqual([await t.effects(), seen], [["v"], ["k", timestamp, "h=x", "none=null"]])
+    const stored = "SELECT commits::text FROM ottla_positions, ottla_relay WHERE cluster_id IS NOT NULL"
+    assert.deepEqual(await t.column(stored), ["1"])
+  })
 
 for (const [offset, effects] of [
   [0n, "1,2,3,4"],

@@ -26,11 +26,17 @@ for (const kind of ["consumer", "queue"] as const)
         },
         async rows(text, values) {
           if (text.includes("pg_is_in_recovery")) return [{ backend: values[0] }]
-          if (!text.startsWith("WITH claim")) return meets("statement") ? silence : []
+          if (meets("statement")) await silence
+          const position = { token: "t", incarnation: "1", next_offset: `${effects.length}` }
+          if (text.startsWith("SELECT nspname")) return [{ schema: "public", is_migrated: "true" }]
+          if (text.startsWith("SELECT topic_id")) {
+            const place = `${JSON.parse(values[1]!)[0].topicId} 0`
+            return [{ ...position, place, slot: "0", commits: `${effects.length}` }]
+          }
+          if (!text.startsWith("WITH claim")) return []
           if (meets("claim")) await silence
-          return [
-            { is_free: "true", added: effects.length === 0 ? values[2] : "{}", backend: "1 1", idle_seconds: "300" },
-          ]
+          const claim = { is_free: "true", backend: "1 1", idle_seconds: "300", commits: `${effects.length + 1}` }
+          return [{ ...position, ...claim, added: effects.length === 0 ? values[2] : "{}" }]
         },
       })
       const signals: AbortSignal[] = []
