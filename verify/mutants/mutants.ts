@@ -203,6 +203,17 @@ const logAndBrokerMutants: readonly Mutant[] = [
     "trustedMs - lastWritten > retentionMs",
     "trustedMs - lastWritten > retentionMs / 2",
   ),
+  {
+    name: "retention deletes one segment too many for its size",
+    edits: [
+      {
+        file: "broker/storage/deletion/retention.js",
+        find: "excessBytes - segment.size >= 0",
+        replace: "excessBytes > 0",
+      },
+      { file: "broker/storage/deletion/deletion-reasons.js", find: " && keptBytes >= retentionBytes", replace: "" },
+    ],
+  },
   one(
     "does not rebuild producers from the records after a snapshot",
     "broker/storage/producers/producer-snapshots.js",

@@ -83,6 +83,8 @@ class BrokerRun {
       for (let index = 0; index < topic.partitions; index++) {
         const partition = topic.partitionName(index)
         model.history.observe({ kind: "crashed", partition })
+        // The last power cut follows an audit, when nothing waits for its commit.
+        if (!model.isOver) topic.unconfirmedOf(index).crashed()
         if (topic.flushPolicy === "memory" || (topic.flushPolicy === "replicated" && power)) {
           model.history.observe({ kind: "loss allowed", partition, from: 0 })
           topic.timestamps.delete(index)
@@ -218,8 +220,7 @@ class BrokerRun {
         retentionMs,
         retentionBytes,
         wallMsMax: model.wallMsMax,
-        // As in Kafka, the size of a log includes the records that are not committed yet.
-        remainingBytes: bytes + (topic.unansweredBytes.get(index) ?? 0),
+        remainingBytes: bytes + topic.unconfirmedOf(index).lostBytesMax(startAfter),
       },
       topic.timestampsOf(index),
     )

@@ -19,6 +19,7 @@ import type { SeededRandom } from "../../../src/core/sim/random.js"
 import type { World } from "../../../src/core/sim/world.js"
 import { ProcessModel } from "../processes/process-model.js"
 import type { BrokerOptionsDrawn, TopicOptions } from "./options.js"
+import { UnconfirmedBatches } from "./unconfirmed-batches.js"
 
 /** Maximum wait in requests: shorter than the client's time-out. */
 export const serverWaitMsMax = 8_000
@@ -34,9 +35,8 @@ export class TopicModel {
   isLive = true
   /** By partition: the offset below which a deletion was requested. */
   readonly deletable = new Map<number, number>()
-  /** By partition: the bytes of batches that were sent without a response, which a crash may have removed. */
-  readonly unansweredBytes = new Map<number, number>()
   readonly timestamps = new Map<number, Map<number, number>>()
+  readonly #unconfirmed: UnconfirmedBatches[] = []
 
   constructor(
     readonly name: string,
@@ -60,6 +60,10 @@ export class TopicModel {
     let known = this.timestamps.get(index)
     if (known === undefined) this.timestamps.set(index, (known = new Map()))
     return known
+  }
+
+  unconfirmedOf(index: number): UnconfirmedBatches {
+    return (this.#unconfirmed[index] ??= new UnconfirmedBatches())
   }
 }
 

@@ -239,11 +239,12 @@ export class SimulatedProducer {
       for (const batch of batches) this.#giveUp(batch)
       return true
     }
+    // Batches with acks=0 do not count. Nothing confirms most of them, so they would excuse every deletion.
+    for (const { topic, partition, values, bytes } of batches)
+      topic.unconfirmedOf(partition).sent(values[0]!, bytes.length)
     const patienceMs = hasNetworkFaults(this.model.options) ? this.model.options.patienceMs : requestTimeoutMs
     const answer = await client.send(produce, speaks, request, patienceMs)
     if (!answer.ok) {
-      for (const { topic, partition, bytes } of batches)
-        topic.unansweredBytes.set(partition, (topic.unansweredBytes.get(partition) ?? 0) + bytes.length)
       for (const batch of batches) this.#undecided(batch)
       return false
     }
@@ -263,6 +264,8 @@ export class SimulatedProducer {
     if (errorCode === Errors.NONE) {
       // A late response of a broker process that has died. The topic may have lost the records since.
       const isLate = batch.topic.flushPolicy !== "flush" && this.#incarnation !== model.incarnation
+      if (this.#incarnation === model.incarnation)
+        batch.topic.unconfirmedOf(batch.partition).startsAt(result.logStartOffset)
       if (batch.topic.isLive && !isLate) this.#acknowledge(batch, name, baseOffset, result.logAppendTimeMs)
       else this.#giveUp(batch)
       this.#remove(batch)
@@ -309,6 +312,7 @@ export class SimulatedProducer {
       model.history.observe({ kind: "acknowledged", partition: name, value, offset })
       known.set(offset, logAppendTimeMs >= 0 ? logAppendTimeMs : batch.timestamps[index]!)
     }
+    batch.topic.unconfirmedOf(batch.partition).confirmed(batch.values[0]!)
     model.counts.acknowledged += batch.values.length
   }
 

@@ -56,6 +56,7 @@ export function takeIn(
         if (offset < position) continue
         const value = key?.toString("latin1") ?? "nothing"
         model.history.observe({ kind: "read", reader, partition: name, offset, value })
+        topic.unconfirmedOf(partition).confirmed(value)
         taken.push({ offset, timestamp })
       }
       nextOffset = batchEndOffset
