@@ -74,7 +74,7 @@ export function checkedLiteral(options: SchemaOptions): Literal | undefined {
     throw new ConfigError("messageName: only Protobuf has messages")
   if (protobuf !== undefined) {
     if (typeof protobuf !== "string") throw new ConfigError("protobuf: give the text of a .proto file")
-    return { schemaType: "PROTOBUF", schema: withoutMark(protobuf) }
+    return { schemaType: "PROTOBUF", schema: unindented(protobuf) }
   }
   if (json !== undefined) return { schemaType: "JSON", schema: jsonText(json) }
   // A name such as `string` is a schema too.
@@ -84,8 +84,12 @@ export function checkedLiteral(options: SchemaOptions): Literal | undefined {
   return undefined
 }
 
-const withoutMark = (text: string): string => text.replace(/^\ufeff/, "")
-const jsonText = (given: unknown): string => (typeof given === "string" ? withoutMark(given) : JSON.stringify(given))
+/**
+ * Removes the white space at the start of the first line. That includes a byte-order mark, which other registries may
+ * refuse. Line breaks stay, so that errors have the right line numbers.
+ */
+const unindented = (text: string): string => text.replace(/^[^\S\r\n]+/, "")
+const jsonText = (given: unknown): string => (typeof given === "string" ? unindented(given) : JSON.stringify(given))
 
 /** Whether the subject depends on the schema. */
 export const needsRecordName = ({ subjectStrategy = "topic" }: SchemaOptions): boolean => subjectStrategy !== "topic"

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import fc from "fast-check"
-import { formatProperties, parseProperties, propertiesText } from "./properties.js"
+import { formatProperties, parseProperties } from "./properties.js"
 
 const read = (text: string) => Object.fromEntries(parseProperties(text).map(({ name, value }) => [name, value]))
 
@@ -41,11 +41,4 @@ test("written properties can be read again", () => {
       },
     ),
   )
-})
-
-test("a file may be UTF-8, UTF-16 with a byte-order mark, or Latin-1 as in Java", () => {
-  const text = "log.dirs=/data/é\r\nnode.id=1\r\n"
-  const files = [Buffer.from(text), Buffer.from(`\ufeff${text}`), Buffer.from(`\ufeff${text}`, "utf16le")]
-  for (const file of [...files, Buffer.from(text, "latin1"), Buffer.from(text.replace("é", "\\u00e9"))])
-    assert.deepEqual(read(propertiesText(file)), { "log.dirs": "/data/é", "node.id": "1" })
 })

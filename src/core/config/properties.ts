@@ -2,8 +2,6 @@
  * Parses and formats the text of Java's .properties files: `server.properties`, `meta.properties`,
  * `partition.metadata`. Source: java.util.Properties.load and store.
  */
-import type { Buffer } from "node:buffer"
-import { decodeText } from "../base/text-encoding.js"
 
 export interface Property {
   readonly name: string
@@ -13,14 +11,6 @@ export interface Property {
 }
 
 const isBlank = (char: string | undefined): boolean => char === " " || char === "\t" || char === "\f"
-
-/**
- * Decodes a file of properties.
- *
- * Editors save them as UTF-8, and Java reads them as Latin-1. Latin-1 text with non-ASCII letters is almost never valid
- * UTF-8, so the encoding can be detected. Errors: as `decodeText`.
- */
-export const propertiesText = (bytes: Buffer): string => decodeText(bytes, "latin1")
 
 /** Returns all definitions in order. If a name is repeated, the caller decides. Never fails. */
 export function parseProperties(text: string): Property[] {

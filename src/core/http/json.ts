@@ -4,7 +4,8 @@
  * Refused are bytes that are not UTF-8, invalid JSON, lone surrogates, deep nesting, and a name that occurs twice in an
  * object, because parsers disagree about its value.
  */
-import { type Buffer, isAscii, isUtf8 } from "node:buffer"
+import type { Buffer } from "node:buffer"
+import { decodeText } from "../base/text-encoding.js"
 import { endOfString } from "./json-text.js"
 import { badField } from "./problem.js"
 
@@ -19,14 +20,17 @@ const quote = 0x22
  * Errors: Problem, with `field` as the place of the error.
  */
 export function parseJson(bytes: Buffer, field = "body"): unknown {
-  if (bytes.length === 0) throw badField(field, "it is empty", "send a JSON object")
-  if (!isUtf8(bytes))
+  let text: string
+  try {
+    text = decodeText(bytes)
+  } catch {
     throw badField(field, "it is not UTF-8", "encode the JSON as UTF-8; write binary values as base64")
-  const text = bytes.toString("latin1")
+  }
+  if (text === "") throw badField(field, "it is empty", "send a JSON object")
   const members = countMembers(text, field)
   let value: unknown
   try {
-    value = JSON.parse(isAscii(bytes) ? text : bytes.toString())
+    value = JSON.parse(text)
   } catch (error) {
     throw badField(field, `it is not JSON: ${(error as Error).message}`, "send one complete JSON object")
   }
@@ -48,7 +52,7 @@ function isWellFormed(value: unknown): boolean {
   return Object.entries(value).every((each) => each.every(isWellFormed))
 }
 
-/** Each member of an object has one colon outside of strings. `text` has one character for each byte. */
+/** Each member of an object has one colon outside of strings. */
 function countMembers(text: string, field: string): number {
   let members = 0
   let depth = 0

@@ -10,7 +10,6 @@ import { ownValue } from "../base/own-value.js"
 import { Buffer } from "node:buffer"
 import type { Context } from "hono"
 import * as v from "valibot"
-import { withoutMark } from "../base/text-encoding.js"
 import { parseJson } from "./json.js"
 import type { AnySchema } from "./json-schema.js"
 import type { MountedAnswer } from "./mount.js"
@@ -106,7 +105,7 @@ export function route<P = Record<string, never>, Q = Record<string, never>, B = 
   const { params, query, body, otherBodies, isBodyOptional = false } = declaration
   const { handle, isSurely, plain, read = parseJson, ...rest } = declaration
   const bodyIn = (bytes: Buffer): B => {
-    const value = read(withoutMark(bytes))
+    const value = read(bytes)
     return isSurely?.(value) === true ? value : check(body!, value, "body")
   }
   return {

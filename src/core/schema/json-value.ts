@@ -28,10 +28,13 @@ const words: readonly (readonly [string, JsonValue])[] = [
   ["false", false],
 ]
 
-/** Skips a byte-order mark. Of two equal keys, the last value counts. Errors: InvalidSchemaError. */
+/**
+ * Skips all white space of JavaScript at the start, which includes a byte-order mark. Of two equal keys, the last value
+ * counts. Errors: InvalidSchemaError.
+ */
 export function parseJsonValue(text: string, options: JsonOptions = {}): JsonValue {
   const { hasComments = false, depthMax = schemaDepthMax } = options
-  let at = text.startsWith("\ufeff") ? 1 : 0
+  let at = text.length - text.trimStart().length
 
   const fail = (what: string): never => {
     const before = text.slice(0, at)

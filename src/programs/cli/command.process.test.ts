@@ -149,6 +149,16 @@ test("produce reports records that cannot be stored and exits with an error", as
   await fails("echo x | ottla produce small -K :", 1, /a line has no ":"/)
 })
 
+test("produce removes a byte-order mark, and stores only the lines before one that is not UTF-8", async () => {
+  await ok("ottla topic create encoded -p 1")
+  await fails(
+    "printf '\\357\\273\\277a:1\\nb:\\351\\nc:3\\n' | ottla produce encoded -K :",
+    1,
+    /line 2 of standard input .* save it as UTF-8/,
+  )
+  assert.equal(await ok("ottla cat encoded -f '%K %k=%v\\n'"), "1 a=1\n")
+})
+
 test("group commands seek, describe, reset, explain and delete", async () => {
   await ok("ottla topic create read -p 2 && seq 10 | ottla produce read -p 1")
   const [seeked] = await rows("ottla group seek g --topic read --to earliest -o json")

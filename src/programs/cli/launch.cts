@@ -20,7 +20,7 @@ const valuesOf = (flag: string): string[] =>
 function textOf(path: string): string {
   const { readFileSync, statSync } = require("node:fs") as typeof import("node:fs")
   try {
-    return statSync(path).isFile() ? readFileSync(path, "latin1") : ""
+    return statSync(path).isFile() ? new TextDecoder("utf-8", { fatal: true }).decode(readFileSync(path)) : ""
   } catch {
     return ""
   }

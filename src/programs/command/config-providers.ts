@@ -7,7 +7,8 @@
 import { existsSync, readFileSync } from "node:fs"
 import { isAbsolute, join, sep } from "node:path"
 import { ownValue } from "../../core/base/own-value.js"
-import { parseProperties, propertiesText } from "../../core/config/properties.js"
+import { decodeText } from "../../core/base/text-encoding.js"
+import { parseProperties } from "../../core/config/properties.js"
 import { UsageError } from "./errors.js"
 import type { Io } from "./io.js"
 
@@ -20,7 +21,7 @@ function allowedText(path: string, parameter: Parameter): string {
   const allowed = parameter("allowed.paths")
   const contains = (folder: string): boolean => isAbsolute(folder) && join(path, sep).startsWith(join(folder, sep))
   if (allowed && !allowed.split(/\s*,\s*/).some(contains)) throw new Error("allowed.paths does not contain it")
-  return propertiesText(readFileSync(path))
+  return decodeText(readFileSync(path))
 }
 
 function allowedVariable(name: string, parameter: Parameter, variables: Io["env"]): string | undefined {

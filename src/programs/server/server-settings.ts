@@ -1,7 +1,8 @@
 /** Reads the settings of a node from `--config` and `--set`, which has priority. Errors: UsageError. */
 import { existsSync, readFileSync } from "node:fs"
 import { dirname, isAbsolute, resolve } from "node:path"
-import { parseProperties, propertiesText } from "../../core/config/properties.js"
+import { decodeText } from "../../core/base/text-encoding.js"
+import { parseProperties } from "../../core/config/properties.js"
 import { loadServerConfig, type ServerConfig } from "../../core/config/server-config.js"
 import { UsageError } from "../command/errors.js"
 import { isSupported } from "../../core/config/config-tables.js"
@@ -38,7 +39,7 @@ export function readSettings(io: Io, { config, configText, set }: SettingsSource
   const overrides = parseOverrides(set)
   let properties = configText ?? ""
   try {
-    if (config !== undefined) properties = propertiesText(readFileSync(config))
+    if (config !== undefined) properties = decodeText(readFileSync(config))
   } catch (error) {
     throw new UsageError(`--config ${config} cannot be read: ${(error as Error).message}`)
   }

@@ -2,8 +2,7 @@
  * Answers HTTP requests as Confluent's schema registry does: finds the route, negotiates the content type, and turns
  * errors into `{error_code, message}`.
  */
-import { isUtf8 } from "node:buffer"
-import { withoutMark } from "../../core/base/text-encoding.js"
+import { decodeText, NotUtf8Error } from "../../core/base/text-encoding.js"
 import { ClientError } from "../../client/errors.js"
 import type { Lookup } from "../../client/cluster/lookup.js"
 import type { Env } from "../../core/env/env.js"
@@ -64,12 +63,12 @@ async function jsonOf(request: MountedRequest): Promise<unknown> {
   const isEncoded = (request.header("content-encoding") ?? "identity") !== "identity"
   if (isEncoded || !requestTypes.includes(mediaTypeOf(request.header("content-type") || undefined)))
     throw httpError(415, "Unsupported Media Type")
-  const bytes = withoutMark(await request.body())
-  if (bytes.length === 0) return undefined
-  if (!isUtf8(bytes)) throw new RegistryError(400, "The body is not UTF-8")
+  const bytes = await request.body()
   try {
-    return JSON.parse(bytes.toString())
+    const text = decodeText(bytes)
+    return text === "" ? undefined : JSON.parse(text)
   } catch (error) {
+    if (error instanceof NotUtf8Error) throw new RegistryError(400, "The body is not UTF-8")
     throw new RegistryError(400, `The body is not JSON: ${(error as Error).message}`)
   }
 }

@@ -26,8 +26,8 @@ export class SqlError extends ClientError {
     const before = head.length > shownCharactersMax ? `...${head.slice(-shownCharactersMax)}` : head
     const after = source.slice(start, start + shownCharactersMax).split(/[\r\n]/, 1)[0]!
     const carets = "^".repeat(Math.max(1, [...after.slice(0, end - start)].length))
-    // An escaped control character would move the word away from its carets.
-    const shown = (before + after).replace(/\p{Cc}/gu, " ")
+    // An escaped control character, or white space without a width, would move the word away from its carets.
+    const shown = (before + after).replace(/[\p{Cc}\s]/gu, " ")
     const where = `line ${lines.length}, column ${head.length + 1}`
     super(code, `${where}: ${reason}\n  ${shown}\n  ${" ".repeat([...before].length)}${carets}`, false)
     this.line = lines.length

@@ -271,6 +271,6 @@ export class Parser {
 
 /** Errors: SqlError. */
 export function parse(text: string): Statement[] {
-  const tokens = new Tokens(text.replace(/^\ufeff/, ""))
+  const tokens = new Tokens(text)
   return tokens.statements(new Parser(tokens).statement)
 }

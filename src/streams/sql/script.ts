@@ -161,7 +161,7 @@ class ScriptParser {
 
 /** Errors: SqlError. */
 export function parseScript(text: string): Written[] {
-  const tokens = new Tokens(text.replace(/^\ufeff/, ""))
+  const tokens = new Tokens(text)
   const parser = new ScriptParser(tokens)
   return tokens.statements(() => parser.statement())
 }

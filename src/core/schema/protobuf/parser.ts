@@ -20,8 +20,7 @@ import {
 } from "./proto-file.js"
 import { Scanner } from "./scanner.js"
 
-const fileFor = (text: string, path?: string): ProtoFile =>
-  emptyFile({ path, text: text.replace(/^\ufeff/, "").replaceAll("\r\n", "\n") })
+const fileFor = (text: string, path?: string): ProtoFile => emptyFile({ path, text: text.replaceAll("\r\n", "\n") })
 
 /** `path` names an imported file in errors. Errors: InvalidSchemaError. */
 export function parseProto(text: string, path?: string): ProtoFile {

@@ -19,11 +19,13 @@ export const unescaped = (text: string): string =>
   )
 
 export class Scanner {
-  private at = 0
+  private at: number
   private readonly text: string
 
   constructor(private readonly origin: Origin) {
     this.text = origin.text
+    // Skips all white space of JavaScript at the start, which includes a byte-order mark.
+    this.at = this.text.length - this.text.trimStart().length
   }
 
   fail(what: string, at = this.at): never {

@@ -11,10 +11,10 @@ const java = {
 
 /** An identity provider whose tokens are valid for 100 seconds. */
 function scene(settings: Readonly<Record<string, string>>, mechanism = "OAUTHBEARER") {
-  const state = { nowMs: 0, status: 200, requests: [] as WebRequest[] }
+  const state = { nowMs: 0, status: 200, encoding: "utf8" as BufferEncoding, requests: [] as WebRequest[] }
   const env = {
     clock: { monotonicMs: () => state.nowMs, wallMs: () => state.nowMs },
-    disk: { readFile: async () => Buffer.from(`\ufefffile${state.nowMs}\r\n`) },
+    disk: { readFile: async () => Buffer.from(`\ufefffile${state.nowMs}\r\n`, state.encoding) },
     web: {
       async request(_: string, request: WebRequest) {
         const token = { access_token: `t${state.requests.push(request)}`, expires_in: 100 }
@@ -62,6 +62,12 @@ test("connections share a token, which is replaced before it expires and kept wh
 test("a token file is read for each login", async () => {
   const { first } = scene({ "sasl.oauthbearer.token.endpoint.url": "file:///token" })
   for (const atMs of [1, 2]) assert.equal(await first(atMs), `n,,\x01auth=Bearer file${atMs}\x01\x01`)
+})
+
+test("a token file that is not UTF-8 is refused by its name", async () => {
+  const { state, first } = scene({ "sasl.oauthbearer.token.endpoint.url": "file:///token" })
+  state.encoding = "utf16le"
+  await assert.rejects(first(), /token cannot be read: it is not UTF-8; save it as UTF-8$/)
 })
 
 test("incomplete settings are refused before the first login", () => {

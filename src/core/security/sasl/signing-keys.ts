@@ -46,7 +46,7 @@ export class SigningKeys {
     if (isFile) await loaded
     if (keys.#problem === undefined) return keys
     keys.close()
-    throw new SecuritySettingError(`${keysSetting}: ${keys.#problem}`)
+    throw new SecuritySettingError(`${keysSetting}=${url}: ${keys.#problem}`)
   }
 
   readonly find: JWTVerifyGetKey = async (header, token) => {
@@ -68,7 +68,7 @@ export class SigningKeys {
     const { clock, timers, log } = this.env
     this.#loading ??= this.#read()
       .then((bytes) => {
-        this.#keys = createLocalJWKSet(JSON.parse(decodeText(bytes, "latin1")))
+        this.#keys = createLocalJWKSet(JSON.parse(decodeText(bytes)))
         this.#problem = undefined
       })
       .catch((error: Error) => {

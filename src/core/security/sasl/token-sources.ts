@@ -34,8 +34,14 @@ export const providerProblem = (error: Error): string =>
     ? `${error.message}; name its authority with ssl.truststore.location in sasl.jaas.config, or with NODE_EXTRA_CA_CERTS`
     : error.message
 
-export const readTokenFile = async ({ disk }: Pick<Env, "disk">, path: string): Promise<string> =>
-  decodeText(await disk.readFile(path, tokenBytesMax)).trim()
+export async function readTokenFile({ disk }: Pick<Env, "disk">, path: string): Promise<string> {
+  const bytes = await disk.readFile(path, tokenBytesMax)
+  try {
+    return decodeText(bytes).trim()
+  } catch (error) {
+    throw new Error(`${path} cannot be read: ${(error as Error).message}`)
+  }
+}
 
 /** Keeps one token for all connections. While the provider fails, the old token is used until it expires. */
 export class TokenEndpoint {

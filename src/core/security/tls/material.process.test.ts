@@ -31,12 +31,12 @@ const read = (settings: Record<string, string>) => readTlsMaterial(disk, (name) 
 const shell = (line: string): Buffer => execSync(line, { cwd, stdio: "pipe" })
 const needs = (program: string) => ({ skip: spawnSync(program, ["-help"]).error && `${program} is missing` })
 
-test("a PEM file can have any order, comments, CRLF, a byte-order mark and UTF-16", async () => {
+test("a PEM file can have any order, comments, CRLF and a byte-order mark, and must be UTF-8", async () => {
   const text = `\ufeffBag Attributes\n${authority.cert}\n\n${cert}# key\n${key}`.replaceAll("\n", "\r\n")
-  for (const encoding of ["utf8", "utf16le"] as const) {
-    const material = await read({ "keystore.location": file("any.pem", Buffer.from(text, encoding)) })
-    assert.deepEqual([material.key, material.cert, material.ca], [key, cert + authority.cert, undefined])
-  }
+  const material = await read({ "keystore.location": file("any.pem", Buffer.from(text)) })
+  assert.deepEqual([material.key, material.cert, material.ca], [key, cert + authority.cert, undefined])
+  const wide = file("wide.pem", Buffer.from(text, "utf16le"))
+  await assert.rejects(read({ "keystore.location": wide }), /wide.pem: .* save it as UTF-8$/)
 })
 
 test("PEM in settings needs no line breaks, and its key can be encrypted", async () => {

@@ -6,7 +6,7 @@
  */
 import { createPrivateKey, type KeyObject, type PrivateKeyInput, X509Certificate } from "node:crypto"
 import { shellWord } from "../../base/shell-word.js"
-import { decodeText } from "../../base/text-encoding.js"
+import { decodeText, NotUtf8Error } from "../../base/text-encoding.js"
 import { SecuritySettingError } from "../settings.js"
 import { type BinaryStore, StoreProblem } from "./binary-store.js"
 import { Der, tags } from "./der.js"
@@ -36,10 +36,12 @@ export async function readStore(source: StoreSource, password: string | undefine
   const pkcs12 = isAsn1 ? await import("./pkcs12.js") : undefined
   try {
     if (isJks(bytes)) return contentOf(readJks(bytes, password))
-    if (pkcs12 === undefined) return readPem(decodeText(bytes, "latin1"))
+    if (pkcs12 === undefined) return readPem(decodeText(bytes))
     const isCertificate = bytes[1] !== 0x80 && new Der(bytes).at(0).tag === tags.sequence
     return contentOf(isCertificate ? { certificates: [bytes], keys: [] } : pkcs12.readPkcs12(bytes, password))
   } catch (error) {
+    if (error instanceof NotUtf8Error)
+      throw storeError(source, "the content is damaged, or not PEM, PKCS12 or JKS; if it is PEM, save it as UTF-8")
     if (!(error instanceof StoreProblem))
       throw storeError(source, "the content is incomplete, damaged, or not PEM, PKCS12 or JKS")
     if (error.problem === "algorithm")

@@ -1,4 +1,4 @@
-/** `kafka-console-producer.sh`: sends each line of stdin as a record. */
+/** `kafka-console-producer.sh`: sends each line of stdin as a record. As in Kafka, the encoding is not checked. */
 import { clientProperties } from "./tool-properties.js"
 import type { ProducerRecord } from "../../../client/index.js"
 import { CommandError, exitCodes, OptionError } from "../../command/errors.js"

@@ -151,7 +151,7 @@ function payloads(options: Options): (index: number) => Buffer {
   const file = options.value("payload-file")
   if (file !== undefined) {
     const delimiter = (options.value("payload-delimiter") ?? "\\n").replaceAll("\\n", "\n").replaceAll("\\t", "\t")
-    const texts = readText(file, String).split(delimiter)
+    const texts = readText(file).split(delimiter)
     if (texts.at(-1) === "") texts.pop()
     if (texts.length === 0) throw new OptionError("File is empty or invalid")
     const values = texts.map((text) => Buffer.from(text))

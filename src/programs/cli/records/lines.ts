@@ -1,11 +1,5 @@
-/**
- * Splits a byte stream into lines.
- *
- * A byte-order mark, and a carriage return before the line end, are removed. UTF-16 with a byte-order mark is converted
- * to UTF-8. All other bytes stay unchanged.
- */
-import { TextDecoder } from "node:util"
-import { byteOrderMark } from "../../../core/base/text-encoding.js"
+/** Splits a byte stream into lines, and removes a carriage return before the line end. */
+import { decodeText } from "../../../core/base/text-encoding.js"
 import { CommandError } from "../../command/errors.js"
 
 /** A longer line is refused, because no record can hold it. */
@@ -18,7 +12,7 @@ const carriageReturn = 13
 export async function* linesOf(stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   let parts: Buffer[] = []
   let length = 0
-  for await (const chunk of asUtf8(stream)) {
+  for await (const chunk of stream) {
     let from = 0
     for (let at = chunk.indexOf(lineFeed); at >= 0; at = chunk.indexOf(lineFeed, from)) {
       yield withoutReturn(
@@ -36,29 +30,13 @@ export async function* linesOf(stream: AsyncIterable<Buffer>): AsyncGenerator<Bu
   if (parts.length > 0) yield withoutReturn(Buffer.concat(parts))
 }
 
-/**
- * Windows shells and editors write UTF-16, and a byte-order mark before UTF-8, which would become part of the first key
- * or value.
- */
-async function* asUtf8(stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  let start: Buffer | undefined
-  let decoder: TextDecoder | undefined
-  let isStarted = false
-  for await (const chunk of stream) {
-    if (isStarted) {
-      yield decoder === undefined ? chunk : Buffer.from(decoder.decode(chunk, { stream: true }))
-      continue
-    }
-    start = start === undefined ? chunk : Buffer.concat([start, chunk])
-    const mark = byteOrderMark(start)
-    if (mark === "incomplete") continue
-    isStarted = true
-    if (mark !== undefined && mark.encoding !== "utf-8") decoder = new TextDecoder(mark.encoding)
-    if (decoder !== undefined) yield Buffer.from(decoder.decode(start, { stream: true }))
-    else yield start.subarray(mark?.bytes.length ?? 0)
+/** Returns a line of standard input without a byte-order mark. Errors: CommandError if it is not UTF-8. */
+export function textLine(line: Buffer, number: number): Buffer {
+  try {
+    return Buffer.from(decodeText(line))
+  } catch (error) {
+    throw new CommandError(`line ${number} of standard input cannot be read: ${(error as Error).message}`)
   }
-  if (!isStarted && start !== undefined) yield start
-  if (decoder !== undefined) yield Buffer.from(decoder.decode())
 }
 
 const withoutReturn = (line: Buffer): Buffer => (line.at(-1) === carriageReturn ? line.subarray(0, -1) : line)

@@ -13,7 +13,7 @@ import type { EncodingFlags } from "../schema/records.js"
 import { runSession, type Session } from "../../command/session.js"
 import { partitionsOf } from "../topic/change.js"
 import { createIfMissing } from "../topic/missing-topic.js"
-import { linesOf, splitKey } from "./lines.js"
+import { linesOf, splitKey, textLine } from "./lines.js"
 import { PacedSender, type SendOutcome } from "./paced-sender.js"
 
 export interface ProduceFlags extends EncodingFlags {
@@ -63,8 +63,10 @@ export const produce = (io: Io, flags: ProduceFlags, topic: string): Promise<num
       const skipsEmptyLines =
         flags.keyDelimiter === undefined ? flags.schema && !flags.null : flags.schema || flags.keySchema
       const input = new ReadBytes()
-      for await (const line of linesOf(input.of(io.stdin))) {
+      let number = 0
+      for await (const bytes of linesOf(input.of(io.stdin))) {
         if (sending.isOver) break
+        const line = textLine(bytes, ++number)
         if (line.length === 0 && skipsEmptyLines) continue
         const room = sending.send(recordOf(line, true))
         if (room !== undefined) await room

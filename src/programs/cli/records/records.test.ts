@@ -3,7 +3,7 @@ import { Readable } from "node:stream"
 import { test } from "node:test"
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import { jsonKeys } from "../json-schema.js"
-import { linesOf, splitKey } from "./lines.js"
+import { linesOf, splitKey, textLine } from "./lines.js"
 import { recordMaker } from "./produce.js"
 import { parseFormat, recordData } from "./record-format.js"
 
@@ -61,20 +61,10 @@ test("lines are split correctly at any boundary of reads, and the last line need
   assert.deepEqual(await lines(), [])
 })
 
-test("a byte-order mark is removed, and UTF-16 becomes UTF-8", async () => {
-  const read = async (bytes: Buffer) => {
-    const found: string[] = []
-    const single = Array.from(bytes, (byte) => Buffer.of(byte))
-    for (const chunks of [[bytes], single]) {
-      found.length = 0
-      for await (const line of linesOf(Readable.from(chunks))) found.push(line.toString())
-    }
-    return found
-  }
-  assert.deepEqual(await read(Buffer.from("\ufeffk:ä\r\nb")), ["k:ä", "b"])
-  assert.deepEqual(await read(Buffer.from("\ufeffk:ä\r\nb\r\n", "utf16le")), ["k:ä", "b"])
-  // An incomplete mark stays.
-  assert.deepEqual([...Buffer.from((await read(Buffer.from([0xef])))[0]!)], [...Buffer.from("\ufffd")])
+test("a line of text loses its byte-order mark, and one in another encoding is refused with its number", () => {
+  assert.deepEqual(textLine(Buffer.from("\ufeffk:ä"), 1), Buffer.from("k:ä"))
+  for (const line of [Buffer.from("k:ä", "latin1"), Buffer.from("k:a", "utf16le")])
+    assert.throws(() => textLine(line, 7), /line 7 of standard input .* save it as UTF-8$/)
 })
 
 test("the key ends at the first delimiter", () => {

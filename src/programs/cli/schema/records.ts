@@ -1,5 +1,4 @@
 /** Converts records between JSON and their schemas, for `ottla produce --schema` and `ottla consume --schema`. */
-import { isUtf8 } from "node:buffer"
 import { defaultRegistry } from "../../command/default-addresses.js"
 import type { ConsumerRecord, ProducerRecord } from "../../../client/index.js"
 import type { Bytes } from "../../../client/producer/producer-batch.js"
@@ -36,7 +35,6 @@ export async function serdeFor({ env, clientOptions, say, io }: Session, flags: 
 
 function encoded(writer: SchemaWriter | undefined, part: Part, given: Bytes): Bytes {
   if (writer === undefined || given === null || given === undefined) return given
-  if (typeof given !== "string" && !isUtf8(given)) throw new CommandError(`the ${part} is not UTF-8`)
   try {
     return writer.encodeJson(typeof given === "string" ? given : Buffer.from(given).toString())
   } catch (error) {

@@ -37,9 +37,9 @@ function file(name: string, content: string | Buffer | object): string {
 
 const big = { name: "big", type: "long", default: 0 }
 
-test("a file in UTF-16 with CRLF is registered, and get prints a file that is the same version", async () => {
+test("a file with a byte-order mark and CRLF is registered, and get prints a file that is the same version", async () => {
   const text = `\ufeff${JSON.stringify(order(), null, 2).replaceAll("\n", "\r\n")}`
-  const done = await printed(`schema register a ${file("a.avsc", Buffer.from(text, "utf16le"))}`)
+  const done = await printed(`schema register a ${file("a.avsc", Buffer.from(text))}`)
   assert.match(done, /^subject a has the schema as version 1 with id \d+\n$/)
   assert.equal(await printed("schema register a - --type avro", await printed("schema get a --version 1")), done)
   assert.match(await printed("schema list"), /^a +1 +\d+ +AVRO$/m)

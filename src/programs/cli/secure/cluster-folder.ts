@@ -3,9 +3,8 @@ import { createPrivateKey, X509Certificate } from "node:crypto"
 import * as fs from "node:fs"
 import { basename, dirname, join } from "node:path"
 import * as v from "valibot"
-import { decodeText } from "../../../core/base/text-encoding.js"
-import { propertiesText } from "../../../core/config/properties.js"
 import type { KeyAndCertificate } from "../../../core/security/tls/issue-certificates.js"
+import { readText } from "../../command/connection/client-properties.js"
 import { CommandError, NotFoundError } from "../../command/errors.js"
 import type { PlannedNode } from "./nodes.js"
 
@@ -28,9 +27,9 @@ export function readCluster(folder: string): Cluster {
     const path = join(folder, name)
     if (fs.statSync(path, { throwIfNoEntry: false }) === undefined)
       throw new NotFoundError(`${path} does not exist; give --dir the folder that \`ottla security init\` has created`)
-    const bytes = fs.readFileSync(path)
+    const text = readText(path)
     try {
-      return parse(decodeText(bytes))
+      return parse(text)
     } catch {
       throw new CommandError(`${path} is damaged`)
     }
@@ -46,8 +45,7 @@ export function readCluster(folder: string): Cluster {
 }
 
 /** Undefined: the file does not exist, for example because the folder of its node was moved to its host. */
-export const readProperties = (path: string): string | undefined =>
-  fs.existsSync(path) ? propertiesText(fs.readFileSync(path)) : undefined
+export const readProperties = (path: string): string | undefined => (fs.existsSync(path) ? readText(path) : undefined)
 
 export function createFolder(folder: string, files: Files): void {
   if (fs.existsSync(folder) && fs.readdirSync(folder).length > 0)

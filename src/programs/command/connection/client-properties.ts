@@ -12,7 +12,7 @@ import type {
   TransactionalProducerConfig,
 } from "../../../client/options/options.js"
 import { compressionOption, excludesWaiting } from "../../../client/options/options.js"
-import { parseProperties, propertiesText } from "../../../core/config/properties.js"
+import { parseProperties } from "../../../core/config/properties.js"
 import { providedSettings } from "../config-providers.js"
 import { CommandError, OptionError } from "../errors.js"
 import type { Io } from "../io.js"
@@ -23,7 +23,7 @@ export type ClientProperties = ReadonlyMap<string, string>
 /** Reads a file of properties. Without a path, the result is empty. Errors: CommandError if the file cannot be read. */
 export function propertiesFile(path: string | undefined): Map<string, string> {
   if (path === undefined) return new Map()
-  return new Map(parseProperties(readText(path, propertiesText)).map(({ name, value }) => [name, value]))
+  return new Map(parseProperties(readText(path)).map(({ name, value }) => [name, value]))
 }
 
 /**
@@ -40,9 +40,9 @@ export function withProvided(
 }
 
 /** Errors: CommandError with the name of the file. */
-export function readText(path: string, decode: (bytes: Buffer) => string = decodeText): string {
+export function readText(path: string): string {
   try {
-    return decode(readLimited(path))
+    return decodeText(readLimited(path))
   } catch (error) {
     throw new CommandError(`${path} cannot be read: ${(error as Error).message}`)
   }

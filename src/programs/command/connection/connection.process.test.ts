@@ -41,7 +41,7 @@ async function firstRow(command: keyof typeof jsonKeys, rest = ""): Promise<Reco
 function config(login: string): string {
   const ca = relative(".", join(broker.directory, "ca.pem"))
   const text = `\ufeffbootstrap.servers=${secured}\nsecurity.protocol=sasl_ssl \nssl.ca.location=${ca}\nsasl.mechanisms=SCRAM-SHA-512\n${login}`
-  return `--command-config ${file("client.properties", Buffer.from(text.replaceAll("\n", "\r\n"), "utf16le"))}`
+  return `--command-config ${file("client.properties", Buffer.from(text.replaceAll("\n", "\r\n")))}`
 }
 const as = (user: string, password: string): string => config(`sasl.username=${user}\nsasl.password=${password}`)
 

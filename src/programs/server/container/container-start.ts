@@ -1,6 +1,7 @@
 /** `ottla server container`: runs a node with the settings from the variables and files of a container. */
 import { accessSync, constants, existsSync, readFileSync } from "node:fs"
-import { formatProperties, propertiesText } from "../../../core/config/properties.js"
+import { decodeText } from "../../../core/base/text-encoding.js"
+import { formatProperties } from "../../../core/config/properties.js"
 import { createLogger } from "../../../core/env/node/logger.js"
 import { exitCodes, UsageError } from "../../command/errors.js"
 import { parseOverrides } from "../server-settings.js"
@@ -13,7 +14,7 @@ const kafkaReadyLine = "Transitioning from RECOVERY to RUNNING"
 
 function read(path: string, source: string): string {
   try {
-    return propertiesText(readFileSync(path))
+    return decodeText(readFileSync(path))
   } catch (error) {
     throw new UsageError(`${source}: ${path} cannot be read: ${(error as Error).message}`)
   }

@@ -13,6 +13,7 @@ import { problemOfDelay } from "../../../client/producer/delayed-records.js"
 import type { ProducerRecord } from "../../../client/producer/producer.js"
 import type { Header } from "../../../client/producer/producer-batch.js"
 import { isBase64 } from "../../../core/http/base64.js"
+import { decodeText } from "../../../core/base/text-encoding.js"
 import { parseJson } from "../../../core/http/json.js"
 import { compactJson, JsonText, partsOf } from "../../../core/http/json-text.js"
 import { namedValues, strictObject } from "../../../core/http/objects.js"
@@ -221,7 +222,7 @@ export type RecordInput = v.InferOutput<typeof recordWithIdSchema> & {
 export function readRecord(bytes: Buffer, field?: string): unknown {
   const value = parseJson(bytes, field)
   unsetNulls(value)
-  if (hasJsonForm(value)) keepTexts(value, bytes.toString(), 0)
+  if (hasJsonForm(value)) keepTexts(value, decodeText(bytes), 0)
   return value
 }
 
@@ -232,7 +233,7 @@ export function readBatch(bytes: Buffer): unknown {
   if (!Array.isArray(messages)) return value
   for (const message of messages) unsetNulls(message)
   if (!messages.some(hasJsonForm)) return value
-  const text = bytes.toString()
+  const text = decodeText(bytes)
   for (const { name, start } of partsOf(text)) {
     if (name !== "messages") continue
     let index = 0

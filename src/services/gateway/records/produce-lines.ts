@@ -4,7 +4,6 @@
  * An invalid line gets a problem, and the following lines are stored. Lines are read even if the client does not read
  * responses yet, because many programs send everything first.
  */
-import { withoutMark } from "../../../core/base/text-encoding.js"
 import { Buffer } from "node:buffer"
 import type { Env, Timer } from "../../../core/env/env.js"
 import { chunksOf } from "../../../core/http/request-body.js"
@@ -172,7 +171,7 @@ class IdleTimer {
 function begin(line: Buffer, index: number, store: LineStore): Pending {
   let id: string | undefined
   try {
-    const record = check(recordWithIdSchema, readRecord(withoutMark(line), "line"), "line")
+    const record = check(recordWithIdSchema, readRecord(line, "line"), "line")
     id = record.id
     const storing = store.store(record, index, line)
     const pending: Pending = { id, isSettled: false, settled: Promise.resolve(), stored: undefined, error: undefined }

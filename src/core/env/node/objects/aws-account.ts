@@ -5,6 +5,7 @@
 import { readFile } from "node:fs/promises"
 import { homedir } from "node:os"
 import { unbundledRequire } from "../../../base/optional-packages.js"
+import { decodeText, NotUtf8Error } from "../../../base/text-encoding.js"
 import { ObjectStoreError, type S3Settings } from "../../objects.js"
 import type { Credentials } from "./signature.js"
 
@@ -73,10 +74,21 @@ export class AwsAccount {
     const { settings, sources } = this
     const { variables } = sources
     const name = variables.AWS_PROFILE || "default"
-    const read = async (variable: string, file: string, section: string) => {
+    const ownRegion = settings.region || variables.AWS_REGION || variables.AWS_DEFAULT_REGION
+    const ofVariables = keysOf(
+      variables.AWS_ACCESS_KEY_ID,
+      variables.AWS_SECRET_ACCESS_KEY,
+      variables.AWS_SESSION_TOKEN,
+    )
+    const needsProfile = !ownRegion || !(settings.credentials || settings.credentialsFile || ofVariables)
+    const read = async (variable: string, file: string, section: string): Promise<Record<string, string>> => {
+      let path = variables[variable]
       try {
-        return sectionOf(await readFile(variables[variable] || `${sources.home()}/.aws/${file}`, "utf8"), section)
-      } catch {
+        path ||= `${sources.home()}/.aws/${file}`
+        return sectionOf(decodeText(await readFile(path)), section)
+      } catch (error) {
+        if (needsProfile && error instanceof NotUtf8Error)
+          throw new ObjectStoreError("credentials", `${path} cannot be read: ${error.message}`)
         return {}
       }
     }
@@ -84,13 +96,7 @@ export class AwsAccount {
       ...(await read("AWS_CONFIG_FILE", "config", name === "default" ? name : `profile ${name}`)),
       ...(await read("AWS_SHARED_CREDENTIALS_FILE", "credentials", name)),
     }
-    const region =
-      settings.region || variables.AWS_REGION || variables.AWS_DEFAULT_REGION || profile.region || "us-east-1"
-    const ofVariables = keysOf(
-      variables.AWS_ACCESS_KEY_ID,
-      variables.AWS_SECRET_ACCESS_KEY,
-      variables.AWS_SESSION_TOKEN,
-    )
+    const region = ownRegion || profile.region || "us-east-1"
     const ofProfile = keysOf(profile.aws_access_key_id, profile.aws_secret_access_key, profile.aws_session_token)
     if (settings.credentials) return { region, credentials: settings.credentials, origin: "rsm.config.storage.aws.*" }
     const file = settings.credentialsFile
@@ -104,10 +110,12 @@ export class AwsAccount {
   /** While another program replaces the file, its last keys count. */
   async #ofFile(path: string): Promise<Credentials> {
     let reason = "it needs aws.access.key.id and aws.secret.access.key"
-    const text = await readFile(path, "utf8").catch((error: Error) => {
-      reason = error.message
-      return ""
-    })
+    const text = await readFile(path)
+      .then(decodeText)
+      .catch((error: Error) => {
+        reason = error.message
+        return ""
+      })
     const lines = text.matchAll(/^\s*(?:rsm\.config\.storage\.)?aws\.([a-z.]+)[ \t]*[=: \t](.*)$/gm)
     const values = new Map([...lines].map(([, name, value]) => [name, value!.trim().replace(/\\(.)/g, "$1")]))
     const keys = keysOf(values.get("access.key.id"), values.get("secret.access.key"), values.get("session.token"))

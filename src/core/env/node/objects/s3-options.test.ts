@@ -142,6 +142,8 @@ test("the file with the credentials is read again, and its last keys count while
   const credentialsFile = `${folder}/keys`
   const store = open(t, double, { credentials: undefined, credentialsFile })
   await assert.rejects(store.size("k"), hasProblem("credentials", /keys gives no credentials: ENOENT/))
+  writeFileSync(credentialsFile, "aws.access.key.id=the-key\naws.secret.access.key=é\n", "latin1")
+  await assert.rejects(store.size("k"), hasProblem("credentials", /keys gives no credentials: .* save it as UTF-8/))
   for (const secret of ["first", "second"]) {
     double.secret = `${secret}=`
     writeFileSync(

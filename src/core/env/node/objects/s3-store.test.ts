@@ -91,6 +91,19 @@ test("credentials come from the settings, the variables, the files or the packag
   assert.equal(await found({ AWS_PROFILE: "role" }), "package s us-east-1")
 })
 
+test("a file in ~/.aws that is not UTF-8 is refused if the credentials or the region depend on it", async (t) => {
+  const home = mkdtempSync(`${tmpdir()}/ottla-aws-`)
+  t.after(() => rmSync(home, { recursive: true }))
+  mkdirSync(`${home}/.aws`)
+  writeFileSync(`${home}/.aws/config`, "[default]\nregion = eu-north-1\n", "utf16le")
+  const account = (variables: Record<string, string>) =>
+    new AwsAccount(plain, { variables, home: () => home, loadProvider: () => undefined }).get()
+  const keys = { AWS_ACCESS_KEY_ID: "variable", AWS_SECRET_ACCESS_KEY: "s" }
+  for (const variables of [keys, { AWS_REGION: "r1" }])
+    await assert.rejects(account(variables), /\.aws\/config cannot be read: .* save it as UTF-8/)
+  assert.equal((await account({ ...keys, AWS_REGION: "r1" })).region, "r1")
+})
+
 rule(
   "without credentials no request is sent, and the message lists their sources",
   async ({ store, double }) => {
