@@ -125,7 +125,7 @@ test("schedules with one name and different topics each get their ticks, and are
   )
 })
 
-test("a schedule continues the state of 0.5, and leaves one that 0.5 can continue", async () => {
+test("a schedule continues the state that 0.5 has stored, under the same key", async () => {
   await using broker = await start()
   await (await instance(broker, { name: "creates the topic" })).end()
   const [lastMs, nextMs] = [Date.parse("2030-01-01T11:59Z"), Date.parse("2030-01-01T12:00Z")]

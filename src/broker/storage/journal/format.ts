@@ -19,7 +19,7 @@ const [positionAt, bytesAt, nameLengthAt, entryHeaderBytes] = [8, 12, 16, 18]
 export const allSegments = -1
 
 /**
- * The number of a journal's first round. Earlier versions count from 0, and their journals keep the entries of folders
+ * The number of a journal's first round. Release 0.2 has counted from 0, and its journals keep the entries of folders
  * that the broker has deleted or set aside.
  */
 export const firstRoundNumber = 2 ** 48

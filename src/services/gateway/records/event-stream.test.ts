@@ -114,7 +114,7 @@ test("the ids of an open stream belong to the new topic after it was created aga
     assert.equal(await firstValue(g, `last_event_id=${id}`), "new 0 1")
   }))
 
-test("the id of an event of another cluster keeps its offsets, and has the form that earlier versions accept", () =>
+test("the id of an event of another cluster keeps its offsets, and gets the mark of this topic", () =>
   inGatewayWorld(async (g) => {
     await recreate(g.t, { name: "copy", counts: [3] })
     const { events } = await (await open(g, "last_event_id=0:2,4294967297:5"))(2)
