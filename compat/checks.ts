@@ -43,6 +43,7 @@ import { manualRecovery } from "./cluster/manual.js"
 import { unreachableBroker } from "./cluster/unreachable.js"
 import { deployChecks } from "./deploy/checks.js"
 import { groupChecks } from "./groups/checks.js"
+import { lastReleasePrograms } from "./last-release/check.js"
 import { copiedSettings } from "./mirror/copied-settings.js"
 import { mirroredLetters } from "./mirror/dead-letters.js"
 import { exactMirrorChecks } from "./mirror/exact.js"
@@ -85,13 +86,13 @@ import { tieredStorageChecks } from "./tiered/checks.js"
 import { transactionChecks } from "./transactions/checks.js"
 import { streamsJavaChecks } from "./transactions/streams-java.js"
 import { upgradeChecks } from "./upgrade/checks.js"
-import { upgradedLetters } from "./upgrade/dead-letters.js"
 
 /** Clients, tools and other programs. */
 export const clientChecks: readonly Check[] = [
   wire,
   ...readmeChecks,
   examples,
+  lastReleasePrograms,
   shop,
   shopCanary,
   postgresKills,
@@ -181,7 +182,6 @@ export const operationChecks: readonly Check[] = [
   manualRecovery,
   ...deployChecks,
   ...upgradeChecks,
-  upgradedLetters,
 ]
 
 export const checks: readonly Check[] = [...clientChecks, ...operationChecks]

@@ -8,8 +8,16 @@ import { checks, clientChecks, operationChecks } from "./checks.js"
 
 const upgrades = releases.map((release) => `upgrade-${shortName(release)}`)
 
-/** The main clients. */
-const ciChecks: readonly string[] = ["wire", "kcat", "ottla-client", "kafkajs", "kafkajs-facade", "answers"]
+/** The main clients, and the programs of the last release. */
+const ciChecks: readonly string[] = [
+  "wire",
+  "kcat",
+  "ottla-client",
+  "kafkajs",
+  "kafkajs-facade",
+  "answers",
+  "last-release",
+]
 
 /** One check for each other client and feature. */
 const releaseChecks: readonly string[] = [
@@ -44,7 +52,7 @@ const releaseChecks: readonly string[] = [
   "postgres-drivers",
   "postgres-fail-over",
   "partial-sample",
-  // The package and its promises.
+  // The package, and the data of releases.
   "examples",
   "shop",
   "shop-canary",

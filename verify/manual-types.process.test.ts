@@ -1,23 +1,17 @@
 /** Checks the programs and options of the manual without running anything. */
 import assert from "node:assert/strict"
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { join, resolve } from "node:path"
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
+import { resolve } from "node:path"
 import { test } from "node:test"
 import ts from "typescript"
-import { blocksOf, page, pagesThatAreCompiled, pagesWithPrograms, readme } from "./harness/manual-pages.js"
+import { blocksOf, page, pagesThatAreCompiled, pagesWithPrograms } from "./harness/manual-pages.js"
+import { writePrograms } from "./harness/manual-programs.js"
 import { entriesOf, programOf } from "./promises/declarations.js"
 
 test("every program of the manual compiles", (t) => {
   const folder = mkdtempSync(resolve("build", "manual-"))
   t.after(() => rmSync(folder, { recursive: true }))
-  const files = [readme, ...pagesWithPrograms, ...pagesThatAreCompiled].flatMap((name) =>
-    blocksOf("ts", page(name)).map((text, index) => {
-      const file = join(folder, `${name.replace(/\W/g, "-")}-${index + 1}.ts`)
-      writeFileSync(file, text)
-      return file
-    }),
-  )
-  assert.ok(files.length >= 12)
+  const files = writePrograms({ root: ".", pagesWithPrograms, pagesThatAreCompiled }, folder)
   const paths = Object.fromEntries(entriesOf(resolve()).map(({ name, source }) => [name, [source]]))
   const program = programOf(files, { paths })
   // The step `types` checks the source of the package.

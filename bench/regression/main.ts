@@ -18,7 +18,7 @@ import { UsageError } from "../options.js"
 import { ProcessError, Processes } from "../processes.js"
 import { Samples } from "../report.js"
 import { median } from "../../verify/harness/statistics.js"
-import { releases } from "../../verify/promises/releases.js"
+import { lastRelease } from "../../verify/promises/releases.js"
 import { ottla } from "../systems.js"
 import { checkCounts } from "./counts/check.js"
 import { type Costs, measurePair } from "./pair.js"
@@ -28,7 +28,6 @@ import { measureUntilDecided, medianRatio, type Pair, ratioOf, verdictOf } from 
 
 /** Selected like a row. */
 const countsName = "counts"
-const lastRelease = releases.at(-1)!
 
 const usage = `npm run bench -- regression [rows...] [--against COMMIT] [--build DIR] [--strict] [--store-counts]
 

@@ -3,20 +3,20 @@
  *
  * The other packages of `examples/package.json` are installed once. The package is packed and unpacked in each run.
  */
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs"
+import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import type { Check } from "../check.js"
-import { expect, installer, run, tail, workDirectory } from "../work.js"
-import { installPacked } from "./packed.js"
+import { expect, workDirectory } from "../work.js"
+import { clearProject, installPacked, runScript } from "./packed.js"
 
 const project = join(workDirectory, "examples")
-const timeoutMs = 300_000
 /** The script of each runner, and how its output states the number of tests that passed. */
 const runners = {
   "node:test": ["test:node", /^(?:#|ℹ) pass (\d+)/m],
   vitest: ["test:vitest", /Tests +(\d+) passed/],
   jest: ["test:jest", /Tests: +(\d+) passed/],
 } as const
+type Runner = keyof typeof runners
 
 /** A test for Jest: each function and class of each entry can be replaced, in both ways that Jest has. */
 const mockingTest = `
@@ -31,41 +31,29 @@ test.each(entries.map((path) => path.replace(".", "ottla")))("%s can be mocked",
   jest.unmock(entry)
 })`
 
-async function checkMocking(): Promise<void> {
-  writeFileSync(join(project, "mocking.cjs"), mockingTest)
-  const jest = ["run", "test:jest", "--", "--testMatch", "<rootDir>/mocking.cjs"]
-  const { code, stdout, stderr } = await run("npm", jest, { cwd: project, env: { NO_COLOR: "1" }, timeoutMs })
-  expect(code === 0, `jest cannot mock the entries:\n${tail(stdout + stderr, 80)}`)
+/** Returns the number of tests that pass. `script`: if the project has another name for it. Errors: one fails. */
+export async function passedTests(
+  folder: string,
+  runner: Runner,
+  script: string = runners[runner][0],
+): Promise<number> {
+  const count = Number(runners[runner][1].exec(await runScript(folder, script))?.[1])
+  expect(count > 0, `${runner} has run no test in ${folder}`)
+  return count
 }
-
-const installExamples = installer(async (): Promise<void> => {
-  mkdirSync(project, { recursive: true })
-  for (const name of readdirSync(project))
-    if (name !== "node_modules") rmSync(join(project, name), { recursive: true, force: true })
-  // npm would keep the earlier package, because the version is the same.
-  for (const name of ["ottla", "kafkajs", ".package-lock.json"])
-    rmSync(join(project, "node_modules", name), { recursive: true, force: true })
-  await installPacked("examples", project)
-})
 
 export const examples: Check = {
   name: "examples",
   about: "the packed package",
   needsBroker: false,
   async run() {
-    await installExamples()
-    const counts = new Set<string | undefined>()
-    for (const [runner, [script, passed]] of Object.entries(runners)) {
-      const { code, stdout, stderr } = await run("npm", ["run", script], {
-        cwd: project,
-        env: { NO_COLOR: "1" },
-        timeoutMs,
-      })
-      expect(code === 0, `${runner}: exit code ${code}\n${tail(stdout + stderr, 80)}`)
-      counts.add(passed.exec(stdout + stderr)?.[1])
-    }
-    expect(counts.size === 1 && !counts.has(undefined), `the runners passed ${[...counts].join(", ")} tests`)
-    await checkMocking()
+    clearProject(project)
+    await installPacked("examples", project)
+    const counts = new Set<number>()
+    for (const runner of Object.keys(runners) as Runner[]) counts.add(await passedTests(project, runner))
+    expect(counts.size === 1, `the runners passed ${[...counts].join(", ")} tests`)
+    writeFileSync(join(project, "mocking.cjs"), mockingTest)
+    await runScript(project, "test:jest", "--testMatch", "<rootDir>/mocking.cjs")
     return `${[...counts][0]} tests pass under each of ${Object.keys(runners).join(", ")}; jest mocks each entry`
   },
 }

@@ -14,8 +14,8 @@ import type { Check } from "../check.js"
 import { EventSource } from "../pages/event-source.js"
 import { PostgresServer } from "../postgres/server.js"
 import { RestartableBroker } from "../restartable-broker.js"
-import { expect, expectEqual, freePort, run, start, tail, temporaryDirectory } from "../work.js"
-import { installPacked } from "./packed.js"
+import { expect, expectEqual, freePort, start, temporaryDirectory } from "../work.js"
+import { installPacked, runScript } from "./packed.js"
 
 const replacements = 20
 const orderEveryMs = 50
@@ -25,7 +25,6 @@ const waitMsMax = 8_000
 const reminderDelayMs = 3_000
 /** For the last mails and counts. */
 export const settleMs = 60_000
-const scriptMsMax = 300_000
 
 interface Order {
   readonly sentMs: number
@@ -256,10 +255,7 @@ async function deploy(deployment: Deployment): Promise<string> {
 export async function installShop(...scripts: string[]): Promise<string> {
   const project = temporaryDirectory("shop")
   await installPacked("examples/shop", project)
-  for (const script of scripts) {
-    const { code, stdout, stderr } = await run("npm", ["run", script], { cwd: project, timeoutMs: scriptMsMax })
-    expect(code === 0, `npm run ${script}: exit code ${code}\n${tail(stdout + stderr, 80)}`)
-  }
+  for (const script of scripts) await runScript(project, script)
   return project
 }
 

@@ -1,7 +1,8 @@
 /**
  * The checks `streams-versions-*`: an application with Avro keys and values runs in turns with another library.
  *
- * The other one is the release 67cfb06 or Java's Kafka Streams. This version has a schema with a new field.
+ * The other one is the last release or Java's Kafka Streams. This version has a schema with a new field. It also
+ * continues once with the state that the release 67cfb06 has left, on a broker that is upgraded with it.
  */
 import { delimiter, join } from "node:path"
 import type * as clientLibrary from "../../src/client/index.js"
@@ -10,12 +11,12 @@ import type * as streamsLibrary from "../../src/streams/index.js"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import { RunningTool } from "../../verify/harness/running-tool.js"
 import { eventually } from "../../verify/harness/until.js"
-import { buildRelease, importFrom, releases } from "../../verify/promises/releases.js"
+import { buildRelease, importFrom, lastRelease, releases, runner } from "../../verify/promises/releases.js"
 import type { Check } from "../check.js"
 import { javaClassPath, javaOptions } from "../kafka.js"
 import { flinkJars } from "../registry/libraries.js"
 import { RestartableBroker } from "../restartable-broker.js"
-import { runner } from "../upgrade/checks.js"
+import { optionsFor } from "../upgrade/option-names.js"
 import { expect, repository, start, tail, temporaryDirectory } from "../work.js"
 
 const keyCount = 20
@@ -47,7 +48,7 @@ async function runOttla(root: string, row: object, { bootstrap, registry, stateD
     .toStream()
     .map((sum, { id }) => ({ key: String(id), value: String(sum.price) }))
     .to(topic("totals", { key: string, value: string }))
-  await using streams = new Streams(app, { applicationId: "versions", bootstrap, stateDir })
+  await using streams = new Streams(app, optionsFor(root, "streams", { group: "versions", bootstrap, stateDir }))
   await streams.start()
   await eventually("all sums are right", async () => expect(await isDone(), `wrong sums: ${streams.error}`))
 }
@@ -70,10 +71,18 @@ async function runJava({ bootstrap, registry, isDone }: Stage): Promise<void> {
 const libraries = {
   java: runJava,
   "67cfb06": async (stage: Stage) => runOttla(await buildRelease(runner, releases[1]!), oldRow, stage),
+  "last-release": async (stage: Stage) => runOttla(await buildRelease(runner, lastRelease), oldRow, stage),
   now: (stage: Stage) => runOttla(repository, newRow, stage),
 }
 
-async function inTurns(other: keyof typeof libraries, bootstrap: string, registry: string): Promise<string> {
+type Library = keyof typeof libraries
+
+async function inTurns(
+  turns: readonly Library[],
+  bootstrap: string,
+  registry: string,
+  between?: () => Promise<void>,
+): Promise<string> {
   await using client = new Client({ bootstrap })
   await client.admin().createTopics(["sales", "totals"].map((name) => ({ name, partitions: 3 })))
   const sales = topic("sales", {
@@ -83,8 +92,8 @@ async function inTurns(other: keyof typeof libraries, bootstrap: string, registr
   const producer = client.producer()
   const ids = [...Array(keyCount).keys()]
   const stateDir = temporaryDirectory("streams")
-  const turns = [other, "now", other, "now"] as const
   for (const [turn, library] of turns.entries()) {
+    if (turn > 0) await between?.()
     await Promise.all(ids.map((id) => sales.send(producer, { key: { id }, value: { price: 100 + id } })))
     const isDone = async (): Promise<boolean> => {
       const totals = new Map<number, number>()
@@ -97,24 +106,42 @@ async function inTurns(other: keyof typeof libraries, bootstrap: string, registr
   return `${turns.join(", ")}: ${keyCount} sums with Avro keys and an evolved schema are right after each turn`
 }
 
-export const streamsVersions: readonly Check[] = (["67cfb06", "java"] as const).map((other) => ({
+const brokerSettings = {
+  "offsets.topic.replication.factor": "1",
+  "transaction.state.log.replication.factor": "1",
+  "transaction.state.log.min.isr": "1",
+  "group.initial.rebalance.delay.ms": "0",
+}
+
+const inTurnsWith = (other: Library): Check => ({
   name: `streams-versions-${other}`,
   about: `state with codecs of the registry, in turns with ${other}`,
   needsBroker: false,
   async run({ against }) {
-    const brokerSettings = {
-      "offsets.topic.replication.factor": "1",
-      "transaction.state.log.replication.factor": "1",
-      "transaction.state.log.min.isr": "1",
-      "group.initial.rebalance.delay.ms": "0",
-    }
     // Apache Kafka has no registry.
     const registry = await BrokerProcess.start()
     try {
       const broker = await RestartableBroker.start({ against, brokerSettings })
-      return await broker.during(() => inTurns(other, broker.bootstrap, registry.url))
+      return await broker.during(() => inTurns([other, "now", other, "now"], broker.bootstrap, registry.url))
     } finally {
       await registry.kill()
     }
   },
-}))
+})
+
+const earlyState: Check = {
+  name: "streams-versions-67cfb06",
+  about: "state of 67cfb06 with codecs of the registry",
+  needsBroker: false,
+  async run() {
+    const program = join(await buildRelease(runner, releases[1]!), "dist/ottla.js")
+    let broker = await BrokerProcess.start({ program, settings: brokerSettings })
+    const upgrade = async (): Promise<void> => {
+      await broker.stop()
+      broker = await BrokerProcess.start({ ...broker.options, program: undefined })
+    }
+    return inTurns(["67cfb06", "now"], broker.bootstrap, broker.url, upgrade).finally(() => broker.kill())
+  },
+}
+
+export const streamsVersions: readonly Check[] = [earlyState, inTurnsWith("last-release"), inTurnsWith("java")]

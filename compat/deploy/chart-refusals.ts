@@ -1,6 +1,6 @@
 /** Tries the upgrades that the Helm chart refuses, and the ways on that its messages name. */
 import assert from "node:assert/strict"
-import { releases } from "../../verify/promises/releases.js"
+import { lastRelease } from "../../verify/promises/releases.js"
 import type { ApiServer } from "./api-server.js"
 import { namespace, objects } from "./pods.js"
 import { install, installFrom, releasedChart, setReady, settingsOf, statefulSet, withNamespace } from "./release.js"
@@ -18,7 +18,7 @@ export const refuseUpgrades = (): Promise<string> =>
       refusals++
     }
     await checkFixedValuesAndPods(server, isRefused)
-    const released = await releasedChart(releases.at(-1)!)
+    const released = await releasedChart(lastRelease)
     await checkRetention(server, isRefused, released)
     await checkBrokers(server, isRefused, released)
     return `${refusals} upgrades refused without a change, also from the last release; forced upgrades; larger volumes; a stopped cluster starts`

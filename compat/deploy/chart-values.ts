@@ -2,7 +2,7 @@
 import assert from "node:assert/strict"
 import { cpSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { releases } from "../../verify/promises/releases.js"
+import { lastRelease } from "../../verify/promises/releases.js"
 import { temporaryDirectory } from "../work.js"
 import type { ApiServer } from "./api-server.js"
 import { namespace } from "./pods.js"
@@ -12,7 +12,7 @@ const render = (server: ApiServer, values: object, ...flags: string[]): Promise<
   server.helm("template", "ottla", chart, "--set-json", JSON.stringify({ image: "ottla", ...values }), ...flags)
 
 export async function checkUnknownValues(server: ApiServer): Promise<void> {
-  const released = join(await releasedChart(releases.at(-1)!), "values.yaml")
+  const released = join(await releasedChart(lastRelease), "values.yaml")
   const free = { podAnnotations: { a: "b" }, settings: { "num.partitions": 2 } }
   assert.doesNotMatch(await render(server, free, "-f", released), /unknown-values/)
   const values = "image=ottla,replicaCount=5,persistence.size=500Gi,storage.class=fast"

@@ -11,7 +11,7 @@ import { condaNode } from "../platforms/conda-node.js"
 import { expect, expectEqual, repository, run, runOk, tail, temporaryDirectory } from "../work.js"
 import { PostgresServer } from "./server.js"
 
-const packages = `pg@8 @types/pg@8 postgres@4.4.0 drizzle-orm@0.45.4 kysely@0.29.10
+export const driverPackages = `pg@8 @types/pg@8 postgres@4.4.0 drizzle-orm@0.45.4 kysely@0.29.10
   prisma@7 @prisma/client@7 @prisma/adapter-pg@7`.split(/\s+/)
 
 const prismaSchema = `generator client {
@@ -91,9 +91,13 @@ await client.close()
 process.exit()
 `
 
-function linesOf(heading: string): string {
-  const page = readFileSync(join(repository, "docs/reference/postgres.md"), "utf8")
-  return page.split(`# ${heading}\n`)[1]?.split(/```(?:ts)?\n/)[1] ?? ""
+/** Returns the name and the program of each driver. `page`: the text of the manual's page. */
+export function driverPrograms(page: string, textOf: typeof programOf = programOf): [string, string][] {
+  const linesOf = (heading: string): string => page.split(`# ${heading}\n`)[1]?.split(/```(?:ts)?\n/)[1] ?? ""
+  return Object.entries(drivers).map(([name, [setup, insert]]) => [
+    name,
+    textOf(`${linesOf("Other drivers")}\n${setup}\n${linesOf(name)}`, insert),
+  ])
 }
 
 /** Installs the drivers, and compiles one program for each. Its file is named by the driver's index. */
@@ -105,16 +109,14 @@ export async function compileForDrivers(
   const node = await condaNode("node-26", "bin/node", "nodejs=26")
   await installPackage(cwd)
   await runOk("npm", ["pkg", "set", "type=module"], { cwd })
-  await runOk("npm", ["install", "--ignore-scripts", "--no-audit", "--no-fund", ...packages], { cwd })
+  await runOk("npm", ["install", "--ignore-scripts", "--no-audit", "--no-fund", ...driverPackages], { cwd })
   writeFileSync(join(cwd, "schema.prisma"), prismaSchema)
   // Prisma would download the program for migrations, which this check does not use.
   const env = { PRISMA_SCHEMA_ENGINE_BINARY: "/bin/true", CHECKPOINT_DISABLE: "1" }
   await runOk(node, ["node_modules/.bin/prisma", "generate"], { cwd, env })
-  const files = Object.entries(drivers).map(([name, [setup, insert]], index) => {
-    writeFileSync(
-      join(cwd, `${index}.ts`),
-      programOf(`${linesOf("Other drivers")}\n${setup}\n${linesOf(name)}`, insert),
-    )
+  const page = readFileSync(join(repository, "docs/reference/postgres.md"), "utf8")
+  const files = driverPrograms(page, programOf).map(([, text], index) => {
+    writeFileSync(join(cwd, `${index}.ts`), text)
     return `${index}.ts`
   })
   const flags = ["--strict", "--skipLibCheck", "--module", "nodenext"]

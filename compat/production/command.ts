@@ -1,15 +1,14 @@
 /** `npm run compat -- production`: installs the programs, and runs `rehearsal.ts` in namespaces of its own. */
 import { randomInt } from "node:crypto"
 import { once } from "node:events"
-import { cpSync, mkdirSync, rmSync } from "node:fs"
+import { mkdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
-import { buildRelease, releases } from "../../verify/promises/releases.js"
+import { buildRelease, lastRelease, runner } from "../../verify/promises/releases.js"
 import { pythonWith } from "../clients/kafka-python.js"
 import { installPacked } from "../clients/packed.js"
 import { positive } from "../options.js"
 import { installPostgres } from "../postgres/server.js"
 import { SeededRandom } from "../random.js"
-import { runner } from "../upgrade/checks.js"
 import { pathOf, runOk, temporaryDirectory, workDirectory } from "../work.js"
 import { needIsolation, startIsolated } from "./isolation.js"
 import type { Programs } from "./site.js"
@@ -32,14 +31,12 @@ export async function production(options: Readonly<Record<string, string>>): Pro
   const shop = temporaryDirectory("shop")
   const current = join(shop, "node_modules", "ottla")
   const [release, python, slowSyncs] = await Promise.all([
-    steps.includes("upgrade") ? buildRelease(runner, releases.at(-1)!) : undefined,
+    steps.includes("upgrade") ? buildRelease(runner, lastRelease) : undefined,
     pythonWith("confluent_kafka", "confluent-kafka==2.16.1"),
     buildSlowSyncs(),
     installPacked("examples/shop", shop),
     installPostgres(),
   ])
-  // Applications are upgraded after their brokers. Today's shop needs unique jobs.
-  if (release !== undefined) cpSync(join(release, "examples/shop/src"), join(shop, "src"), { recursive: true })
   await runOk("npm", ["run", "build"], { cwd: shop })
   const logFile = join(workDirectory, `production-${seed}.log`)
   mkdirSync(workDirectory, { recursive: true })

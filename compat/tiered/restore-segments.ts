@@ -15,8 +15,7 @@ import { Machines } from "../cluster/machines.js"
 import { expect, expectEqual, freePort } from "../work.js"
 import { S3Server } from "./s3-servers.js"
 import { succeeded } from "./succeeded.js"
-import { buildRelease, releases } from "../../verify/promises/releases.js"
-import { runner } from "../upgrade/checks.js"
+import { buildRelease, importFrom, releases, runner } from "../../verify/promises/releases.js"
 
 const segments = 10_000
 const partitions = 20
@@ -44,10 +43,9 @@ async function allRemote(client: Client): Promise<string> {
 
 async function fill(s3: S3Server): Promise<void> {
   const settings = { ...s3.brokerSettings(), "remote.log.manager.task.interval.ms": "1000" }
-  const broker = await BrokerProcess.start({
-    program: `${await buildRelease(runner, releases[1]!)}/dist/ottla.js`,
-    settings,
-  })
+  const root = await buildRelease(runner, releases[1]!)
+  const released = await importFrom<{ Client: typeof Client }>(root, "dist/client.mjs")
+  const broker = await BrokerProcess.start({ program: `${root}/dist/ottla.js`, settings })
   const wire = await WireClient.connect({ host: "127.0.0.1", port: broker.port })
   await wire.createTopic("t", partitions, {
     "remote.storage.enable": "true",
@@ -60,7 +58,10 @@ async function fill(s3: S3Server): Promise<void> {
   }
   await Promise.all(Array.from({ length: partitions }, write))
   wire.close()
-  await using client = new Client({ bootstrap: broker.bootstrap, logger: {} })
+  await using client = new released.Client({
+    bootstrap: broker.bootstrap,
+    logger: { info() {}, warn() {}, error() {} },
+  })
   await allRemote(client)
   await broker.kill()
 }

@@ -1,7 +1,11 @@
 /** Writes and checks the kinds of data that brokers have since 67cfb06. */
 import assert from "node:assert/strict"
 import type { Delivery, Queue, SaslOptions, Transaction } from "ottla/client"
+import { endTxn } from "../../src/core/protocol/messages/end-txn.js"
+import { parseAddress, withClient } from "../../verify/harness/wire-client.js"
+import { lastRelease } from "../../verify/promises/releases.js"
 import { expect, expectEqual } from "../work.js"
+import { optionsFor } from "./option-names.js"
 import { type DataKind, numbered, type Stage, succeeded, valuesOf, waitFor } from "./stage.js"
 
 /** The times of the records are so far apart that each one starts a segment. */
@@ -37,13 +41,27 @@ const compaction: DataKind = async (old) => {
   }
 }
 
+/** Sends the request with which the producer of an open transaction would commit it. */
+async function commitWithoutProducer({ admin, cluster }: Stage, transactionalId: string): Promise<void> {
+  await waitFor(`the transaction ${transactionalId} is committed`, async () => {
+    const { producerId, producerEpoch, coordinator } = succeeded(
+      await admin.describeTransactions([transactionalId]),
+    )[0]!
+    const request = { transactionalId, producerId: Number(producerId), producerEpoch, committed: true }
+    const address = parseAddress(cluster.address(coordinator, "plain"))
+    return (await withClient(address, (wire) => wire.request(endTxn, 3, request))).errorCode === 0
+  })
+}
+
 const transactions: DataKind = async (old) => {
   const topic = "transactions"
   const groupId = "transactional"
   async function begin(name: string, offset: bigint): Promise<Transaction> {
-    const transaction = await old.client.producer({ transactionalId: name, transactionTimeoutMs: 900_000 }).begin()
+    const options = optionsFor(old.root, "producer", { transactionalId: name, transactionTimeout: 900_000 })
+    const transaction = await old.client.producer(options).begin()
     await transaction.send({ topic, value: name })
-    await transaction.sendOffsets({ groupId, offsets: [{ topic, partition: 0, offset }] })
+    // Only releases get this argument, so the current types do not apply.
+    await transaction.sendOffsets({ groupId, offsets: [{ topic, partition: 0, offset }] } as never)
     return transaction
   }
   await old.createTopic(topic)
@@ -54,7 +72,7 @@ const transactions: DataKind = async (old) => {
   await old.send(topic, ["last"])
   return async (now) => {
     expectEqual(valuesOf(await now.read(topic)), ["committed"], "records before the open transaction")
-    await open.commit()
+    await (old.root.endsWith(lastRelease) ? open.commit() : commitWithoutProducer(now, "open"))
     succeeded(await now.admin.fenceProducers(["abandoned"]))
     await now.expectValues(topic, ["committed", "open", "last"])
     await waitFor(
@@ -109,14 +127,14 @@ export async function receive(queue: Queue, count: number): Promise<Delivery[]> 
 }
 
 const shareState: DataKind = async (old) => {
-  const config = { group: "workers", topics: ["jobs"], from: "earliest" } as const
-  await old.createTopic("jobs")
-  await old.send("jobs", ["accepted", "released", "rejected", "accepted later"])
+  const config = { group: "workers", topics: ["shared"], from: "earliest" } as const
+  await old.createTopic("shared")
+  await old.send("shared", ["accepted", "released", "rejected", "accepted later"])
   await using queue = old.client.queue(config)
   const [first, second, third, fourth] = await receive(queue, 4)
   await Promise.all([first!.accept(), second!.release(), third!.reject(), fourth!.accept()])
   return async (now) => {
-    await now.send("jobs", ["new"])
+    await now.send("shared", ["new"])
     await using next = now.client.queue(config)
     const found = (await receive(next, 2)).map(({ record, deliveryCount }) => `${record.value} ${deliveryCount}`)
     expectEqual(found, ["released 2", "new 1"], "deliveries and their counts")

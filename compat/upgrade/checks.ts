@@ -1,26 +1,34 @@
 /**
- * Checks for each release that its data and its client work with the current version.
+ * Checks for each release that the current version opens its data.
  *
- * Three nodes of the release get every kind of data, and are killed together under load. Then one after the other is
- * killed and started with the current version, so each of them recovers a directory that the release did not close.
+ * Three nodes of the release get every kind of data, and are killed together, so each of them recovers a directory that
+ * the release did not close. Only the last release runs beside the current version: its nodes are upgraded one by one
+ * while its client produces and consumes, and at the end they go back.
  */
-import { runOk } from "../../verify/harness/processes.js"
-import { buildRelease, checkout, importFrom, releases, shortName } from "../../verify/promises/releases.js"
+import {
+  buildRelease,
+  checkout,
+  importFrom,
+  lastRelease,
+  releases,
+  runner,
+  shortName,
+} from "../../verify/promises/releases.js"
 import type { Check } from "../check.js"
 import { expect } from "../work.js"
 import { applicationData } from "./application-data.js"
 import { balancerData } from "./balancer-data.js"
 import { brokerData } from "./broker-data.js"
-import { nodeIds, UpgradedCluster } from "./cluster.js"
+import { nodeIds, sourceId, UpgradedCluster } from "./cluster.js"
 import { firstData } from "./first-data.js"
-import { jobData } from "./job-data.js"
+import { jobData, schedulesByTopic } from "./job-data.js"
+import { letterData } from "./letter-data.js"
 import { Load } from "./load.js"
+import { positionData } from "./position-data.js"
 import { progressData } from "./progress-data.js"
 import { serviceData } from "./service-data.js"
 import { type DataKind, rootLogin, Stage, waitFor } from "./stage.js"
 import { workerData } from "./worker-data.js"
-
-const buildTimeoutMs = 600_000
 
 /** The kinds of data that each release has added, in the order of `releases`. */
 const newKinds = [
@@ -30,12 +38,8 @@ const newKinds = [
   balancerData,
   workerData,
   { ...jobData, ...progressData },
+  { "schedules by topic": schedulesByTopic, ...letterData, ...positionData },
 ]
-
-export const runner: Parameters<typeof buildRelease>[0] = {
-  run: (command, args, options) =>
-    runOk(command, args, { timeoutMs: buildTimeoutMs, ...(options as Parameters<typeof runOk>[2]) }),
-}
 
 /** Runs the steps at the same time. The error names each step that has failed. */
 async function runAll<Result>(
@@ -58,7 +62,7 @@ async function runAll<Result>(
   return results
 }
 
-export async function isInSync({ admin, cluster }: Stage): Promise<boolean> {
+async function isInSync({ admin, cluster }: Stage): Promise<boolean> {
   cluster.expectAlive()
   return (await admin.describeTopics()).every(
     (topic) =>
@@ -66,7 +70,37 @@ export async function isInSync({ admin, cluster }: Stage): Promise<boolean> {
   )
 }
 
+/** Kills the nodes of `killed`, and starts each with the build that `rootOf` names. */
+async function restart(stage: Stage, killed: readonly number[], rootOf: (id: number) => string): Promise<void> {
+  await Promise.all(killed.map((id) => stage.cluster.kill(id)))
+  await Promise.all(killed.map((id) => stage.cluster.start(id, rootOf(id))))
+  await waitFor(`all replicas are in sync after the start of the nodes ${killed}`, () => isInSync(stage))
+  // A node of one version must also lead nodes of the other.
+  await stage.admin.electLeaders()
+}
+
+async function upgradeOneByOne(old: Stage, now: Stage, load: Load): Promise<void> {
+  for (const upgraded of nodeIds) {
+    await restart(now, upgraded === nodeIds[0] ? nodeIds : [upgraded], (id) => (id === upgraded ? now : old).root)
+    await load.advance()
+  }
+  await load.stop()
+}
+
+/** No process of the release is left when the current version starts. That includes the source of the mirrors. */
+async function upgradeTogether(old: Stage, now: Stage, load: Load): Promise<void> {
+  const { cluster } = old
+  await load.stop()
+  await Promise.all(nodeIds.map((id) => cluster.kill(id)))
+  // Without brokers, the client cannot end its open transactions.
+  await old.client.close().catch(() => {})
+  if (cluster.hasLaterFeatures) await cluster.kill(sourceId).then(() => cluster.startSource(now.root))
+  await Promise.all(nodeIds.map((id) => cluster.start(id, now.root)))
+  await waitFor("all replicas are in sync after the upgrade", () => isInSync(now))
+}
+
 async function upgradeFrom(release: string): Promise<string> {
+  const isLast = release === lastRelease
   const root = await buildRelease(runner, release)
   const index = releases.indexOf(release)
   const kinds: Record<string, DataKind> = Object.assign({}, ...newKinds.slice(0, index + 1))
@@ -81,18 +115,14 @@ async function upgradeFrom(release: string): Promise<string> {
     const verifiers = await runAll(kinds, old, "before the upgrade")
     const load = await Load.start(old)
     await load.advance()
-    for (const upgraded of nodeIds) {
-      const killed = upgraded === nodeIds[0] ? nodeIds : [upgraded]
-      await Promise.all(killed.map((id) => cluster.kill(id)))
-      await Promise.all(killed.map((id) => cluster.start(id, id === upgraded ? checkout : root)))
-      await waitFor(`all replicas are in sync after the upgrade of node ${upgraded}`, () => isInSync(now))
-      // An upgraded node must also lead nodes of the release.
-      await now.admin.electLeaders()
-      await load.advance()
-    }
-    const acknowledged = await load.finish(now)
+    await (isLast ? upgradeOneByOne : upgradeTogether)(old, now, load)
+    const acknowledged = await load.expectStored(now)
     await runAll(verifiers, now, "after the upgrade")
-    return `${Object.keys(kinds).length} kinds of data and ${acknowledged} acknowledged records are kept`
+    const kept = `${Object.keys(kinds).length} kinds of data and ${acknowledged} acknowledged records are kept`
+    if (!isLast) return kept
+    for (const id of nodeIds) await restart(old, [id], () => root)
+    await load.expectStored(old)
+    return `${kept}, and the nodes go back`
   } finally {
     await Promise.allSettled([old.client.close(), now.client.close()])
   }
@@ -100,7 +130,7 @@ async function upgradeFrom(release: string): Promise<string> {
 
 export const upgradeChecks: readonly Check[] = releases.map((release) => ({
   name: `upgrade-${shortName(release)}`,
-  about: "three nodes of a release, upgraded under load",
+  about: release === lastRelease ? "three nodes, upgraded one by one under load" : "the data of three nodes",
   needsBroker: false,
   run: () => upgradeFrom(release),
 }))

@@ -1,4 +1,5 @@
 /** Runs three nodes, each of any version, one broker as the source of mirrors, and one from a backup. */
+import { setMaxListeners } from "node:events"
 import { join } from "node:path"
 import { BrokerProcess, type Settings } from "../../verify/harness/broker-process.js"
 import { freePort } from "../../verify/harness/free-port.js"
@@ -8,8 +9,10 @@ type Ports = Readonly<Record<"plain" | "controller" | "sasl" | "http", number>>
 
 export const nodeIds: readonly number[] = [1, 2, 3]
 
-const sourceId = 4
+export const sourceId = 4
 const restoredId = 5
+/** The processes that one check starts. Each listens for its end. */
+const startsMax = 20
 
 const firstSettings: Settings = {
   "auto.create.topics.enable": "false",
@@ -50,7 +53,9 @@ export class UpgradedCluster {
   private constructor(
     readonly ports: ReadonlyMap<number, Ports>,
     private readonly releaseIndex: number,
-  ) {}
+  ) {
+    setMaxListeners(startsMax, this.#ended.signal)
+  }
 
   /** `releaseIndex`: the position in `releases` of the version that the nodes have at first. */
   static async create(releaseIndex: number): Promise<UpgradedCluster> {

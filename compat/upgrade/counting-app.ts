@@ -1,5 +1,6 @@
 /** Counts words in two stores, in memory and on the disk. Arguments: build, brokers, state folder, prefix of names. */
 import { importFrom } from "../../verify/promises/releases.js"
+import { optionsFor } from "./option-names.js"
 
 const [root, bootstrap, stateDir, prefix] = process.argv.slice(2) as [string, string, string, string]
 const { Streams, string, topic, topology } = await importFrom<typeof import("ottla/streams")>(root, "dist/streams.mjs")
@@ -12,4 +13,4 @@ for (const storage of ["memory", "disk"] as const)
     .toStream()
     .mapValues((count) => String(count))
     .to(topic(`${prefix}counts-${storage}`, codecs))
-await new Streams(graph, { applicationId: `${prefix}counting`, bootstrap, stateDir }).run()
+await new Streams(graph, optionsFor(root, "streams", { group: `${prefix}counting`, bootstrap, stateDir })).run()

@@ -3,6 +3,7 @@ import type { ConsumerRecord } from "ottla/client"
 import { expect, expectEqual } from "../work.js"
 import { nodeIds } from "./cluster.js"
 import { recordText } from "./load.js"
+import { optionsFor } from "./option-names.js"
 import { type DataKind, numbered, succeeded, valuesOf, waitMsMax } from "./stage.js"
 
 /** Each node has the only replica of one partition, so replication cannot repair what the new version drops. */
@@ -59,7 +60,7 @@ const groupsOf =
   async (old) => {
     const topic = `read-by-${groupProtocol}`
     const config = {
-      groupId: groupProtocol,
+      group: groupProtocol,
       groupProtocol,
       topics: [topic],
       from: "earliest",
@@ -67,18 +68,18 @@ const groupsOf =
     } as const
     await old.createTopic(topic)
     await old.send(topic, numbered(5))
-    await using member = old.client.consumer(config)
-    await member.poll({ timeoutMs: waitMsMax })
+    await using member = old.client.consumer(optionsFor(old.root, "consumer", config))
+    await member.poll(optionsFor(old.root, "poll", { timeout: waitMsMax }))
     await member.commit([{ topic, partition: 0, offset: 3n, metadata: "note" }])
     return async (now) => {
-      const offsets = await now.admin.listGroupOffsets(config.groupId)
+      const offsets = await now.admin.listGroupOffsets(config.group)
       expectEqual(
         offsets.map(({ offset, metadata }) => `${offset} ${metadata}`),
         ["3 note"],
         "committed offsets",
       )
       await using next = now.client.consumer(config)
-      expectEqual(valuesOf(await next.poll({ timeoutMs: waitMsMax })), ["v3", "v4"], "records of the next member")
+      expectEqual(valuesOf(await next.poll({ timeout: waitMsMax })), ["v3", "v4"], "records of the next member")
     }
   }
 

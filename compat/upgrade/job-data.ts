@@ -3,28 +3,39 @@ import { expectEqual } from "../work.js"
 import { receive } from "./broker-data.js"
 import { type DataKind, type Stage, waitFor } from "./stage.js"
 
-const schedules: DataKind = async (old) => {
-  // The rule has one tick in a year, soon after the release has stored the schedule. So the upgrade misses it.
-  const dueMs = 1000 * Math.ceil(Date.now() / 1000 + 60)
-  const due = new Date(dueMs)
-  const fields = [due.getUTCSeconds(), due.getUTCMinutes(), due.getUTCHours(), due.getUTCDate(), due.getUTCMonth() + 1]
-  async function runUntil(stage: Stage, time: "nextTickMs" | "lastTickMs"): Promise<void> {
-    await using schedule = stage.client.schedule({
-      name: "yearly",
-      cron: `${fields.join(" ")} *`,
-      topic: "ticks",
-      value: "tick",
-    })
-    await Promise.race([schedule.run(), waitFor(`the schedule has its ${time}`, () => schedule.status[time] === dueMs)])
+/** Each topic gets a schedule with this name. */
+const schedulesOf =
+  (name: string, topics: readonly string[]): DataKind =>
+  async (old) => {
+    await Promise.all(topics.map((topic) => old.createTopic(topic)))
+    // The rule has one tick in a year, soon after the release has stored the schedule. So the upgrade misses it.
+    const dueMs = 1000 * Math.ceil(Date.now() / 1000 + 60)
+    const due = new Date(dueMs)
+    const fields = [
+      due.getUTCSeconds(),
+      due.getUTCMinutes(),
+      due.getUTCHours(),
+      due.getUTCDate(),
+      due.getUTCMonth() + 1,
+    ]
+    async function runUntil(stage: Stage, topic: string, time: "nextTickMs" | "lastTickMs"): Promise<void> {
+      // A client runs only one schedule of a name.
+      await using client = stage.connect({ bootstrap: stage.cluster.bootstrap })
+      await using schedule = client.schedule({ name, cron: `${fields.join(" ")} *`, topic, value: "tick" })
+      await Promise.race([
+        schedule.run(),
+        waitFor(`the schedule has its ${time}`, () => schedule.status[time] === dueMs),
+      ])
+    }
+    await Promise.all(topics.map((topic) => runUntil(old, topic, "nextTickMs")))
+    return async (now) => {
+      await waitFor("the time of the tick has passed", () => Date.now() > dueMs)
+      for (const topic of topics) {
+        await runUntil(now, topic, "lastTickMs")
+        await now.expectValues(topic, ["tick"])
+      }
+    }
   }
-  await old.createTopic("ticks")
-  await runUntil(old, "nextTickMs")
-  return async (now) => {
-    await waitFor("the time of the tick has passed", () => Date.now() > dueMs)
-    await runUntil(now, "lastTickMs")
-    await now.expectValues("ticks", ["tick"])
-  }
-}
 
 const queueRules: DataKind = async (old) => {
   const config = { group: "ruled", topics: ["rules"], from: "earliest" } as const
@@ -51,4 +62,10 @@ const queueRules: DataKind = async (old) => {
   }
 }
 
-export const jobData: Readonly<Record<string, DataKind>> = { schedules, "rules of queues": queueRules }
+export const jobData: Readonly<Record<string, DataKind>> = {
+  schedules: schedulesOf("yearly", ["ticks"]),
+  "rules of queues": queueRules,
+}
+
+/** Since 0078915, schedules with one name and different topics each have their own state. */
+export const schedulesByTopic: DataKind = schedulesOf("twice", ["ticks-a", "ticks-b"])

@@ -1,7 +1,8 @@
-/** Produces and consumes with the release's client during the upgrade, and checks that nothing is lost or repeated. */
+/** Produces and consumes with the release's client, and checks that the upgrade loses and repeats nothing. */
 import { setTimeout as pause } from "node:timers/promises"
 import type { ConsumerRecord } from "ottla/client"
 import { expect, expectEqual } from "../work.js"
+import { optionsFor } from "./option-names.js"
 import { numbered, type Stage, succeeded, waitFor } from "./stage.js"
 
 const topic = "load"
@@ -48,9 +49,9 @@ export class Load {
     }
   }
 
-  async #consume({ client }: Stage): Promise<void> {
-    for await (const record of client.consumer({ groupId: "load", topics: [topic], from: "earliest" }))
-      this.#consumed.add(recordText(record, record.value))
+  async #consume({ client, root }: Stage): Promise<void> {
+    const options = optionsFor(root, "consumer", { group: "load", topics: [topic], from: "earliest" })
+    for await (const record of client.consumer(options)) this.#consumed.add(recordText(record, record.value))
   }
 
   async #untilConsumed(count: number): Promise<void> {
@@ -65,15 +66,19 @@ export class Load {
     return this.#untilConsumed(this.#acknowledged.length + stepRecords)
   }
 
-  /** Returns the number of acknowledged records. */
-  async finish(now: Stage): Promise<number> {
+  /** Stops producing, and waits until all records are consumed. */
+  async stop(): Promise<void> {
     this.#isProducing = false
     await this.#producing
-    const stored = new Set((await now.read(topic)).map((record) => recordText(record, record.value)))
+    await this.#untilConsumed(this.#acknowledged.length)
+  }
+
+  /** Returns the number of acknowledged records. Call it after `stop`. */
+  async expectStored(stage: Stage): Promise<number> {
+    const stored = new Set((await stage.read(topic)).map((record) => recordText(record, record.value)))
     const lost = this.#acknowledged.filter((each) => !stored.has(each))
     expect(lost.length === 0, `${lost.length} acknowledged records are lost, such as ${lost[0]}`)
     expectEqual(stored.size, this.#acknowledged.length, "stored records of the load")
-    await this.#untilConsumed(stored.size)
     expectEqual(
       [...this.#consumed].filter((each) => !stored.has(each)),
       [],

@@ -93,7 +93,12 @@ export class Stage {
   async #request(method: string, path: string, headers: object, body: string | null): Promise<Response> {
     const authorization = `Basic ${btoa(`${rootLogin.username}:${rootLogin.password}`)}`
     const url = `http://${this.cluster.address(1, "http")}${path}`
-    const response = await fetch(url, { method, headers: { ...headers, authorization }, body })
+    const response = await fetch(url, {
+      method,
+      headers: { ...headers, authorization },
+      body,
+      signal: AbortSignal.timeout(waitMsMax),
+    })
     if (!response.ok) throw new Error(`${method} ${path}: ${await response.text()}`)
     return response
   }

@@ -1,7 +1,11 @@
-/** Lists the pages of the manual that have programs, and reads their blocks of code. */
+/**
+ * Lists the pages of the manual that have programs, and reads their blocks of code.
+ *
+ * The check `last-release` loads this file of a release by itself, so it imports only from Node.
+ */
 import { readFileSync } from "node:fs"
 
-export const page = (name: string): string => readFileSync(`docs/${name}.md`, "utf8")
+export const page = (name: string, root = "."): string => readFileSync(`${root}/docs/${name}.md`, "utf8")
 export const readme = "../README"
 /** The order matters: later programs read records that earlier ones have stored. */
 export const pagesWithPrograms: readonly string[] = [

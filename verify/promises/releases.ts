@@ -3,6 +3,7 @@ import { join } from "node:path"
 import { fileURLToPath, pathToFileURL } from "node:url"
 import type { Processes } from "../../bench/processes.js"
 import { buildCommit, findCommit } from "../../bench/regression/release.js"
+import { runOk } from "../harness/processes.js"
 
 /** Oldest first. The hashes are complete, because git cannot fetch a short one. */
 export const releases: readonly string[] = [
@@ -12,11 +13,23 @@ export const releases: readonly string[] = [
   "2e13f115e1fa7e15c38ea099c2dada1a05d4b6ad",
   "b8909f4d4ab38ff19517602d3488543aefc6031c",
   "8227850d5fbb4ffef06b004c5b71a3476cb6924e",
+  "00789152a7908dd2cdbc5976ab3efad1da283c96",
 ]
+
+/** Only this release keeps its programs, and runs beside the current version. Of the others, the data must open. */
+export const lastRelease: string = releases.at(-1)!
 
 export const checkout: string = fileURLToPath(new URL("../../..", import.meta.url))
 
 export const shortName = (release: string): string => release.slice(0, 7)
+
+const buildTimeoutMs = 600_000
+
+/** Runs git and the build of a release for a check. */
+export const runner: Pick<Processes, "run"> = {
+  run: (command, args, options) =>
+    runOk(command, args, { timeoutMs: buildTimeoutMs, ...(options as Parameters<typeof runOk>[2]) }),
+}
 
 /** Returns the root of the build. A commit that the clone lacks is fetched from origin. Errors: ProcessError. */
 export async function buildRelease(runner: Pick<Processes, "run">, release: string): Promise<string> {
