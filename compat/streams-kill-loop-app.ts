@@ -1,11 +1,11 @@
 /** A process of `streams-kill-loop`: counts words and sends each update. Its argument has the options as JSON. */
 import { setTimeout as sleep } from "node:timers/promises"
 import { ClientError } from "../src/client/errors.js"
-import { Streams, type StreamsOptions } from "../src/streams/index.js"
+import { Streams, type StreamsConfig } from "../src/streams/index.js"
 import { wordCount } from "../src/streams/runtime/fixtures/topologies.js"
 
 const restartPauseMs = 200
-const options = JSON.parse(process.argv[2]!) as StreamsOptions
+const options = JSON.parse(process.argv[2]!) as StreamsConfig
 const stop = new AbortController()
 process.once("SIGTERM", () => stop.abort())
 for (;;) {

@@ -9,7 +9,7 @@ import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { Client } from "../src/client/index.js"
-import type { StreamsOptions } from "../src/streams/index.js"
+import type { StreamsConfig } from "../src/streams/index.js"
 import { RunningTool } from "../verify/harness/running-tool.js"
 import { positive } from "./options.js"
 import { SeededRandom } from "./random.js"
@@ -43,7 +43,7 @@ const brokerSettings = {
 class Application {
   process!: RunningTool
 
-  constructor(private readonly options: StreamsOptions) {
+  constructor(private readonly options: StreamsConfig) {
     this.start()
   }
 
@@ -89,7 +89,7 @@ class Words {
   async read(): Promise<void> {
     const consumer = this.client.consumer({ topics: ["counts"], from: "earliest", isolationLevel: "read_committed" })
     for (;;) {
-      const records = await consumer.poll({ timeoutMs: 1_000 })
+      const records = await consumer.poll({ timeout: 1_000 })
       if (records.length === 0 && !this.isReading) return
       for (const { key, value } of records) {
         const next = (this.counts.get(String(key)) ?? 0) + 1
@@ -117,14 +117,14 @@ export async function streamsKillLoop(options: Readonly<Record<string, string>>)
     const { bootstrap } = broker
     const client = new Client({ bootstrap, logger: {} })
     await client.admin().createTopics(["lines", "counts"].map((name) => ({ name, partitions })))
-    const common = { applicationId: "words", bootstrap, groupProtocol, sessionTimeoutMs, standbyReplicas: 1 }
+    const common = { group: "words", bootstrap, groupProtocol, sessionTimeout: sessionTimeoutMs, standbyReplicas: 1 }
     const applications = (
       [
         { clientId: "disk", state: "disk", stateDir: join(directory, "disk") },
         { clientId: "snapshots", stateDir: join(directory, "snapshots") },
         { clientId: "memory" },
       ] as const
-    ).map((own) => new Application({ ...common, ...own, producer: { transactionTimeoutMs: sessionTimeoutMs } }))
+    ).map((own) => new Application({ ...common, ...own, producer: { transactionTimeout: sessionTimeoutMs } }))
     const words = new Words(client)
     const [writing, reading] = [words.write(new SeededRandom(seed + 1)), words.read()]
     const working = Promise.all([writing, reading])

@@ -73,7 +73,7 @@ export function joins(): void {
   // @ts-expect-error: the keys have different types.
   stream.join(app.table(topic("ids", { key: long, value: string })), both)
 }
-export const run = (): Promise<void> => new Streams(app, { applicationId: "visits" }).run()
+export const run = (): Promise<void> => new Streams(app, { group: "visits" }).run()
 `
 
 programs.testing = `

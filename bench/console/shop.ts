@@ -35,9 +35,9 @@ export async function runShop(bootstrap: string, registry: string): Promise<() =
     ])
   }
   await Promise.all(Array.from({ length: 300 }, sendOrder))
-  await client.consumer({ groupId: "shipping", topics: ["orders"], from: "earliest", until: "latest" }).run(() => {})
-  const readers = ["billing", "billing"].map((groupId) => client.consumer({ groupId, topics: ["orders"] }))
-  readers.push(client.consumer({ groupId: "analytics", topics: ["page-views"] }))
+  await client.consumer({ group: "shipping", topics: ["orders"], from: "earliest", until: "latest" }).run(() => {})
+  const readers = ["billing", "billing"].map((groupId) => client.consumer({ group: groupId, topics: ["orders"] }))
+  readers.push(client.consumer({ group: "analytics", topics: ["page-views"] }))
   const reading = readers.map((reader) => reader.run(() => {}))
   let isOver = false
   const sending = (async () => {

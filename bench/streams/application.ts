@@ -66,7 +66,7 @@ else {
 }
 
 const streams = new Streams(app, {
-  ...{ applicationId, bootstrap, processingGuarantee: guarantee, groupProtocol, state },
+  ...{ group: applicationId, bootstrap, processingGuarantee: guarantee, groupProtocol, state },
   ...(state === "disk" && { stateDir: directory }),
   onStateChange: (now) => now === "restoring" && console.log("restoring"),
 })

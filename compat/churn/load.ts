@@ -141,7 +141,7 @@ export class Load {
       await using guest = this.#connect(login)
       const members = protocols.map((protocol) => memberOf(guest, protocol))
       await until("it has partitions", async () => {
-        await Promise.all(members.map((member) => member.poll({ timeoutMs: 50 })))
+        await Promise.all(members.map((member) => member.poll({ timeout: 50 })))
         return members.every(({ assignment }) => assignment.length > 0)
       })
     })

@@ -7,7 +7,7 @@
  */
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
-import { Client, type GroupConsumer, type GroupConsumerConfig } from "../../src/client/index.js"
+import { Client, type GroupConsumer, type ConsumerGroupConfig } from "../../src/client/index.js"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import type { Check, CheckContext } from "../check.js"
 import { clients } from "../cluster/network.js"
@@ -24,7 +24,7 @@ const quietMs = 1_500
 const settledTimeoutMs = 90_000
 const node = 1
 
-const groups: Readonly<Record<string, Partial<GroupConsumerConfig>>> = {
+const groups: Readonly<Record<string, Partial<ConsumerGroupConfig>>> = {
   eager: { assignors: ["range"] },
   cooperative: { assignors: ["cooperative-sticky"] },
   consumer: { groupProtocol: "consumer" },
@@ -83,10 +83,10 @@ class Group {
   ) {}
 
   join(): void {
-    const client = new Client({ bootstrap: this.bootstrap, clientId: this.name, requestTimeoutMs: 5_000 })
+    const client = new Client({ bootstrap: this.bootstrap, clientId: this.name, requestTimeout: 5_000 })
     const consumer = client.consumer({
-      ...{ groupId: this.name, topics: [topic], from: "earliest", autoCommitIntervalMs: 500 },
-      ...{ sessionTimeoutMs: 6_000, heartbeatIntervalMs: 500 },
+      ...{ group: this.name, topics: [topic], from: "earliest", autoCommitInterval: 500 },
+      ...{ sessionTimeout: 6_000, heartbeatInterval: 500 },
       ...groups[this.name],
     })
     const running = consumer.run(
@@ -149,7 +149,7 @@ async function run({ against, brokerSettings }: CheckContext): Promise<string> {
     await broker.kill()
     broker = await start()
   }
-  const client = new Client({ bootstrap, requestTimeoutMs: 5_000 })
+  const client = new Client({ bootstrap, requestTimeout: 5_000 })
   const all = Object.keys(groups).map((name) => new Group(name, bootstrap))
   const each = (work: (group: Group) => unknown) => Promise.all(all.map(work))
   try {
@@ -220,7 +220,7 @@ async function checkLog(client: Client, places: readonly string[]): Promise<void
   const found = new Set<number>()
   const last = new Map<number, number>()
   while (found.size < places.length) {
-    const records = await reader.poll({ timeoutMs: 10_000 })
+    const records = await reader.poll({ timeout: 10_000 })
     expect(records.length > 0, `only ${found.size} of ${places.length} records can be read`)
     for (const { partition, offset, value } of records) {
       const number = Number(String(value))

@@ -79,7 +79,7 @@ export const ottlaClient: Check = {
       if (--left === 0) break
     }
     await using later = client.consumer({ topics: [topic], from: { timestamp: began + perCodec - 1 } })
-    const last = (await later.poll({ timeoutMs: 10_000 }))[0]
+    const last = (await later.poll({ timeout: 10_000 }))[0]
     expect(
       last !== undefined && last.timestamp >= began + perCodec - 1,
       `the first record from a timestamp on: expected ${began + perCodec - 1} or later, got ${last?.timestamp}`,

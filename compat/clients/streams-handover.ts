@@ -118,7 +118,7 @@ async function handOver(bootstrap: string, classPath: string): Promise<string> {
     await client.producer().sendAll(records)
     for (const { topic: name, ...record } of records) await reference.send(texts(name), record)
     if (library === "Ottla") {
-      await using app = new Streams(handoverTopology(), { applicationId, bootstrap, cacheBytes: 0 })
+      await using app = new Streams(handoverTopology(), { group: applicationId, bootstrap, cacheBytes: 0 })
       await app.start()
       for (const endMs = Date.now() + withinMs; !(await isDone()); )
         expect(app.error === undefined && Date.now() < endMs, `Ottla has not finished: ${app.error}`)

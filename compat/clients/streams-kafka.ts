@@ -23,7 +23,7 @@ async function countWords(client: Client, bootstrap: string, groupProtocol: "cla
     await producer.sendAll(Array.from({ length: linesPerRound }, (_, index) => ({ ...line, partition: index % 2 })))
     sent += linesPerRound
     await until(`${groupProtocol}: ${sent} of each word`, async () => {
-      for (const { key, value } of await consumer.poll({ timeoutMs: 50 }))
+      for (const { key, value } of await consumer.poll({ timeout: 50 }))
         counts.set(String(key), Number(value!.readBigInt64BE()))
       return words.every((word) => (counts.get(word) ?? 0) >= sent)
     })
@@ -35,7 +35,7 @@ async function countWords(client: Client, bootstrap: string, groupProtocol: "cla
   }
   const apps: Streams[] = []
   const start = async (topology = wordCount("totals", names)) => {
-    const options = { applicationId: groupProtocol, bootstrap, groupProtocol, standbyReplicas: 1 }
+    const options = { group: groupProtocol, bootstrap, groupProtocol, standbyReplicas: 1 }
     const app = new Streams(topology, { ...options, applicationServer: `localhost:${apps.length + 1}` })
     apps.push(app)
     await app.start()

@@ -51,12 +51,12 @@ export const toolsCompared: Check = {
     ]
     for (const groupId of [first, second]) await admin.alterGroupOffsets(groupId, [{ topic, partition: 0, offset: 1n }])
     const consumer = client.consumer({
-      groupId: member,
+      group: member,
       topics: [topic],
       from: "earliest",
       groupInstanceId: "instance",
     })
-    await consumer.poll({ timeoutMs: 20_000 })
+    await consumer.poll({ timeout: 20_000 })
     await consumer.commit()
     const reset = ["--reset-offsets", "--topic", topic, "--to-earliest"]
     const resetTo = ["--reset-offsets", "--group", first, "--topic", topic, "--dry-run"]

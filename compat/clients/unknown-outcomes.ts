@@ -21,7 +21,7 @@ export const unknownOutcomes: Check = {
     let errorCode: number = Errors.NONE
     const env = refusingStored(createNodeEnv({ native: false, timersKeepAlive: true }), () => errorCode)
     await using client = new ClientCore(env, { bootstrap })
-    const producer = client.producer({ lingerMs: 0, deliveryTimeoutMs: 1_000 })
+    const producer = client.producer({ linger: 0, deliveryTimeout: 1_000 })
     const send = async (value: string) => `${value} at ${(await producer.send({ topic, partition: 0, value })).offset}`
     const returned = [await send("begin")]
     errorCode = Errors.NOT_LEADER_OR_FOLLOWER

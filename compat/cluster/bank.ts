@@ -37,7 +37,7 @@ export class Bank {
     private readonly name: string,
     private readonly partitions: number,
   ) {
-    this.#client = new Client({ bootstrap: cluster.bootstrap, logger: {}, requestTimeoutMs: 1_000 })
+    this.#client = new Client({ bootstrap: cluster.bootstrap, logger: {}, requestTimeout: 1_000 })
   }
 
   static async start(cluster: Cluster, view: ClusterView, name: string, partitions: number): Promise<Bank> {

@@ -44,7 +44,7 @@ export const busyCluster: Check = {
       const names = Array.from({ length: topicCount }, (_, index) => `busy-${index}`)
       const results = await admin.createTopics(
         names.map((name) => ({ name, partitions: partitionsPerTopic, replicationFactor: nodeCount })),
-        { timeoutMs: createTimeoutMs },
+        { timeout: createTimeoutMs },
       )
       tookMs = Date.now() - beganMs
       const failed = results.filter(({ error }) => error !== undefined)

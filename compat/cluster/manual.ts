@@ -30,7 +30,7 @@ class Traffic {
   }
 
   async #produce(): Promise<void> {
-    const producer = this.#client.producer({ deliveryTimeoutMs })
+    const producer = this.#client.producer({ deliveryTimeout: deliveryTimeoutMs })
     for (let next = 0; !this.#stopped; next++) {
       await producer.send({ topic, value: String(next) })
       this.acknowledged.push(next)
@@ -39,9 +39,9 @@ class Traffic {
   }
 
   async #consume(): Promise<void> {
-    const consumer = this.#client.consumer({ groupId: "billing", topics: [topic], from: "earliest" })
+    const consumer = this.#client.consumer({ group: "billing", topics: [topic], from: "earliest" })
     while (!this.#stopped || this.seen.size < this.acknowledged.length) {
-      for (const { value } of await consumer.poll({ timeoutMs: 1000 })) this.seen.add(Number(value))
+      for (const { value } of await consumer.poll({ timeout: 1000 })) this.seen.add(Number(value))
       await consumer.commit()
     }
   }

@@ -100,7 +100,7 @@ async function testShop(): Promise<string> {
   return `${await passedTests(shop, "vitest", "test")} tests of the shop pass`
 }
 
-/** Runs all parts also after a failure, so that one run shows most of what needs a step. */
+/** Runs all parts also after a failure, so that one run shows each program that needs a step. */
 async function checkLastRelease(): Promise<string> {
   clearProject(project)
   await unpack()

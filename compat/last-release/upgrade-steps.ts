@@ -10,4 +10,17 @@
  */
 import type { UpgradeStep } from "./apply-steps.js"
 
-export const upgradeSteps: readonly UpgradeStep[] = []
+export const upgradeSteps: readonly UpgradeStep[] = [
+  {
+    changelog: "also `timeoutMs` of `admin.mirrors`",
+    files: ["names.txt"],
+    replace: /(Mirrors\.\w+) timeoutMs/g,
+    by: "$1 timeout",
+  },
+  {
+    changelog: "the type `Assigner` for an entry of `PartitionAssigners`",
+    files: ["names.txt"],
+    replace: /.* partitionAssigners\.(name|version|assign|protocol)\n/g,
+    by: "",
+  },
+]

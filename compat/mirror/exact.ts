@@ -75,7 +75,7 @@ const fromKafka: Check = {
       const sending = (async () => {
         for (let round = 0; isKilling; round++) {
           sent.push(...numbered(`round${round}`, 20))
-          await source.send("orders", numbered(`round${round}`, 20), { lingerMs: 20 })
+          await source.send("orders", numbered(`round${round}`, 20), { linger: 20 })
         }
       })()
       for (let kills = 0; kills < 2; kills++) {

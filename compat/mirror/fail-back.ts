@@ -155,10 +155,10 @@ const group: Story = {
     await a.send("orders", numbered("lost", 50))
     await b.send("orders", numbered("new", 100))
     // A static member does not leave when it is closed, like one that is killed.
-    const member = { groupProtocol: "classic", groupInstanceId: "one", sessionTimeoutMs: 20_000 } as const
-    const consumer = a.client.consumer({ ...member, groupId: "billing", topics: ["orders"] })
+    const member = { groupProtocol: "classic", groupInstanceId: "one", sessionTimeout: 20_000 } as const
+    const consumer = a.client.consumer({ ...member, group: "billing", topics: ["orders"] })
     await until("the group has read all", async () => {
-      await consumer.poll({ timeoutMs: 1000 })
+      await consumer.poll({ timeout: 1000 })
       await consumer.commit()
       return (await a.billing()) === 150
     })

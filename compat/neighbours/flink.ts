@@ -46,7 +46,7 @@ function copyDuringFaults(broker: RestartableBroker, client: Client, job: Runnin
       Promise.all(numbers.map((n) => producer.send({ topic: input, partition: n % partitions, value: String(n) }))),
     arrived: (number) =>
       job.until(`each copy has all numbers up to ${number}`, async () => {
-        for (const { topic, value } of await consumer.poll({ timeoutMs: 200 })) received.add(`${topic} ${value}`)
+        for (const { topic, value } of await consumer.poll({ timeout: 200 })) received.add(`${topic} ${value}`)
         while (copies.every((topic) => received.has(`${topic} ${complete}`))) complete += 1
         return complete > number
       }),

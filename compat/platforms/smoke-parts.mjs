@@ -37,7 +37,7 @@ async function mapping(bootstrap, name, map, options) {
     .stream(textTopic(name))
     .mapValues(map)
     .to(textTopic(`${name}-out`))
-  return new Streams(app, { bootstrap, applicationId: name, groupProtocol: "classic", ...options })
+  return new Streams(app, { bootstrap, group: name, groupProtocol: "classic", ...options })
 }
 
 export const parts = {
@@ -84,7 +84,7 @@ export const parts = {
     const endless = () => {
       for (;;);
     }
-    const streams = await mapping(bootstrap, "loop", endless, { functionTimeoutMs: 500 })
+    const streams = await mapping(bootstrap, "loop", endless, { timeout: 500 })
     await assert.rejects(streams.run(), /has not returned within/)
   },
 

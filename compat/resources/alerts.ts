@@ -180,7 +180,7 @@ const untilHealthy = (cluster: Cluster): Promise<boolean> =>
 
 /** Sends records until `signal` aborts. Returns the number of acknowledged ones. */
 async function produce(client: Client, signal: AbortSignal): Promise<number> {
-  const producer = client.producer({ deliveryTimeoutMs: 40_000 })
+  const producer = client.producer({ deliveryTimeout: 40_000 })
   const records = [0, 1, 2].map((partition) => ({ topic: "load", partition, value: "x".repeat(200) }))
   let count = 0
   while (!signal.aborted) {

@@ -23,7 +23,7 @@ export async function consume(
   groupProtocol: "classic" | "consumer",
   topics: string[],
 ): Promise<void> {
-  const consumer = client.consumer({ groupId, groupProtocol, topics, from: "earliest" })
+  const consumer = client.consumer({ group: groupId, groupProtocol, topics, from: "earliest" })
   await eventually(`${groupId} gets records`, async () => expect((await consumer.poll()).length > 0, "no records"))
   await consumer.commit()
   await consumer.close()

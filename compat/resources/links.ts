@@ -58,7 +58,7 @@ async function deletedTopic(site: Site): Promise<string> {
 async function droppedConnections(site: Site, proxy: FaultyProxy): Promise<string> {
   const record = { topic: "t", value: "v" }
   const admin = site.client().admin()
-  const producer = site.client().producer({ deliveryTimeoutMs: 10_000 })
+  const producer = site.client().producer({ deliveryTimeout: 10_000 })
   const transactional = site.client().producer({ transactionalId: "id" })
   const facade = new Kafka({ brokers: [site.bootstrap], logLevel: 0 }).producer()
   await admin.createTopics([{ name: "t" }])
@@ -102,7 +102,7 @@ async function slowLink(site: Site, proxy: FaultyProxy): Promise<string> {
     Array.from({ length: 500 }, (_, index) => ({ topic: "backlog", partition: index % 50, value })),
   )
   Object.assign(proxy.bytesPerSecond, { up: 20_000, down: 600_000 })
-  const polled = client.consumer({ topics: ["backlog"], from: "earliest" }).poll({ timeoutMs: 110_000 })
+  const polled = client.consumer({ topics: ["backlog"], from: "earliest" }).poll({ timeout: 110_000 })
   const sent = site
     .client()
     .producer()

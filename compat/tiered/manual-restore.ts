@@ -29,15 +29,11 @@ class Applications {
     const { signal } = this.#stop
     const reading = { topics: ["orders"], from: "earliest" } as const
     const bill = async (): Promise<void> => {
-      for (
-        const consumer = client.consumer({ ...reading, groupId: "billing" });
-        !signal.aborted;
-        await consumer.commit()
-      )
+      for (const consumer = client.consumer({ ...reading, group: "billing" }); !signal.aborted; await consumer.commit())
         for (const record of await consumer.poll()) this.billed.set(numberOf(record), Date.now())
     }
     const copying = client.producer({ transactionalId: "copier" }).process(
-      client.consumer({ ...reading, groupId: "copier", autoCommit: false }),
+      client.consumer({ ...reading, group: "copier", autoCommit: false }),
       async (records, transaction) => {
         for (const topic of ["copies", "table"])
           await transaction.sendAll(records.map(({ key, value }) => ({ topic, key, value })))

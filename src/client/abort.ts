@@ -3,9 +3,14 @@
  *
  * A request that was already sent is not cancelled. A broker may still carry it out.
  */
+import type { OptionNames } from "./options/unknown-options.js"
+
 export interface Abortable {
   readonly signal?: AbortSignal | undefined
 }
+
+/** For calls whose only option is `signal`. */
+export const onlySignal: OptionNames<Abortable> = { signal: true }
 
 /**
  * Rejects as soon as the signal aborts, without waiting for the work. Does not start the work if the signal is already

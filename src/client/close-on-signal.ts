@@ -2,10 +2,10 @@
 import { type Closable, closeOnSignalWithin, limitsOf } from "../core/env/node/close-on-signal.js"
 import { ConfigError } from "./errors.js"
 import { stopMsDefault } from "./handlers/handlers.js"
-import type { Duration } from "./options/duration.js"
-import { refuseUnknownOptions } from "./options/option-names.js"
+import { type Duration, optionMs } from "./options/duration.js"
 import { limitOption } from "./options/options.js"
-import { durationOption } from "./options/released-names.js"
+import { refuseUnknownOptions } from "./options/unknown-options.js"
+import { optionNames } from "./options/option-names.js"
 
 export interface CloseOnSignalOptions {
   /**
@@ -31,8 +31,8 @@ export function closeOnSignal(...given: readonly (CloseOnSignalOptions | Closabl
   if (given.slice(1).some(isOptions))
     throw new ConfigError("closeOnSignal: give the options before the parts. A part is a function, or has close()")
   const options = given.find(isOptions) ?? {}
-  refuseUnknownOptions("call of closeOnSignal", options)
-  const stopMs = durationOption("stopTimeout", options.stopTimeout ?? stopMsDefault)
+  refuseUnknownOptions("closeOnSignal", options, optionNames.closeOnSignal)
+  const stopMs = optionMs("stopTimeout", options.stopTimeout ?? stopMsDefault)
   const parts = given.filter((each): each is Closable => !isOptions(each))
   closeOnSignalWithin(limitsOf(limitOption("stopTimeout", stopMs, stopMsDefault, 1)), parts)
 }

@@ -12,8 +12,8 @@ test("a client closes everything that it has created and that is not closed yet"
       const made = [
         client.producer(),
         client.consumer({ topics: ["t"] }),
-        client.consumer({ topics: ["t"], groupId: "g" }),
-        client.consumer({ topics: ["t"], groupId: "g", groupProtocol: "consumer" }),
+        client.consumer({ topics: ["t"], group: "g" }),
+        client.consumer({ topics: ["t"], group: "g", groupProtocol: "consumer" }),
       ]
       assert.equal(client.openCount, 4)
       await t.passTime(100)
@@ -30,7 +30,7 @@ test("a client that is closed while its producer is closing waits for the record
   inBrokerWorld(async (t) => {
     await t.createTopic()
     const client = new ClientCore(t.clients.env, { bootstrap: `${t.node.address}:9092` })
-    const producer = client.producer({ lingerMs: 10_000 })
+    const producer = client.producer({ linger: 10_000 })
     const sent = producer.send({ topic: "t", value: "last" })
     void producer.close()
     await client.close()
@@ -50,7 +50,7 @@ test("an unknown option is refused with a list of the known ones", () =>
     refused(() => client.admin({ timeOut: 5 } as object), /^timeOut: .* timeout$/)
     refused(() => client.consumer({ topics: ["t"], groupID: "g" } as object), /^groupID: a consumer has no such option/)
     refused(
-      () => client.consumer({ topics: ["t"], groupId: "g", partitions: [] } as object),
+      () => client.consumer({ topics: ["t"], group: "g", partitions: [] } as object),
       /^partitions: a consumer of a group has no such option/,
     )
     await client.close()
@@ -67,19 +67,19 @@ test("all limits that Kafka's Java client accepts are accepted, including 0 and 
       [2 * 86_400_000, 100],
       [0, 0],
     ] as const) {
-      const backoffs = { retryBackoffMs: times, retryBackoffMaxMs: times, metadataMaxAgeMs: times }
-      const client = new ClientCore(t.clients.env, { bootstrap, requestTimeoutMs: Math.max(1_000, times), ...backoffs })
+      const backoffs = { retryBackoff: times, maxRetryBackoff: times, metadataMaxAge: times }
+      const client = new ClientCore(t.clients.env, { bootstrap, requestTimeout: Math.max(1_000, times), ...backoffs })
       const maxBlockMs = Math.max(1_000, times)
       const producer = client.producer({
-        ...{ maxBlockMs, deliveryTimeoutMs: Math.max(1_000, times), batchBytes: bytes, bufferBytes: bytes },
+        ...{ maxBlock: maxBlockMs, deliveryTimeout: Math.max(1_000, times), batchBytes: bytes, bufferBytes: bytes },
         ...{ maxRequestBytes: Math.max(100, bytes), maxInFlightRequests: 10 },
       })
       await producer.sendAll(["a", "b"].map((value) => ({ topic: "t", value })))
-      const reads = { topics: ["t"], from: "earliest", maxBlockMs, minBytes: Math.min(bytes, 1) } as const
+      const reads = { topics: ["t"], from: "earliest", maxBlock: maxBlockMs, minBytes: Math.min(bytes, 1) } as const
       const sizes = { maxBytes: bytes, maxPartitionBytes: bytes, bufferBytes: bytes }
       assert.ok((await client.consumer({ ...reads, ...sizes }).poll()).length > 0)
-      const limits = { maxPollIntervalMs: Math.max(1, times), autoCommitIntervalMs: times }
-      const group = client.consumer({ ...reads, ...limits, groupId: `${times}` })
+      const limits = { maxPollInterval: Math.max(1, times), autoCommitInterval: times }
+      const group = client.consumer({ ...reads, ...limits, group: `${times}` })
       if (times > 0) assert.ok((await group.poll()).length > 0)
       await group.close()
       await client.close()

@@ -28,19 +28,18 @@ import {
   compressionOption,
   type ConsumerConfig,
   type ConsumerGroupConfig,
+  durationOption,
   excludesWaiting,
   isolatesRecords,
-  type GroupConsumerConfig,
+  isUntraced,
   limitOption,
-  spreadsEachBatch,
   numberOption,
   parseBootstrap,
   type ProducerConfig,
+  spreadsEachBatch,
   type TransactionalProducerConfig,
   untilOption,
-  isUntraced,
 } from "./options/options.js"
-import { checkedOptions, refuseUnknownOptions } from "./options/option-names.js"
 import { type Observer, unobserved } from "./tracing/observer.js"
 import { keylessTurnBytes } from "./producer/keyless-turn.js"
 import { Producer, type ProducerOptions } from "./producer/producer.js"
@@ -56,6 +55,8 @@ import { RunningSchedule, type Schedule, type ScheduleConfig } from "./schedule/
 import { Scheduler } from "./schedule/scheduler.js"
 import { Tracing } from "./tracing/tracing.js"
 import type { Renewable } from "./options/renewable.js"
+import { refuseUnknownOptions } from "./options/unknown-options.js"
+import { optionNames } from "./options/option-names.js"
 
 /** Pauses and timeouts of 0 are accepted, but must not lead to a busy loop. */
 const atLeastOne = (value: number): number => Math.max(1, value)
@@ -78,13 +79,9 @@ function inFlightMax({ maxInFlightRequests, idempotent }: ProducerConfig, isIdem
 
 interface WithoutGroup {
   readonly group?: undefined
-  readonly groupId?: undefined
 }
 
-type AnyConsumerConfig = ConsumerConfig<ReadTopic> & {
-  readonly group?: string | undefined
-  readonly groupId?: string | undefined
-}
+type AnyConsumerConfig = ConsumerConfig<ReadTopic> & { readonly group?: string | undefined }
 
 export class ClientCore implements AsyncDisposable {
   /** @internal */
@@ -111,18 +108,18 @@ export class ClientCore implements AsyncDisposable {
    */
   constructor(
     env: Env,
-    given: Renewable<ClientOptions> = {},
+    options: Renewable<ClientOptions> = {},
     observer: Observer = unobserved,
     security?: ConnectionSecurity,
   ) {
-    const options = checkedOptions("client", given)
+    refuseUnknownOptions("a client", options, optionNames.client)
     const log = options.logger === undefined ? undefined : linesTo(options.logger)
     this.#log = log
     this.env = log === undefined ? env : { ...env, log }
-    this.#requestTimeoutMs = atLeastOne(limitOption("requestTimeoutMs", options.requestTimeoutMs, 30_000))
-    this.#retryBackoffMs = atLeastOne(limitOption("retryBackoffMs", options.retryBackoffMs, 100))
-    this.#retryBackoffMaxMs = atLeastOne(limitOption("retryBackoffMaxMs", options.retryBackoffMaxMs, 1_000))
-    this.#metadataMaxAgeMs = limitOption("metadataMaxAgeMs", options.metadataMaxAgeMs, 300_000)
+    this.#requestTimeoutMs = atLeastOne(durationOption("requestTimeout", options.requestTimeout, 30_000))
+    this.#retryBackoffMs = atLeastOne(durationOption("retryBackoff", options.retryBackoff, 100))
+    this.#retryBackoffMaxMs = atLeastOne(durationOption("maxRetryBackoff", options.maxRetryBackoff, 1_000))
+    this.#metadataMaxAgeMs = durationOption("metadataMaxAge", options.metadataMaxAge, 300_000)
     const clusterOptions: ClusterOptions = {
       bootstrap: parseBootstrap(options.bootstrap),
       clientId: options.clientId ?? "ottla",
@@ -151,14 +148,19 @@ export class ClientCore implements AsyncDisposable {
     const producer: Producer | TransactionalProducer =
       "transactionalId" in config && config.transactionalId !== undefined
         ? new TransactionalProducer(this.env, this.#cluster, this.#transactionOptions(config), closed)
-        : new Producer(this.env, this.#cluster, this.#producerOptions(checkedOptions("producer", config)), closed)
+        : new Producer(this.env, this.#cluster, this.#plainProducerOptions(config), closed)
     this.#open.add(producer)
     return producer
   }
 
-  #transactionOptions(given: TransactionalProducerConfig) {
-    const config = checkedOptions("transactional producer", given)
-    const { transactionalId, transactionTimeoutMs } = config
+  #plainProducerOptions(config: ProducerConfig): ProducerOptions {
+    refuseUnknownOptions("a producer", config, optionNames.producer)
+    return this.#producerOptions(config)
+  }
+
+  #transactionOptions(config: TransactionalProducerConfig) {
+    refuseUnknownOptions("a transactional producer", config, optionNames.transactionalProducer)
+    const { transactionalId, transactionTimeout } = config
     if (typeof transactionalId !== "string" || transactionalId === "")
       throw new ConfigError("transactionalId: it is empty. Use a different one for each running producer")
     const options = this.#producerOptions(config)
@@ -166,7 +168,7 @@ export class ClientCore implements AsyncDisposable {
     return {
       ...options,
       transactionalId,
-      transactionTimeoutMs: limitOption("transactionTimeoutMs", transactionTimeoutMs, 60_000, 1),
+      transactionTimeoutMs: durationOption("transactionTimeout", transactionTimeout, 60_000, 1),
       metadataMaxAgeMs: this.#metadataMaxAgeMs,
     }
   }
@@ -182,19 +184,19 @@ export class ClientCore implements AsyncDisposable {
       acks: acks === "all" ? -1 : acks,
       isIdempotent,
       tracing: isUntraced in config ? undefined : this.tracing,
-      lingerMs: limitOption("lingerMs", config.lingerMs, 5),
-      lingersOnlyWhileBusy: config.lingerMs === undefined,
+      lingerMs: durationOption("linger", config.linger, 5),
+      lingersOnlyWhileBusy: config.linger === undefined,
       batchBytes,
       followingBatchBytes: config.batchBytes === undefined && isIdempotent ? followingBatchBytes : batchBytes,
       requestBytesMax: limitOption("maxRequestBytes", config.maxRequestBytes, 1 << 20),
       bufferBytes: limitOption("bufferBytes", config.bufferBytes, 32 << 20, 0, Number.POSITIVE_INFINITY),
       inFlightMax: inFlightMax(config, isIdempotent),
-      deliveryTimeoutMs: atLeastOne(limitOption("deliveryTimeoutMs", config.deliveryTimeoutMs, 120_000)),
+      deliveryTimeoutMs: atLeastOne(durationOption("deliveryTimeout", config.deliveryTimeout, 120_000)),
       // By default a `sendAll` of any size succeeds as long as the brokers store records.
-      limitsWaiting: config.deliveryTimeoutMs !== undefined && !(excludesWaiting in config),
+      limitsWaiting: config.deliveryTimeout !== undefined && !(excludesWaiting in config),
       isolatesRecords: isolatesRecords in config,
       keylessTurnBytes: spreadsEachBatch in config ? 0 : keylessTurnBytes,
-      maxBlockMs: limitOption("maxBlockMs", config.maxBlockMs, 60_000),
+      maxBlockMs: durationOption("maxBlock", config.maxBlock, 60_000),
       requestTimeoutMs: this.#requestTimeoutMs,
       retryBackoffMs: this.#retryBackoffMs,
       retryBackoffMaxMs: this.#retryBackoffMaxMs,
@@ -210,19 +212,18 @@ export class ClientCore implements AsyncDisposable {
   consumer<const T extends ReadTopic = string>(config: ConsumerConfig<T> & WithoutGroup): Consumer<RecordOf<T>>
   /** Creates a member of a group. Errors: ConfigError. */
   // Of equally wrong overloads the compiler reports the last, so this one is not the first.
-  consumer<const T extends ReadTopic = string>(
-    config: ConsumerGroupConfig<T> | GroupConsumerConfig<T>,
-  ): GroupConsumer<RecordOf<T>>
+  consumer<const T extends ReadTopic = string>(config: ConsumerGroupConfig<T>): GroupConsumer<RecordOf<T>>
   consumer(config: ConsumerConfig & WithoutGroup): Consumer
   consumer(given: AnyConsumerConfig): Consumer<unknown> | GroupConsumer<unknown> {
-    const isMember = (given.group ?? given.groupId) !== undefined
+    const isMember = given.group !== undefined
     if (this.#isClosed || (isMember && !this.#acceptsMembers)) throw new ClosedError("the client")
-    const checked = checkedOptions(isMember ? "consumer of a group" : "consumer", given)
-    const { topics, typedTopics } = topicsOption(checked.topics ?? [])
-    const config = { ...checked, topics }
+    if (isMember) refuseUnknownOptions("a consumer of a group", given as ConsumerGroupConfig, optionNames.groupConsumer)
+    else refuseUnknownOptions("a consumer", given, optionNames.consumer)
+    const { topics, typedTopics } = topicsOption(given.topics ?? [])
+    const config = { ...given, topics }
     const reading = { ...this.#readingOptions(config), typedTopics }
     const options = isMember
-      ? groupConsumerOptions(config as GroupConsumerConfig, reading)
+      ? groupConsumerOptions(config as ConsumerGroupConfig, reading)
       : { ...this.#readSet(config), ...reading }
     // A misspelt topic must not be created: reading it to its end would succeed without records.
     const cluster = reading.until === undefined ? this.#cluster : this.#clusterWithoutCreation()
@@ -275,7 +276,7 @@ export class ClientCore implements AsyncDisposable {
    * ConfigError.
    */
   follow<const T extends ReadTopic>(config: FollowConfig<T>): Follower<RecordOf<T>> {
-    refuseUnknownOptions("follower", config)
+    refuseUnknownOptions("a follower", config, optionNames.follower)
     return new Follower(this.#following(), config as FollowConfig)
   }
 
@@ -284,7 +285,7 @@ export class ClientCore implements AsyncDisposable {
    * that these records change. Errors: ConfigError, CodecError, and those of a consumer.
    */
   async position<const T extends ReadTopic>(config: PositionConfig<T>): Promise<string> {
-    refuseUnknownOptions("call of position", config)
+    refuseUnknownOptions("position", config, optionNames.position)
     return this.#following().position(followedKey(config as PositionConfig), config)
   }
 
@@ -313,7 +314,7 @@ export class ClientCore implements AsyncDisposable {
   /** The records that a group has set aside: shows them and sends them back. Errors: ConfigError. */
   deadLetters(options: DeadLetterOptions): DeadLetters {
     if (this.#isClosed) throw new ClosedError("the client")
-    return new DeadLetters(this, (deliveryTimeoutMs) => this.#deadLetterProducer({ deliveryTimeoutMs }), options)
+    return new DeadLetters(this, (deliveryTimeout) => this.#deadLetterProducer({ deliveryTimeout }), options)
   }
 
   #clusterWithoutCreation(): Cluster {
@@ -325,10 +326,10 @@ export class ClientCore implements AsyncDisposable {
    * Its consumer closes it, after the last handler. Only the topic limits the size of a dead letter. It is compressed,
    * because the record may have fitted into its own topic only in that form.
    */
-  #deadLetterProducer(limits: { readonly deliveryTimeoutMs?: number } = {}): Producer {
+  #deadLetterProducer(limits: Pick<ProducerConfig, "deliveryTimeout"> = {}): Producer {
     const options = this.#producerOptions({
       ...limits,
-      lingerMs: 0,
+      linger: 0,
       maxRequestBytes: answerBytesMax,
       compression: "gzip",
     })
@@ -364,7 +365,7 @@ export class ClientCore implements AsyncDisposable {
       tracing: isUntraced in config ? undefined : this.tracing,
       resetTo: typeof from === "object" ? "earliest" : from,
       skipsOnlyDeleted: config.from === undefined,
-      maxWaitMs: limitOption("maxWaitMs", config.maxWaitMs, 500),
+      maxWaitMs: durationOption("maxWait", config.maxWait, 500),
       minBytes: bytes("minBytes", config.minBytes, 1),
       maxBytes: bytes("maxBytes", config.maxBytes, 50 << 20),
       partitionMaxBytes: bytes("maxPartitionBytes", config.maxPartitionBytes, 1 << 20),
@@ -375,7 +376,7 @@ export class ClientCore implements AsyncDisposable {
       checkCrcs: config.checkCrcs ?? true,
       requestTimeoutMs: this.#requestTimeoutMs,
       retryBackoffMs: this.#retryBackoffMs,
-      maxBlockMs: limitOption("maxBlockMs", config.maxBlockMs, 60_000),
+      maxBlockMs: durationOption("maxBlock", config.maxBlock, 60_000),
     }
   }
 
@@ -408,9 +409,10 @@ export class ClientCore implements AsyncDisposable {
 
   #admin(config: AdminConfig, waitsForBrokers: boolean): Admin {
     if (this.#isClosed) throw new ClosedError("the client")
+    refuseUnknownOptions("an admin client", config, optionNames.admin)
     return new Admin(this.env, this.#cluster, {
       waitsForBrokers,
-      timeoutMs: limitOption("timeoutMs", checkedOptions("admin", config).timeoutMs, 60_000),
+      timeoutMs: durationOption("timeout", config.timeout, 60_000),
       countLetters: async (queue, limits) => this.deadLetters(queue).countByTopic(limits),
     })
   }

@@ -21,7 +21,7 @@ function runProgram(text: string): { readonly printed: string; readonly status: 
 test("a program whose broker is not running gets an error with the address, and ends when the client is closed", () => {
   const { printed, status } = runProgram(`
     const client = new Client({ bootstrap: "127.0.0.1:1" })
-    try { await client.producer({ maxBlockMs: 300 }).send({ topic: "t", value: "v" }) }
+    try { await client.producer({ maxBlock: 300 }).send({ topic: "t", value: "v" }) }
     catch (error) { console.log(error.code, error.message) }
     await client.close()
     console.log("closed")
@@ -34,7 +34,7 @@ test("a program whose broker is not running gets an error with the address, and 
 test("without a logger, a program prints a warning to standard error if no broker can be reached, and an empty logger disables it", () => {
   const program = (options: string) => `
     const client = new Client({ bootstrap: "127.0.0.1:1"${options} })
-    await client.producer({ maxBlockMs: 3_000 }).send({ topic: "t", value: "v" }).catch(() => {})
+    await client.producer({ maxBlock: 3_000 }).send({ topic: "t", value: "v" }).catch(() => {})
     await client.close()`
   const { printed } = runProgram(program(""))
   assert.match(printed, /^\S+ WARN {2}no broker can be reached\. 127\.0\.0\.1:1: nothing listens there\..*\n$/)
@@ -71,7 +71,7 @@ test("requests are published on a channel of node:diagnostics_channel, with thei
       if (durationMs >= 0) errors.add([api, address, error.code].join(" "))
     })
     const client = new Client({ bootstrap: "127.0.0.1:1" })
-    await client.admin({ timeoutMs: 300 }).listTopics().catch(() => {})
+    await client.admin({ timeout: 300 }).listTopics().catch(() => {})
     await client.close()
     console.log([...errors].join())
   `)

@@ -173,13 +173,11 @@ export {
   ConnectionError,
   GroupError,
   type NextStep,
-  notStored,
   type SendResult,
   type Stored,
   TimeoutError,
   TransactionError,
   UnreadableError,
-  withSecurityAdvice,
 } from "./errors.js"
 export type { Follower } from "./follow/follower.js"
 export type { FollowConfig, PositionConfig } from "./follow/options.js"
@@ -194,7 +192,6 @@ export type {
   ClientOptions,
   ConsumerConfig,
   ConsumerGroupConfig,
-  GroupConsumerConfig,
   ProducerConfig,
   TransactionalProducerConfig,
 } from "./options/options.js"
@@ -218,8 +215,6 @@ export type {
   JobContext,
   JobHandler,
   QueueConfig,
-  QueueContext,
-  QueueHandler,
   QueueLimit,
   QueueRunOptions,
   ReceiveOptions,

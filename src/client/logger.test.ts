@@ -41,7 +41,7 @@ for (const [name, create] of Object.entries(loggers)) {
         stop.abort()
       }
       await client
-        .consumer({ groupId: "billing", topics: ["orders"], from: "earliest" })
+        .consumer({ group: "billing", topics: ["orders"], from: "earliest" })
         .run(handler, { signal: stop.signal, retry: { attempts: 2 } })
       const line = lines.find((each) => each.includes("a handler has failed")) ?? ""
       for (const field of [/the card is declined/, /groupId\W+billing/, /topic\W+orders/, /offset\W+0/])

@@ -15,7 +15,7 @@ const withClient = (story: (t: BrokerWorld, client: ClientCore, warnings: string
       const logger = { warn: (line: string) => void warnings.push(line) }
       const client = new ClientCore(t.clients.env, {
         bootstrap: `${t.node.address}:${brokerPort}`,
-        requestTimeoutMs,
+        requestTimeout: requestTimeoutMs,
         logger,
       })
       await story(t, client, warnings)
@@ -72,9 +72,9 @@ test("interest in a topic ends with its last user, and after an idle time", () =
     const producer = client.producer()
     await producer.sendAll([record, { topic: "closed", value: "v" }])
     await client.producer().send({ topic: "idle", value: "v" })
-    const consumer = client.consumer({ topics: ["t"], maxWaitMs: 20_000 })
-    const member = client.consumer({ topics: ["of-group"], groupId: "g" })
-    await member.poll({ timeoutMs: 5000 })
+    const consumer = client.consumer({ topics: ["t"], maxWait: 20_000 })
+    const member = client.consumer({ topics: ["of-group"], group: "g" })
+    await member.poll({ timeout: 5000 })
     await Promise.all([producer.close(), member.close()])
     assert.deepEqual(await asked(), ["idle", "t"])
     await t.passTime(topicIdleMsMax)
@@ -120,23 +120,23 @@ test("a broker that is slow after a pause keeps its connection", () =>
     assert.deepEqual(warnings, [])
   }))
 
-test("uploads and downloads that make progress outlast requestTimeoutMs, but not deliveryTimeoutMs", () =>
+test("uploads and downloads that make progress outlast requestTimeout, but not deliveryTimeout", () =>
   withClient(async (t, client, warnings) => {
     slowDown(t)
     const producer = client.producer({ compression: "none" })
     assert.ok((await tookMs(t, producer.send(large))) > 2 * requestTimeoutMs)
     const consumer = client.consumer({ topics: ["t"], from: "earliest" })
-    assert.equal((await consumer.poll({ timeoutMs: 28_000 })).length, 1)
+    assert.equal((await consumer.poll({ timeout: 28_000 })).length, 1)
     assert.deepEqual(warnings, [])
-    const hurried = client.producer({ compression: "none", deliveryTimeoutMs: 12_000 })
+    const hurried = client.producer({ compression: "none", deliveryTimeout: 12_000 })
     assert.ok((await tookMs(t, assert.rejects(hurried.send(large), /deliveryTimeout/))) < 13_000)
   }))
 
-test("a download that stops ends requestTimeoutMs after its last byte, and the log says why", () =>
+test("a download that stops ends requestTimeout after its last byte, and the log says why", () =>
   withClient(async (t, client, warnings) => {
     await client.producer({ compression: "none" }).send(large)
     slowDown(t)
-    await client.consumer({ topics: ["t"], from: "earliest" }).poll({ timeoutMs: 24_000 })
+    await client.consumer({ topics: ["t"], from: "earliest" }).poll({ timeout: 24_000 })
     await forgetConnections(t)
     await t.passTime(requestTimeoutMs + 1000)
     assert.match(warnings[0] ?? "", /did not complete its response to Fetch/)

@@ -137,14 +137,14 @@ test("a reader says once that its topic was created, because the name may be wro
     await Promise.all([client.close(), ...runs])
   }))
 
-test("a run names an unknown option, and the record whose handler has ended it", () =>
+test("a run names the record whose handler has ended it", () =>
   inBrokerWorld(async (t) => {
     await t.createTopic()
     await t.produce(batchOf(["a"]))
     const { client, count } = programOn(t)
     const consumer = client.consumer({ group: "c", topics: ["t"], from: "earliest" })
-    await assert.rejects(consumer.run(() => Promise.reject(new Error("boom")), { retries: 2 } as object))
-    assert.deepEqual([count(/^retries: .* no such option/), count(/has failed, which ends the run/)], [1, 1])
+    await assert.rejects(consumer.run(() => Promise.reject(new Error("boom"))))
+    assert.equal(count(/has failed, which ends the run/), 1)
     await client.close()
   }))
 

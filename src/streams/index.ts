@@ -12,7 +12,7 @@ import { isStartedThread, serveThread, startThread } from "../core/env/node/thre
 import { TestDriver, type TestDriverOptions } from "./driver/test-driver.js"
 import type { Topology } from "./dsl/topology.js"
 import { StreamsCore } from "./runtime/core.js"
-import type { StreamsConfig, StreamsOptions } from "./runtime/options.js"
+import type { StreamsConfig } from "./runtime/options.js"
 import { runWorker } from "./threads/worker.js"
 
 serveThread((port, loaded) =>
@@ -23,7 +23,7 @@ serveThread((port, loaded) =>
 export class Streams extends StreamsCore {
   readonly #logger: ClientLogger
 
-  constructor(topology: Topology, options: Renewable<StreamsConfig | StreamsOptions>) {
+  constructor(topology: Topology, options: Renewable<StreamsConfig>) {
     if (isStartedThread) throw new ConfigError("the module creates an application in a worker thread")
     const env = createNodeEnv({ native: false, timersKeepAlive: true })
     const to = (level: LogLevel) => (message: string, fields?: object) => env.log.log(level, message, { ...fields })
@@ -43,7 +43,7 @@ export class Streams extends StreamsCore {
   override run(options: Abortable = {}): Promise<void> {
     if (options.signal !== undefined || isClosedOnSignal(this)) return super.run(options)
     return untilStopSignal(
-      (signal) => super.run({ signal }),
+      (signal) => super.run({ ...options, signal }),
       (error) => this.#logger.error?.(`the application has stopped: ${thrownText(error)}`),
     )
   }
@@ -89,7 +89,7 @@ export type { QueryOf } from "./queries/app-reader.js"
 export { QueryError } from "./queries/local-stores.js"
 export type { QueryOptions } from "./queries/router.js"
 export type { TaskId, TaskOwner } from "./runtime/group-protocol.js"
-export type { RestoreEvent, StreamsConfig, StreamsOptions, StreamsState } from "./runtime/options.js"
+export type { RestoreEvent, StreamsConfig, StreamsState } from "./runtime/options.js"
 export type { KeyRange, KeyValueReader, KeyValueStore } from "./stores/key-value-store.js"
 export type { StoreEntry } from "./stores/logged-store.js"
 export type { SessionStore, TimeRange, WindowReader, WindowStore } from "./stores/window-store.js"

@@ -7,7 +7,7 @@ import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { transformSync } from "esbuild"
 import { blocksOf, page, readme } from "./manual-pages.js"
-import { run, runOk } from "./processes.js"
+import { runOk } from "./processes.js"
 
 export interface Manual {
   /** The folder that has `docs` and the README. */
@@ -69,8 +69,7 @@ export const manualRuns: Readonly<Record<string, (reader: Reader) => Promise<voi
     for (const { name, text } of programsOf(manual.root, manual.pagesWithPrograms)) {
       const file = join(folder, `${name}.js`)
       writeFileSync(file, transformSync(withPorts(text, ports), { loader: "ts", target: "node20.19" }).code)
-      const { code, stdout, stderr } = await run(process.execPath, [file], { cwd: folder })
-      assert.ok(code === 0, `${name} has failed:\n${stdout}${stderr}`)
+      const stdout = await runOk(process.execPath, [file], { cwd: folder })
       const lines = stdout.split("\n")
       for (const [, promised] of text.matchAll(/\/\/ prints: (.*)$/gm))
         assert.ok(lines.includes(promised!), `${name} does not print ${promised}, but\n${stdout}\n${text}`)

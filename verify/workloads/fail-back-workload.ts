@@ -40,7 +40,7 @@ const tiering: Settings = {
   "ottla.remote.delete.delay.ms": "1000",
 }
 /** The checker does not rely on the product's own comparison. */
-const unasked = { accept: ["all"], quietMs: 0, timeoutMs: 60_000 } as const
+const unasked = { accept: ["all"], quietMs: 0, timeout: 60_000 } as const
 /** They would keep the first mirror from reaching the second cluster's starting point. */
 const onlyApart: readonly ChangeKind[] = ["deleteTopic", "retention", "policy", "crash", "loseFile"]
 

@@ -165,7 +165,7 @@ class JobsRun {
     const [isOtherService, isCanary] = [otherService, canary].map((index) => machine.name === `worker-${index}`)
     if (!machine.alive) machine.restart()
     const env = { ...machine.env, network: this.#cluster.networkFor(machine.env.network) }
-    const client = new ClientCore(env, { bootstrap: this.#cluster.bootstrap, requestTimeoutMs: 3000 })
+    const client = new ClientCore(env, { bootstrap: this.#cluster.bootstrap, requestTimeout: 3000 })
     const queue = client.queue({ group, topics: [topic], from: "earliest", ...(!isCanary && { unique, limit }) })
     if (isCanary) this.#canaryQueue = queue
     const working = queue.run(

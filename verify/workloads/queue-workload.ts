@@ -147,7 +147,7 @@ class QueueRun {
 
   async #produce(client: ClientCore): Promise<void> {
     const { observer } = this.#cluster
-    const producer = client.producer({ lingerMs: 0 })
+    const producer = client.producer({ linger: 0 })
     const sent: Promise<void>[] = []
     for (const job of this.#judge.jobs) {
       if (this.#random.chance(0.2)) await this.world.sleep(this.#random.int(600))

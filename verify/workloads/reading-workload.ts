@@ -92,7 +92,7 @@ class ReadingRun {
     this.#random = world.random.fork("workload")
     this.#broker = world.addNode("broker")
     const bootstrap = `${this.#broker.address}:${port}`
-    this.#client = new ClientCore(world.addNode("clients").env, { bootstrap, requestTimeoutMs: 5_000 })
+    this.#client = new ClientCore(world.addNode("clients").env, { bootstrap, requestTimeout: 5_000 })
   }
 
   async run(): Promise<typeof this.counts> {
@@ -137,7 +137,7 @@ class ReadingRun {
 
   async #write(incarnation: number): Promise<void> {
     const { sendsPerLife, compression, partitions } = this.options
-    const producer = this.#client.producer({ idempotent: false, compression, lingerMs: 1, deliveryTimeoutMs: 60_000 })
+    const producer = this.#client.producer({ idempotent: false, compression, linger: 1, deliveryTimeout: 60_000 })
     for (let send = 0; send < sendsPerLife; send++) {
       const partition = this.#random.between(0, partitions - 1)
       const values = Array.from(
@@ -157,14 +157,14 @@ class ReadingRun {
     const random = this.#random.fork(name)
     const limits = {
       from: "earliest",
-      maxWaitMs: random.magnitude(1, 500),
+      maxWait: random.magnitude(1, 500),
       maxPartitionBytes: random.magnitude(100, 1 << 16),
       bufferBytes: random.magnitude(1_000, 1 << 18),
       isolationLevel: random.pick(["read_uncommitted", "read_committed"] as const),
     } as const
     const isMember = random.chance(0.5)
     const consumer = isMember
-      ? this.#client.consumer({ ...limits, topics: [topic], groupId: name })
+      ? this.#client.consumer({ ...limits, topics: [topic], group: name })
       : this.#client.consumer({ ...limits, topics: [topic] })
     const partitions = Array.from({ length: this.options.partitions }, () => ({
       next: 0,
@@ -178,7 +178,7 @@ class ReadingRun {
     const { consumer, random, partitions, name } = reader
     while (!this.#isOver) {
       try {
-        const records = await consumer.poll({ max: random.magnitude(1, 500), timeoutMs: random.magnitude(1, 1_000) })
+        const records = await consumer.poll({ max: random.magnitude(1, 500), timeout: random.magnitude(1, 1_000) })
         for (const { partition, offset, value } of records) {
           const progress = partitions[partition]!
           const text = String(value)

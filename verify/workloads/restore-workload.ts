@@ -167,7 +167,7 @@ class RestoreRun {
   }
 
   async #copyUntilError(site: StoreSite): Promise<never> {
-    const producer = site.client.producer({ transactionalId: "copier", lingerMs: 0 })
+    const producer = site.client.producer({ transactionalId: "copier", linger: 0 })
     const all = this.#sent.get(input.topic)!
     const aborted = new Error("aborted")
     for (let next = await this.#position(site); ; ) {

@@ -79,7 +79,10 @@ class StreamsRun {
     const { options, world } = this
     const cluster = this.#cluster
     await cluster.start()
-    const client = new ClientCore(cluster.envOf("observer"), { bootstrap: cluster.bootstrap, requestTimeoutMs })
+    const client = new ClientCore(cluster.envOf("observer"), {
+      bootstrap: cluster.bootstrap,
+      requestTimeout: requestTimeoutMs,
+    })
     await this.#prepare(client)
     const brokerFaults = new WorldFaults(world, cluster, world.random.fork("faults"))
     const faults = Array.from({ length: options.processes }, (_, index) => this.#startProcess(`process-${index}`))
@@ -127,8 +130,19 @@ class StreamsRun {
       this.#cluster,
       topologyOf(options, call),
       {
-        ...{ applicationId, clientId, standbyReplicas, cacheBytes, commitIntervalMs, sessionTimeoutMs },
-        ...{ processingGuarantee: options.guarantee, groupProtocol: options.protocol, requestTimeoutMs },
+        ...{
+          group: applicationId,
+          clientId,
+          standbyReplicas,
+          cacheBytes,
+          commitInterval: commitIntervalMs,
+          sessionTimeout: sessionTimeoutMs,
+        },
+        ...{
+          processingGuarantee: options.guarantee,
+          groupProtocol: options.protocol,
+          requestTimeout: requestTimeoutMs,
+        },
         ...(options.hasStateDir && { stateDir: "/state" }),
       },
       (reason) => this.#violations.push(`a process stopped by itself: ${reason}`),
@@ -140,7 +154,7 @@ class StreamsRun {
   }
 
   async #send(client: ClientCore): Promise<void> {
-    const producer = client.producer({ lingerMs: 0 })
+    const producer = client.producer({ linger: 0 })
     const sending: Promise<unknown>[] = []
     const send = (records: Input[]) => sending.push(producer.sendAll(records))
     for (let burst = 0; burst < this.options.bursts; burst++) {
@@ -163,7 +177,7 @@ class StreamsRun {
   }
 
   async #read(consumer: Consumer): Promise<number> {
-    const records = await consumer.poll({ timeoutMs: 1_000 })
+    const records = await consumer.poll({ timeout: 1_000 })
     for (const { key, value } of records) {
       const [part, name] = String(key).split(" ") as [string, string]
       const ofPart = this.#received.get(part) ?? new Map()

@@ -64,7 +64,7 @@ class TransactionsRun {
     const network = this.#cluster.networkFor(env.network)
     return new ClientCore(
       { ...env, network },
-      { bootstrap: this.#cluster.bootstrap, requestTimeoutMs: 3_000, logger: {} },
+      { bootstrap: this.#cluster.bootstrap, requestTimeout: 3_000, logger: {} },
     )
   }
 
@@ -138,7 +138,7 @@ class TransactionsRun {
   /** Leaves a transaction open, which only its time limit ends, also if its coordinator is restarted. */
   async #forgetTransaction(): Promise<ClientCore> {
     const client = this.#client()
-    const producer = client.producer({ transactionalId: "forgotten", transactionTimeoutMs: this.options.timeoutMs })
+    const producer = client.producer({ transactionalId: "forgotten", transactionTimeout: this.options.timeoutMs })
     const records = [{ partition: `${recordsTopic}-0`, value: "forgotten" }]
     this.#transactions.push({
       ...{ writer: "forgotten", number: 1, outcome: "aborted", records },
@@ -193,14 +193,14 @@ class TransactionsRun {
       this.#reads.set(`${topic}-${partition}`, new CommittedReads(`${topic}-${partition}`, topic === compactedTopic))
     const consumer = this.#reader(client)
     while (!this.#isOver)
-      for (const { topic, partition, ...record } of await consumer.poll({ timeoutMs: 200 }))
+      for (const { topic, partition, ...record } of await consumer.poll({ timeout: 200 }))
         this.#reads.get(`${topic}-${partition}`)!.saw(stored(record))
     await consumer.close()
   }
 
   /** The end for readers of committed records never moves back, except in responses of a former leader. */
   async #watchEnds(client: ClientCore): Promise<void> {
-    const admin = client.admin({ timeoutMs: 5_000 })
+    const admin = client.admin({ timeout: 5_000 })
     const highest = new Map<string, { readonly offset: bigint; readonly leaderEpoch: number }>()
     while (!this.#isOver) {
       for (const found of await admin.listOffsets(this.#partitions, { readCommitted: true }).catch(() => [])) {
@@ -255,7 +255,7 @@ class TransactionsRun {
     )
     const consumer = this.#reader(client)
     for (let quiet = 0; quiet < 3; ) {
-      const records = await consumer.poll({ timeoutMs: 1_000 })
+      const records = await consumer.poll({ timeout: 1_000 })
       quiet = records.length === 0 ? quiet + 1 : 0
       for (const { topic, partition, ...record } of records) logs.get(`${topic}-${partition}`)!.push(stored(record))
     }

@@ -121,8 +121,8 @@ class MirrorRun {
     const { options, world } = this
     const [random, source] = [this.#random, this.#source]
     const { compression } = options
-    const plain = source.client.producer({ lingerMs: 0, compression })
-    const transactional = source.client.producer({ transactionalId: "writer", lingerMs: 0, compression })
+    const plain = source.client.producer({ linger: 0, compression })
+    const transactional = source.client.producer({ transactionalId: "writer", linger: 0, compression })
     for (let burst = 0; burst < options.bursts; burst++) {
       const size = random.pick([1, 1, 1, 9000])
       const records = Array.from({ length: random.between(1, 8) }, () => ({

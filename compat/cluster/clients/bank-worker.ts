@@ -15,12 +15,12 @@ const againMs = 200
 
 const ending = new AbortController()
 process.once("SIGTERM", () => ending.abort())
-const client = new Client({ bootstrap, clientId: name, requestTimeoutMs: silenceNoticedMs, retryBackoffMs: 50 })
+const client = new Client({ bootstrap, clientId: name, requestTimeout: silenceNoticedMs, retryBackoff: 50 })
 
 async function book(): Promise<void> {
   const consumer = client.consumer({
-    ...{ groupId: entries, topics: [orders], from: "earliest", autoCommit: false },
-    ...{ sessionTimeoutMs: 6_000, heartbeatIntervalMs: 500 },
+    ...{ group: entries, topics: [orders], from: "earliest", autoCommit: false },
+    ...{ sessionTimeout: 6_000, heartbeatInterval: 500 },
   })
   const producer = client.producer({ transactionalId: name })
   try {
@@ -36,7 +36,7 @@ async function book(): Promise<void> {
         )
         if (Math.random() < 1 / failingBatches) throw new Error("this batch is not booked")
       },
-      { commitIntervalMs: 20, signal: ending.signal },
+      { commitInterval: 20, signal: ending.signal },
     )
   } finally {
     await Promise.allSettled([producer.close(), consumer.close()])

@@ -12,8 +12,8 @@ const [name, bootstrap, topic, partitions, tickMs] = process.argv.slice(2) as [s
 /** The client stops sending while more records than this are unacknowledged. */
 const outstandingMax = 5_000
 
-const client = new Client({ bootstrap, clientId: name, requestTimeoutMs: silenceNoticedMs, retryBackoffMs: 50 })
-const producer = client.producer({ lingerMs: 2, deliveryTimeoutMs: 120_000 })
+const client = new Client({ bootstrap, clientId: name, requestTimeout: silenceNoticedMs, retryBackoff: 50 })
+const producer = client.producer({ linger: 2, deliveryTimeout: 120_000 })
 let outstanding = 0
 let number = 0
 

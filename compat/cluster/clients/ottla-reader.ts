@@ -9,9 +9,9 @@ import { say, sayReady } from "../client-lines.js"
 import { silenceNoticedMs } from "./ottla-settings.js"
 
 const [name, bootstrap, topic, partitionCount] = process.argv.slice(2) as [string, string, string, string]
-const client = new Client({ bootstrap, clientId: name, requestTimeoutMs: silenceNoticedMs, retryBackoffMs: 50 })
+const client = new Client({ bootstrap, clientId: name, requestTimeout: silenceNoticedMs, retryBackoff: 50 })
 const partitions = Array.from({ length: Number(partitionCount) }, (_, partition) => ({ topic, partition }))
-const consumer = client.consumer({ partitions, from: "earliest", maxWaitMs: 100 })
+const consumer = client.consumer({ partitions, from: "earliest", maxWait: 100 })
 process.once("SIGTERM", async () => {
   await client.close()
   process.exit(0)

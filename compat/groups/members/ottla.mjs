@@ -14,15 +14,15 @@ if (lines.role === "produce") {
 } else {
   const holdings = new lines.Holdings()
   const consumer = client.consumer({
-    groupId: group,
+    group,
     topics: [topic],
     from: "earliest",
     autoCommit: false,
     groupProtocol: protocol === "consumer" ? "consumer" : "classic",
     ...(protocol !== "consumer" && {
       assignors: [protocol === "classic cooperative" ? "cooperative-sticky" : "range"],
-      sessionTimeoutMs: lines.sessionTimeoutMs,
-      heartbeatIntervalMs: lines.heartbeatIntervalMs,
+      sessionTimeout: lines.sessionTimeoutMs,
+      heartbeatInterval: lines.heartbeatIntervalMs,
     }),
   })
   consumer.onRebalance(({ type, partitions }) => {

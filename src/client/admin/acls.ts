@@ -13,8 +13,9 @@ import {
   type ResourceTypeName,
 } from "../../core/security/acl.js"
 import { ConfigError } from "../errors.js"
-import { refuseUnknownOptions } from "../options/option-names.js"
 import { type CallOptions, type ItemOutcome, outcome, type Result, type Routing, results } from "./routing.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
+import { optionNames } from "../options/option-names.js"
 
 export interface Acl {
   /** Such as `User:alice`. `User:*` is everybody. */
@@ -56,7 +57,7 @@ const nameOf = <F extends keyof typeof tables>(field: F, code: number): Acl[F] =
 
 function encodeFilter(filter: AclFilter) {
   // Without a misspelt field, a filter would delete too much.
-  refuseUnknownOptions("rule or filter of ACLs", filter)
+  refuseUnknownOptions("a rule or filter of ACLs", filter, optionNames.acl)
   return {
     resourceTypeFilter: codeOf(filter, "resourceType"),
     resourceNameFilter: filter.resourceName ?? null,
@@ -82,7 +83,7 @@ const decodeAcl = (acl: EncodedAcl): Acl => ({
 })
 
 function withDefaults(given: NewAcl): Acl {
-  refuseUnknownOptions("rule or filter of ACLs", given)
+  refuseUnknownOptions("a rule or filter of ACLs", given, optionNames.acl)
   const { principal, operation, resourceType, patternType = "literal", host = "*", permission = "allow" } = given
   const resourceName = given.resourceName ?? (resourceType === "cluster" ? clusterResource : "")
   const acl = { principal, operation, resourceType, resourceName, patternType, host, permission }

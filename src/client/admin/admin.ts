@@ -4,7 +4,7 @@
  *
  * A call about several items returns one result per item, in the order of the items. The result of a refused item has
  * `error`. A call about one item returns its result or throws the error. Requests that may succeed later are retried
- * until `timeoutMs` is over. Offsets are bigint, times are milliseconds since 1970.
+ * until `timeout` is over. Offsets are bigint, times are milliseconds since 1970.
  *
  * Errors: BrokerError if a broker refuses the request; ConnectionError if no broker can be reached;
  * AuthenticationError; ClosedError.
@@ -39,7 +39,7 @@ import * as transactions from "./transactions.js"
 import * as users from "./users.js"
 
 export interface AdminOptions {
-  /** Time limit of calls that have no `timeoutMs` of their own. */
+  /** Time limit of calls that have no `timeout` of their own. */
   readonly timeoutMs: number
   /** @internal */
   readonly countLetters?: CountLetters

@@ -75,7 +75,7 @@ export async function describeCluster(
   routing: Routing,
   { includeFenced = false, ...options }: CallOptions & { readonly includeFenced?: boolean } = {},
 ): Promise<ClusterDescription> {
-  const call = routing.begin(options)
+  const call = routing.begin(options, "includeFenced")
   const asked = routing.one(call, async () => {
     const request = {
       includeClusterAuthorizedOperations: false,
@@ -157,7 +157,7 @@ export async function updateFeatures(
   updates: readonly FeatureUpdate[],
   { validateOnly = false, ...options }: ValidateOptions = {},
 ): Promise<Result<{ readonly name: string }>[]> {
-  const outcomes = await routing.each(updates, routing.begin(options), async (batch, call) => {
+  const outcomes = await routing.each(updates, routing.begin(options, "validateOnly"), async (batch, call) => {
     const answer = await routing.controller(
       updateFeaturesApi,
       {

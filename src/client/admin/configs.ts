@@ -98,7 +98,7 @@ export async function describeConfigs(
       ({ errorCode, errorMessage, configs }, item) =>
         outcome(errorCode, textOf(item), { configs: configs.map(entryOf) }, errorMessage),
     )
-  const call = routing.begin(options)
+  const call = routing.begin(options, "includeSynonyms", "includeDocumentation")
   const outcomes = await placed(
     resources,
     (items) =>
@@ -195,7 +195,7 @@ export async function incrementalAlterConfigs(
       responses.map((each) => [keyOfCode(each.resourceType, each.resourceName), each] as const),
       ({ errorCode, errorMessage }, item) => outcome(errorCode, textOf(item), {}, errorMessage),
     )
-  const call = routing.begin(options)
+  const call = routing.begin(options, "validateOnly")
   // With Ottla, a broker that does not run is cordoned through another one.
   const changesOnly = (name: string, { type, changes }: Item) =>
     type === "broker" && changes.length === 1 && changes[0]!.name === name

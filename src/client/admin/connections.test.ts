@@ -18,7 +18,7 @@ test("admin requests do not wait for a produce request or a fetch request that t
   await simulate({ seed: 1, topics: { t: 1 } }, async ({ broker, client }) => {
     const shared = client()
     const producer = shared.producer()
-    const consumer = shared.consumer({ topics: ["t"], from: "earliest", maxWaitMs: 20_000 })
+    const consumer = shared.consumer({ topics: ["t"], from: "earliest", maxWait: 20_000 })
     await producer.send({ topic: "t", value: "first" })
     assert.equal((await consumer.poll()).length, 1)
     broker.faults.on({ api: "Produce", nth: 1 }, { delayMs: 12_000 })

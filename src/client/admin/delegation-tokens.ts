@@ -7,6 +7,7 @@ import { renewDelegationToken as renewApi } from "../../core/protocol/messages/r
 import { splitPrincipal } from "../../core/security/identity.js"
 import { ConfigError } from "../errors.js"
 import { type CallOptions, outcome, type Routing } from "./routing.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
 
 export interface NewDelegationToken {
   /** Such as `User:alice`. Default: the caller. */
@@ -62,6 +63,7 @@ export async function createDelegationToken(
   wanted: NewDelegationToken = {},
   options: CallOptions = {},
 ): Promise<DelegationToken> {
+  refuseUnknownOptions("a delegation token", wanted, { owner: true, renewers: true, maxLifetimeMs: true })
   const owner = wanted.owner === undefined ? undefined : encodePrincipal(wanted.owner)
   const renewers = (wanted.renewers ?? []).map(encodePrincipal)
   const request = {
@@ -99,7 +101,7 @@ export function renewDelegationToken(
   hmac: string,
   { periodMs = -1, ...options }: TokenPeriodOptions = {},
 ): Promise<{ readonly expiresMs: number }> {
-  return routing.one(routing.begin(options), async (call) => {
+  return routing.one(routing.begin(options, "periodMs"), async (call) => {
     const answer = await routing.any(renewApi, { hmac: Buffer.from(hmac, "base64"), renewPeriodMs: periodMs }, call)
     return outcome(answer.errorCode, "the token cannot be renewed", { expiresMs: answer.expiryTimestampMs })
   })
@@ -110,7 +112,7 @@ export function expireDelegationToken(
   hmac: string,
   { periodMs = -1, ...options }: TokenPeriodOptions = {},
 ): Promise<{ readonly expiresMs: number }> {
-  return routing.one(routing.begin(options), async (call) => {
+  return routing.one(routing.begin(options, "periodMs"), async (call) => {
     const answer = await routing.any(
       expireApi,
       { hmac: Buffer.from(hmac, "base64"), expiryTimePeriodMs: periodMs },

@@ -77,7 +77,7 @@ export async function listGroups(
     ...options
   }: CallOptions & { readonly states?: readonly string[]; readonly types?: readonly string[] } = {},
 ): Promise<ListedGroup[]> {
-  const call = routing.begin(options)
+  const call = routing.begin(options, "states", "types")
   const brokers = (await routing.runningBrokers(call)).map((broker) => ({ broker }))
   const outcomes = await routing.byBroker(brokers, call, async (nodeId, items) => {
     const request = { statesFilter: [...states], typesFilter: [...types] }
@@ -141,6 +141,7 @@ export async function removeMembers(
   members: readonly MemberName[] | "all",
   { reason = "removed by an admin", ...options }: CallOptions & { readonly reason?: string } = {},
 ): Promise<Result<{ readonly memberId: string; readonly groupInstanceId: string | null }>[]> {
+  const removal = routing.begin(options, "reason")
   let wanted: { memberId: string; groupInstanceId: string | null }[]
   if (members === "all") {
     const [group] = await describeGroups(routing, [groupId], options)
@@ -153,7 +154,7 @@ export async function removeMembers(
         : { memberId: "", groupInstanceId: member.groupInstanceId },
     )
   if (wanted.length === 0) return []
-  const [result] = await routing.byCoordinator([{ groupId }], routing.begin(options), async (nodeId, items, call) => {
+  const [result] = await routing.byCoordinator([{ groupId }], removal, async (nodeId, items, call) => {
     const request = { groupId, memberId: "", members: wanted.map((member) => ({ ...member, reason })) }
     const answer = await routing.node(nodeId, leaveGroup, request, call)
     return items.map((item) => outcome(answer.errorCode, what(item), answer.members))

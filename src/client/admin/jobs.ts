@@ -36,7 +36,7 @@ export async function describeJobs(
   groupId: string,
   { deadMax = deadMaxDefault, ...options }: JobOptions = {},
 ): Promise<TopicJobs[]> {
-  const call = routing.begin(options)
+  const call = routing.begin(options, "deadMax")
   const what = `the jobs of group ${groupId}`
   const topicIds = new Map<string | null, string>()
   const places = await listShareGroupOffsets(routing, groupId, options)

@@ -9,6 +9,7 @@ import {
   type MirrorSelection,
   mirrorDifferenceKinds,
 } from "./mirror-types.js"
+import { optionMs } from "../options/duration.js"
 
 export const schemasTopic = "_schemas"
 const defaults = { quietMs: 5000, readBytes: 256 << 20, timeoutMs: 60_000 }
@@ -42,6 +43,8 @@ function amountOf(selection: MirrorSelection, name: "quietMs" | "readBytes"): nu
 
 export const quietMsOf = (selection: MirrorSelection): number => amountOf(selection, "quietMs")
 
+export const timeoutMsOf = ({ timeout = defaults.timeoutMs }: MirrorSelection): number => optionMs("timeout", timeout)
+
 export const purposeOf = ({ failBack, promotion }: MirrorSelection): ComparisonRequest["purpose"] =>
   failBack ? "failBack" : promotion ? "promotionDryRun" : "compare"
 
@@ -50,7 +53,7 @@ export function comparisonRequest(
   purpose: ComparisonRequest["purpose"],
   selection: MirrorSelection,
 ): ComparisonRequest {
-  const { topics = [".*"], accept = [], timeoutMs = defaults.timeoutMs } = selection
+  const { topics = [".*"], accept = [] } = selection
   matching(topics)
   const unknown = accept.find((kind) => kind !== "all" && !mirrorDifferenceKinds.includes(kind))
   if (unknown !== undefined)
@@ -60,7 +63,7 @@ export function comparisonRequest(
     topics,
     accept: [...accept, ...(purpose === "failBack" ? acceptedByFailBack : [])],
     readBytes: amountOf(selection, "readBytes"),
-    readMs: Math.ceil(Math.min(timeoutMs / 2, 2 ** 30)),
+    readMs: Math.ceil(Math.min(timeoutMsOf(selection) / 2, 2 ** 30)),
   }
 }
 

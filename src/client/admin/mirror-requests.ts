@@ -103,7 +103,7 @@ const known = (value: number | undefined): number | null => (value === undefined
 export async function viewMirror(routing: Routing, call: Call, name: string): Promise<MirrorView> {
   const answers = await routing.one(call, async () => {
     const { brokers } = await routing.topics([], call)
-    const brief = routing.begin({ timeoutMs: brokerWaitMsMax, signal: call.signal })
+    const brief = routing.begin({ timeout: brokerWaitMsMax, signal: call.signal })
     const asked = await Promise.allSettled(
       brokers.map(async ({ nodeId }) => ({
         ...(await routing.node(nodeId, describeMirrors, { mirrors: [name], topics: null }, brief)),

@@ -4,6 +4,7 @@
  * A mirror belongs to its destination cluster. States and terms are those of Kafka's KIP-1279.
  */
 import type { MirrorState } from "../../core/protocol/mirror-states.js"
+import { type Duration } from "../options/duration.js"
 
 export { type MirrorState, mirrorStates } from "../../core/protocol/mirror-states.js"
 
@@ -123,7 +124,7 @@ export interface MirrorSelection {
   /** For `promote`: how long a source that is not read-only must get no record. Default: 5000. */
   readonly quietMs?: number | undefined
   /** How long to wait until all partitions have reached the new state. */
-  readonly timeoutMs?: number | undefined
+  readonly timeout?: Duration | undefined
   readonly signal?: AbortSignal | undefined
   /** Called every few seconds with what the call still waits for. */
   readonly onWaiting?: ((reason: string) => void) | undefined

@@ -24,18 +24,18 @@ test("a promotion changes nothing while producers write, a transaction is open o
   inTwoClusters(async ({ source, mirrors, describe }) => {
     await mirrors.start("m")
     let isWriting = true
-    const producer = source.client.producer({ lingerMs: 0 })
+    const producer = source.client.producer({ linger: 0 })
     const writing = (async () => {
       while (isWriting) await producer.send({ topic: "orders", value: "more" })
     })()
-    await assert.rejects(mirrors.promote("m", { timeoutMs: 1500 }), /producers still write to orders/)
+    await assert.rejects(mirrors.promote("m", { timeout: 1500 }), /producers still write to orders/)
     isWriting = false
     await writing
     const transaction = await source.client.producer({ transactionalId: "x" }).begin()
     await transaction.send({ topic: "orders", value: "open" })
     const notices: string[] = []
     const onWaiting = (reason: string) => notices.push(reason)
-    await assert.rejects(mirrors.promote("m", { timeoutMs: 5000, quietMs: 1000, onWaiting }), /open transaction/)
+    await assert.rejects(mirrors.promote("m", { timeout: 5000, quietMs: 1000, onWaiting }), /open transaction/)
     assert.deepEqual(notices, ["waiting: orders has an open transaction in the source"])
     await transaction.commit()
     assert.deepEqual((await mirrors.pause("m")).partitionsByState, { PAUSED: 1 })
@@ -49,7 +49,7 @@ test("without the source a promotion is refused, and a stop works", () =>
     await mirrors.start("m")
     await interval()
     t.crash(sourceNode)
-    await assert.rejects(mirrors.promote("m", { timeoutMs: 15_000 }), /the source/)
+    await assert.rejects(mirrors.promote("m", { timeout: 15_000 }), /the source/)
     await assert.rejects(copy.send("orders", 1), /read-only/)
     assert.deepEqual((await mirrors.stop("m")).partitionsByState, { STOPPED: 1 })
     await copy.send("orders", 1)

@@ -26,6 +26,8 @@ import type {
   MirrorSummary,
 } from "./mirror-types.js"
 import { accept, type Call, outcome, type Result, type Routing } from "./routing.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
+import { optionNames } from "../options/option-names.js"
 
 type Row = MirroredPartition & { readonly topic: string }
 type Synced = ResponseOf<typeof syncMirror>
@@ -79,10 +81,12 @@ export class ExactMirrors implements ComparingMirrors {
     return (await this.#capabilities()).isOttla
   }
 
-  async #begin({ timeoutMs, signal }: MirrorSelection = {}): Promise<Call> {
+  async #begin(selection: MirrorSelection = {}): Promise<Call> {
+    refuseUnknownOptions("a call of a mirror", selection, optionNames.mirrorSelection)
+    const { timeout, signal } = selection
     if (!(await this.isSupported()))
       throw new BrokerError(Errors.UNSUPPORTED_VERSION, "exact mirrors", "only Ottla's brokers support them")
-    return this.#routing().begin({ signal, ...(timeoutMs !== undefined && { timeoutMs }) })
+    return this.#routing().begin({ signal, ...(timeout !== undefined && { timeout }) })
   }
 
   async create({ name, settings }: MirrorDefinition): Promise<void> {
@@ -151,6 +155,7 @@ export class ExactMirrors implements ComparingMirrors {
   }
 
   async compare(name: string, selection: MirrorSelection = {}): Promise<MirrorComparison> {
+    refuseUnknownOptions("a call of a mirror", selection, optionNames.mirrorSelection)
     const started = selection.failBack ? patternsOf((await this.describe(name)).settings[includedTopics]) : []
     const topics = selection.topics ?? (started.length > 0 ? started : undefined)
     return this.#compare(name, comparisonRequest(purposeOf(selection), { ...selection, topics }), selection)
@@ -161,7 +166,7 @@ export class ExactMirrors implements ComparingMirrors {
     { topics, ...request }: ComparisonRequest,
     { signal }: MirrorSelection,
   ): Promise<MirrorComparison> {
-    const call = await this.#begin({ timeoutMs: request.readMs + comparingMsMax, signal })
+    const call = await this.#begin({ timeout: request.readMs + comparingMsMax, signal })
     const asked = { ...request, accept: [...request.accept], id: this.#routing().newRequestId() }
     const { comparisons } = await this.#sync(call, name, "compare", topics, [asked])
     return comparisons[0] as MirrorComparison

@@ -13,6 +13,7 @@ import {
 } from "../../core/protocol/quotas.js"
 import { type CallOptions, matched, outcome, type Result, results, type Routing } from "./routing.js"
 import type { ValidateOptions } from "./topics.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
 
 export type { QuotaEntity, QuotaName }
 
@@ -54,6 +55,7 @@ export async function describeQuotas(
   filter: QuotaFilter = {},
   options: CallOptions = {},
 ): Promise<Quotas[]> {
+  refuseUnknownOptions("a filter of quotas", filter, { user: true, clientId: true, ip: true, any: true, strict: true })
   const components = [
     ...partsOf(filter).map(({ entityType, entityName: match }) => ({
       entityType,
@@ -79,7 +81,7 @@ export async function alterQuotas(
   changes: readonly QuotaChange[],
   { validateOnly = false, ...options }: ValidateOptions = {},
 ): Promise<Result<{ readonly entity: QuotaEntity }>[]> {
-  const outcomes = await routing.each(changes, routing.begin(options), async (items, call) => {
+  const outcomes = await routing.each(changes, routing.begin(options, "validateOnly"), async (items, call) => {
     const entries = items.map(({ entity, values }) => ({
       entity: partsOf(entity),
       ops: Object.entries(values)

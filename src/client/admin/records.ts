@@ -56,39 +56,43 @@ export async function listOffsets(
   queries: readonly OffsetQuery[],
   { readCommitted = false, ...options }: CallOptions & { readonly readCommitted?: boolean } = {},
 ): Promise<Result<TopicPartition, FoundOffset>[]> {
-  const outcomes = await routing.byLeader(queries, routing.begin(options), async (nodeId, items, call) => {
-    const found = new Map<OffsetQuery, ItemOutcome<FoundOffset>>()
-    await Promise.all(
-      layersOf(items).map(async (layer) => {
-        const answer = await routing.node(
-          nodeId,
-          listOffsetsApi,
-          {
-            replicaId: -1,
-            isolationLevel: readCommitted ? 1 : 0,
-            topics: [...byTopic(layer)].map(([name, partitions]) => ({
-              name,
-              partitions: partitions.map(({ partition, at = "latest" }) => ({
-                partitionIndex: partition,
-                timestamp: typeof at === "string" ? specials[at] : at.timestamp,
+  const outcomes = await routing.byLeader(
+    queries,
+    routing.begin(options, "readCommitted"),
+    async (nodeId, items, call) => {
+      const found = new Map<OffsetQuery, ItemOutcome<FoundOffset>>()
+      await Promise.all(
+        layersOf(items).map(async (layer) => {
+          const answer = await routing.node(
+            nodeId,
+            listOffsetsApi,
+            {
+              replicaId: -1,
+              isolationLevel: readCommitted ? 1 : 0,
+              topics: [...byTopic(layer)].map(([name, partitions]) => ({
+                name,
+                partitions: partitions.map(({ partition, at = "latest" }) => ({
+                  partitionIndex: partition,
+                  timestamp: typeof at === "string" ? specials[at] : at.timestamp,
+                })),
               })),
-            })),
-            timeoutMs: routing.leftMs(call),
-          },
-          call,
-        )
-        const each = matched(layer, nameOf, answersOf(answer.topics), (response, item) =>
-          outcome(response.errorCode, `partition ${nameOf(item)}`, {
-            offset: BigInt(response.offset),
-            timestamp: response.timestamp,
-            leaderEpoch: response.leaderEpoch,
-          }),
-        )
-        for (const [index, item] of layer.entries()) found.set(item, each[index]!)
-      }),
-    )
-    return items.map((item) => found.get(item)!)
-  })
+              timeoutMs: routing.leftMs(call),
+            },
+            call,
+          )
+          const each = matched(layer, nameOf, answersOf(answer.topics), (response, item) =>
+            outcome(response.errorCode, `partition ${nameOf(item)}`, {
+              offset: BigInt(response.offset),
+              timestamp: response.timestamp,
+              leaderEpoch: response.leaderEpoch,
+            }),
+          )
+          for (const [index, item] of layer.entries()) found.set(item, each[index]!)
+        }),
+      )
+      return items.map((item) => found.get(item)!)
+    },
+  )
   return results(
     queries.map(({ topic, partition }) => ({ topic, partition })),
     outcomes,
@@ -177,7 +181,7 @@ export async function describeProducers(
       ),
     )
   }
-  const call = routing.begin(options)
+  const call = routing.begin(options, "broker")
   const outcomes = await (broker === undefined
     ? routing.byLeader(partitions, call, ask)
     : routing.byBroker(

@@ -111,7 +111,7 @@ export async function recoverFromStore(
     ...options
   }: CallOptions & { readonly dryRun?: boolean; readonly latest?: boolean; readonly acceptMissing?: boolean } = {},
 ): Promise<Result<TopicPartition & { readonly broker: number }, StoredReplica>[]> {
-  const call = routing.begin(options)
+  const call = routing.begin(options, "dryRun", "latest", "acceptMissing")
   const withoutStore = { isRunning: false, problem: null, endOffset: -1, isConsistent: false, notes: [] }
   const outcomes = await routing.byBroker(replicas, call, async (broker, partitions) => {
     const request = { isDryRun: dryRun, takesLatest: latest, acceptsMissing: acceptMissing, partitions }

@@ -194,7 +194,11 @@ export async function listPartitionReassignments(
 export async function electLeaders(
   routing: Routing,
   partitions?: readonly TopicPartition[],
-  options: CallOptions & {
+  {
+    type = "preferred",
+    candidate = -1,
+    ...options
+  }: CallOptions & {
     readonly type?: keyof typeof electionTypes
     /**
      * The only broker that an unclean election may choose.
@@ -203,11 +207,11 @@ export async function electLeaders(
     readonly candidate?: number
   } = {},
 ): Promise<Result<TopicPartition, { readonly elected: boolean }>[]> {
-  const call = routing.begin(options)
+  const call = routing.begin(options, "type")
   const response = await routing.one(call, async () => {
     const request = {
-      electionType: electionTypes[options.type ?? "preferred"],
-      candidateId: options.candidate ?? -1,
+      electionType: electionTypes[type],
+      candidateId: candidate,
       topicPartitions:
         partitions === undefined
           ? null

@@ -15,10 +15,10 @@ import { metadata } from "../../core/protocol/messages/metadata.js"
 import { type Abortable, unlessAborted } from "../abort.js"
 import type { Cluster } from "../cluster/cluster.js"
 import { AuthenticationError, BrokerError, ClientError, ClosedError, ConnectionError } from "../errors.js"
-import type { Duration } from "../options/duration.js"
-import { type ReleasedTimeout, withReleasedNames } from "../options/released-names.js"
+import { type Duration, optionMs } from "../options/duration.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
 
-export interface CallOptions extends Abortable, ReleasedTimeout {
+export interface CallOptions extends Abortable {
   /** Time limit of the call, including all attempts. Default: the admin client's `timeout`. */
   readonly timeout?: Duration
 }
@@ -59,6 +59,12 @@ const unknownTopicGraceMs = 500
 const keyTypes = { group: 0, "transactional id": 1 } as const
 const noTopicId = "AAAAAAAAAAAAAAAAAAAAAA"
 
+/** `own`: the options of a method besides those of each call. Errors: ConfigError. */
+export function refuseUnknownCallOptions(options: CallOptions, ...own: readonly string[]): void {
+  const known = { ...Object.fromEntries(own.map((name) => [name, true])), timeout: true, signal: true } as const
+  refuseUnknownOptions("this call of the admin client", options, known)
+}
+
 export class Routing {
   #hasAnswer = false
 
@@ -75,8 +81,11 @@ export class Routing {
     return this.env.random.uuid()
   }
 
-  begin(options: CallOptions = {}): Call {
-    const { timeoutMs = this.timeoutMs, signal } = withReleasedNames("call", options)
+  /** `own`: the further options of the method, which an error lists too. Errors: ConfigError. */
+  begin(options: CallOptions = {}, ...own: readonly string[]): Call {
+    refuseUnknownCallOptions(options, ...own)
+    const { signal } = options
+    const timeoutMs = optionMs("timeout", options.timeout ?? this.timeoutMs)
     const beganMs = this.env.clock.monotonicMs()
     return { beganMs, deadlineMs: beganMs + timeoutMs, signal }
   }

@@ -6,7 +6,6 @@ import { createTopics as createTopicsApi } from "../../core/protocol/messages/cr
 import { deleteTopics as deleteTopicsApi } from "../../core/protocol/messages/delete-topics.js"
 import { describeTopicPartitions } from "../../core/protocol/messages/describe-topic-partitions.js"
 import { BrokerError } from "../errors.js"
-import { refuseUnknownOptions } from "../options/option-names.js"
 import {
   type Call,
   type CallOptions,
@@ -17,6 +16,8 @@ import {
   results,
   type Routing,
 } from "./routing.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
+import { optionNames } from "../options/option-names.js"
 
 export interface NewTopic {
   readonly name: string
@@ -96,11 +97,11 @@ export async function createTopics(
   topics: readonly NewTopic[],
   { validateOnly = false, ...options }: ValidateOptions = {},
 ): Promise<Result<{ readonly name: string }, CreatedTopic>[]> {
-  for (const topic of topics) refuseUnknownOptions("new topic", topic, ignoredFields)
+  for (const topic of topics) refuseUnknownOptions("a new topic", topic, optionNames.newTopic, ignoredFields)
   // If a response is lost, the request is sent again. The id lets the broker return the result of the first attempt
   // instead of an error that the topic exists.
   const requestId = routing.newRequestId()
-  const outcomes = await routing.each(topics, routing.begin(options), async (batch, call) => {
+  const outcomes = await routing.each(topics, routing.begin(options, "validateOnly"), async (batch, call) => {
     const answer = await routing.controller(
       createTopicsApi,
       {
@@ -165,8 +166,9 @@ export async function createPartitions(
   topics: readonly NewPartitions[],
   { validateOnly = false, ...options }: ValidateOptions = {},
 ): Promise<Result<{ readonly name: string }>[]> {
-  for (const topic of topics) refuseUnknownOptions("topic in createPartitions", topic, ignoredFields)
-  const outcomes = await routing.each(topics, routing.begin(options), async (batch, call) => {
+  for (const topic of topics)
+    refuseUnknownOptions("a topic in createPartitions", topic, optionNames.newPartitions, ignoredFields)
+  const outcomes = await routing.each(topics, routing.begin(options, "validateOnly"), async (batch, call) => {
     const answer = await routing.controller(
       createPartitionsApi,
       {
@@ -197,7 +199,7 @@ export async function listTopics(
   routing: Routing,
   { includeInternal = false, ...options }: CallOptions & { readonly includeInternal?: boolean } = {},
 ): Promise<ListedTopic[]> {
-  const { topics } = await routing.one(routing.begin(options), async (call) => {
+  const { topics } = await routing.one(routing.begin(options, "includeInternal"), async (call) => {
     const answer = await routing.topics(undefined, call)
     return outcome(answer.errorCode, "the list of topics", answer)
   })

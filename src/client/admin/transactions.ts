@@ -56,7 +56,7 @@ export async function listTransactions(
     readonly pattern?: string | null
   } = {},
 ): Promise<ListedTransaction[]> {
-  const call = routing.begin(options)
+  const call = routing.begin(options, "states", "longerThanMs", "pattern")
   const brokers = (await routing.runningBrokers(call)).map((broker) => ({ broker }))
   const outcomes = await routing.byBroker(brokers, call, async (nodeId, items) => {
     const request = {

@@ -19,6 +19,7 @@ import { saltInBackground } from "../../core/security/sasl/scram-client.js"
 import { BrokerError, ConfigError } from "../errors.js"
 import { numberOption } from "../options/options.js"
 import { type Call, type CallOptions, outcome, type Result, type Routing, results } from "./routing.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
 
 export type ScramMechanismName = "scram-sha-256" | "scram-sha-512"
 
@@ -61,6 +62,7 @@ function alter(
 }
 
 export async function setUser(routing: Routing, user: NewUser, options: CallOptions = {}): Promise<void> {
+  refuseUnknownOptions("a user", user, { name: true, password: true, mechanism: true, iterations: true })
   const { name, password } = user
   const mechanisms = mechanismsOf(user)
   if (typeof password !== "string" || password === "") throw new ConfigError("password: it is missing or empty")
@@ -76,6 +78,7 @@ export async function setUser(routing: Routing, user: NewUser, options: CallOpti
 }
 
 export async function deleteUser(routing: Routing, user: UserSelection, options: CallOptions = {}): Promise<void> {
+  refuseUnknownOptions("a user", user, { name: true, mechanism: true }, ["credentials", "password", "iterations"])
   const { name } = user
   const mechanisms = mechanismsOf(user)
   const call = routing.begin(options)
@@ -94,10 +97,11 @@ export async function describeUsers(
   names?: readonly string[],
   options: CallOptions = {},
 ): Promise<Result<{ readonly name: string }, UserDescription>[]> {
+  const listing = routing.begin(options)
   // A broker returns all users for an empty list.
   if (names?.length === 0) return []
   const users = names === undefined ? null : [...new Set(names)].map((name) => ({ name }))
-  const found = await routing.one(routing.begin(options), async (call) => {
+  const found = await routing.one(listing, async (call) => {
     const answer = await routing.any(describeUserScramCredentials, { users }, call)
     const byName = new Map(answer.results.map((each) => [each.user, each]))
     return outcome(answer.errorCode, "the users cannot be read", byName, answer.errorMessage)

@@ -37,7 +37,7 @@ for (const [name, offered] of Object.entries(brokers)) {
         const producer = client.producer()
         await producer.sendAll([0, 1, 2, 3].map((id) => ({ topic: "t", partition: id % 2, value: `${id}` })))
 
-        const config = { groupId: "g", topics: ["t"], from: "earliest" } as const
+        const config = { group: "g", topics: ["t"], from: "earliest" } as const
         const read: string[] = []
         const first = client.consumer(config)
         while (read.length < 4) for (const { value } of await first.poll()) read.push(String(value))
@@ -114,7 +114,7 @@ test("a consumer reports that its brokers do not support fetch requests", () =>
     const offered = { Metadata: 12, ListOffsets: 9 }
     const client = new ClientCore(withOlderBrokers(t.clients.env, offered), { bootstrap: `${t.node.address}:9092` })
     const consumer = client.consumer({ topics: ["t"] })
-    await assert.rejects(consumer.poll({ timeoutMs: 10_000 }), /UNSUPPORTED|does not offer Fetch/)
+    await assert.rejects(consumer.poll({ timeout: 10_000 }), /UNSUPPORTED|does not offer Fetch/)
     await client.close()
   }))
 
@@ -125,10 +125,10 @@ test("leader epochs in Metadata below version 9 are ignored, so a topic that was
     await t.restart()
     await t.restart()
     const env = withOlderBrokers(t.clients.env, brokers.Redpanda!)
-    const client = new ClientCore(env, { bootstrap: `${t.node.address}:9092`, metadataMaxAgeMs: 1_000 })
+    const client = new ClientCore(env, { bootstrap: `${t.node.address}:9092`, metadataMaxAge: 1_000 })
     const all = async (): Promise<string[]> => {
       const consumer = client.consumer({ topics: ["t"], from: "earliest" })
-      const records = await consumer.poll({ timeoutMs: 10_000 })
+      const records = await consumer.poll({ timeout: 10_000 })
       await consumer.close()
       return records.map(({ value }) => String(value))
     }

@@ -49,7 +49,7 @@ test("if the addresses do not respond, the warning appears as soon, with the add
       connection.receive({ buffer: () => Buffer.alloc(1024), received: () => {}, ended: () => {}, closed: () => {} }),
     )
     const { client, lines } = talking(t, { bootstrap: `${t.node.address}:7000,${t.node.address}:7001` })
-    const listed = client.admin({ timeoutMs: 10_000 }).listTopics()
+    const listed = client.admin({ timeout: 10_000 }).listTopics()
     listed.catch(() => {})
     await t.passTime(3_000)
     assert.equal(lines.length, 1)

@@ -38,7 +38,7 @@ const underLoad = (seed: number, story: (scene: Scene) => Promise<void>): Promis
           readMs = Math.max(readMs, t.world.nowMs - sentAtMs.get(String(value))!)
         }
       })()
-      const producer = client.producer({ lingerMs: 0 })
+      const producer = client.producer({ linger: 0 })
       let isOver = false
       const producing = Array.from({ length: partitions }, async (_, partition) => {
         for (let number = 0; !isOver; number++) {

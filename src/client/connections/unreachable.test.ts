@@ -40,15 +40,15 @@ for (const [name, [accept, reason, finalCode]] of Object.entries(places))
       const port = 7000
       if (accept !== undefined) await t.node.env.network.listen({ host: t.node.address, port }, accept)
       const expected = new RegExp(reason.source.replace("ADDRESS", `${t.node.address}:${port}`))
-      const client = new ClientCore(t.clients.env, { bootstrap: `${t.node.address}:${port}`, requestTimeoutMs: 2_000 })
-      const limits = { maxBlockMs: 5_000 }
+      const client = new ClientCore(t.clients.env, { bootstrap: `${t.node.address}:${port}`, requestTimeout: 2_000 })
+      const limits = { maxBlock: 5_000 }
       const reads = { ...limits, topics: ["t"] }
       const { clock } = t.clients.env
       for (const [code, call] of [
         ["CONNECTION_FAILED", () => client.admin({ timeout: "5s" }).listTopics()],
         ["TIMED_OUT", () => client.producer(limits).send({ topic: "t", value: "v" })],
         ["TIMED_OUT", () => client.consumer(reads).poll()],
-        ["TIMED_OUT", () => client.consumer({ ...reads, groupId: "g" }).poll()],
+        ["TIMED_OUT", () => client.consumer({ ...reads, group: "g" }).poll()],
       ] as const) {
         const beganMs = clock.monotonicMs()
         await assert.rejects(call(), { code: finalCode ?? code, message: expected })

@@ -5,8 +5,7 @@
  */
 import type { Timer, Timers } from "../../core/env/env.js"
 import { ConfigError } from "../errors.js"
-import type { Duration } from "../options/duration.js"
-import { durationOption } from "../options/released-names.js"
+import { type Duration, optionMs } from "../options/duration.js"
 
 export interface AcrossPartitions {
   /** A batch can have records of several partitions and topics. Those of each partition are in order. */
@@ -17,11 +16,11 @@ export interface AcrossPartitions {
 
 const waitMsMax = 86_400_000
 
-/** Returns `PollOptions.acrossWaitMs`. Errors: ConfigError. */
+/** Returns `Polling.acrossWaitMs`. Errors: ConfigError. */
 export function acrossWaitOf({ acrossPartitions = false, maxWait }: AcrossPartitions): number | undefined {
   if (typeof acrossPartitions !== "boolean") throw new ConfigError("acrossPartitions: must be true or false")
   if (!acrossPartitions && maxWait !== undefined) throw new ConfigError("maxWait: needs acrossPartitions: true")
-  const waitMs = durationOption("maxWait", maxWait ?? 0)
+  const waitMs = optionMs("maxWait", maxWait ?? 0)
   if (!(waitMs >= 0 && waitMs <= waitMsMax)) throw new ConfigError("maxWait: must be between 0 and one day")
   return acrossPartitions ? waitMs : undefined
 }

@@ -69,12 +69,12 @@ test("partitions that are added later are read from the beginning", () =>
   inWorld({ consumer: { from: "latest" } }, async (t, client, read) => {
     await t.createTopic()
     const consumer = read()
-    assert.deepEqual(await consumer.poll({ timeoutMs: 1_000 }), [])
+    assert.deepEqual(await consumer.poll({ timeout: 1_000 }), [])
     await client.admin().createPartitions([{ name: "t", count: 2 }])
     await using other = new ClientCore(t.clients.env, { bootstrap: `${t.node.address}:9092` })
     await other.producer().send({ topic: "t", partition: 1, value: "early" })
     assert.throws(() => consumer.position("t", 1), /is not read/)
-    const records = await consumer.poll({ timeoutMs: 310_000 })
+    const records = await consumer.poll({ timeout: 310_000 })
     assert.deepEqual(
       records.map(({ value }) => String(value)),
       ["early"],
@@ -99,7 +99,7 @@ test("reading starts at an offset, at a time or at the end", () =>
     await producer.send({ topic: "t", value: "v4" })
     assert.deepEqual(await next, ["v4"])
     const none = read({ from: { timestamp: now + 10_000 } })
-    assert.deepEqual(await none.poll({ timeoutMs: 2_000 }), [])
+    assert.deepEqual(await none.poll({ timeout: 2_000 }), [])
   }))
 
 test("a paused partition returns no records and continues at its position afterwards", () =>
@@ -111,7 +111,7 @@ test("a paused partition returns no records and continues at its position afterw
     await t.passTime(200)
     consumer.pause("t", 0)
     assert.deepEqual(await take(consumer, 1), ["v1"])
-    assert.deepEqual(await consumer.poll({ timeoutMs: 1_000 }), [])
+    assert.deepEqual(await consumer.poll({ timeout: 1_000 }), [])
     consumer.resume("t", 0)
     assert.deepEqual(await take(consumer, 1), ["v0"])
   }))
@@ -119,7 +119,7 @@ test("a paused partition returns no records and continues at its position afterw
 test("reading continues after kills and power cuts, with every record once", () =>
   inWorld({ consumer: { maxPartitionBytes: 2_000 } }, async (t, client, read) => {
     await t.createTopic()
-    const producer = client.producer({ lingerMs: 0 })
+    const producer = client.producer({ linger: 0 })
     const values = numbered(200)
     const all = take(read(), 200)
     const sent: Promise<unknown>[] = []
@@ -160,14 +160,14 @@ test("close ends an iteration, and a signal ends a poll", () =>
 
 test("a topic that does not exist is an error with its name", () =>
   inWorld(
-    { consumer: { topics: ["nowhere"], maxBlockMs: 2_000 }, client: { allowAutoTopicCreation: false } },
+    { consumer: { topics: ["nowhere"], maxBlock: 2_000 }, client: { allowAutoTopicCreation: false } },
     async (_t, _client, read) => {
       await assert.rejects(read().poll(), /nowhere/)
     },
   ))
 
 test("a consumer that waits for records does not delay other requests of its client", () =>
-  inWorld({ consumer: { maxWaitMs: 5_000, from: "latest" } }, async (t, client, read) => {
+  inWorld({ consumer: { maxWait: 5_000, from: "latest" } }, async (t, client, read) => {
     await t.createTopic()
     await t.createTopic("other")
     const consumer = read()
@@ -175,7 +175,7 @@ test("a consumer that waits for records does not delay other requests of its cli
     await t.passTime(500)
     const { clock } = t.clients.env
     const startMs = clock.monotonicMs()
-    await client.producer({ lingerMs: 0 }).send({ topic: "other", value: "v" })
+    await client.producer({ linger: 0 }).send({ topic: "other", value: "v" })
     await client.admin().createTopics([{ name: "made" }])
     assert.ok(clock.monotonicMs() - startMs < 1_000, `it took ${clock.monotonicMs() - startMs} ms`)
     await client.producer().send({ topic: "t", value: "awaited" })
@@ -189,7 +189,7 @@ test("with read_committed, records outside of transactions are also returned, wi
     const alone = read()
     assert.deepEqual(await take(alone, 2), ["a", "b"])
     assert.equal(alone.lag("t", 0), 0)
-    const member = client.consumer({ groupId: "g", topics: ["t"], from: "earliest", isolationLevel: "read_committed" })
+    const member = client.consumer({ group: "g", topics: ["t"], from: "earliest", isolationLevel: "read_committed" })
     assert.equal((await member.poll()).length, 2)
     assert.throws(() => read({ isolationLevel: "committed" as "read_committed" }), /isolationLevel: "committed"/)
   }))
@@ -203,7 +203,7 @@ const uncached = { settings: { "ottla.hot.cache.bytes": "0" } }
  */
 async function withDamage(t: BrokerWorld, client: ClientCore, at: number): Promise<void> {
   await t.createTopic()
-  const producer = client.producer({ lingerMs: 5 })
+  const producer = client.producer({ linger: 5 })
   for (const index of [0, 2, 4, 6])
     await producer.sendAll([index, index + 1].map((each) => ({ topic: "t", partition: 0, value: `v${each}` })))
   await t.passTime(2 * journalLimits.backlogMs)
@@ -221,7 +221,7 @@ for (const [damage, at] of [
       await withDamage(t, client, at)
       const before = ["v0", "v1", "v2", "v3"]
       const alone = read()
-      const member = client.consumer({ groupId: "g", topics: ["t"], from: "earliest" })
+      const member = client.consumer({ group: "g", topics: ["t"], from: "earliest" })
       for (const consumer of [alone, member]) {
         assert.deepEqual(await take(consumer, 4), before)
         for (const _ of [1, 2, 3])
@@ -287,7 +287,7 @@ test("groups work if records are acknowledged when they are in memory", () =>
   inWorld({ settings: { "ottla.flush.policy": "memory" } }, async (t, client) => {
     await t.createTopic()
     await client.producer().sendAll(["a", "b"].map((value) => ({ topic: "t", value })))
-    const member = client.consumer({ groupId: "g", topics: ["t"], from: "earliest" })
+    const member = client.consumer({ group: "g", topics: ["t"], from: "earliest" })
     assert.deepEqual(await take(member, 2), ["a", "b"])
     await member.commit()
     assert.equal((await member.committed())[0]!.offset, 2n)
@@ -300,7 +300,7 @@ if (isLong)
       const value = Buffer.from("idle ".repeat(200_000))
       const batch = buildBatch({ records: Array.from({ length: 50 }, () => ({ value })), compression: "gzip" })
       for (let times = 0; times < 4; times++) assert.equal((await t.produce(batch)).errorCode, 0)
-      const member = client.consumer({ groupId: "g", topics: ["t"], from: "earliest" })
+      const member = client.consumer({ group: "g", topics: ["t"], from: "earliest" })
       let handled = 0
       let handOn = () => {}
       const blocked = new Promise<void>((resolve) => (handOn = resolve))

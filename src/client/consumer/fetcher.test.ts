@@ -175,7 +175,7 @@ test("if the log of the leader diverges, only the records that were read ahead f
     },
   ))
 
-test("no pause after a failed fetch exceeds retryBackoffMaxMs", () =>
+test("no pause after a failed fetch exceeds maxRetryBackoff", () =>
   withBrokers(
     () => {
       throw new Error("the connection is closed")

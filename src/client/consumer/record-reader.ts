@@ -17,24 +17,30 @@ import type { Jump, Position, Reset } from "./position.js"
 import { ProgramPauses } from "./program-pauses.js"
 import type { ConsumerRecord } from "./record.js"
 import type { TopicLives } from "./topic-lives.js"
-import type { Duration } from "../options/duration.js"
-import { type ReleasedTimeout, withReleasedNames } from "../options/released-names.js"
+import { type Duration, optionMs } from "../options/duration.js"
 import type { ReadTopics } from "../options/read-topics.js"
 import { failed, type Status, stopped } from "../status.js"
+import { type Abortable, onlySignal } from "../abort.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
+import { optionNames } from "../options/option-names.js"
 
 export interface TopicPartition {
   readonly topic: string
   readonly partition: number
 }
 
-export interface PollOptions extends ReleasedTimeout {
+export interface PollOptions {
   readonly max?: number
   readonly timeout?: Duration
   readonly signal?: AbortSignal
-  /**
-   * The result has records of any partitions, and they wait this long for further ones.
-   * @internal
-   */
+}
+
+/** The options of a poll after their check. */
+export interface Polling {
+  readonly max?: number | undefined
+  readonly timeoutMs?: number | undefined
+  readonly signal?: AbortSignal | undefined
+  /** The result has records of any partitions, and they wait this long for further ones. */
   readonly acrossWaitMs?: number | undefined
 }
 
@@ -195,7 +201,13 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
    * this consumer cannot continue; ClosedError.
    */
   async poll(options: PollOptions = {}): Promise<R[]> {
-    const given = options.timeout === undefined ? options : withReleasedNames("call", options)
+    refuseUnknownOptions("poll", options, optionNames.poll)
+    const { max, timeout, signal } = options
+    return this.pollWith({ max, signal, timeoutMs: timeout === undefined ? undefined : optionMs("timeout", timeout) })
+  }
+
+  /** @internal */
+  async pollWith(given: Polling): Promise<R[]> {
     const { tracing, typedTopics } = this.fetcherOptions
     if (this.#isTypedPoll) throw anotherPoll()
     if (!((given.max ?? 1) > 0)) throw new ConfigError(`max: must be at least 1, not ${given.max}`)
@@ -246,7 +258,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     return result
   }
 
-  protected async take(options: PollOptions): Promise<ConsumerRecord[]> {
+  protected async take(options: Polling): Promise<ConsumerRecord[]> {
     const { max = batchRecordsMax, timeoutMs, signal, acrossWaitMs } = options
     if (!this.#isClosed) this.#lastError = undefined
     let isOver = signal?.aborted === true
@@ -334,26 +346,24 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   }
 
   /** Returns the records in batches, by default of one partition. Ends like `records`. Errors: ConfigError. */
-  batches({ max, signal, ...across }: BatchesOptions = {}): AsyncGenerator<R[]> {
-    const acrossWaitMs = acrossWaitOf(across)
-    // Earlier releases have ignored unknown options here.
-    const unknown = Object.keys(across).find((name) => name !== "acrossPartitions" && name !== "maxWait")
-    if (unknown !== undefined) this.env.log.log("warn", `${unknown}: batches has no such option, so it is ignored`)
-    const options = { ...(max !== undefined && { max }), ...(signal !== undefined && { signal }), acrossWaitMs }
-    return this.#iterate(options, (records) => records)
+  batches(options: BatchesOptions = {}): AsyncGenerator<R[]> {
+    refuseUnknownOptions("batches", options, optionNames.batches)
+    const { max, signal } = options
+    return this.#iterate({ max, signal, acrossWaitMs: acrossWaitOf(options) }, (records) => records)
   }
 
   /** Returns the records one by one. Ends at `until`, when `signal` aborts, or when the consumer is closed. */
-  records({ signal }: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<R> {
-    return this.#iterate({ max: 1, ...(signal !== undefined && { signal }) }, (records) => records[0]!)
+  records(options: Abortable = {}): AsyncGenerator<R> {
+    refuseUnknownOptions("records", options, onlySignal)
+    return this.#iterate({ max: 1, signal: options.signal }, (records) => records[0]!)
   }
 
-  async *#iterate<T>(options: PollOptions, itemOf: (records: R[]) => T): AsyncGenerator<T> {
+  async *#iterate<T>(options: Polling, itemOf: (records: R[]) => T): AsyncGenerator<T> {
     try {
       while (!this.#isClosed) {
         // Asking for the next record means that the previous one is processed, also if the iteration ends here.
         if (options.signal?.aborted === true) return void this.asked()
-        const records = await this.poll(options)
+        const records = await this.pollWith(options)
         if (records.length > 0) yield itemOf(records)
         else if (this.isAtEnd) return
       }

@@ -48,7 +48,7 @@ for (const [name, [configAt, start, end]] of Object.entries(spans))
       assert.deepEqual(await all(client().consumer(config)), between(start, end))
       for (const groupProtocol of ["classic", "consumer"] as const)
         assert.deepEqual(
-          await all(client().consumer({ ...config, groupId: groupProtocol, groupProtocol })),
+          await all(client().consumer({ ...config, group: groupProtocol, groupProtocol })),
           between(start, end),
         )
     }))
@@ -68,11 +68,11 @@ test("records that arrive after reading has begun are not returned, and poll doe
 test("a run ends when its handlers have finished, and the next member continues after the end", () =>
   inWorld(async ({ client }) => {
     const done: ConsumerRecord[] = []
-    const first = client().consumer({ groupId: "g", topics: ["t"], until: { offset: 4n } })
+    const first = client().consumer({ group: "g", topics: ["t"], until: { offset: 4n } })
     await first.run((record) => pause(1_000).then(() => done.push(record)), { order: "key" })
     await first.close()
     assert.deepEqual(places(done), between(0, 4))
-    assert.deepEqual(await all(client().consumer({ groupId: "g", topics: ["t"], until: "latest" })), between(4, 10))
+    assert.deepEqual(await all(client().consumer({ group: "g", topics: ["t"], until: "latest" })), between(4, 10))
   }))
 
 for (const config of [{}, { assignors: ["cooperative-sticky"] }, { groupProtocol: "consumer" as const }])
@@ -81,7 +81,7 @@ for (const config of [{}, { assignors: ["cooperative-sticky"] }, { groupProtocol
       const done: ConsumerRecord[] = []
       const member = async (afterMs: number) => {
         await pause(afterMs)
-        await using consumer = client().consumer({ groupId: "g", topics: ["t"], until: "latest", ...config })
+        await using consumer = client().consumer({ group: "g", topics: ["t"], until: "latest", ...config })
         await consumer.run((record) => pause(3_000).then(() => done.push(record)))
       }
       await Promise.all([0, 5_000, 5_000, 9_000].map(member))
@@ -99,7 +99,7 @@ test("markers and open transactions at the end do not keep a reader of committed
 
 test("process ends at the end, after its last transaction is committed", () =>
   inWorld(async ({ broker, client }) => {
-    const consumer = client().consumer({ groupId: "g", topics: ["t"], until: "latest", autoCommit: false })
+    const consumer = client().consumer({ group: "g", topics: ["t"], until: "latest", autoCommit: false })
     await client()
       .producer({ transactionalId: "id" })
       .process(consumer, (records, transaction) =>
@@ -138,7 +138,7 @@ test("a committed offset after the end of the log is reset, as without an end", 
   inWorld(async ({ client }) => {
     const offsets = [0, 1].map((partition) => ({ topic: "t", partition, offset: 25n }))
     await client().admin().alterGroupOffsets("g", offsets)
-    assert.deepEqual(await all(client().consumer({ groupId: "g", topics: ["t"], until: "latest" })), between(0, 10))
+    assert.deepEqual(await all(client().consumer({ group: "g", topics: ["t"], until: "latest" })), between(0, 10))
   }))
 
 for (const config of [{ assignors: ["cooperative-sticky"] }, { groupProtocol: "consumer" as const }])
@@ -146,7 +146,7 @@ for (const config of [{ assignors: ["cooperative-sticky"] }, { groupProtocol: "c
     inWorld(async ({ broker, client }) => {
       await broker.produce("t", ...Array.from({ length: 10 }, () => ({ partition: 2, value: "old" })))
       const done: ConsumerRecord[] = []
-      const join = () => client().consumer({ groupId: "g", topics: ["t"], until: "latest", ...config })
+      const join = () => client().consumer({ group: "g", topics: ["t"], until: "latest", ...config })
       const first = join().run((record) => pause(3_000).then(() => done.push(record)))
       await pause(1_000)
       // It gets a partition, and leaves without reading it after the first member has finished the others.
@@ -159,7 +159,7 @@ for (const config of [{ assignors: ["cooperative-sticky"] }, { groupProtocol: "c
 test("a missing topic is an error and is not created", () =>
   inWorld(async ({ broker, client }) => {
     const config = { topics: ["misspelt"], until: "latest" } as const
-    for (const consumer of [client().consumer(config), client().consumer({ ...config, groupId: "g" })])
+    for (const consumer of [client().consumer(config), client().consumer({ ...config, group: "g" })])
       await assert.rejects(all(consumer), { code: "TIMED_OUT", message: /misspelt.*does not exist/ })
     assert.ok(!(await broker.topics()).some(({ name }) => name === "misspelt"))
   }))

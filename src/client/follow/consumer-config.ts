@@ -12,7 +12,7 @@ const readAheadBytes = 1 << 20
 export const followingConfig = (topic: string, partitions: readonly number[], role: ReaderRole): ConsumerConfig =>
   untraced({
     partitions: partitions.map((partition) => ({ topic, partition })),
-    ...(role === "live" ? { topics: [topic] } : { maxWaitMs: gapWaitMs }),
+    ...(role === "live" ? { topics: [topic] } : { maxWait: gapWaitMs }),
     from: "earliest",
     isolationLevel: "read_committed",
     maxBytes: readAheadBytes,

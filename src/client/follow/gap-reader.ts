@@ -166,7 +166,7 @@ export class GapReader {
     const consumer = this.#consumerAtStarts()
     let endMs = clock.monotonicMs() + emptyTurnMs
     while (unfinished.size > 0 && this.#riders.has(leader) && clock.monotonicMs() < endMs) {
-      const records = await consumer.poll({ timeoutMs: pollMs })
+      const records = await consumer.poll({ timeout: pollMs })
       if (consumer !== this.#opened?.consumer) return
       const filled = this.#handOut(records)
       for (const partition of records.length > 0 ? [records[0]!.partition] : unfinished.keys()) {

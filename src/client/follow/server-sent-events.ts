@@ -9,9 +9,7 @@ import { streamHeaders } from "../../core/http/streams.js"
 import { printJson } from "../../core/schema/typed/json.js"
 import { ClientError, ClosedError, ConfigError, optionError } from "../errors.js"
 import type { Duration } from "../options/duration.js"
-import { refuseUnknownOptions } from "../options/option-names.js"
-import { limitOption } from "../options/options.js"
-import { durationOption } from "../options/released-names.js"
+import { durationOption } from "../options/options.js"
 import { thrownText } from "../thrown-text.js"
 import { string } from "../typed/codecs.js"
 import { CodecError } from "../typed/topic.js"
@@ -26,6 +24,8 @@ import {
 } from "./events.js"
 import { Follower } from "./follower.js"
 import { PositionError } from "./position-error.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
+import { optionNames } from "../options/option-names.js"
 
 export interface ServerSentEventsOptions<R> {
   /** Returns what the page gets of a record, which is sent as JSON. Default: its value, with bytes as UTF-8 text. */
@@ -96,11 +96,11 @@ export async function serverSentEvents<R>(
 
 /** Errors: ConfigError. */
 function formsOf<R>(follower: Follower<R>, options: ServerSentEventsOptions<R>): EventForms<R> {
-  refuseUnknownOptions("call of serverSentEvents", options)
+  refuseUnknownOptions("serverSentEvents", options, optionNames.serverSentEvents)
   const { data = defaultData, heartbeat = heartbeatMsDefault } = options
   if (typeof data !== "function") throw optionError("data", "it must be a function of the record")
   return {
-    heartbeatMs: limitOption("heartbeat", durationOption("heartbeat", heartbeat), heartbeatMsDefault, 1),
+    heartbeatMs: durationOption("heartbeat", heartbeat, heartbeatMsDefault, 1),
     position: positionEvent,
     async record(record, position) {
       try {

@@ -166,7 +166,7 @@ export class Admin {
       }),
       configs: Object.fromEntries(configEntries.map(({ name, value }) => [name, value])),
     }))
-    const options = { validateOnly, ...(timeout !== undefined && { timeoutMs: timeout }) }
+    const options = { validateOnly, ...(timeout !== undefined && { timeout }) }
     const results = await translated(this.#core.createTopics(wanted, options))
     const isThere = ({ error }: Failing) =>
       error instanceof BrokerError && error.errorCode === Errors.TOPIC_ALREADY_EXISTS
@@ -185,7 +185,7 @@ export class Admin {
       topics.every((topic) => typeof topic === "string"),
       "topics array, the names must be a valid string",
     )
-    const options = timeout === undefined ? {} : { timeoutMs: timeout }
+    const options = timeout === undefined ? {} : { timeout }
     throwFirst(await translated(this.#core.deleteTopics(topics, options)))
   }
 
@@ -203,7 +203,7 @@ export class Admin {
       ...{ name: topic, count },
       ...(assignments !== undefined && { assignments }),
     }))
-    const options = { validateOnly, ...(timeout !== undefined && { timeoutMs: timeout }) }
+    const options = { validateOnly, ...(timeout !== undefined && { timeout }) }
     throwFirst(await translated(this.#core.createPartitions(wanted, options)))
     return true
   }

@@ -29,14 +29,7 @@ export interface GroupState {
   metadata: Buffer
 }
 
-/** In the first release, `Assigner` and `PartitionAssigner` were the type of the entries of `PartitionAssigners`. */
-interface MaybeNamed {
-  /** Only the entries of `PartitionAssigners` have it. */
-  // biome-ignore lint/suspicious/noExplicitAny: no other optional type can be read as a string
-  readonly assignorName?: any
-}
-
-export interface Assigner extends MaybeNamed {
+export interface Assigner {
   name: string
   version: number
   /** Called on the leader of the group. `topics`: the leader's own topics. */
@@ -51,7 +44,7 @@ export interface AssignerParts {
   logger: Logger
 }
 
-export interface PartitionAssigner extends MaybeNamed {
+export interface PartitionAssigner {
   (config: AssignerParts): Assigner
 }
 
@@ -89,18 +82,15 @@ const namedAssigners = {
   cooperativeSticky: { assignorName: "cooperative-sticky" },
 } satisfies Record<string, NamedAssigner>
 
-/**
- * kafkajs only has `roundRobin`, and only this one can be called. None has the methods of an `Assigner`. The type has
- * them so that a program can declare an entry as `Assigner` or `PartitionAssigner`.
- */
+/** kafkajs only has `roundRobin`, and only this one can be called. Each can be declared as a `PartitionAssigner`. */
 export const PartitionAssigners = namedAssigners as Readonly<
-  Record<keyof typeof namedAssigners, NamedAssigner & PartitionAssigner & Assigner>
+  Record<keyof typeof namedAssigners, NamedAssigner & PartitionAssigner>
 >
 
 /** Calls the factories. Errors: those of a factory; KafkaJSNonRetriableError for an entry that is no assigner. */
 export function assignorsOf(
   parts: AssignerParts,
-  entries: readonly (PartitionAssigner | NamedAssigner | Assigner)[] = [PartitionAssigners.roundRobin],
+  entries: readonly (PartitionAssigner | NamedAssigner)[] = [PartitionAssigners.roundRobin],
 ): GroupAssignor[] {
   if (entries.length === 0) throw new KafkaJSNonRetriableError("partitionAssigners: add at least one assigner")
   return entries.flatMap((entry) => {

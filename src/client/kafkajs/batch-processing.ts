@@ -71,7 +71,7 @@ export class BatchProcessing {
       }
       let records: ConsumerRecord[]
       try {
-        records = await core.poll({ max: batchMessagesMax, signal, timeoutMs: 500 })
+        records = await core.poll({ max: batchMessagesMax, signal, timeout: 500 })
       } catch (error) {
         if (error instanceof ClosedError) break
         failure = clientFailure(error)

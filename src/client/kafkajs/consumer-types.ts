@@ -1,12 +1,12 @@
 /** Types of kafkajs's consumer: its options, and the arguments of the program's functions. */
-import type { Assigner, NamedAssigner, PartitionAssigner } from "./assigners.js"
+import type { NamedAssigner, PartitionAssigner } from "./assigners.js"
 import type { Batch } from "./batch.js"
 import type { KafkaMessage } from "./messages.js"
 import type { RetryOptions } from "./retry.js"
 
 export interface ConsumerConfig {
   groupId: string
-  partitionAssigners?: (PartitionAssigner | NamedAssigner | Assigner)[]
+  partitionAssigners?: (PartitionAssigner | NamedAssigner)[]
   metadataMaxAge?: number
   sessionTimeout?: number
   rebalanceTimeout?: number

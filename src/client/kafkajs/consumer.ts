@@ -92,10 +92,10 @@ export class Consumer {
   ) {
     if (typeof config.groupId !== "string" || config.groupId === "")
       throw new KafkaJSNonRetriableError("Consumer groupId must be a non-empty string.")
-    const { heartbeatIntervalMs, sessionTimeoutMs } = this.#times
-    if (heartbeatIntervalMs >= sessionTimeoutMs)
+    const { heartbeatInterval, sessionTimeout } = this.#times
+    if (heartbeatInterval >= sessionTimeout)
       throw new KafkaJSNonRetriableError(
-        `Consumer heartbeatInterval (${heartbeatIntervalMs}) must be lower than sessionTimeout (${sessionTimeoutMs}). It is recommended to set heartbeatInterval to approximately a third of the sessionTimeout.`,
+        `Consumer heartbeatInterval (${heartbeatInterval}) must be lower than sessionTimeout (${sessionTimeout}). It is recommended to set heartbeatInterval to approximately a third of the sessionTimeout.`,
       )
     this.#assignors = assignorsOf(
       { cluster: new Cluster(parts.connection), groupId: config.groupId, logger: parts.logger },
@@ -116,12 +116,12 @@ export class Consumer {
     })
   }
 
-  get #times(): { sessionTimeoutMs: number; heartbeatIntervalMs: number; rebalanceTimeoutMs: number } {
+  get #times(): { sessionTimeout: number; heartbeatInterval: number; rebalanceTimeout: number } {
     const { sessionTimeout, heartbeatInterval, rebalanceTimeout } = this.config
     return {
-      sessionTimeoutMs: sessionTimeout ?? 30_000,
-      heartbeatIntervalMs: heartbeatInterval === 0 ? eagerHeartbeatMs : (heartbeatInterval ?? 3_000),
-      rebalanceTimeoutMs: rebalanceTimeout ?? 60_000,
+      sessionTimeout: sessionTimeout ?? 30_000,
+      heartbeatInterval: heartbeatInterval === 0 ? eagerHeartbeatMs : (heartbeatInterval ?? 3_000),
+      rebalanceTimeout: rebalanceTimeout ?? 60_000,
     }
   }
 
@@ -224,14 +224,14 @@ export class Consumer {
   #coreConfig(beginnings: ReadonlyMap<string, boolean>): InternalGroupConfig {
     const { config } = this
     return {
-      groupId: config.groupId,
+      group: config.groupId,
       topics: [...beginnings.keys()],
       autoCommit: false,
       from: [...beginnings.values()].some(Boolean) ? "earliest" : "latest",
       [ownAssignors]: this.#assignors,
       ...this.#times,
-      maxPollIntervalMs: silenceMsMax,
-      ...(config.maxWaitTimeInMs !== undefined && { maxWaitMs: config.maxWaitTimeInMs }),
+      maxPollInterval: silenceMsMax,
+      ...(config.maxWaitTimeInMs !== undefined && { maxWait: config.maxWaitTimeInMs }),
       ...(config.minBytes !== undefined && { minBytes: config.minBytes }),
       ...(config.maxBytes !== undefined && { maxBytes: config.maxBytes }),
       ...(config.maxBytesPerPartition !== undefined && { maxPartitionBytes: config.maxBytesPerPartition }),
@@ -333,7 +333,7 @@ export class Consumer {
       partitions: this.#partitions,
       offsets: this.#offsets,
       events: this.#events,
-      rebalanceTimeoutMs: this.#times.rebalanceTimeoutMs,
+      rebalanceTimeoutMs: this.#times.rebalanceTimeout,
       polled: (isIdle) => idle.polled(isIdle && this.#joined !== undefined && !this.#isRebalancing),
       commitOffsets: (offsets) => this.commitOffsets(offsets),
       pause: (topic, partition) => this.#pauseOne(topic, partition),

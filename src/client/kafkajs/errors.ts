@@ -41,14 +41,14 @@ interface Retries {
 export class KafkaJSNumberOfRetriesExceeded extends KafkaJSNonRetriableError {
   override name = "KafkaJSNumberOfRetriesExceeded"
   /** Ottla's client does not count its attempts, so both are 0 in its errors. */
-  readonly retryCount = 0
-  readonly retryTime = 0
+  readonly retryCount: number
+  readonly retryTime: number
   /** The second argument is the cause, or the counts that a program gives to the class of kafkajs. */
   constructor(error: Error | string, given?: unknown) {
     const counts = given?.constructor === Object && "retryCount" in (given as object) ? (given as Retries) : undefined
     super(error, counts === undefined ? given : error)
-    // The released type of both fields is 0.
-    Object.assign(this, { retryCount: counts?.retryCount ?? 0, retryTime: counts?.retryTime ?? 0 })
+    this.retryCount = counts?.retryCount ?? 0
+    this.retryTime = counts?.retryTime ?? 0
   }
 }
 

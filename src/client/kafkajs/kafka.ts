@@ -106,10 +106,10 @@ export class KafkaCore {
       const bootstrap = checkBrokers(typeof brokers === "function" ? await brokers() : brokers)
       const options = {
         ...{ bootstrap, clientId, logger: this[rootLogger].namespace("Client") },
-        ...(requestTimeout !== undefined && { requestTimeoutMs: requestTimeout }),
-        ...(retry?.initialRetryTime !== undefined && { retryBackoffMs: Math.max(1, retry.initialRetryTime) }),
+        ...(requestTimeout !== undefined && { requestTimeout }),
+        ...(retry?.initialRetryTime !== undefined && { retryBackoff: Math.max(1, retry.initialRetryTime) }),
         ...(allowAutoTopicCreation !== undefined && { allowAutoTopicCreation }),
-        ...(metadataMaxAge !== undefined && { metadataMaxAgeMs: metadataMaxAge }),
+        ...(metadataMaxAge !== undefined && { metadataMaxAge }),
       }
       const observed = { ...observer, send: channels.send, batch: channels.batch }
       return translated(

@@ -147,7 +147,7 @@ export class Producer {
         this.parts.connection.client.producer({
           ...this.#coreOptions(),
           transactionalId,
-          ...(transactionTimeout !== undefined && { transactionTimeoutMs: transactionTimeout }),
+          ...(transactionTimeout !== undefined && { transactionTimeout }),
         }),
       )
       this.#transaction = await beginTransaction(
@@ -220,11 +220,11 @@ export class Producer {
     const { maxInFlightRequests, retry } = this.config
     return {
       // kafkajs sends messages immediately.
-      lingerMs: 0,
+      linger: 0,
       batchBytes: 1 << 20,
       // kafkajs has no limit of its own. The broker refuses messages that are too large.
       maxRequestBytes: 32 << 20,
-      deliveryTimeoutMs: Math.max(timeoutMs, retry?.maxRetryTime ?? defaultTimeoutMs),
+      deliveryTimeout: Math.max(timeoutMs, retry?.maxRetryTime ?? defaultTimeoutMs),
       [excludesWaiting]: true,
       // kafkajs changes the partition with each message.
       [spreadsEachBatch]: true,

@@ -1,5 +1,4 @@
 /** Converts the options `ssl` and `sasl` of kafkajs to the steps that secure a connection of Ottla's client. */
-import { tlsOptionNames } from "../options/option-names.js"
 import { checkTls, connectionSecurity, renewedEncryption, type TlsOptions } from "../options/security-options.js"
 import type { Env } from "../../core/env/env.js"
 import type { ConnectionSecurity } from "../../core/security/connection-security.js"
@@ -7,6 +6,7 @@ import { renewedLogin, type SaslOptions } from "../../core/security/sasl/logins.
 import { customLogin, type Mechanism } from "./custom-mechanism.js"
 import { KafkaJSNotImplemented, KafkaJSSASLAuthenticationError } from "./errors.js"
 import type { Logger } from "./logger.js"
+import { optionNames } from "../options/option-names.js"
 
 export interface OauthbearerProviderResponse {
   value: string
@@ -73,7 +73,7 @@ function tlsOf(ssl: SslOptions | boolean | null | undefined): TlsOptions | boole
   for (const [name, value] of Object.entries(ssl)) {
     if (value === undefined || value === null || value === "") continue
     if (refusedTlsOptions.includes(name)) throw new KafkaJSNotImplemented(`ssl.${name}: it is not supported`)
-    if (!Object.hasOwn(tlsOptionNames, name)) continue
+    if (!Object.hasOwn(optionNames.tls, name)) continue
     if (name === "ca" || !Array.isArray(value)) options[name] = value
     else if (value.length > 1) throw new KafkaJSNotImplemented(`ssl.${name}: only one client certificate is supported`)
     else {
@@ -108,8 +108,10 @@ function saslOf(
       const text = [sasl.authorizationIdentity, sasl.accessKeyId, sasl.secretAccessKey, sasl.sessionToken].join("\0")
       return { mechanism: "AWS", begin: () => ({ next: (challenge) => (challenge ? undefined : Buffer.from(text)) }) }
     }
-    default:
+    default: {
       need(sasl, "username", "password")
-      return { ...sasl, authorizationId: sasl.authorizationIdentity ?? undefined }
+      const { username, password, authorizationIdentity } = sasl
+      return { mechanism: sasl.mechanism, username, password, authorizationId: authorizationIdentity ?? undefined }
+    }
   }
 }

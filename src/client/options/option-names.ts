@@ -1,14 +1,13 @@
-/**
- * Refuses unknown options.
- *
- * If they were ignored, a client with a misspelt `bootstrap` or with `ssl` would connect to the wrong broker or without
- * encryption. The compiler compares these lists with the types of the options.
- */
+/** Lists the names of the options of the client and of its parts. The compiler compares the lists with the types. */
+import type { PasswordOptions } from "../../core/security/sasl/logins.js"
+import type { ClientCredentials } from "../../core/security/sasl/token-sources.js"
 import type { Acl } from "../admin/acls.js"
+import type { MirrorSelection } from "../admin/mirror-types.js"
 import type { NewPartitions, NewTopic } from "../admin/topics.js"
 import type { CloseOnSignalOptions } from "../close-on-signal.js"
 import type { RetryOptions } from "../consumer/group/failed-records.js"
-import { ConfigError } from "../errors.js"
+import type { RunOptions } from "../consumer/group/run-options.js"
+import type { BatchesOptions, PollOptions } from "../consumer/record-reader.js"
 import type { FollowConfig, PositionConfig } from "../follow/options.js"
 import type { ServerSentEventsOptions } from "../follow/server-sent-events.js"
 import type {
@@ -19,17 +18,16 @@ import type {
   ProducerConfig,
   TransactionalProducerConfig,
 } from "./options.js"
+import type { ProcessOptions } from "../producer/exactly-once.js"
 import type { DeadLetterOptions, RedriveOptions, SendBackOptions } from "../queue/dead-letters.js"
 import type { QueueConfig, QueueLimit, QueueRunOptions, ReceiveOptions, ReleaseOptions } from "../queue/options.js"
 import type { ScheduleConfig } from "../schedule/schedule.js"
 import type { SchemaOptions } from "../schema/options.js"
 import type { RegistryOptions } from "../schema/transport.js"
 import type { TlsOptions } from "./security-options.js"
-import { type ReleasedName, releasedNames, withReleasedNames } from "./released-names.js"
+import type { OptionNames } from "./unknown-options.js"
 
-type Names<T> = Readonly<Record<Exclude<keyof T, ReleasedName>, true>>
-
-export const clientOptionNames: Names<ClientOptions> = {
+const client: OptionNames<ClientOptions> = {
   bootstrap: true,
   clientId: true,
   requestTimeout: true,
@@ -43,7 +41,7 @@ export const clientOptionNames: Names<ClientOptions> = {
   sasl: true,
 }
 
-export const tlsOptionNames: Names<TlsOptions> = {
+const tls: OptionNames<TlsOptions> = {
   ca: true,
   cert: true,
   key: true,
@@ -57,7 +55,29 @@ export const tlsOptionNames: Names<TlsOptions> = {
   checkServerIdentity: true,
 }
 
-const producer: Names<ProducerConfig> = {
+const password: OptionNames<PasswordOptions> = {
+  mechanism: true,
+  username: true,
+  password: true,
+  isDelegationToken: true,
+  authorizationId: true,
+}
+
+const oauth: OptionNames<ClientCredentials> & Readonly<Record<string, true>> = {
+  mechanism: true,
+  token: true,
+  tokenFile: true,
+  tokenEndpoint: true,
+  clientId: true,
+  clientSecret: true,
+  scope: true,
+  parameters: true,
+  timeoutMs: true,
+  tls: true,
+  extensions: true,
+}
+
+const producer: OptionNames<ProducerConfig> = {
   acks: true,
   idempotent: true,
   linger: true,
@@ -71,13 +91,14 @@ const producer: Names<ProducerConfig> = {
   compressionLevel: true,
 }
 
-const transactionalProducer: Names<TransactionalProducerConfig> = {
+const transactionalProducer: OptionNames<TransactionalProducerConfig> = {
   ...producer,
   transactionalId: true,
   transactionTimeout: true,
 }
 
-const consumer: Names<ConsumerConfig> = {
+const consumer: OptionNames<ConsumerConfig & { group?: undefined }> = {
+  group: true,
   topics: true,
   partitions: true,
   from: true,
@@ -94,9 +115,8 @@ const consumer: Names<ConsumerConfig> = {
 }
 
 const { partitions: _, ...shared } = consumer
-const groupConsumer: Names<ConsumerGroupConfig> = {
+const groupConsumer: OptionNames<ConsumerGroupConfig> = {
   ...shared,
-  group: true,
   autoCommit: true,
   autoCommitInterval: true,
   groupProtocol: true,
@@ -109,9 +129,15 @@ const groupConsumer: Names<ConsumerGroupConfig> = {
   groupRemoteAssignor: true,
 }
 
-const retry: Names<RetryOptions> = { attempts: true, delay: true, maxDelay: true, when: true }
+const poll: OptionNames<PollOptions> = { max: true, timeout: true, signal: true }
 
-const queue: Names<QueueConfig> = {
+const batches: OptionNames<BatchesOptions> = { max: true, acrossPartitions: true, maxWait: true, signal: true }
+
+const process: OptionNames<ProcessOptions> = { ...batches, commitInterval: true }
+
+const retry: OptionNames<RetryOptions> = { attempts: true, delay: true, maxDelay: true, when: true }
+
+const queue: OptionNames<QueueConfig> = {
   group: true,
   topics: true,
   from: true,
@@ -122,9 +148,9 @@ const queue: Names<QueueConfig> = {
   limit: true,
 }
 
-const limit: Names<QueueLimit> = { jobs: true, per: true, concurrency: true }
+const limit: OptionNames<QueueLimit> = { jobs: true, per: true, concurrency: true }
 
-const schedule: Names<ScheduleConfig> = {
+const schedule: OptionNames<ScheduleConfig> = {
   name: true,
   cron: true,
   timeZone: true,
@@ -134,13 +160,13 @@ const schedule: Names<ScheduleConfig> = {
   headers: true,
 }
 
-const position: Names<PositionConfig> = { topic: true, key: true, signal: true }
+const position: OptionNames<PositionConfig> = { topic: true, key: true, signal: true }
 
-const follower: Names<FollowConfig> = { ...position, from: true, maxGap: true }
+const follower: OptionNames<FollowConfig> = { ...position, from: true, maxGap: true }
 
-const serverSentEvents: Names<ServerSentEventsOptions<unknown>> = { data: true, heartbeat: true }
+const serverSentEvents: OptionNames<ServerSentEventsOptions<unknown>> = { data: true, heartbeat: true }
 
-const queueRun: Names<QueueRunOptions> = {
+const queueRun: OptionNames<QueueRunOptions> = {
   timeout: true,
   concurrency: true,
   retry: true,
@@ -149,19 +175,21 @@ const queueRun: Names<QueueRunOptions> = {
   stopTimeout: true,
 }
 
-const receive: Names<ReceiveOptions> = { max: true, wait: true, signal: true }
+const consumerRun: OptionNames<RunOptions> = { ...queueRun, order: true }
 
-const release: Names<ReleaseOptions> = { delay: true }
+const receive: OptionNames<ReceiveOptions> = { max: true, wait: true, signal: true }
 
-const deadLetters: Names<DeadLetterOptions> = { group: true, deadLetterTopic: true }
+const release: OptionNames<ReleaseOptions> = { delay: true }
 
-const letterSelection: Names<RedriveOptions> = { max: true, ids: true, signal: true }
+const deadLetters: OptionNames<DeadLetterOptions> = { group: true, deadLetterTopic: true }
 
-const redrive: Names<SendBackOptions> = { ...letterSelection, includeOutdated: true }
+const letterSelection: OptionNames<RedriveOptions> = { max: true, ids: true, signal: true }
 
-const admin: Names<AdminConfig> = { timeout: true }
+const redrive: OptionNames<SendBackOptions> = { ...letterSelection, includeOutdated: true }
 
-const newTopic: Names<NewTopic> = {
+const admin: OptionNames<AdminConfig> = { timeout: true }
+
+const newTopic: OptionNames<NewTopic> = {
   name: true,
   partitions: true,
   replicationFactor: true,
@@ -169,9 +197,9 @@ const newTopic: Names<NewTopic> = {
   configs: true,
 }
 
-const newPartitions: Names<NewPartitions> = { name: true, count: true, assignments: true }
+const newPartitions: OptionNames<NewPartitions> = { name: true, count: true, assignments: true }
 
-const acl: Names<Acl> = {
+const acl: OptionNames<Acl> = {
   principal: true,
   operation: true,
   resourceType: true,
@@ -181,7 +209,20 @@ const acl: Names<Acl> = {
   permission: true,
 }
 
-const schema: Names<SchemaOptions> = {
+const mirrorSelection: OptionNames<MirrorSelection> = {
+  topics: true,
+  failBack: true,
+  promotion: true,
+  accept: true,
+  onComparison: true,
+  readBytes: true,
+  quietMs: true,
+  timeout: true,
+  signal: true,
+  onWaiting: true,
+}
+
+const schema: OptionNames<SchemaOptions> = {
   registry: true,
   logicalTypes: true,
   readCheck: true,
@@ -198,7 +239,7 @@ const schema: Names<SchemaOptions> = {
   id: true,
 }
 
-const registry: Names<RegistryOptions> = {
+const registry: OptionNames<RegistryOptions> = {
   url: true,
   username: true,
   password: true,
@@ -208,51 +249,40 @@ const registry: Names<RegistryOptions> = {
   retries: true,
 }
 
-const closeOnSignal: Names<CloseOnSignalOptions> = { stopTimeout: true }
+const closeOnSignal: OptionNames<CloseOnSignalOptions> = { stopTimeout: true }
 
-const all = {
-  client: clientOptionNames,
+export const optionNames = {
+  client,
+  tls,
+  password,
+  oauth,
   producer,
-  "transactional producer": transactionalProducer,
+  transactionalProducer,
   consumer,
-  "consumer of a group": groupConsumer,
+  groupConsumer,
+  poll,
+  batches,
+  process,
+  consumerRun,
   retry,
   queue,
   limit,
   schedule,
   follower,
-  "call of position": position,
-  "call of serverSentEvents": serverSentEvents,
-  "run of a queue": queueRun,
-  "call of receive": receive,
-  "call of release": release,
-  "call of deadLetters": deadLetters,
-  "call of peek, count or drop": letterSelection,
-  "call of redrive": redrive,
-  "call of closeOnSignal": closeOnSignal,
+  position,
+  serverSentEvents,
+  queueRun,
+  receive,
+  release,
+  deadLetters,
+  letterSelection,
+  redrive,
+  closeOnSignal,
   admin,
-  "new topic": newTopic,
-  "topic in createPartitions": newPartitions,
-  "TLS connection": tlsOptionNames,
-  "rule or filter of ACLs": acl,
+  newTopic,
+  newPartitions,
+  acl,
+  mirrorSelection,
   schema,
-  "schema registry": registry,
-}
-
-/** Errors: ConfigError, which names the option and all known ones. `ignored`: further names that are accepted. */
-export function refuseUnknownOptions(of: keyof typeof all, given: object, ignored: readonly string[] = []): void {
-  if (typeof given !== "object" || given === null)
-    throw new ConfigError(
-      `the options of a ${of} are an object, not ${typeof given === "string" ? "a text" : String(given)}. Its options are ${Object.keys(all[of]).join(", ")}`,
-    )
-  const accepted = [...ignored, ...Object.values(releasedNames[of as keyof typeof releasedNames] ?? {})]
-  for (const [name, value] of Object.entries(given))
-    if (value !== undefined && !Object.hasOwn(all[of], name) && !accepted.includes(name))
-      throw new ConfigError(`${name}: a ${of} has no such option. Its options are ${Object.keys(all[of]).join(", ")}`)
-}
-
-/** Refuses unknown options, and returns the others as `withReleasedNames` does. Errors: ConfigError. */
-export function checkedOptions<T extends object>(of: keyof typeof all & keyof typeof releasedNames, given: T): T {
-  refuseUnknownOptions(of, given)
-  return withReleasedNames(of, given)
+  registry,
 }

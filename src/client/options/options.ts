@@ -8,16 +8,8 @@ import type { PeerAddress } from "../../core/net/peer.js"
 import type { Until } from "../consumer/fetcher.js"
 import { ConfigError, optionError } from "../errors.js"
 import type { SecurityOptions } from "./security-options.js"
-import type { Duration } from "./duration.js"
+import { type Duration, optionMs } from "./duration.js"
 import type { ReadTopic } from "./read-topics.js"
-import type {
-  ReleasedClientOptions,
-  ReleasedConsumerOptions,
-  ReleasedMemberOptions,
-  ReleasedProducerOptions,
-  ReleasedTimeout,
-  ReleasedTransactionOptions,
-} from "./released-names.js"
 
 /**
  * Receives the log lines of the client, for example `console` or a logger of winston or pino. A logger of pino gets the
@@ -30,7 +22,7 @@ export interface ClientLogger {
   error?(message: string, fields?: object): void
 }
 
-export interface ClientOptions extends SecurityOptions, ReleasedClientOptions {
+export interface ClientOptions extends SecurityOptions {
   /** Addresses of brokers, as an array or separated by commas. Default: 127.0.0.1:9092. */
   readonly bootstrap?: string | readonly string[]
   /** Name of the client in the broker's logs and metrics. Default: "ottla". */
@@ -51,7 +43,7 @@ export interface ClientOptions extends SecurityOptions, ReleasedClientOptions {
   readonly tracing?: boolean
 }
 
-export interface ProducerConfig extends ReleasedProducerOptions {
+export interface ProducerConfig {
   /**
    * "all" (default): all in-sync replicas have the record. 1: the leader has it. 0: no response; the returned offset is
    * -1n.
@@ -86,9 +78,7 @@ export interface ProducerConfig extends ReleasedProducerOptions {
 }
 
 /** Options of a producer with transactions. `acks` is always "all". */
-export interface TransactionalProducerConfig
-  extends Omit<ProducerConfig, "acks" | "idempotent">,
-    ReleasedTransactionOptions {
+export interface TransactionalProducerConfig extends Omit<ProducerConfig, "acks" | "idempotent"> {
   /**
    * Identifies the producer across restarts. Each running producer needs its own. A new producer with the same id
    * aborts the transaction of the previous one, which can then send nothing more.
@@ -100,7 +90,7 @@ export interface TransactionalProducerConfig
   readonly idempotent?: true
 }
 
-export interface ConsumerConfig<T extends ReadTopic = string> extends ReleasedConsumerOptions {
+export interface ConsumerConfig<T extends ReadTopic = string> {
   /** Names or typed topics. The records of a typed topic are decoded. Partitions that are added later are read too. */
   readonly topics?: readonly T[]
   /** Single partitions to read. */
@@ -141,8 +131,7 @@ export interface ConsumerConfig<T extends ReadTopic = string> extends ReleasedCo
 
 /** Options of a consumer with `group`. Such a consumer reads whole topics. */
 export interface ConsumerGroupConfig<T extends ReadTopic = string>
-  extends Omit<ConsumerConfig, "partitions" | "topics">,
-    ReleasedMemberOptions {
+  extends Omit<ConsumerConfig, "partitions" | "topics"> {
   /** The members of a group share the partitions, and continue at its committed offsets. */
   readonly group: string
   /** Names or typed topics. The records of a typed topic are decoded. Partitions that are added later are read too. */
@@ -190,13 +179,7 @@ export interface ConsumerGroupConfig<T extends ReadTopic = string>
   readonly groupRemoteAssignor?: string
 }
 
-/** @deprecated Use `ConsumerGroupConfig`, which has `group`. */
-export interface GroupConsumerConfig<T extends ReadTopic = string> extends Omit<ConsumerGroupConfig<T>, "group"> {
-  /** @deprecated Use `group`. */
-  readonly groupId: string
-}
-
-export interface AdminConfig extends ReleasedTimeout {
+export interface AdminConfig {
   /** Time limit of a call, including all attempts. Default: "1m". */
   readonly timeout?: Duration
 }
@@ -266,6 +249,17 @@ export function limitOption(
   const chosen = value ?? fallback
   if (chosen >= min && (Number.isInteger(chosen) || chosen === Number.POSITIVE_INFINITY)) return Math.min(chosen, max)
   throw optionError(name, `${chosen} is not a whole number of at least ${min}`)
+}
+
+/** Like `limitOption`, for a duration. Returns milliseconds. Errors: ConfigError. */
+export function durationOption(
+  name: string,
+  value: Duration | undefined,
+  fallbackMs: number,
+  minMs = 0,
+  maxMs = int32Max,
+): number {
+  return limitOption(name, optionMs(name, value ?? fallbackMs), fallbackMs, minMs, maxMs)
 }
 
 /** Errors: ConfigError. */

@@ -2,13 +2,14 @@
 import { X509Certificate } from "node:crypto"
 import { type Env, NetworkError } from "../../core/env/env.js"
 import type { Tls, TlsMaterial } from "../../core/env/tls.js"
-import type { ConnectionSecurity } from "../../core/security/connection-security.js"
+import type { ConnectionSecurity, SaslLogin } from "../../core/security/connection-security.js"
 import { hasFunctions, madeOnChange, presentValues } from "../../core/security/renewal.js"
 import { type SaslOptions, saslLogin } from "../../core/security/sasl/logins.js"
 import { SecuritySettingError } from "../../core/security/settings.js"
 import { ConfigError } from "../errors.js"
-import { refuseUnknownOptions } from "./option-names.js"
 import type { Renewable } from "./renewable.js"
+import { refuseUnknownOptions } from "./unknown-options.js"
+import { optionNames } from "./option-names.js"
 
 /** The names are those of Node's `tls.connect`. */
 export interface TlsOptions extends TlsMaterial {
@@ -41,17 +42,29 @@ export function connectionSecurity(env: Env, { tls = false, sasl }: Renewable<Se
   try {
     return {
       encrypt: tls === false ? undefined : encryption(env, tls === true ? {} : tls),
-      login: sasl === undefined ? undefined : saslLogin(env, sasl),
+      login: sasl === undefined ? undefined : checkedLogin(env, sasl),
     }
   } catch (error) {
     throw error instanceof SecuritySettingError ? new ConfigError(error.message) : error
   }
 }
 
+function checkedLogin(env: Env, sasl: NonNullable<Renewable<SecurityOptions>["sasl"]>): SaslLogin {
+  const login = saslLogin(env, sasl)
+  // A program's own mechanism may have any fields.
+  if (!("begin" in sasl))
+    refuseUnknownOptions<object>(
+      "this login",
+      sasl,
+      login.mechanism === "OAUTHBEARER" ? optionNames.oauth : optionNames.password,
+    )
+  return login
+}
+
 /** Errors: ConfigError. */
 export function checkTls(options: Renewable<TlsOptions>): void {
   if (typeof options !== "object" || options === null) throw new ConfigError("tls: use true, false or an object")
-  refuseUnknownOptions("TLS connection", options)
+  refuseUnknownOptions("a TLS connection", options, optionNames.tls)
   for (const name of ["ca", "cert", "key"] as const)
     if ([options[name]].flat().some((pem) => typeof pem === "string" && !pem.includes("-----BEGIN ")))
       throw new ConfigError(`tls.${name}: it is not in PEM format. Pass the contents of the file, not its path`)

@@ -80,7 +80,7 @@ for (const [name, [sasl, port, cause]] of Object.entries(refusals))
         () => client.admin().createTopics([{ name: "new" }]),
         () => client.producer().send(record),
         () => client.producer({ transactionalId: "x" }).begin(),
-        () => client.consumer({ groupId: "t", topics: ["t"] }).poll(),
+        () => client.consumer({ group: "t", topics: ["t"] }).poll(),
       ]) {
         const beganMs = nowMs()
         await assert.rejects(call(), { code: /SASL/, retriable: false, message: cause })
@@ -102,7 +102,7 @@ for (const acks of [0, 1] as const)
   test(
     `records with acks=${acks} are stored once and in order through many sessions (KIP-368)`,
     secured(async ({ root, connect, pass }) => {
-      const producer = connect(alice).producer({ acks, lingerMs: 0 })
+      const producer = connect(alice).producer({ acks, linger: 0 })
       const values = Array.from({ length: 300 }, (_, index) => String(index))
       const sent = []
       for (const value of values) {
@@ -125,7 +125,7 @@ for (const lost of ["login", "permission"])
     secured(async ({ root, connect, pass }) => {
       const client = connect(alice)
       const producer = client.producer()
-      const consumer = client.consumer({ groupId: "t", topics: ["t"], from: "earliest" })
+      const consumer = client.consumer({ group: "t", topics: ["t"], from: "earliest" })
       await producer.send(record)
       await consumer.poll()
       await consumer.commit()
@@ -166,7 +166,7 @@ test(
   "a custom mechanism logs in, and is given up if it does not continue",
   secured(async ({ t, connect }) => {
     const silent = connect({ mechanism: "SCRAM-SHA-256", begin: () => ({ next: () => new Promise(() => {}) }) })
-    assert.match(await errorOf(silent.admin().listTopics({ timeoutMs: 3000 })), /CONNECTION_FAILED.*within 300\d ms/)
+    assert.match(await errorOf(silent.admin().listTopics({ timeout: 3000 })), /CONNECTION_FAILED.*within 300\d ms/)
     const custom = connect(saslLogin(t.clients.env, alice))
     assert.equal(await errorOf(custom.admin().listTopics()), "done")
   }),
@@ -181,7 +181,7 @@ test(
       attempts++
       return login.begin(broker)
     }
-    connect({ ...login, begin }).consumer({ groupId: "t", topics: ["t"] })
+    connect({ ...login, begin }).consumer({ group: "t", topics: ["t"] })
     await pass(60_000)
     assert.ok(attempts < 150, `${attempts} attempts`)
   }),

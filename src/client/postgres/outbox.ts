@@ -1,7 +1,7 @@
 /** Checks records as a producer does, and inserts them into `ottla_outbox` in the transaction of the application. */
 import { isValidTopicName } from "../../core/base/ids.js"
 import type { Logger } from "../../core/env/env.js"
-import type { Abortable } from "../abort.js"
+import { type Abortable, onlySignal } from "../abort.js"
 import type { ClientCore } from "../core.js"
 import { ClientError, ConfigError, notStored } from "../errors.js"
 import { senderLog } from "../typed/json-losses.js"
@@ -16,6 +16,7 @@ import { transactionEnded } from "./guards.js"
 import type { Layouts } from "./layout.js"
 import type { Names } from "./tables.js"
 import type { Transaction } from "./transactions.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
 
 /** Takes the place of a producer, also for typed topics. */
 export interface Outbox {
@@ -73,8 +74,9 @@ export class TransactionOutbox implements Outbox {
     return this.client.cluster.env.log
   }
 
-  async send(record: ProducerRecord, { signal }: Abortable = {}): Promise<RecordMetadata> {
-    signal?.throwIfAborted()
+  async send(record: ProducerRecord, options: Abortable = {}): Promise<RecordMetadata> {
+    refuseUnknownOptions("send", options, onlySignal)
+    options.signal?.throwIfAborted()
     return this.#send(record)
   }
 

@@ -1,13 +1,14 @@
 /** Runs a relay: competes for the lease, sends the outbox while it has it, and reports the status. */
 import type { Env } from "../../core/env/env.js"
 import { deferred, pause, within } from "../../core/env/waiting.js"
-import type { Abortable } from "../abort.js"
+import { type Abortable, onlySignal } from "../abort.js"
 import type { ClientCore } from "../core.js"
 import { ClosedError, ConfigError } from "../errors.js"
 import { failed, type Status, starting, stopped, waiting, waitingForMembers, working } from "../status.js"
 import { clusterOf, refusalOf } from "./relay-cluster.js"
 import { RelaySession } from "./relay-session.js"
 import type { Lease, Overview, RelayTables } from "./relay-tables.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
 
 /** The interval of renewing the lease, of asking for it, and of reading the status. */
 const lookMs = 1000
@@ -70,7 +71,9 @@ export class OutboxRelay implements Relay {
     return usual.ready && problem !== null ? { state: "waiting", reason: problem, ready: true } : usual
   }
 
-  async run({ signal }: Abortable = {}): Promise<void> {
+  async run(options: Abortable = {}): Promise<void> {
+    refuseUnknownOptions("a run of a relay", options, onlySignal)
+    const { signal } = options
     if (this.#stop.signal.aborted) throw new ClosedError("the relay")
     if (this.#running !== undefined) throw new ConfigError("run: this relay is already running")
     const stop = (): void => this.#stop.abort()

@@ -2,10 +2,9 @@
 import type { ConsumerRecord } from "../consumer/record.js"
 import type { ClientCore } from "../core.js"
 import type { Duration } from "../options/duration.js"
-import { durationOption } from "../options/released-names.js"
 import { ConfigError } from "../errors.js"
 import type { HandlerContext } from "../handlers/call.js"
-import { limitOption } from "../options/options.js"
+import { durationOption, limitOption } from "../options/options.js"
 import { eventIds } from "../producer/event-ids.js"
 import { createTables } from "./create-tables.js"
 import {
@@ -26,6 +25,7 @@ import { clusterOf } from "./relay-cluster.js"
 import { RelayTables } from "./relay-tables.js"
 import { checkSchema } from "./tables.js"
 import { type Transaction, Transactions } from "./transactions.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
 
 const recordBytesMax = 32 << 20
 const keepMsMax = 100 * 365 * 86_400_000
@@ -97,13 +97,12 @@ export function postgres(
   given: AnyDatabase,
   options: Partial<WrapOptions<never, unknown>> = {},
 ): PostgresStore<unknown> {
-  const { keep = "14d", maxRequestBytes, schema, wrap, ...unknown } = options
-  for (const name of Object.keys(unknown))
-    throw new ConfigError(`${name}: postgres has no such option. Its options are keep, maxRequestBytes, schema, wrap`)
+  refuseUnknownOptions("postgres", options, { keep: true, maxRequestBytes: true, schema: true, wrap: true })
+  const { keep = "14d", maxRequestBytes, schema, wrap } = options
   checkSchema(schema)
   const { env } = client.cluster
   const bytesMax = limitOption("maxRequestBytes", maxRequestBytes, 1 << 20, 1, recordBytesMax)
-  const keepMs = limitOption("keep", durationOption("keep", keep), 0, 1, keepMsMax)
+  const keepMs = durationOption("keep", keep, 0, 1, keepMsMax)
   const database = driverOf(given, env, (part) => client.closeWithMembers(part))
   const transactions = new Transactions(database, wrap)
   const layouts = new Layouts(env, database, schema)
@@ -133,7 +132,9 @@ export function postgres(
     relay: () => new OutboxRelay(client, relayTables),
     moveRelay: async () => relayTables.move(await clusterOf(client)),
     once: (handler) => once.forRecords(handler),
-    onceInBatches: (handler, { max } = {}) =>
-      once.forBatches(handler, limitOption("max", max, batchRecords.usual, 1, batchRecords.max)),
+    onceInBatches(handler, batches = {}) {
+      refuseUnknownOptions("onceInBatches", batches, { max: true })
+      return once.forBatches(handler, limitOption("max", batches.max, batchRecords.usual, 1, batchRecords.max))
+    },
   }
 }

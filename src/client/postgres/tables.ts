@@ -4,6 +4,7 @@
  * The tables that release 0.4 has created have the same version, and lack the additions.
  */
 import { ConfigError } from "../errors.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
 
 export const tablesVersion = "1"
 
@@ -83,7 +84,9 @@ export interface MigrationOptions {
 }
 
 /** Returns the statements of `createTables`, for a migration tool. Errors: ConfigError. */
-export function migrationSql({ schema, from }: MigrationOptions = {}): string {
+export function migrationSql(options: MigrationOptions = {}): string {
+  refuseUnknownOptions("migrationSql", options, { schema: true, from: true })
+  const { schema, from } = options
   checkSchema(schema)
   if (from !== undefined && from !== "0.4") throw new ConfigError(`from: ${JSON.stringify(from)} is not "0.4"`)
   const names = namesIn(schema)

@@ -37,7 +37,7 @@ test("a topic that refuses large batches gets small ones", async () => {
 for (const acks of [0, 1] as const)
   test(`a topic that refuses large batches stores all records in order, also with acks ${acks}`, async () => {
     // The last batch is small enough for the topic.
-    await batchesFor({ acks, lingerMs: 0 }, { "max.message.bytes": "50000" }, 310)
+    await batchesFor({ acks, linger: 0 }, { "max.message.bytes": "50000" }, 310)
   })
 
 test("the parts of refused batches stay within bufferBytes", () =>

@@ -9,7 +9,7 @@ test("transactions that follow each other at once all succeed, for several produ
     const own = client()
     const errors: string[] = []
     const run = async (transactionalId: string, partition: number) => {
-      const producer = own.producer({ transactionalId, lingerMs: 0 })
+      const producer = own.producer({ transactionalId, linger: 0 })
       for (let i = 0; i < byTier(30, 200); i++)
         await producer
           .transaction(async (tx) => {

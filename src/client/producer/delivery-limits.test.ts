@@ -41,10 +41,10 @@ const obstacles = [
 ] as const
 
 for (const [name, api, action, stored] of obstacles) {
-  test(`with ${name}, send fails after exactly deliveryTimeoutMs, with stored "${stored}"`, () =>
+  test(`with ${name}, send fails after exactly deliveryTimeout, with stored "${stored}"`, () =>
     inWorld(async (world) => {
       world.broker.faults.on({ api }, action)
-      const producer = world.client().producer({ deliveryTimeoutMs: 1_000 })
+      const producer = world.client().producer({ deliveryTimeout: 1_000 })
       const first = failure(producer.send(record("a")))
       await pause(300)
       const second = await failure(producer.send(record("b")))
@@ -85,9 +85,9 @@ for (const [name, api, action, stored] of obstacles) {
     }))
 }
 
-test("the time that a record waits for memory is part of deliveryTimeoutMs", () =>
+test("the time that a record waits for memory is part of deliveryTimeout", () =>
   inWorld(async ({ broker, client }) => {
-    const producer = client().producer({ deliveryTimeoutMs: 1_000, bufferBytes: 100, batchBytes: 100 })
+    const producer = client().producer({ deliveryTimeout: 1_000, bufferBytes: 100, batchBytes: 100 })
     await producer.send(record("first"))
     broker.faults.on({ api: "Produce" }, { delayMs: 700 })
     const sent = ["a", "b", "c"].map((value) => producer.send(record(value.repeat(30))))
@@ -95,9 +95,9 @@ test("the time that a record waits for memory is part of deliveryTimeoutMs", () 
     assert.deepEqual([b!.tookMs, b!.error.stored, c!.tookMs, c!.error.stored], [1_000, "maybe", 1_000, "no"])
   }))
 
-test("a request fails after requestTimeoutMs, and not later", () =>
+test("a request fails after requestTimeout, and not later", () =>
   inWorld(async ({ broker, client }) => {
-    const producer = client({ requestTimeoutMs: 300 }).producer({ lingerMs: 0 })
+    const producer = client({ requestTimeout: 300 }).producer({ linger: 0 })
     await producer.send(record("first"))
     broker.faults.on({ api: "Produce", nth: 1 }, { drop: "answer" })
     const startMs = performance.now()
@@ -107,7 +107,7 @@ test("a request fails after requestTimeoutMs, and not later", () =>
 
 test("a record that is aborted while it lingers is withdrawn, and the others of its batch keep their timestamps", () =>
   inWorld(async (world) => {
-    const producer = world.client().producer({ lingerMs: 1_000 })
+    const producer = world.client().producer({ linger: 1_000 })
     await producer.send(record("first"))
     const nowMs = Date.now()
     const aborted = failure(producer.send({ ...record("x"), timestamp: nowMs }, { signal: abortedAfter(10) }))
@@ -132,7 +132,7 @@ test('the reason of a shared signal says "maybe" if any of its records may be st
     assert.equal((await failure(producer.send(record("late"), { signal }))).error.stored, "maybe")
     assert.equal((await failure(producer.send(record("x"), { signal: AbortSignal.abort() }))).error.stored, "no")
     await assert.rejects(producer.send(record("x"), { signal: AbortSignal.abort("text") }), (error) => error === "text")
-    await producer.close({ timeoutMs: 0 })
+    await producer.close({ timeout: 0 })
   }))
 
 test("many records share one listener of their signal, which is removed when they are stored", () =>
@@ -184,7 +184,7 @@ test('every error before the first request has stored "no"', () =>
 
 test("a send in a transaction fails after deliveryTimeout, and its record is in no later transaction", () =>
   inWorld(async ({ broker, client }) => {
-    const producer = client().producer({ transactionalId: "id", deliveryTimeoutMs: 1_000 })
+    const producer = client().producer({ transactionalId: "id", deliveryTimeout: 1_000 })
     const transaction = await producer.begin()
     await transaction.send(record("first"))
     broker.faults.on({ api: "Produce", nth: 1 }, { delayMs: 2_000 })
@@ -210,9 +210,9 @@ test('a transaction whose commit has no response fails with stored "maybe"', () 
     assert.equal(error.stored, "maybe")
   }))
 
-test("after one lost response, a producer with a short deliveryTimeoutMs continues within that time", () =>
+test("after one lost response, a producer with a short deliveryTimeout continues within that time", () =>
   inWorld(async ({ broker, client }) => {
-    const producer = client().producer({ deliveryTimeoutMs: 1_000 })
+    const producer = client().producer({ deliveryTimeout: 1_000 })
     await producer.send(record("first"))
     broker.faults.on({ api: "Produce", nth: 1 }, { drop: "answer" })
     await failure(producer.send(record("lost")))
@@ -224,7 +224,7 @@ for (const pauseMs of [1_500_000, 0])
     const settings = { "producer.id.expiration.ms": 60_000 }
     await simulate({ seeds: 1, topics: { t: 1 }, settings }, async (world) => {
       const { faults } = world.broker
-      const producer = world.client({ requestTimeoutMs: 1_000 }).producer({ lingerMs: 0 })
+      const producer = world.client({ requestTimeout: 1_000 }).producer({ linger: 0 })
       await producer.send(record("first"))
       await pause(pauseMs)
       faults.on({ api: "Produce", nth: 1 }, { error: "NOT_ENOUGH_REPLICAS" })
@@ -236,13 +236,13 @@ for (const pauseMs of [1_500_000, 0])
       const [, second] = await results
       const count = (await values(world)).filter((value) => value.startsWith("8000")).length
       assert.ok(count <= (second!.error.stored === "no" ? 0 : 1))
-      await producer.close({ timeoutMs: 0 })
+      await producer.close({ timeout: 0 })
     })
   })
 
 test("close does not wait for records whose sends were aborted", () =>
   inWorld(async ({ broker, client }) => {
-    const producer = client().producer({ lingerMs: 50 })
+    const producer = client().producer({ linger: 50 })
     await producer.send(record("first"))
     broker.faults.on({ api: "Produce" }, { drop: "answer" })
     const signal = abortedAfter(300)

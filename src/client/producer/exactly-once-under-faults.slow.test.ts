@@ -17,11 +17,11 @@ const mistake = new Error("mistake")
 async function keepCopying(world: SimulatedWorld, name: string, isOver: () => boolean): Promise<void> {
   const closing: Promise<void>[] = []
   while (!isOver()) {
-    const client = world.client({ clientId: name, requestTimeoutMs: 3_000 })
+    const client = world.client({ clientId: name, requestTimeout: 3_000 })
     const consumer = client.consumer({
-      ...{ groupId: "copy", topics: ["in"], from: "earliest", autoCommit: false, sessionTimeoutMs: 6_000 },
+      ...{ group: "copy", topics: ["in"], from: "earliest", autoCommit: false, sessionTimeout: 6_000 },
     })
-    const producer = client.producer({ transactionalId: name, maxBlockMs: 15_000, transactionTimeoutMs: 20_000 })
+    const producer = client.producer({ transactionalId: name, maxBlock: 15_000, transactionTimeout: 20_000 })
     const stop = new AbortController()
     const timer = setInterval(() => isOver() && stop.abort(), 100)
     try {
@@ -51,7 +51,7 @@ async function committed(world: SimulatedWorld, topic: string, count: number): P
   const reader = client.consumer({ topics: [topic], from: "earliest", isolationLevel: "read_committed" })
   const values: string[] = []
   for (let quiet = 0; quiet < (values.length < count ? 120 : 5); ) {
-    const records = await reader.poll({ timeoutMs: 1_000 })
+    const records = await reader.poll({ timeout: 1_000 })
     quiet = records.length === 0 ? quiet + 1 : 0
     values.push(...records.map(({ value }) => String(value)))
   }

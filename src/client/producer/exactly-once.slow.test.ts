@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { type SimulatedWorld, simulate } from "../../programs/testing/index.js"
 import { ConfigError } from "../errors.js"
-import type { GroupConsumerConfig } from "../options/options.js"
+import type { ConsumerGroupConfig } from "../options/options.js"
 import type { RecordsHandler } from "./exactly-once.js"
 
 const partitions = 4
@@ -13,9 +13,9 @@ const copy: RecordsHandler = async (records, tx) => {
   await tx.sendAll(records.map(({ value, partition }) => ({ topic: "out", partition, value })))
 }
 
-const consumerOf = (client: ReturnType<SimulatedWorld["client"]>, config: Partial<GroupConsumerConfig> = {}) =>
+const consumerOf = (client: ReturnType<SimulatedWorld["client"]>, config: Partial<ConsumerGroupConfig> = {}) =>
   client.consumer({
-    ...{ groupId: "copy", topics: ["in"], from: "earliest", autoCommit: false, sessionTimeoutMs: 6_000 },
+    ...{ group: "copy", topics: ["in"], from: "earliest", autoCommit: false, sessionTimeout: 6_000 },
     ...config,
   })
 
@@ -25,10 +25,10 @@ async function committed(world: SimulatedWorld, isEnough: (values: string[]) => 
   const values: string[] = []
   const endMs = Date.now() + 120_000
   while (!isEnough(values) && Date.now() < endMs)
-    values.push(...(await reader.poll({ timeoutMs: 1_000 })).map(({ value }) => String(value)))
+    values.push(...(await reader.poll({ timeout: 1_000 })).map(({ value }) => String(value)))
   // Duplicates would arrive late.
   for (let quiet = 0; quiet < 3; quiet++) {
-    const more = await reader.poll({ timeoutMs: 2_000 })
+    const more = await reader.poll({ timeout: 2_000 })
     values.push(...more.map(({ value }) => String(value)))
   }
   await client.close()
@@ -95,7 +95,7 @@ test("a member that the group has removed cannot commit, and its records are pro
     const producing = produce(world)
     let isSlow = true
     const slow = world.client({ clientId: "slow" })
-    const consumer = consumerOf(slow, { maxPollIntervalMs: 2_000, rebalanceTimeoutMs: 2_000 })
+    const consumer = consumerOf(slow, { maxPollInterval: 2_000, rebalanceTimeout: 2_000 })
     const producer = slow.producer({ transactionalId: "slow" })
     const stop = new AbortController()
     const running = producer.process(
@@ -163,7 +163,7 @@ test("an error of the transaction does not end the membership of the consumer", 
 test("a consumer that commits by itself is refused", async () => {
   await simulate({ seed: 1, topics: { in: 1, out: 1 } }, async ({ client }) => {
     const own = client()
-    const consumer = own.consumer({ groupId: "g", topics: ["in"] })
+    const consumer = own.consumer({ group: "g", topics: ["in"] })
     const refusal = (error: unknown) => error instanceof ConfigError && /autoCommit: false/.test(error.message)
     await assert.rejects(own.producer({ transactionalId: "p" }).process(consumer, copy), refusal)
   })
@@ -175,7 +175,7 @@ test("after an abort, seekToCommitted returns the records after the committed of
     await client.producer().sendAll(["a", "b", "c"].map((value) => ({ topic: "in", value })))
     const consumer = consumerOf(client)
     const producer = client.producer({ transactionalId: "copy" })
-    const next = async (): Promise<string> => String((await consumer.poll({ max: 1, timeoutMs: 30_000 }))[0]?.value)
+    const next = async (): Promise<string> => String((await consumer.poll({ max: 1, timeout: 30_000 }))[0]?.value)
     for (const [value, end] of [
       ["a", "commit"],
       ["b", "abort"],
@@ -200,7 +200,7 @@ for (const [isolationLevel, idleMs, copies] of [
       const client = world.client()
       await client.producer().send({ topic: "first", value: "v" })
       const producer = client.producer({ transactionalId: "p" })
-      const first = consumerOf(client, { groupId: "first", topics: ["first"], until: "latest" })
+      const first = consumerOf(client, { group: "first", topics: ["first"], until: "latest" })
       const stage = (fails: boolean) =>
         producer.process(first, async (records, tx) => {
           await tx.sendAll(records.map(({ value }) => ({ topic: "in", value })))

@@ -8,19 +8,20 @@ import type { Env } from "../../core/env/env.js"
 import { type AcrossPartitions, acrossWaitOf } from "../consumer/batch-wait.js"
 import type { GroupConsumer } from "../consumer/group/group-consumer.js"
 import type { ConsumerRecord } from "../consumer/record.js"
-import { limitOption } from "../options/options.js"
+import { durationOption } from "../options/options.js"
 import { ClosedError, ConfigError, TransactionError } from "../errors.js"
 import { Handlers } from "../handlers/handlers.js"
 import { CallSizes } from "../progress/call-sizes.js"
 import type { Tracing } from "../tracing/tracing.js"
 import type { Transaction } from "./transaction.js"
 import type { Duration } from "../options/duration.js"
-import { type ReleasedProcessOptions, withReleasedNames } from "../options/released-names.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
+import { optionNames } from "../options/option-names.js"
 
 /** Receives records, by default of one partition. Their results are sent with the transaction. */
 export type RecordsHandler<R = ConsumerRecord> = (records: R[], transaction: Transaction) => unknown
 
-export interface ProcessOptions extends ReleasedProcessOptions, AcrossPartitions {
+export interface ProcessOptions extends AcrossPartitions {
   /**
    * How long a transaction takes more records, if there are any. Longer transactions are more efficient, and their
    * results are visible later. Default: "100ms".
@@ -53,10 +54,10 @@ export async function processInTransactions<R>(
   handler: RecordsHandler<R>,
   options: ProcessOptions,
 ): Promise<void> {
-  const { commitIntervalMs, max, signal } = withReleasedNames("call of process", options)
-  const intervalMs = limitOption("commitIntervalMs", commitIntervalMs, 100)
-  const acrossWaitMs = acrossWaitOf(options)
-  const polling = { acrossWaitMs, ...(max !== undefined && { max }), ...(signal !== undefined && { signal }) }
+  refuseUnknownOptions("process", options, optionNames.process)
+  const { commitInterval, max, signal } = options
+  const intervalMs = durationOption("commitInterval", commitInterval, 100)
+  const polling = { max, signal, acrossWaitMs: acrossWaitOf(options) }
   if (!("transactional" in consumer)) throw new ConfigError("the consumer has no group, so it cannot commit offsets")
   const { transactional, activity } = consumer
   const handlers = new Handlers(env, { ...consumer.calling, tracing })
@@ -71,7 +72,7 @@ export async function processInTransactions<R>(
       await handlers.withBatch(handler, records, transaction)
       if (signal?.aborted === true || env.clock.monotonicMs() >= endMs) break
       try {
-        records = await consumer.poll({ ...polling, timeoutMs: 0 })
+        records = await consumer.pollWith({ ...polling, timeoutMs: 0 })
       } catch (error) {
         // The records before the error are committed first.
         failure = error
@@ -90,7 +91,7 @@ export async function processInTransactions<R>(
     transactional.onStart = interrupt
     signal?.addEventListener("abort", interrupt)
     try {
-      return await consumer.poll({ ...polling, signal: interrupted.signal })
+      return await consumer.pollWith({ ...polling, signal: interrupted.signal })
     } finally {
       signal?.removeEventListener("abort", interrupt)
     }

@@ -97,7 +97,7 @@ test("no batch is in flight together with the first one of a partition, because 
     }
     const network = Object.assign(Object.create(env.network) as typeof env.network, { connect })
     const client = new ClientCore({ ...env, network }, { bootstrap: `${t.node.address}:9092` })
-    const producer = client.producer({ lingerMs: 0 })
+    const producer = client.producer({ linger: 0 })
     await producer.send({ topic: "t", value: "known", partition: 1 })
     const onTheirWay = async () => {
       const before = requests
@@ -185,7 +185,7 @@ for (const compression of ["none", "gzip", "snappy", "lz4", "zstd"] as const)
     }))
 
 test("after a broker is killed and restarted, it has every record once and in order", () =>
-  inWorld({ producer: { lingerMs: 1, batchBytes: 400 } }, async (t, producer) => {
+  inWorld({ producer: { linger: 1, batchBytes: 400 } }, async (t, producer) => {
     await t.createTopic("t", 2)
     const sent: Promise<unknown>[] = []
     for (let round = 0; round < 5; round++) {
@@ -205,7 +205,7 @@ test("after a broker is killed and restarted, it has every record once and in or
   }))
 
 test("records wait for a topic that does not exist yet, and fail if it is not created in time", () =>
-  inWorld({ producer: { maxBlockMs: 2_000 }, client: { allowAutoTopicCreation: false } }, async (t, producer) => {
+  inWorld({ producer: { maxBlock: 2_000 }, client: { allowAutoTopicCreation: false } }, async (t, producer) => {
     const early = producer.send({ topic: "t", value: "early" })
     const never = codeOf(producer.send({ topic: "never", value: "x" }))
     await t.passTime(500)
@@ -215,7 +215,7 @@ test("records wait for a topic that does not exist yet, and fail if it is not cr
   }))
 
 test("a record for a new partition is stored, and one for a partition that does not exist is refused", () =>
-  inWorld({ producer: { lingerMs: 0 } }, async (t, producer) => {
+  inWorld({ producer: { linger: 0 } }, async (t, producer) => {
     const admin = new ClientCore(t.clients.env, { bootstrap: `${t.node.address}:9092` }).admin()
     await t.createTopic("t", 1)
     await producer.send({ topic: "t", value: "a" })
@@ -239,7 +239,7 @@ test("a record for a new partition is stored, and one for a partition that does 
   }))
 
 test("a record that the broker refuses fails alone, and the records after it are stored", () =>
-  inWorld({ producer: { batchBytes: 256, lingerMs: 0 } }, async (t, producer) => {
+  inWorld({ producer: { batchBytes: 256, linger: 0 } }, async (t, producer) => {
     await t.createTopic("t", 1, { "max.message.bytes": "2000" })
     const sent = ["a", "x".repeat(3000), "b", "c"].map((value) => codeOf(producer.send({ topic: "t", value })))
     assert.deepEqual(await Promise.all(sent), ["stored", "MESSAGE_TOO_LARGE", "stored", "stored"])
@@ -260,7 +260,7 @@ test("if the memory is full, records wait for free memory, and none is lost", ()
   }))
 
 test("close stores the records that were sent before it, and refuses later ones", () =>
-  inWorld({ producer: { lingerMs: 10_000 } }, async (t, producer) => {
+  inWorld({ producer: { linger: 10_000 } }, async (t, producer) => {
     await t.createTopic()
     const sent = producer.send({ topic: "t", value: "last" })
     await producer.close()
@@ -269,12 +269,12 @@ test("close stores the records that were sent before it, and refuses later ones"
   }))
 
 test("without a broker, the error has the address and the reason", () =>
-  inWorld({ producer: { maxBlockMs: 1_000 }, client: { bootstrap: "10.0.0.9:1234" } }, async (_t, producer) => {
+  inWorld({ producer: { maxBlock: 1_000 }, client: { bootstrap: "10.0.0.9:1234" } }, async (_t, producer) => {
     await assert.rejects(producer.send({ topic: "t", value: "x" }), /10\.0\.0\.9:1234/)
   }))
 
 test("acks 0: a record is finished when it is sent, without an offset, and is stored in order next to acknowledged records", () =>
-  inWorld({ producer: { acks: 0, lingerMs: 0, batchBytes: 300, maxInFlightRequests: 5 } }, async (t, producer) => {
+  inWorld({ producer: { acks: 0, linger: 0, batchBytes: 300, maxInFlightRequests: 5 } }, async (t, producer) => {
     await t.createTopic()
     const client = new ClientCore(t.clients.env, { bootstrap: `${t.node.address}:9092` })
     const beside = client.producer({ acks: 0 })
@@ -292,7 +292,7 @@ test("acks 0: a record is finished when it is sent, without an offset, and is st
   }))
 
 test("acks 0: records that the broker refuses or that a kill destroys are lost, and later ones are stored after the earlier ones", () =>
-  inWorld({ producer: { acks: 0, lingerMs: 0, batchBytes: 256 } }, async (t, producer) => {
+  inWorld({ producer: { acks: 0, linger: 0, batchBytes: 256 } }, async (t, producer) => {
     await t.createTopic("t", 1, { "max.message.bytes": "2000" })
     for (const value of ["0", "x".repeat(3000), "1"]) {
       assert.equal(await codeOf(producer.send({ topic: "t", value })), "stored")
@@ -324,7 +324,7 @@ test("acks 0 cannot be idempotent, and other values are refused with a list of t
   }))
 
 test("an invalid record is refused with the name of its field, and waiting records are stored", () =>
-  inWorld({ producer: { lingerMs: 0 } }, async (t, producer) => {
+  inWorld({ producer: { linger: 0 } }, async (t, producer) => {
     const malformed: readonly [unknown, RegExp][] = [
       [undefined, /^record: undefined/],
       [{ value: "v" }, /^topic: /],
@@ -363,10 +363,7 @@ test("acks 0: a request that the broker refuses does not affect other requests o
     const publish = (event: SendEvent) => void (event.bytes < 2000 && attempts.push(event.attempts))
     const send = { hasSubscribers: true, publish }
     const client = new ClientCore(t.clients.env, { bootstrap: `${t.node.address}:9092` }, { ...unobserved, send })
-    const [unanswered, answered] = [
-      client.producer({ acks: 0, lingerMs: 0 }),
-      client.producer({ acks: 1, lingerMs: 0 }),
-    ]
+    const [unanswered, answered] = [client.producer({ acks: 0, linger: 0 }), client.producer({ acks: 1, linger: 0 })]
     for (let round = 0; round < 5; round++)
       await Promise.all([
         unanswered.send({ topic: "t", value: "x".repeat(3000) }),
@@ -401,7 +398,7 @@ test("sendAllSettled returns the offset or the error of each record at its index
   }))
 
 test("a signal ends the wait for a record: it is not sent if it was waiting for its topic or for more records", () =>
-  inWorld({ producer: { lingerMs: 50 } }, async (t, producer) => {
+  inWorld({ producer: { linger: 50 } }, async (t, producer) => {
     const stop = new AbortController()
     const reason = new Error("the user has gone")
     const { signal } = stop

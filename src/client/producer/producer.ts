@@ -10,9 +10,9 @@ import type { Env, Logger, Timer } from "../../core/env/env.js"
 import { resultWithin } from "../../core/env/waiting.js"
 import { batchHeaderBytes } from "../../core/protocol/batch-header.js"
 import { Errors, errorByCode } from "../../core/protocol/errors.js"
-import { type Abortable, unlessAborted } from "../abort.js"
+import { type Abortable, onlySignal, unlessAborted } from "../abort.js"
 import type { Cluster, TopicView } from "../cluster/cluster.js"
-import type { Duration } from "../options/duration.js"
+import { type Duration, optionMs } from "../options/duration.js"
 import { ClientError, ClosedError, ConfigError, notStored, TimeoutError } from "../errors.js"
 import { senderLog } from "../typed/json-losses.js"
 import { partitionOfKey } from "../../core/base/murmur2.js"
@@ -42,7 +42,7 @@ import { tickMs, WaitingRecords } from "./waiting-records.js"
 import { topicRefusal } from "../cluster/topic-refusal.js"
 import type { Tracing } from "../tracing/tracing.js"
 import { TracedDelivery } from "../tracing/traced-delivery.js"
-import { type ReleasedTimeout, withReleasedNames } from "../options/released-names.js"
+import { refuseUnknownOptions, unknownOptionIn } from "../options/unknown-options.js"
 
 export interface ProducerRecord {
   readonly topic: string
@@ -174,11 +174,17 @@ export class Producer implements AsyncDisposable {
    * Errors, each with `stored`: ConfigError for an invalid record; BrokerError if the broker refuses it; TimeoutError;
    * AuthenticationError; ClosedError; the signal's reason.
    */
-  send(record: ProducerRecord, { signal }: Abortable = {}): Promise<RecordMetadata> {
+  send(record: ProducerRecord, options: Abortable = {}): Promise<RecordMetadata> {
     this.options.tracing?.look()
     return new Promise((resolve, reject) =>
-      this.#accept(record, new PendingDelivery(resolve, reject), signal, this.#whyNoMore()),
+      this.#accept(record, new PendingDelivery(resolve, reject), options.signal, this.#refusalOf("send", options)),
     )
+  }
+
+  /** Returns the error of a call that can store none of its records. */
+  #refusalOf(call: string, options: Abortable): ClientError | undefined {
+    const problem = unknownOptionIn(call, options, onlySignal)
+    return problem === undefined ? this.#whyNoMore() : notStored(new ConfigError(problem))
   }
 
   /**
@@ -189,9 +195,10 @@ export class Producer implements AsyncDisposable {
    * records is stored. The exception are errors that only the cluster can detect: an invalid topic, or a partition that
    * does not exist.
    */
-  async sendAll(records: readonly ProducerRecord[], { signal }: Abortable = {}): Promise<RecordMetadata[]> {
+  async sendAll(records: readonly ProducerRecord[], options: Abortable = {}): Promise<RecordMetadata[]> {
     if (!Array.isArray(records)) throw noArray()
-    let error: unknown = signal?.aborted === true ? signal.reason : this.#whyNoMore()
+    const { signal } = options
+    let error: unknown = signal?.aborted === true ? signal.reason : this.#refusalOf("sendAll", options)
     for (let index = 0; error === undefined && index < records.length; index++) error = this.#problemOf(records[index]!)
     if (error !== undefined && this.options.tracing?.look()) this.options.tracing.refused(records, error)
     if (error !== undefined)
@@ -208,10 +215,10 @@ export class Producer implements AsyncDisposable {
    * Sends records in order. Resolves when each is stored or has failed, and rejects only if `records` is not an array.
    * For many records, this is faster than one promise per record. Errors of single records: as `send`.
    */
-  sendAllSettled(records: readonly ProducerRecord[], { signal }: Abortable = {}): Promise<Settled> {
+  sendAllSettled(records: readonly ProducerRecord[], options: Abortable = {}): Promise<Settled> {
     if (!Array.isArray(records)) return Promise.reject(noArray())
-    const refused = this.#whyNoMore()
-    return this.#settle(records, (record, delivery) => this.#accept(record, delivery, signal, refused))
+    const refused = this.#refusalOf("sendAllSettled", options)
+    return this.#settle(records, (record, delivery) => this.#accept(record, delivery, options.signal, refused))
   }
 
   /**
@@ -523,6 +530,7 @@ export class Producer implements AsyncDisposable {
    * the meantime. Errors: the signal's reason. The records are sent in any case.
    */
   async flush(options: Abortable = {}): Promise<void> {
+    refuseUnknownOptions("flush", options, onlySignal)
     if (this.#isEmptied) return
     this.#sender.hurry(true)
     try {
@@ -544,8 +552,9 @@ export class Producer implements AsyncDisposable {
    * Sends the remaining records for at most `timeout` (default: `deliveryTimeout`). Records that are left then fail
    * with ClosedError.
    */
-  close(options: { readonly timeout?: Duration } & ReleasedTimeout = {}): Promise<void> {
-    const { timeoutMs = this.options.deliveryTimeoutMs } = withReleasedNames("call", options)
+  close(options: { readonly timeout?: Duration } = {}): Promise<void> {
+    refuseUnknownOptions("close", options, { timeout: true })
+    const timeoutMs = optionMs("timeout", options.timeout ?? this.options.deliveryTimeoutMs)
     this.#closing ??= boundedStop(this.#close(timeoutMs)).finally(this.closed)
     return this.#closing
   }

@@ -6,8 +6,8 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms))
 
 test("a batch that the former leader stored without responding is not stored again, however many batches were sent in the meantime", async () => {
   await simulate({ seed: 1, brokers: 3, topics: { t: 9 } }, async ({ broker, client }) => {
-    const own = client({ requestTimeoutMs: 500, metadataMaxAgeMs: 50 })
-    const producer = own.producer({ lingerMs: 0 })
+    const own = client({ requestTimeout: 500, metadataMaxAge: 50 })
+    const producer = own.producer({ linger: 0 })
     const admin = own.admin()
     const [topic] = await admin.describeTopics(["t"])
     assert.ok(topic?.error === undefined)

@@ -26,14 +26,14 @@ const inScene = async (story: (t: Scene) => Promise<void>, version = 2, settings
       ])
       assert.equal(changed?.error, undefined)
     }
-    const own = client({ requestTimeoutMs: 5_000, metadataMaxAgeMs: 1_000 })
+    const own = client({ requestTimeout: 5_000, metadataMaxAge: 1_000 })
     const create = (config: Partial<TransactionalProducerConfig> = {}) =>
-      own.producer({ transactionalId: "payments", lingerMs: 0, ...config })
+      own.producer({ transactionalId: "payments", linger: 0, ...config })
     const committed = async (topic = "t") => {
       const reader = client().consumer({ topics: [topic], from: "earliest", isolationLevel: "read_committed" })
       const values: string[] = []
       for (;;) {
-        const records = await reader.poll({ timeoutMs: 2_000 })
+        const records = await reader.poll({ timeout: 2_000 })
         if (records.length === 0) break
         values.push(...records.map(({ value }) => String(value)))
       }
@@ -154,7 +154,7 @@ test("an option or consumer that transactions cannot use is refused, and the err
   inScene(async ({ create, client }) => {
     for (const config of [{ idempotent: false }, { acks: 1 }] as object[])
       assert.throws(() => create(config), /transactionalId: it needs idempotent: true and acks: "all"/)
-    const patient = create({ transactionalId: "patient", transactionTimeoutMs: 3_600_000 })
+    const patient = create({ transactionalId: "patient", transactionTimeout: 3_600_000 })
     const refused = await errorOf(patient.begin())
     assert.match(refused.message, /transactionTimeout is larger than the broker's transaction\.max\.timeout\.ms/)
     const single = client().consumer({ topics: ["t"] }) as object as GroupConsumer
@@ -166,7 +166,7 @@ test("an option or consumer that transactions cannot use is refused, and the err
 
 test("a transaction that exceeds its time limit can be aborted, and the producer continues", () =>
   inScene(async ({ create, sleep, committed }) => {
-    const producer = create({ transactionalId: "slow", transactionTimeoutMs: 1_000 })
+    const producer = create({ transactionalId: "slow", transactionTimeout: 1_000 })
     const tx = await producer.begin()
     await tx.send({ topic: "t", value: "a" })
     await sleep(2_000)
@@ -180,16 +180,16 @@ test("a transaction that exceeds its time limit can be aborted, and the producer
 test("a record that is not stored in time ends its transaction, not the producer", () =>
   inScene(async ({ producer, create, committed }) => {
     assert.ok(producer)
-    const short = create({ transactionalId: "short", maxBlockMs: 1_000 })
+    const short = create({ transactionalId: "short", maxBlock: 1_000 })
     const error = await errorOf(short.transaction((tx) => tx.send({ topic: "t", partition: 7, value: "a" })))
     assert.equal(error.nextStep, "abort")
     await short.transaction((tx) => tx.send({ topic: "t", value: "b" }))
     assert.deepEqual(await committed(), ["b"])
   }))
 
-test("a transaction whose commit gets no response until maxBlockMs is over needs a new producer", () =>
+test("a transaction whose commit gets no response until maxBlock is over needs a new producer", () =>
   inScene(async ({ broker, create, committed }) => {
-    const producer = create({ transactionalId: "other", maxBlockMs: 2_000 })
+    const producer = create({ transactionalId: "other", maxBlock: 2_000 })
     const tx = await producer.begin()
     await tx.send({ topic: "t", value: "a" })
     const lost = broker.faults.on({ api: "EndTxn" }, { drop: "answer" })
@@ -250,7 +250,7 @@ test("a commit waits for typed records that are not awaited, and fails if one ca
 
 test("a record that is sent after the call of commit is refused, and is in no transaction", () =>
   inScene(async ({ create, committed }) => {
-    const producer = create({ transactionalId: "late", lingerMs: 100 })
+    const producer = create({ transactionalId: "late", linger: 100 })
     const tx = await producer.begin()
     void tx.send({ topic: "t", value: "a" })
     const committing = tx.commit()

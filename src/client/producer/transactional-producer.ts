@@ -257,7 +257,7 @@ export class TransactionalProducer implements AsyncDisposable {
     this.#renewal.close()
     if (this.#current?.isOpen === true && this.#ruin === undefined)
       await within(this.env.timers, lastAbortMs, this.#abort(this.#current))
-    await this.#producer.close({ timeoutMs: 0 })
+    await this.#producer.close({ timeout: 0 })
     this.#requests.close()
   }
 

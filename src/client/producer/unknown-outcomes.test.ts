@@ -23,7 +23,7 @@ const inScene = (config: ProducerConfig, story: (scene: Scene) => Promise<void>)
     let errorCode: number = Errors.NONE
     const env = refusingStored(t.clients.env, () => errorCode)
     const client = new ClientCore(env, { bootstrap: `${t.node.address}:9092` })
-    const producer = client.producer({ lingerMs: 0, deliveryTimeoutMs: 1_000, ...config })
+    const producer = client.producer({ linger: 0, deliveryTimeout: 1_000, ...config })
     await producer.send({ topic: "t", value: "begin" })
     await story({ t, producer, refuse: (code) => (errorCode = code) })
     await client.close()
@@ -108,7 +108,7 @@ test("an error says that a record was not stored only if this is certain", () =>
     refuse(Errors.NOT_LEADER_OR_FOLLOWER)
     const closed = resultOf(producer.send({ topic: "t", value: "b" }))
     await t.passTime(5)
-    await producer.close({ timeoutMs: 1 })
+    await producer.close({ timeout: 1 })
     assert.match(await closed, /closed, and the record may have been stored/)
     assert.deepEqual(await t.readAll(), ["begin", "a", "b"])
   }))
@@ -118,7 +118,7 @@ test("if the log has lost its end, batches in flight have a permanent gap before
     async (t) => {
       await t.createTopic("t", 1)
       const client = new ClientCore(t.clients.env, { bootstrap: `${t.node.address}:9092` })
-      const producer = client.producer({ lingerMs: 0 })
+      const producer = client.producer({ linger: 0 })
       const send = (value: string) => resultOf(producer.send({ topic: "t", value }))
       await send("kept")
       const changes = [{ name: "ottla.flush.policy", value: "memory" }]

@@ -31,7 +31,7 @@ test("a new producer accepts 150,000 small records, in one call or in single cal
 
 if (isLong)
   test("a refused call has stored nothing", () =>
-    inWorld({ maxBlockMs: 1_000, bufferBytes: 1 << 20 }, async (t, producer) => {
+    inWorld({ maxBlock: 1_000, bufferBytes: 1 << 20 }, async (t, producer) => {
       for (const [bad, code] of [
         [{ topic: "t", value: 7 }, "INVALID_CONFIG"],
         [{ topic: "t", value: "x".repeat(2 << 20) }, "RECORD_TOO_LARGE"],
@@ -46,7 +46,7 @@ if (isLong)
     }))
 
 test("records that wait for their topic do not delay other topics", () =>
-  inWorld({ maxBlockMs: 1_000 }, async (t, producer) => {
+  inWorld({ maxBlock: 1_000 }, async (t, producer) => {
     const missing = producer.send({ topic: "missing", value: "x" })
     missing.catch(() => {})
     const beganMs = t.world.nowMs
@@ -56,7 +56,7 @@ test("records that wait for their topic do not delay other topics", () =>
   }))
 
 test("a list that takes longer than maxBlock is stored as long as there is progress", () =>
-  inWorld({ maxBlockMs: 300, bufferBytes: 4096, batchBytes: 1024, lingerMs: 100 }, async (t, producer) => {
+  inWorld({ maxBlock: 300, bufferBytes: 4096, batchBytes: 1024, linger: 100 }, async (t, producer) => {
     const values = Array.from({ length: 100 }, (_, number) => `${number} ${"x".repeat(900)}`)
     const beganMs = t.world.nowMs
     t.node.disk.options.syncLatencyNs = { least: 20e6, spread: 0 }

@@ -3,7 +3,6 @@ import { defaultDeadLetterTopic } from "../../core/config/letter-topics.js"
 import { isNotFound } from "../admin/routing.js"
 import type { ClientCore } from "../core.js"
 import { ConfigError, optionError } from "../errors.js"
-import { refuseUnknownOptions } from "../options/option-names.js"
 import { limitOption } from "../options/options.js"
 import type { Producer } from "../producer/producer.js"
 import { deliveryMsMax } from "./redrive/appends.js"
@@ -20,6 +19,8 @@ import { OffsetSet } from "./redrive/offset-set.js"
 import { previewRedrive } from "./redrive/preview.js"
 import { Progress, redriveGroupOf } from "./redrive/progress.js"
 import { Redrive } from "./redrive/redrive.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
+import { optionNames } from "../options/option-names.js"
 
 export { type DeadLetter, unreadableHeader } from "./redrive/letters.js"
 
@@ -73,7 +74,7 @@ export class DeadLetters {
     private readonly producer: (deliveryTimeoutMs: number) => Producer,
     options: DeadLetterOptions,
   ) {
-    refuseUnknownOptions("call of deadLetters", options)
+    refuseUnknownOptions("deadLetters", options, optionNames.deadLetters)
     this.#group = groupOption(options.group)
     this.topic = options.deadLetterTopic ?? deadLetterTopicOf(this.#group)
     if (typeof this.topic !== "string" || this.topic === "")
@@ -194,7 +195,7 @@ export class DeadLetters {
 
 /** Errors: ConfigError. */
 function selectionOf(options: RedriveOptions, maxDefault = Number.POSITIVE_INFINITY): Selection {
-  refuseUnknownOptions("call of peek, count or drop", options)
+  refuseUnknownOptions("a call of peek, count or drop", options, optionNames.letterSelection)
   const { ids, signal } = options
   if (ids !== undefined && !Array.isArray(ids)) throw new ConfigError("ids: it is not a list")
   for (const id of ids ?? []) placeOfId(id)
@@ -203,7 +204,7 @@ function selectionOf(options: RedriveOptions, maxDefault = Number.POSITIVE_INFIN
 
 /** Errors: ConfigError. */
 function sendBackOptions(options: SendBackOptions): { selection: Selection; includeOutdated: boolean } {
-  refuseUnknownOptions("call of redrive", options)
+  refuseUnknownOptions("redrive", options, optionNames.redrive)
   const { includeOutdated = false, ...rest } = options
   if (typeof includeOutdated !== "boolean") throw new ConfigError("includeOutdated: it is neither true nor false")
   return { selection: selectionOf(rest), includeOutdated }

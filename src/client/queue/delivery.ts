@@ -3,10 +3,11 @@ import type { Env } from "../../core/env/env.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import { durationMs } from "../options/duration.js"
 import { ClientError, ConfigError } from "../errors.js"
-import { refuseUnknownOptions } from "../options/option-names.js"
 import { Ack, type AckListener, type Lock, LockLostError } from "./lock.js"
 import { holdMsMax, type LockKeeper } from "./lock-keeper.js"
 import type { ReleaseOptions } from "./options.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
+import { optionNames } from "../options/option-names.js"
 
 /**
  * A record and its lock. While the lock lasts, no other member of the group receives the record. Call one of `accept`,
@@ -106,7 +107,7 @@ export class LockedRecord implements Delivery {
   }
 
   async release(options: ReleaseOptions = {}): Promise<void> {
-    refuseUnknownOptions("call of release", options)
+    refuseUnknownOptions("release", options, optionNames.release)
     const { delay = 0 } = options
     const delayMs = durationMs(delay)
     if (delayMs > holdMsMax && !this.lock.partition.isQueue)

@@ -56,7 +56,7 @@ export async function warnOfSkippedRecords(
 ): Promise<string[]> {
   const lines: string[] = []
   if (settings[resetSetting] === "earliest") return lines
-  const call = { signal, timeoutMs: warningStepMs }
+  const call = { signal, timeout: warningStepMs }
   try {
     const own = (await admin.describeConfigs([{ type: "group", name: group, keys: [resetSetting] }], call))[0]!
     if (own.error !== undefined || own.configs[0]?.value !== "latest") return lines

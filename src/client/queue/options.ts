@@ -4,12 +4,12 @@ import type { RetryOptions } from "../consumer/group/failed-records.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import type { Duration } from "../options/duration.js"
 import { ConfigError } from "../errors.js"
-import { checkedOptions } from "../options/option-names.js"
-import { limitOption } from "../options/options.js"
+import { durationOption, limitOption } from "../options/options.js"
 import type { GroupSettings } from "./group-settings.js"
 import { ruleOptions } from "./rules.js"
 import { type ReadTopic, type ReadTopics, topicsOption } from "../options/read-topics.js"
-import type { ReleasedQueueOptions, ReleasedQueueRunOptions } from "../options/released-names.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
+import { optionNames } from "../options/option-names.js"
 
 /** A limit for all workers of a queue together. */
 export interface QueueLimit {
@@ -20,7 +20,7 @@ export interface QueueLimit {
   readonly concurrency?: number | undefined
 }
 
-export interface QueueConfig<T extends ReadTopic = ReadTopic> extends ReleasedQueueOptions {
+export interface QueueConfig<T extends ReadTopic = ReadTopic> {
   /** The name of the share group. No consumer group may have the same name. */
   readonly group: string
   /** Names, or typed topics. The handler of `run` gets the records of a typed topic decoded. */
@@ -58,14 +58,11 @@ export interface ReleaseOptions {
   readonly delay?: Duration
 }
 
-export interface QueueContext {
+export interface JobContext {
   /** Aborts when the lock of the record is lost, or when `timeout` or `stopTimeout` is over. */
   readonly signal: AbortSignal
   /** How often the group has got this record: 1 the first time. Deliveries to workers that crashed count too. */
   readonly attempt: number
-}
-
-export interface JobContext extends QueueContext {
   /**
    * Ends the handler by throwing. The job frees its place, returns after the delay, and uses up no attempt. It needs
    * Ottla's brokers. Errors: ConfigError.
@@ -74,10 +71,8 @@ export interface JobContext extends QueueContext {
 }
 
 export type JobHandler<R = ConsumerRecord> = (record: R, context: JobContext) => unknown
-/** A handler that does not use `later`. */
-export type QueueHandler<R = ConsumerRecord> = (record: R, context: QueueContext) => unknown
 
-export interface QueueRunOptions extends ReleasedQueueRunOptions {
+export interface QueueRunOptions {
   /** Number of handlers at the same time. Default: 8. */
   readonly concurrency?: number | undefined
   /**
@@ -112,8 +107,8 @@ export function groupOption(group: string): string {
 }
 
 /** Errors: ConfigError. */
-export function queueOptions(given: QueueConfig, bytesMax: number): CheckedQueueConfig {
-  const config = checkedOptions("queue", given)
+export function queueOptions(config: QueueConfig, bytesMax: number): CheckedQueueConfig {
+  refuseUnknownOptions("a queue", config, optionNames.queue)
   const { topics, from, isolationLevel } = config
   const group = groupOption(config.group)
   if (!Array.isArray(topics) || topics.length === 0) throw new ConfigError("topics: name at least one topic, in a list")
@@ -135,6 +130,6 @@ export function queueOptions(given: QueueConfig, bytesMax: number): CheckedQueue
       ...ruleOptions(config),
     },
     maxBytes: limitOption("maxBytes", config.maxBytes, 50 << 20, 1, bytesMax),
-    maxBlockMs: limitOption("maxBlockMs", config.maxBlockMs, 60_000, 1),
+    maxBlockMs: durationOption("maxBlock", config.maxBlock, 60_000, 1),
   }
 }

@@ -36,7 +36,7 @@ for (const [what, first] of [
     await world.create({ "share.partition.max.record.locks": "100" })
     for (let batch = 0; batch < 6; batch++) await world.send(...numbered(50))
     let done = 0
-    const options = { concurrency: 50, retry: { delayMs: 600_000 }, stopTimeoutMs: 0 }
+    const options = { concurrency: 50, retry: { delay: 600_000 }, stopTimeout: 0 }
     void world.queue().run(({ offset }) => (offset === 0n ? first() : done++), options)
     await until(() => done === 299)
   })
@@ -53,7 +53,7 @@ story(
     for (const forMs of [2_000, 2_000, 2_000, 60_000]) {
       const queue = world.queue()
       void queue.run(({ value }, { attempt }) => calls.push(`${value}${attempt}`) && fails(), {
-        retry: { delayMs: 60_000 },
+        retry: { delay: 60_000 },
       })
       await sleep(forMs)
       await queue.close()
@@ -68,7 +68,7 @@ story("a job can have more attempts than the limit of deliveries", async (world)
   await world.create()
   await world.send("a")
   await assert.rejects(world.queue().run(fails, { retry: { attempts: 1_001 } }), /1001 is more than 1000/)
-  void world.queue().run(fails, { retry: { attempts: 40, delayMs: 1, delayMaxMs: 1 } })
+  void world.queue().run(fails, { retry: { attempts: 40, delay: 1, maxDelay: 1 } })
   await until(() => world.deadLetters.count())
   assert.equal((await world.deadLetters.peek())[0]!.deliveryCount, 40)
 })
@@ -78,11 +78,11 @@ plainStory("attempts must be below the limit of deliveries", async (world) => {
   await assert.rejects(world.queue().run(fails, { retry: { attempts: 5 } }), /attempts: 5 is not below .*limit = 5/)
 })
 
-story("at timeoutMs the signal aborts, the attempt has failed, and a late result changes nothing", async (world) => {
+story("at timeout the signal aborts, the attempt has failed, and a late result changes nothing", async (world) => {
   await world.create()
   await world.send("a")
   const reasons: string[] = []
-  const options = { concurrency: 1, timeoutMs: 500, retry: { attempts: 2, delayMs: 0 } }
+  const options = { concurrency: 1, timeout: 500, retry: { attempts: 2, delay: 0 } }
   void world.queue().run((_, { signal }) => sleep(700).then(() => reasons.push(signal.reason?.code)), options)
   await until(() => reasons.length === 2)
   assert.deepEqual(reasons, ["TIMED_OUT", "TIMED_OUT"])
@@ -156,7 +156,7 @@ async function runUntilKilled(simulated: SimulatedWorld, done: Set<string>, afte
     done.add(value)
   }
   const queue = new QueueWorld(client, "q").queue()
-  queue.run(({ value }) => handler(String(value)), { stopTimeoutMs: 0 }).catch(() => {})
+  queue.run(({ value }) => handler(String(value)), { stopTimeout: 0 }).catch(() => {})
   const endMs = Date.now() + 15_000
   await until(() => isKilled || Date.now() > endMs)
   void client.close()
@@ -187,7 +187,7 @@ for (const tell of [story, plainStory]) {
     await world.create()
     await world.send(...numbered(8))
     let running = 0
-    void world.queue().run((_, { attempt }) => (attempt < 4 ? fails() : ++running && never()), { stopTimeoutMs: 0 })
+    void world.queue().run((_, { attempt }) => (attempt < 4 ? fails() : ++running && never()), { stopTimeout: 0 })
     await until(() => running === 8, 15_000)
   })
 
@@ -196,7 +196,7 @@ for (const tell of [story, plainStory]) {
     await world.send("bad")
     for (let start = 0; start < 2; start++) await runUntilKilled(simulated, new Set(), 0)
     const startsMs: number[] = []
-    void world.queue().run(() => startsMs.push(Date.now()) && never(), { stopTimeoutMs: 0 })
+    void world.queue().run(() => startsMs.push(Date.now()) && never(), { stopTimeout: 0 })
     await until(() => startsMs.length === 1)
     await world.send("next")
     await until(() => startsMs.length === 2, 35_000)
@@ -286,7 +286,7 @@ for (const [attempts, isAhead] of [
       await world.create()
       await world.send(...numbered(200))
       let started = 0
-      const options = { retry: { attempts }, stopTimeoutMs: 0 }
+      const options = { retry: { attempts }, stopTimeout: 0 }
       void world.queue().run(() => (++started > 100 ? never() : undefined), options)
       await until(() => started === 108)
       await sleep(200)
@@ -312,7 +312,7 @@ story("a job loses no attempt while the schema registry is not available", async
   const calls: string[] = []
   for (const comesBack of [false, true]) {
     await using queue = world.client.queue({ group: "q", topics, from: "earliest" })
-    void queue.run(({ value }, { attempt }) => calls.push(`${value}${attempt}`), { timeoutMs: 1_000 })
+    void queue.run(({ value }, { attempt }) => calls.push(`${value}${attempt}`), { timeout: 1_000 })
     await sleep(60_000)
     isAvailable = comesBack
     await sleep(10_000)

@@ -17,8 +17,7 @@ import { ClientError, ConfigError } from "../errors.js"
 import { type Excuse, excusedLine, excusedPauseMs, type RecordHandler, type RunOfCalls } from "../handlers/call.js"
 import { Handlers, notCalled, stopMsDefault } from "../handlers/handlers.js"
 import { thrownText } from "../thrown-text.js"
-import { checkedOptions } from "../options/option-names.js"
-import { limitOption, numberOption } from "../options/options.js"
+import { durationOption, limitOption, numberOption } from "../options/options.js"
 import type { Producer } from "../producer/producer.js"
 import { LoopTurn } from "../progress/loop-turn.js"
 import { StuckRecords } from "../progress/stuck-records.js"
@@ -38,6 +37,9 @@ import type { ShareMember, Taker } from "./share-member.js"
 import { StartGate } from "./start-gate.js"
 import { storeLetter } from "./store-letter.js"
 import type { Tracing } from "../tracing/tracing.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
+import { optionNames } from "../options/option-names.js"
+import { optionMs } from "../options/duration.js"
 
 export interface RunParts {
   readonly env: Env
@@ -91,17 +93,18 @@ export class QueueRun implements Taker {
     private readonly options: QueueRunOptions,
   ) {
     if (typeof handler !== "function") throw new ConfigError("run: the handler is not a function")
-    const { timeoutMs = Number.POSITIVE_INFINITY, stopTimeoutMs } = checkedOptions("run of a queue", options)
+    refuseUnknownOptions("a run of a queue", options, optionNames.queueRun)
+    const timeoutMs = optionMs("timeout", options.timeout ?? Number.POSITIVE_INFINITY)
     const { env, admin, config, producer, retryTopicOf } = parts
     const { group: groupId, topics } = config
     const { retry: given = {}, deadLetterTopic = deadLetterTopicOf(groupId) } = options
     const retry = typeof given === "object" && given ? { ...given, attempts: given.attempts ?? attemptsDefault } : given
     this.#concurrency = numberOption("concurrency", options.concurrency, concurrencyDefault, 1, recordsMax)
-    this.#stopTimeoutMs = limitOption("stopTimeoutMs", stopTimeoutMs, stopMsDefault)
+    this.#stopTimeoutMs = durationOption("stopTimeout", options.stopTimeout, stopMsDefault)
     this.#deadLetterTopic = deadLetterTopic
     this.#failures = new FailedRecords({ env, groupId, topics, producer, retryTopicOf }, { retry, deadLetterTopic })
     this.#attempts = new Attempts(env, admin, groupId, given.attempts)
-    const limitMs = timeoutMs === Number.POSITIVE_INFINITY ? undefined : limitOption("timeoutMs", timeoutMs, 0, 1)
+    const limitMs = timeoutMs === Number.POSITIVE_INFINITY ? undefined : limitOption("timeout", timeoutMs, 0, 1)
     this.handlers = new Handlers(env, {
       group: groupId,
       turn: new LoopTurn(env),

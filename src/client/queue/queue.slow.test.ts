@@ -140,7 +140,7 @@ story("a deleted topic is an error after maxBlock, and a new one of its name is 
   await using client = simulated.client({ allowAutoTopicCreation: false })
   await world.create()
   await world.send("a")
-  const queue = new QueueWorld(client, "q").queue({ maxBlockMs: 3_000 })
+  const queue = new QueueWorld(client, "q").queue({ maxBlock: 3_000 })
   const [a] = await queue.receive()
   await world.client.admin().deleteTopics(["q"])
   await assert.rejects(a!.accept(), { code: "LOCK_LOST" })
@@ -211,7 +211,7 @@ story("a handler that does not end in time is aborted, and its record is release
     stop.abort()
     return new Promise(() => {})
   }
-  await queue.run(handler, { signal: stop.signal, stopTimeoutMs: 500 })
+  await queue.run(handler, { signal: stop.signal, stopTimeout: 500 })
   assert.match(signal!.reason.message, /stopTimeout/)
   assert.deepEqual(seen(await queue.receive({ wait: 100 })), ["a2"])
 })
@@ -255,11 +255,11 @@ plainStory(
   },
 )
 
-story("a worker that starts before its broker waits for it, for at most maxBlockMs", async (world, { broker }) => {
+story("a worker that starts before its broker waits for it, for at most maxBlock", async (world, { broker }) => {
   await world.create()
   await world.send("a")
   await broker.stop()
-  await assert.rejects(world.queue({ maxBlockMs: 2_000 }).run(fails), { code: "CONNECTION_FAILED" })
+  await assert.rejects(world.queue({ maxBlock: 2_000 }).run(fails), { code: "CONNECTION_FAILED" })
   void world.queue().run(() => {})
   await sleep(20_000)
   await broker.restart()
@@ -322,7 +322,7 @@ story("a damaged record is set aside without content, and is not sent back", asy
   await world.create()
   await world.send("damaged")
   let calls = 0
-  void world.queue().run(() => void calls++, { retry: { delayMs: 1 } })
+  void world.queue().run(() => void calls++, { retry: { delay: 1 } })
   await broker.until.groupLag("q")
   const [letter] = await world.deadLetters.peek()
   assert.deepEqual([calls, letter!.isUnreadable, letter!.record.value, letter!.deliveryCount], [0, true, null, 4])
@@ -340,12 +340,12 @@ story("invalid options are refused with their names", async (world) => {
   const queue = world.queue()
   await assert.rejects(queue.receive({ max: 0 }), /max: 0 /)
   await assert.rejects(queue.receive({ wait: "soon" }), /not a duration/)
-  await assert.rejects(queue.receive(10 as never), /the options of a call of receive are an object, not 10/)
+  await assert.rejects(queue.receive(10 as never), /the options of receive are an object, not 10/)
   assert.throws(() => world.client.queue(undefined as never), { name: "ConfigError" })
   await world.send("a")
   const [a] = await queue.receive()
-  await assert.rejects(a!.release("1s" as never), /options of a call of release/)
-  await assert.rejects(a!.release({ delayMs: 1 } as never), /delayMs: a call of release has no such option/)
+  await assert.rejects(a!.release("1s" as never), /options of release/)
+  await assert.rejects(a!.release({ delayMs: 1 } as never), /delayMs: release has no such option/)
   await assert.rejects(queue.run(fails, { concurrency: 0 }), /concurrency: 0 /)
   await assert.rejects(queue.run(fails, { deadLetterTopic: "q" }), /deadLetterTopic: /)
   await assert.rejects(world.send({ value: "v", delay: "soon" }), /delay: "soon" /)

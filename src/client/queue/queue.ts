@@ -8,14 +8,13 @@
 import { boundedStop } from "../../core/env/bounded-stops.js"
 import type { Env } from "../../core/env/env.js"
 import { pause } from "../../core/env/waiting.js"
-import { type Abortable, unlessAborted } from "../abort.js"
+import { type Abortable, onlySignal, unlessAborted } from "../abort.js"
 import { Admin } from "../admin/admin.js"
 import type { Cluster } from "../cluster/cluster.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import { durationMs } from "../options/duration.js"
 import { ClosedError, ConfigError, TimeoutError } from "../errors.js"
 import { Closing } from "../handlers/closing.js"
-import { refuseUnknownOptions } from "../options/option-names.js"
 import { numberOption } from "../options/options.js"
 import type { Producer } from "../producer/producer.js"
 import { QueueDefiner } from "./define-queue.js"
@@ -33,6 +32,8 @@ import { noShareGroups } from "./share-membership.js"
 import { thrownText } from "../thrown-text.js"
 import type { Tracing } from "../tracing/tracing.js"
 import { failed, type Status, starting, stopped, waiting, working } from "../status.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
+import { optionNames } from "../options/option-names.js"
 
 export interface QueueOwner {
   /** Creates a producer for dead letters, which the queue closes. */
@@ -152,7 +153,8 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
    * would otherwise end before the first assignment. A new group with "latest" starts during this call; with Apache
    * Kafka only if `run` or `receive` waits too. Errors: as `receive`; the signal's reason.
    */
-  ready(options: Abortable = {}): Promise<void> {
+  async ready(options: Abortable = {}): Promise<void> {
+    refuseUnknownOptions("ready", options, onlySignal)
     const member = this.#member
     // A broker decides what "latest" is after the first fetch, when it has loaded the state of the partition.
     const opensSessions = this.options.settings["share.auto.offset.reset"] !== "earliest"
@@ -182,7 +184,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
    * a missing topic; AuthenticationError; ConfigError; ClosedError.
    */
   async receive(options: ReceiveOptions = {}): Promise<Delivery[]> {
-    refuseUnknownOptions("call of receive", options)
+    refuseUnknownOptions("receive", options, optionNames.receive)
     const { wait = Number.POSITIVE_INFINITY, signal } = options
     const max = numberOption("max", options.max, 1, 1, recordsMax)
     const waitMs = wait === Number.POSITIVE_INFINITY ? wait : durationMs(wait)

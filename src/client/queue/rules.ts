@@ -6,17 +6,18 @@ import type { Admin } from "../admin/admin.js"
 import { brokerCapabilities } from "../cluster/capabilities.js"
 import type { Cluster } from "../cluster/cluster.js"
 import { ClientError, ConfigError } from "../errors.js"
-import { refuseUnknownOptions } from "../options/option-names.js"
-import { durationOption } from "../options/released-names.js"
 import { warningStepMs } from "../skipped-records.js"
 import { type GroupSettings, readGroupSettings } from "./group-settings.js"
 import type { CheckedQueueConfig, QueueConfig, QueueLimit } from "./options.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
+import { optionNames } from "../options/option-names.js"
+import { optionMs } from "../options/duration.js"
 
 const perMsMax = 86_400_000
 const countMax = 2 ** 31 - 1
 
 function limitSettings(limit: QueueLimit): GroupSettings {
-  refuseUnknownOptions("limit", limit)
+  refuseUnknownOptions("a limit", limit, optionNames.limit)
   const { jobs, per, concurrency } = limit
   for (const [name, count] of Object.entries({ jobs, concurrency }))
     if (count !== undefined && !(Number.isInteger(count) && count >= 1 && count <= countMax))
@@ -25,7 +26,7 @@ function limitSettings(limit: QueueLimit): GroupSettings {
     throw new ConfigError(
       'limit: jobs and per belong together, as in { jobs: 10, per: "1s" }. For jobs at once, use concurrency',
     )
-  const perMs = Math.ceil(durationOption("limit.per", per ?? 1000))
+  const perMs = Math.ceil(optionMs("limit.per", per ?? 1000))
   if (!(perMs >= 1 && perMs <= perMsMax)) throw new ConfigError(`limit.per: ${per} is not between 1 ms and a day`)
   return {
     [ruleSettings.jobs]: `${jobs ?? 0}`,
@@ -92,7 +93,7 @@ export async function warnOfStoredRules(
   const keys = Object.values(ruleSettings).filter((name) => !(name in settings) && name !== ruleSettings.isPaused)
   if (keys.length === 0) return []
   const [own] = await admin
-    .describeConfigs([{ type: "group", name: group, keys }], { signal, timeoutMs: warningStepMs })
+    .describeConfigs([{ type: "group", name: group, keys }], { signal, timeout: warningStepMs })
     .catch((error: unknown) => (error instanceof ClientError ? [] : Promise.reject(error)))
   if (own === undefined || own.error !== undefined) return []
   const rules = queueRulesOf((key) => own.configs.find(({ name }) => name === key)?.value ?? undefined)

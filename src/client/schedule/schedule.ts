@@ -6,10 +6,9 @@
 import { inspect } from "node:util"
 import { isValidTopicName } from "../../core/base/ids.js"
 import { backoffMs, deferred } from "../../core/env/waiting.js"
-import type { Abortable } from "../abort.js"
+import { type Abortable, onlySignal } from "../abort.js"
 import { inBackground } from "../background.js"
 import { ClosedError, ConfigError } from "../errors.js"
-import { refuseUnknownOptions } from "../options/option-names.js"
 import type { ReadTopic, Sent } from "../options/read-topics.js"
 import type { ProducerRecord } from "../producer/producer.js"
 import type { Headers } from "../producer/producer-batch.js"
@@ -22,6 +21,8 @@ import { overdueMs } from "./listed-schedule.js"
 import type { Scheduler } from "./scheduler.js"
 import { type Found, type PlannedRule, schedulesTopic, type StoredSchedule } from "./stored-ticks.js"
 import type { Change } from "./tick-log.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
+import { optionNames } from "../options/option-names.js"
 
 export interface ScheduleConfig<T extends ReadTopic = ReadTopic> {
   /** Schedules with the same name and topic in a cluster are one schedule. */
@@ -96,7 +97,7 @@ export class RunningSchedule implements Schedule {
     private readonly scheduler: Scheduler,
     config: ScheduleConfig,
   ) {
-    refuseUnknownOptions("schedule", config)
+    refuseUnknownOptions("a schedule", config, optionNames.schedule)
     const { name, cron, timeZone = "UTC", topic, key, value, headers = [] } = config
     if (typeof name !== "string" || name === "" || name.length > nameLengthMax || `${Buffer.from(name)}` !== name)
       throw new ConfigError(`name: a schedule needs a name of 1 to ${nameLengthMax} characters`)
@@ -131,7 +132,9 @@ export class RunningSchedule implements Schedule {
     return this.#step === "running" ? working : starting("the schedule is not stored yet")
   }
 
-  async run({ signal }: Abortable = {}): Promise<void> {
+  async run(options: Abortable = {}): Promise<void> {
+    refuseUnknownOptions("a run of a schedule", options, onlySignal)
+    const { signal } = options
     if (this.#failure !== undefined) throw this.#failure
     if (this.#step === "closed" || this.#step === "removed") throw new ClosedError("the schedule")
     if (signal?.aborted === true) return this.close()

@@ -2,11 +2,12 @@
 import { type ReadCheck, readChecks, type SchemaType } from "../../core/schema/format.js"
 import type { CodecContext } from "../typed/codecs.js"
 import { ConfigError } from "../errors.js"
-import { refuseUnknownOptions } from "../options/option-names.js"
 import { SchemaOptionError } from "./errors.js"
 import type { ReferenceChoice } from "./references.js"
 import type { RegistryClient, VersionChoice } from "./registry-client.js"
 import type { RegistryOptions } from "./transport.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
+import { optionNames } from "../options/option-names.js"
 
 export interface SubjectContext extends CodecContext {
   /** Avro's full name, the `title` of a JSON Schema, or the full name of the Protobuf message. */
@@ -56,7 +57,7 @@ const isNumber = (value: unknown): boolean =>
 
 /** Returns the schema that the options contain. Errors: ConfigError. */
 export function checkedLiteral(options: SchemaOptions): Literal | undefined {
-  refuseUnknownOptions("schema", options)
+  refuseUnknownOptions("a schema", options, optionNames.schema)
   const { avro, json, protobuf, subject, subjectStrategy = "topic", version, id } = options
   if ([avro, json, protobuf].filter((each) => each !== undefined).length > 1)
     throw new ConfigError("schema: give only one of avro, json and protobuf")

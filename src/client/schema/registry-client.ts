@@ -9,6 +9,7 @@ import { type SchemaReference, type SchemaType, schemaTypes } from "../../core/s
 import { SchemaOptionError, SchemaRegistryError } from "./errors.js"
 import { LoadingCache } from "./loading-cache.js"
 import type { RegistryTransport } from "./transport.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
 
 export interface SchemaText {
   readonly schemaType: SchemaType
@@ -137,12 +138,16 @@ export class RegistryClient {
   }
 
   /** Lists the subjects. With `deleted`, also those that are soft-deleted. */
-  async subjects({ deleted }: Flag<"deleted"> = {}): Promise<string[]> {
+  async subjects(options: Flag<"deleted"> = {}): Promise<string[]> {
+    refuseUnknownOptions("subjects", options, { deleted: true })
+    const { deleted } = options
     return this.#call("GET", withQuery("/subjects", { deleted }), listOf(stringOf))
   }
 
   /** Lists the version numbers of a subject. With `deleted`, also those that are soft-deleted. */
-  async versions(subject: string, { deleted }: Flag<"deleted"> = {}): Promise<number[]> {
+  async versions(subject: string, options: Flag<"deleted"> = {}): Promise<number[]> {
+    refuseUnknownOptions("versions", options, { deleted: true })
+    const { deleted } = options
     return this.#call("GET", withQuery(`${subjectPath(subject)}/versions`, { deleted }), listOf(numberOf))
   }
 
@@ -150,8 +155,10 @@ export class RegistryClient {
   async version(
     subject: string,
     version: VersionChoice = "latest",
-    { deleted }: Flag<"deleted"> = {},
+    options: Flag<"deleted"> = {},
   ): Promise<SchemaVersion> {
+    refuseUnknownOptions("version", options, { deleted: true })
+    const { deleted } = options
     return this.#call("GET", withQuery(versionPath(subject, version), { deleted }), versionOf)
   }
 
@@ -181,13 +188,17 @@ export class RegistryClient {
   }
 
   /** Adds a schema to a subject, and returns its id. If the subject already has the schema, nothing changes. */
-  async register(subject: string, schema: NewSchema, { normalize }: Flag<"normalize"> = {}): Promise<number> {
+  async register(subject: string, schema: NewSchema, options: Flag<"normalize"> = {}): Promise<number> {
+    refuseUnknownOptions("register", options, { normalize: true })
+    const { normalize } = options
     const path = withQuery(`${subjectPath(subject)}/versions`, { normalize })
     return this.#call("POST", path, (json) => numberOf(objectOf(json)?.id), requestOf(schema))
   }
 
   /** Finds the version of the subject that has this schema. */
-  async lookUp(subject: string, schema: NewSchema, { normalize }: Flag<"normalize"> = {}): Promise<SchemaVersion> {
+  async lookUp(subject: string, schema: NewSchema, options: Flag<"normalize"> = {}): Promise<SchemaVersion> {
+    refuseUnknownOptions("lookUp", options, { normalize: true })
+    const { normalize } = options
     return this.#call("POST", withQuery(subjectPath(subject), { normalize }), versionOf, requestOf(schema))
   }
 
@@ -195,8 +206,10 @@ export class RegistryClient {
   async compatibility(
     subject: string,
     schema: NewSchema,
-    { version, normalize }: Flag<"normalize"> & { readonly version?: VersionChoice | undefined } = {},
+    options: Flag<"normalize"> & { readonly version?: VersionChoice | undefined } = {},
   ): Promise<CompatibilityResult> {
+    refuseUnknownOptions("compatibility", options, { version: true, normalize: true })
+    const { version, normalize } = options
     const target = version === undefined ? `${subjectPath(subject)}/versions` : versionPath(subject, version)
     const path = withQuery(`/compatibility${target}`, { verbose: true, normalize })
     try {
@@ -234,7 +247,9 @@ export class RegistryClient {
   }
 
   /** Changes the mode. `force` allows IMPORT although there are schemas. */
-  async setMode(mode: RegistryMode, subject?: string, { force }: Flag<"force"> = {}): Promise<void> {
+  async setMode(mode: RegistryMode, subject?: string, options: Flag<"force"> = {}): Promise<void> {
+    refuseUnknownOptions("setMode", options, { force: true })
+    const { force } = options
     await this.#call("PUT", withQuery(scopePath("/mode", subject), { force }), objectOf, { mode })
   }
 
@@ -247,12 +262,16 @@ export class RegistryClient {
    * Deletes a subject. Returns the deleted versions. Their ids can still be read. `permanent` removes what was deleted
    * before.
    */
-  async deleteSubject(subject: string, { permanent }: Flag<"permanent"> = {}): Promise<number[]> {
+  async deleteSubject(subject: string, options: Flag<"permanent"> = {}): Promise<number[]> {
+    refuseUnknownOptions("deleteSubject", options, { permanent: true })
+    const { permanent } = options
     return this.#call("DELETE", withQuery(subjectPath(subject), { permanent }), listOf(numberOf))
   }
 
   /** Deletes one version of a subject, and resolves with its number. */
-  async deleteVersion(subject: string, version: VersionChoice, { permanent }: Flag<"permanent"> = {}): Promise<number> {
+  async deleteVersion(subject: string, version: VersionChoice, options: Flag<"permanent"> = {}): Promise<number> {
+    refuseUnknownOptions("deleteVersion", options, { permanent: true })
+    const { permanent } = options
     return this.#call("DELETE", withQuery(versionPath(subject, version), { permanent }), numberOf)
   }
 

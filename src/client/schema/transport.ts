@@ -2,13 +2,14 @@
 import type { Env, NetworkError, WebMethod } from "../../core/env/env.js"
 import { backoffMs, pause } from "../../core/env/waiting.js"
 import { hasFunctions, presentValues } from "../../core/security/renewal.js"
-import { ConfigError, optionError } from "../errors.js"
-import { checkedOptions } from "../options/option-names.js"
+import { optionError } from "../errors.js"
 import { checkTls, hasTlsFunctions, presentTls, type TlsOptions } from "../options/security-options.js"
 import { isRegistryCode, isRetriableStatus, SchemaRegistryError } from "./errors.js"
 import type { Duration } from "../options/duration.js"
-import type { ReleasedOptionalTimeout } from "../options/released-names.js"
 import type { Renewable } from "../options/renewable.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
+import { optionNames } from "../options/option-names.js"
+import { durationOption, numberOption } from "../options/options.js"
 
 export interface RegistryResponse {
   readonly status: number
@@ -27,7 +28,7 @@ export const registryHeaders: Readonly<Record<string, string>> = {
   "confluent-accept-unknown-properties": "true",
 }
 
-export interface RegistryOptions extends ReleasedOptionalTimeout {
+export interface RegistryOptions {
   /** Addresses of one registry, as an array or separated by commas. They may contain `user:password@`. */
   readonly url: string | readonly string[]
   readonly username?: string | undefined
@@ -43,7 +44,6 @@ export interface RegistryOptions extends ReleasedOptionalTimeout {
 }
 
 const defaults = { timeoutMs: 15_000, retries: 3 }
-const timeoutMsMax = 2 ** 31 - 1
 const retriesMax = 1000
 const retryMs = { first: 100, max: 5000 }
 const responseBytesMax = 256 << 20
@@ -75,15 +75,10 @@ export function registryAddresses(urls: RegistryOptions["url"]): Address[] {
   })
 }
 
-function check(options: Renewable<RegistryOptions>): void {
-  const { username, password, token, tls, timeoutMs = defaults.timeoutMs, retries = defaults.retries } = options
+function checkLogin({ username, password, token, tls }: Renewable<RegistryOptions>): void {
   if ((username === undefined) !== (password === undefined))
     throw optionError("registry", "give both username and password")
   if (username !== undefined && token !== undefined) throw optionError("registry", "give a password or a token")
-  if (!Number.isInteger(timeoutMs) || timeoutMs < 1 || timeoutMs > timeoutMsMax)
-    throw new ConfigError(`timeoutMs: give a whole number from 1 to ${timeoutMsMax}`)
-  if (!Number.isInteger(retries) || retries < 0 || retries > retriesMax)
-    throw new ConfigError(`retries: give a whole number from 0 to ${retriesMax}`)
   if (tls !== undefined) checkTls(tls)
 }
 
@@ -124,12 +119,14 @@ function isFromElsewhere({ status, body }: RegistryResponse): boolean {
 /** Errors: ConfigError. The transport rejects with SchemaRegistryError. */
 export function webTransport(
   { web, timers, random }: Pick<Env, "web" | "timers" | "random">,
-  given: Renewable<RegistryOptions>,
+  options: Renewable<RegistryOptions>,
 ): RegistryTransport {
-  const options = checkedOptions("schema registry", given)
-  check(options)
+  refuseUnknownOptions("a schema registry", options, optionNames.registry)
+  const timeoutMs = durationOption("timeout", options.timeout, defaults.timeoutMs, 1)
+  const retries = numberOption("retries", options.retries, defaults.retries, 0, retriesMax)
+  checkLogin(options)
   if (web === undefined) throw optionError("registry", "the simulated network has no HTTP")
-  const { tls, timeoutMs = defaults.timeoutMs, retries = defaults.retries } = options
+  const { tls } = options
   const isRenewed = hasFunctions(options, userNames) || (tls !== undefined && hasTlsFunctions(tls))
   const addresses = registryAddresses(options.url)
   /** The address that has answered last. */

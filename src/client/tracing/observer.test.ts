@@ -28,11 +28,11 @@ test("requests, sent batches and read batches are published with their errors, o
     const address = `${t.node.address}:9092`
     const client = new ClientCore(
       t.clients.env,
-      { bootstrap: address, requestTimeoutMs: 1_000 },
+      { bootstrap: address, requestTimeout: 1_000 },
       { request, send, batch },
     )
     await t.createTopic("t", 1, { "max.message.bytes": "2000" })
-    const producer = client.producer({ deliveryTimeoutMs: 3_000 })
+    const producer = client.producer({ deliveryTimeout: 3_000 })
     const consumer = client.consumer({ topics: ["t"], from: "earliest" })
     await producer.send({ topic: "t", value: "unheard" })
     assert.equal((await consumer.poll()).length, 1)

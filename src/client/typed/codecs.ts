@@ -11,6 +11,7 @@ import type { Headers } from "../producer/producer-batch.js"
 import { warnOfLoss } from "./json-losses.js"
 import { type StandardSchema, validate } from "./standard-schema.js"
 import { validateStored } from "./stored-dates.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
 
 /** `T` is the type that is read. `Sent` is the type that is sent, if it differs. */
 export interface Codec<T, Sent = T> {
@@ -73,9 +74,10 @@ type SentBy<Output, Input> = unknown extends Input ? Output : Input
  */
 export function json<Output = unknown, Input = unknown>(
   schema?: StandardSchema<Output, Input>,
-  { logicalTypes = false }: { readonly logicalTypes?: boolean } = {},
+  options: { readonly logicalTypes?: boolean } = {},
 ): Codec<Output, SentBy<Output, Input>> {
-  if (logicalTypes) return jsonCodec(schema, { parse: parseJson, stringify: printJson })
+  refuseUnknownOptions("json", options, { logicalTypes: true })
+  if (options.logicalTypes) return jsonCodec(schema, { parse: parseJson, stringify: printJson })
   const codec = jsonCodec(schema, JSON)
   jsonCodecs.set(codec, schema)
   return codec

@@ -1,6 +1,6 @@
 /** A topic whose keys and values have types: converts records before they are sent and after they are read. */
 import type { Logger } from "../../core/env/env.js"
-import type { Abortable } from "../abort.js"
+import { type Abortable, onlySignal } from "../abort.js"
 import type { Codec, CodecContext, TopicCodec } from "./codecs.js"
 import type { RecordReader } from "../consumer/record-reader.js"
 import type { ConsumerRecord } from "../consumer/record.js"
@@ -10,6 +10,7 @@ import type { ProducerRecord, RecordMetadata } from "../producer/producer.js"
 import { detailsOf, problemOfShape } from "../producer/record-problems.js"
 import { SchemaOptionError, SchemaRegistryError } from "../schema/errors.js"
 import { encodeIn, senderLog } from "./json-losses.js"
+import { refuseUnknownOptions, unknownOptionIn } from "../options/unknown-options.js"
 
 /**
  * `K` and `V` are the types that are read. `SentK` and `SentV` are the types that are sent, if a codec accepts other
@@ -74,6 +75,7 @@ export class Topic<K, V, SentK = K, SentV = V, _Name extends string = string> {
     readonly name: string,
     readonly codecs: TopicCodecs<K, V, SentK, SentV>,
   ) {
+    refuseUnknownOptions("a typed topic", codecs, { key: true, value: true })
     this.#key = inTopic(codecs.key, { topic: name, part: "key" })
     this.#value = inTopic(codecs.value, { topic: name, part: "value" })
     this.#place = `the topic ${name}`
@@ -152,6 +154,8 @@ export class Topic<K, V, SentK = K, SentV = V, _Name extends string = string> {
     record: TypedProducerRecord<SentK, SentV>,
     options: Abortable = {},
   ): Promise<RecordMetadata> {
+    const problem = unknownOptionIn("send", options, onlySignal)
+    if (problem !== undefined) return Promise.reject(notStored(new ConfigError(problem)))
     const encoded = this.#encodedInOrder(producer, record)
     if (!(encoded instanceof Promise)) return producer.send(encoded, options)
     return producer.sendEncoded?.(encoded) ?? encoded.then((ready) => producer.send(ready, options))
@@ -189,11 +193,10 @@ export class Topic<K, V, SentK = K, SentV = V, _Name extends string = string> {
    */
   async *read(
     consumer: RecordReader,
-    {
-      onInvalid,
-      signal,
-    }: { readonly onInvalid?: (error: CodecError) => void | Promise<void>; readonly signal?: AbortSignal } = {},
+    options: { readonly onInvalid?: (error: CodecError) => void | Promise<void>; readonly signal?: AbortSignal } = {},
   ): AsyncGenerator<TypedRecord<K, V>> {
+    refuseUnknownOptions("read", options, { onInvalid: true, signal: true })
+    const { onInvalid, signal } = options
     // Decoded records would look invalid, and `onInvalid` would skip them all.
     if (consumer.hasTypedTopics)
       throw new ConfigError(`read: this consumer already decodes its records. Give it topics: ["${this.name}"]`)

@@ -103,7 +103,7 @@ export const benchConsume = (io: Io, flags: BenchFlags, topic: string): Promise<
     const beganMs = env.clock.monotonicMs()
     const progress = new Progress(env.clock, "records", Math.min(flags.records, there), io.stderr)
     while (records < flags.records && !isAtEnd()) {
-      for (const { key, value } of await consumer.poll({ timeoutMs: 200 })) {
+      for (const { key, value } of await consumer.poll({ timeout: 200 })) {
         records++
         bytes += (key?.length ?? 0) + (value?.length ?? 0)
       }

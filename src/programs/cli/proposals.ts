@@ -15,12 +15,12 @@ export async function proposals(io: Io, what: "topic" | "group" | "subject", par
   let client: Client | undefined
   try {
     if (what === "subject") {
-      const registry = await registryFor(io, commandEnv(io), {}, { timeoutMs: waitMs, retries: 0 })
+      const registry = await registryFor(io, commandEnv(io), {}, { timeout: waitMs, retries: 0 })
       // A shell would print or run other characters.
       return (await registry.subjects()).filter((name) => name.startsWith(partial) && /^[\w.:/@+-]+$/.test(name))
     }
-    client = new Client({ ...(await clientOptionsFor(io, commandEnv(io), {})), requestTimeoutMs: waitMs, logger: {} })
-    const admin = client.impatientAdmin({ timeoutMs: waitMs })
+    client = new Client({ ...(await clientOptionsFor(io, commandEnv(io), {})), requestTimeout: waitMs, logger: {} })
+    const admin = client.impatientAdmin({ timeout: waitMs })
     const names =
       what === "topic"
         ? (await admin.listTopics()).map(({ name }) => name)

@@ -42,7 +42,7 @@ async function firstValue(by: Interface, broker: Broker, topic: string, groupId?
     if ((await topicOf(broker, topic)) !== undefined) await broker.produce(topic, "new")
     return isOver
   }
-  return (await Promise.all([first, broker.until.is("a record is read", store, { timeoutMs: "1 min" })]))[0]
+  return (await Promise.all([first, broker.until.is("a record is read", store, { timeout: "1 min" })]))[0]
 }
 
 async function valuesAfterAbort(by: Interface, broker: Broker, isolation?: "read_committed"): Promise<unknown> {

@@ -18,7 +18,7 @@ test("an error about an option names the flag", () => {
 })
 
 test("an option without a flag keeps its name", () => {
-  assert.equal(reasonOf(optionError("lingerMs", "too long")), "lingerMs: too long")
+  assert.equal(reasonOf(optionError("linger", "too long")), "linger: too long")
 })
 
 test("an error about missing security says where to configure it", () => {

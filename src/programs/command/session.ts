@@ -76,7 +76,7 @@ export async function runSession(
         ...(await clientOptionsFor(io, env, flags)),
       }
       client = new Client({ ...clientOptions, tracing: false })
-      const admin = client.impatientAdmin({ timeoutMs: commandTimeoutMs })
+      const admin = client.impatientAdmin({ timeout: commandTimeoutMs })
       return command({ client, clientOptions, admin, env, io, say: sayLine })
     },
     async () => client?.close(),

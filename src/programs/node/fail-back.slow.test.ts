@@ -175,10 +175,10 @@ test("a group that has members at a fail-back is corrected when they have left, 
     await b.send(["b1", "b2", "b3"])
     const groups = ["both", "here"]
     for (const groupId of groups) await a.commit(groupId, 4)
-    const consumers = groups.map((groupId) => a.client.consumer({ groupId, topics: [topic], autoCommit: false }))
-    for (const consumer of consumers) await consumer.poll({ timeoutMs: 10_000 })
+    const consumers = groups.map((groupId) => a.client.consumer({ group: groupId, topics: [topic], autoCommit: false }))
+    for (const consumer of consumers) await consumer.poll({ timeout: 10_000 })
     await a.follow(b, { failBack: true })
-    await assert.rejects(a.admin.mirrors.promote(mirrorName, { timeoutMs: 20_000 }), /both.*members/)
+    await assert.rejects(a.admin.mirrors.promote(mirrorName, { timeout: 20_000 }), /both.*members/)
     a.crash(1)
     await a.start(1)
     for (const consumer of consumers) await consumer.close()

@@ -86,8 +86,8 @@ test("records that wait behind refused ones, or for memory, also fail with the r
   onSmallDisk(async (t, _user, client) => {
     takeFreeSpace(t.disk)
     const producer = client.producer({
-      deliveryTimeoutMs: 3000,
-      maxBlockMs: 1000,
+      deliveryTimeout: 3000,
+      maxBlock: 1000,
       bufferBytes: 8 << 20,
       compression: "none",
     })

@@ -116,14 +116,14 @@ for (const letterCase of ["ignored", "lowered"] as const) {
       const client = new ClientCore(t.clients.env, { bootstrap: `${t.addressOf(1)}:${clientPort}` })
       const names = ["Orders", "orders", "__Cluster_metadata"]
       await client.admin().createTopics(names.map((name) => ({ name, assignments: [[2]] })))
-      const producer = client.producer({ deliveryTimeoutMs: 2000 })
+      const producer = client.producer({ deliveryTimeout: 2000 })
       await producer.send({ topic: "Orders", value: "A1" })
       await t.stop(2)
       await t.start(2, ofBroker)
       for (const topic of names.slice(1)) await assert.rejects(producer.send({ topic, value: "b1" }))
       await client.admin().deleteTopics(names.slice(1))
       await producer.send({ topic: "Orders", value: "A2" })
-      const records = await client.consumer({ topics: ["Orders"], from: "earliest" }).poll({ timeoutMs: 5000 })
+      const records = await client.consumer({ topics: ["Orders"], from: "earliest" }).poll({ timeout: 5000 })
       assert.deepEqual(
         records.map(({ value }) => String(value)),
         ["A1", "A2"],

@@ -13,7 +13,7 @@ test("a follower copies a batch that takes longer on its link than replica.socke
     t.world.network.slowLink("node-1", "node-2", { least: 50_000_000, spread: 0 })
     const beganMs = t.world.nowMs
     await client
-      .producer({ compression: "none", deliveryTimeoutMs: 15_000 })
+      .producer({ compression: "none", deliveryTimeout: 15_000 })
       .send({ topic: "t", value: Buffer.alloc(400_000) })
     assert.ok(t.world.nowMs - beganMs > 4000)
     await client.close()

@@ -188,7 +188,7 @@ for (const seed of byTier([1, 2], [1, 2, 3, 4]))
           })
           const found: string[] = []
           while (found.length < committed.length) {
-            const records = await consumer.poll({ timeoutMs: 20_000 })
+            const records = await consumer.poll({ timeout: 20_000 })
             assert.ok(records.length > 0, `partition ${partition} has ${found.length} of ${committed.length} values`)
             found.push(...records.map(({ value }) => `${value}`))
           }

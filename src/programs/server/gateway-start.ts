@@ -52,7 +52,7 @@ export type Service =
   | ({ readonly kind: "console" } & ConsoleFlags)
 
 /** A page waits for these requests. */
-const registryLimits = { timeoutMs: 5000, retries: 1 }
+const registryLimits = { timeout: 5000, retries: 1 }
 
 const serviceNames = {
   gateway: "HTTP API",

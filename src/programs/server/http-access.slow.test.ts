@@ -80,7 +80,7 @@ const first = async (results: Promise<readonly { readonly error?: Error | undefi
   if (error !== undefined) throw error
 }
 const send = (client: ClientCore) => client.producer().send({ topic: "t", value: "v" })
-const read = (client: ClientCore) => client.consumer({ topics: ["t"], from: "earliest" }).poll({ timeoutMs: 5000 })
+const read = (client: ClientCore) => client.consumer({ topics: ["t"], from: "earliest" }).poll({ timeout: 5000 })
 const describeGroup = (client: ClientCore) => first(client.admin().describeGroups(["g"]))
 const describeTopic = (client: ClientCore) => first(client.admin().describeTopics(["t"]))
 
@@ -172,7 +172,7 @@ for (const [name, acls] of Object.entries(rights))
       assert.equal(printed.includes('"type":"rows"'), (await byKafka(read)) === "done", printed)
 
       const asMember = await byKafka((client) =>
-        client.consumer({ groupId: "g", topics: ["t"], autoCommit: false }).poll({ timeoutMs: 5000 }),
+        client.consumer({ group: "g", topics: ["t"], autoCommit: false }).poll({ timeout: 5000 }),
       )
       let [result, consumerId] = ["done", ""]
       for (const [route, body] of memberSteps) {

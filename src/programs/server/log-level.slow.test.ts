@@ -22,7 +22,7 @@ test("the process of a running query follows a change of the node's log level", 
   const value = '{"page":"a"}'
   await producer.send({ topic: "visits", key: "a", value })
   const results = client.consumer({ topics: ["PAGES"], from: "earliest" })
-  await broker.until("the query runs", async () => (await results.poll({ timeoutMs: 500 })).length > 0)
+  await broker.until("the query runs", async () => (await results.poll({ timeout: 500 })).length > 0)
   const changed = await runOttla(["config", "set", "logger/1", "root=WARN", "--bootstrap-server", broker.bootstrap])
   assert.equal(changed.out, "logger/1 root: ERROR -> WARN\n")
   await broker.until("the query logs a warning", async () => {

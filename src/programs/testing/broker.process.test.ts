@@ -40,7 +40,7 @@ test("a broker serves its clients in memory", async () => {
 
 test("a test can read committed records only, and the ends of transactions are not counted as records", async () => {
   await using broker = await createBroker({ topics: { t: 1 } })
-  const producer = broker.client().producer({ transactionalId: "payments", lingerMs: 0 })
+  const producer = broker.client().producer({ transactionalId: "payments", linger: 0 })
   await producer.transaction((tx) => tx.send({ topic: "t", value: "a" }))
   await assert.rejects(
     producer.transaction(async (tx) => {
@@ -52,8 +52,8 @@ test("a test can read committed records only, and the ends of transactions are n
   await broker.until.records("t", 1, isolation)
   assert.deepEqual(values(await broker.records("t", isolation)), ["a"])
   assert.deepEqual(values(await broker.records("t")), ["a", "aborted"])
-  await assert.rejects(broker.until.records("t", 3, { timeoutMs: 50 }), /Topic t holds 2 records/)
-  await assert.rejects(broker.until.records("t", 2, { ...isolation, timeoutMs: 50 }), /Topic t holds 1 records/)
+  await assert.rejects(broker.until.records("t", 3, { timeout: 50 }), /Topic t holds 2 records/)
+  await assert.rejects(broker.until.records("t", 2, { ...isolation, timeout: 50 }), /Topic t holds 1 records/)
 })
 
 test("a broker with a port serves TCP clients, and clients in memory see the same data", async () => {
@@ -77,7 +77,7 @@ test("a broker with a port serves TCP clients, and clients in memory see the sam
 
 test("three brokers with ports connect to each other there, and store a record immediately", async () => {
   await using broker = await createBroker({ brokers: 3, port: 0, topics: { t: 1 } })
-  const producer = broker.client().producer({ deliveryTimeoutMs: 5_000 })
+  const producer = broker.client().producer({ deliveryTimeout: 5_000 })
   assert.equal((await producer.send({ topic: "t", value: "v" })).offset, 0n)
 })
 
@@ -180,7 +180,7 @@ test("an unknown option or a wrong value is refused, and the error names the opt
   await assert.rejects(createBroker({ brokers: 2 as 1 }), /brokers: 2 is not supported/)
   await assert.rejects(
     createBroker({ topic: {} } as object),
-    /unknown option topic; the options are port, http, storage/,
+    /topic: createBroker has no such option. .* port, http, storage/,
   )
   await assert.rejects(createBroker({ settings: { "log.retention.hour": 1 } }), /did you mean log.retention.hours/)
   await assert.rejects(createBroker({ port: 70_000 }), /port: 70000 is not a port number/)
@@ -223,7 +223,7 @@ test("a broker that is not closed does not keep the process alive, but a waiting
   const forgotten = run(`const broker = await createBroker({ topics: { t: 1 } }); console.log("made")`)
   assert.deepEqual([forgotten.status, forgotten.stdout], [0, "made\n"])
   const waiting = run(`const broker = await createBroker({ topics: { t: 1 } })
-    await broker.client().producer({ lingerMs: 200 }).send({ topic: "t", value: "x" })
+    await broker.client().producer({ linger: 200 }).send({ topic: "t", value: "x" })
     console.log("stored")`)
   assert.deepEqual([waiting.status, waiting.stdout], [0, "stored\n"])
 })
@@ -235,7 +235,7 @@ for (const isClosing of [false, true])
     const [client, producer] = [broker.client(), broker.client().producer()]
     const [begun, released] = [deferred(), deferred()]
     let offset: bigint | undefined
-    const running = client.consumer({ groupId: "g", topics: ["in"], from: "earliest" }).run(async ({ value }) => {
+    const running = client.consumer({ group: "g", topics: ["in"], from: "earliest" }).run(async ({ value }) => {
       begun.resolve()
       await released.promise
       await client.admin().listTopics()

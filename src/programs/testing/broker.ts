@@ -27,12 +27,13 @@ import { copyObjects, putObjects, type StoredObjects } from "./stored-objects.js
 import { Observer, type RecordsOptions, type TopicSpec, type TopicState } from "./observer.js"
 import type { RealWorld } from "./real-world.js"
 import { manualClientDefaults, manualProducerDefaults, pauseMsMax } from "./short-pauses.js"
-import { TestStreams, type TestStreamsConfig, type TestStreamsOptions } from "./streams.js"
+import { TestStreams, type TestStreamsConfig } from "./streams.js"
 import { Until } from "./until.js"
 import type { RegistryClient } from "../../client/schema/registry-client.js"
 import type { TestRegistry } from "./registry.js"
 import type { TestUser } from "./security.js"
 import type { Renewable } from "../../client/options/renewable.js"
+import { refuseUnknownOptions } from "../../client/options/unknown-options.js"
 
 /** The HTTP API of a test broker. */
 export interface HttpApi {
@@ -213,7 +214,7 @@ export class Broker implements AsyncDisposable {
    * Starts a process of a stream application on a machine of its own, with the broker's network and clock. Closing the
    * broker closes it. Errors: those of `new Streams` and of its `start`.
    */
-  async streams(topology: Topology, options: Renewable<TestStreamsConfig | TestStreamsOptions>): Promise<TestStreams> {
+  async streams(topology: Topology, options: Renewable<TestStreamsConfig>): Promise<TestStreams> {
     this.#mustBeOpen()
     const { cluster, failures, applications } = this.parts
     const streams = new TestStreams(cluster, topology, options, (reason) => failures.push(reason))
@@ -249,6 +250,7 @@ export class Broker implements AsyncDisposable {
   records(topic: string, options?: RecordsOptions): Promise<ConsumerRecord[]>
   records(topic: ReadTopic, options: RecordsOptions = {}): Promise<unknown[]> {
     this.#mustBeOpen()
+    refuseUnknownOptions("records", options, { isolationLevel: true })
     return typeof topic === "string" ? this.#observer.records(topic, options) : this.#decoded(topic, options)
   }
 
@@ -275,7 +277,7 @@ export class Broker implements AsyncDisposable {
         bootstrap: this.parts.cluster.internalBootstrap,
         clientId: "ottla-testing",
       })
-      this.#own = { client, producer: client.producer({ lingerMs: 0 }) }
+      this.#own = { client, producer: client.producer({ linger: 0 }) }
     }
     const complete: ProducerRecord[] = []
     for (const record of records.flat() as RecordToStore[]) {
@@ -318,7 +320,9 @@ export class Broker implements AsyncDisposable {
   }
 
   /** Kills brokers immediately, without a clean shutdown. */
-  async crash({ broker, power = false }: CrashOptions = {}): Promise<void> {
+  async crash(options: CrashOptions = {}): Promise<void> {
+    refuseUnknownOptions("crash", options, { broker: true, power: true })
+    const { broker, power = false } = options
     this.#mustBeOpen()
     if (power) this.#mustBeInMemory("crash: power")
     const { cluster } = this.parts

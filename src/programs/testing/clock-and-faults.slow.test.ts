@@ -40,7 +40,7 @@ test("after eight days pass at once, retention has deleted the old records", asy
 test("with a manual clock, time does not pass by itself", async () => {
   await using broker = await createBroker({ clock: "manual", topics: { t: 1 } })
   const before = broker.clock.nowMs
-  const producer = broker.client().producer({ lingerMs: 1000 })
+  const producer = broker.client().producer({ linger: 1000 })
   let isStored = false
   const sent = producer.send({ topic: "t", value: "x" }).then(() => {
     isStored = true
@@ -60,7 +60,7 @@ test("timers run in the order in which they are due, and the effects of one come
   const order: string[] = []
   const sending = [300, 100, 200].map((lingerMs) =>
     client
-      .producer({ lingerMs })
+      .producer({ linger: lingerMs })
       .send({ topic: "t", value: `${lingerMs}` })
       .then(() => order.push(`${lingerMs}`)),
   )
@@ -117,7 +117,7 @@ test("an acknowledged record survives a power cut", async () => {
 test("the third produce request gets the chosen error, and the client retries it", async () => {
   await using broker = await createBroker({ topics: { t: 1 } })
   const fault = broker.faults.on({ api: "Produce", nth: 3 }, { error: "NOT_LEADER_OR_FOLLOWER" })
-  const producer = broker.client().producer({ lingerMs: 0 })
+  const producer = broker.client().producer({ linger: 0 })
   for (const value of ["1", "2", "3", "4"]) await producer.send({ topic: "t", value })
   assert.equal(fault.count, 1)
   assert.deepEqual(values(await broker.records("t")), ["1", "2", "3", "4"])
@@ -127,7 +127,7 @@ test("a lost response or a closed connection does not store a record twice", asy
   for (const action of [{ drop: "answer" }, { close: "answer" }, { drop: true }, { close: true }] as const) {
     await using broker = await createBroker({ topics: { t: 1 }, clock: "manual" })
     const fault = broker.faults.on({ api: "Produce", nth: 1 }, action)
-    const producer = broker.client({ requestTimeoutMs: 5_000 }).producer({ lingerMs: 0 })
+    const producer = broker.client({ requestTimeout: 5_000 }).producer({ linger: 0 })
     const sent = producer.send({ topic: "t", value: "once" })
     await broker.clock.advance("30 s")
     await sent
@@ -138,7 +138,7 @@ test("a lost response or a closed connection does not store a record twice", asy
 
 test("a delayed request delays its response and the later requests of the connection", async () => {
   await using broker = await createBroker({ topics: { t: 1 }, clock: "manual" })
-  const producer = broker.client().producer({ lingerMs: 0 })
+  const producer = broker.client().producer({ linger: 0 })
   await producer.send({ topic: "t", value: "0" })
   broker.faults.on({ api: "Produce", nth: 1 }, { delayMs: 500 })
   const order: string[] = []
@@ -154,7 +154,7 @@ test("off ends one fault, and clear ends all", async () => {
   await using broker = await createBroker({ topics: { t: 1 } })
   const refused = { error: "TOPIC_AUTHORIZATION_FAILED" } as const
   const fault = broker.faults.on({ api: "Produce" }, refused)
-  const producer = broker.client().producer({ lingerMs: 0 })
+  const producer = broker.client().producer({ linger: 0 })
   await assert.rejects(producer.send({ topic: "t", value: "x" }), { code: "TOPIC_AUTHORIZATION_FAILED" })
   fault.off()
   await producer.send({ topic: "t", value: "y" })
@@ -190,7 +190,7 @@ test("a full disk refuses writes until there is free space", async () => {
   await using broker = await createBroker({ topics: { t: 1 } })
   await broker.produce("t", "before")
   broker.disk.full()
-  const producer = broker.client().producer({ lingerMs: 0, deliveryTimeoutMs: 300 })
+  const producer = broker.client().producer({ linger: 0, deliveryTimeout: 300 })
   await assert.rejects(producer.send({ topic: "t", value: "x".repeat(10_000) }), ClientError)
   broker.faults.clear()
   await broker.produce("t", "after")
@@ -199,7 +199,7 @@ test("a full disk refuses writes until there is free space", async () => {
 
 test("a slow disk delays acknowledgements", async () => {
   await using broker = await createBroker({ topics: { t: 1 }, clock: "manual" })
-  const producer = broker.client().producer({ lingerMs: 0 })
+  const producer = broker.client().producer({ linger: 0 })
   await producer.send({ topic: "t", value: "quick" })
   broker.disk.slow("200 ms")
   let isStored = false
@@ -219,7 +219,7 @@ test("a broker whose only disk fails stops with a reason, and restarts when the 
   broker.disk.fail()
   broker
     .client()
-    .producer({ lingerMs: 0 })
+    .producer({ linger: 0 })
     .send({ topic: "t", value: "lost" })
     .catch(() => {})
   await broker.until.is("the broker has stopped", () => broker.failures.length > 0)
@@ -234,7 +234,7 @@ test("the error of until.records describes the present records", async () => {
   await using broker = await createBroker({ topics: { t: 2 }, clock: "manual" })
   await broker.produce("t", { partition: 1, value: "x" })
   await broker.until.records("t", 1)
-  await assert.rejects(broker.until.records("t", 2, { timeoutMs: "1 s" }), (error: Error) => {
+  await assert.rejects(broker.until.records("t", 2, { timeout: "1 s" }), (error: Error) => {
     assert.equal(
       error.message,
       "not reached within 1000 ms: topic t holds 2 records. Topic t holds 1 records\n  t-0: from 0 to 0, leader 1\n  t-1: from 0 to 1, leader 1",
@@ -242,7 +242,7 @@ test("the error of until.records describes the present records", async () => {
     return true
   })
   await assert.rejects(
-    broker.until.groupStable("nobody", 1, { timeoutMs: 100 }),
+    broker.until.groupStable("nobody", 1, { timeout: 100 }),
     /Group nobody is Dead.*\n {2}no members/,
   )
 })

@@ -30,6 +30,7 @@ import {
 import { ignoredSettings, type TestSettings, textsOf } from "./settings.js"
 import { putObjects } from "./stored-objects.js"
 import { type PortTls, TcpPort } from "./tcp-port.js"
+import { type OptionNames, refuseUnknownOptions } from "../../client/options/unknown-options.js"
 
 export interface BrokerOptions extends SecurityOptions {
   /**
@@ -241,26 +242,25 @@ function fail(message: string): never {
 
 const isPort = (port: number): boolean => Number.isInteger(port) && port >= 0 && port <= 65_535
 
-const known = [
-  "port",
-  "http",
-  "storage",
-  "settings",
-  "topics",
-  "brokers",
-  "seed",
-  "now",
-  "clock",
-  "users",
-  "acls",
-  "tls",
-  "registry",
-]
+const known: OptionNames<BrokerOptions> = {
+  port: true,
+  http: true,
+  storage: true,
+  settings: true,
+  topics: true,
+  brokers: true,
+  seed: true,
+  now: true,
+  clock: true,
+  users: true,
+  acls: true,
+  tls: true,
+  registry: true,
+}
 
 function check(options: BrokerOptions): void {
   const { port = false, http = false, storage = "memory", brokers = 1, clock = "real" } = options
-  for (const name of Object.keys(options))
-    if (!known.includes(name)) fail(`unknown option ${name}; the options are ${known.join(", ")}`)
+  refuseUnknownOptions("createBroker", options, known)
   if (port !== false && !isPort(port))
     fail(`port: ${String(port)} is not a port number; write 0 for a free port, or false for none`)
   if (typeof http !== "boolean" && !isPort(http))

@@ -7,6 +7,7 @@
 import { ConfigError } from "../../client/errors.js"
 import { Errors, type ErrorName } from "../../core/protocol/errors.js"
 import { apis, ottlaApis } from "../../core/protocol/messages/index.js"
+import { refuseUnknownOptions } from "../../client/options/unknown-options.js"
 
 export interface FaultMatch {
   /** Kafka's names of APIs: "Produce", "Fetch", "OffsetCommit". Default: all but the checks of idle connections. */
@@ -106,6 +107,15 @@ export class Faults {
    * Errors: ConfigError for an unknown API or error.
    */
   on(match: FaultMatch, action: FaultAction): Fault {
+    refuseUnknownOptions("faults.on", match, {
+      api: true,
+      nth: true,
+      times: true,
+      chance: true,
+      broker: true,
+      clientId: true,
+      where: true,
+    })
     const problem = problemOf(match) ?? problemOfAction(action)
     if (problem !== undefined) throw new ConfigError(problem)
     if (this.#rules.size >= rulesMax)

@@ -46,7 +46,7 @@ test("the error of until.groupLag contains the lag, the assignments and the end 
   await broker.produce("t", { partition: 0, value: "a" }, { partition: 0, value: "b" }, { partition: 1, value: "c" })
   assert.equal(await member.commit(1, { partition: 0 }), Errors.NONE)
   assert.equal(await member.commit(1, { partition: 1 }), Errors.NONE)
-  await assert.rejects(broker.until.groupLag("g", 0, { timeoutMs: 100 }), (error: Error) => {
+  await assert.rejects(broker.until.groupLag("g", 0, { timeout: 100 }), (error: Error) => {
     assert.match(
       error.message,
       /^not reached within 100 ms: group g has a lag of at most 0\. Group g is Stable, its lag is 1\n/,
@@ -67,12 +67,12 @@ test("the error of until.groupLag contains the lag, the assignments and the end 
 test("until.groupLag waits while a partition has no running leader, because its lag is unknown", async () => {
   await using broker = await createBroker({ brokers: 3, topics: { t: { partitions: 1, replicationFactor: 1 } } })
   await broker.produce("t", "a", "b")
-  const consumer = broker.client().consumer({ groupId: "g", topics: ["t"], from: "earliest", autoCommit: false })
+  const consumer = broker.client().consumer({ group: "g", topics: ["t"], from: "earliest", autoCommit: false })
   assert.equal((await consumer.poll({ max: 1 })).length, 1)
   await consumer.commit([{ topic: "t", partition: 0, offset: 1n }])
   const { leader } = (await broker.topics()).find(({ name }) => name === "t")!.partitions[0]!
   await broker.crash({ broker: leader })
-  await assert.rejects(broker.until.groupLag("g", 0, { timeoutMs: 1000 }), /t-0: committed 1, end -1, lag Infinity/)
+  await assert.rejects(broker.until.groupLag("g", 0, { timeout: 1000 }), /t-0: committed 1, end -1, lag Infinity/)
   await broker.restart()
   assert.equal((await broker.until.groupLag("g", 1)).offsets[0]!.lag, 1)
 })

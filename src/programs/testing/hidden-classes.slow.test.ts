@@ -14,8 +14,8 @@ test("replicated transactions and their reader do not create new hidden classes 
   const program = `
     import { createBroker } from ${JSON.stringify(new URL("./index.js", import.meta.url).href)}
     const cluster = await createBroker({ brokers: 3, topics: { t: 1 } })
-    const producer = cluster.client().producer({ transactionalId: "p", lingerMs: 0 })
-    const consumer = cluster.client().consumer({ groupId: "g", topics: ["t"], from: "earliest", isolationLevel: "read_committed" })
+    const producer = cluster.client().producer({ transactionalId: "p", linger: 0 })
+    const consumer = cluster.client().consumer({ group: "g", topics: ["t"], from: "earliest", isolationLevel: "read_committed" })
     for (let round = 0; round < ${rounds}; round++) {
       await producer.transaction((transaction) => transaction.send({ topic: "t", value: "v" }))
       while ((await consumer.poll()).length === 0);

@@ -31,7 +31,7 @@ for (const clock of ["real", "manual"] as const)
       process: () => [],
       schedules: [{ every: "12d", clock: "wall", run: () => note("schedule") }],
     }))
-    await broker.streams(app, { applicationId: "app", idleTimeoutMs: 4 * hourMs })
+    await broker.streams(app, { group: "app", idleTimeout: 4 * hourMs })
 
     const client = broker.client({ logger: {} })
     const producer = client.producer()
@@ -45,16 +45,16 @@ for (const clock of ["real", "manual"] as const)
         if (String(value) === "failing") await producer.send({ topic: "orders", value: "order" })
       })
     let calls = 0
-    const reader = client.consumer({ groupId: "readers", topics: ["orders"], ...source }).run(
+    const reader = client.consumer({ group: "readers", topics: ["orders"], ...source }).run(
       () => {
         note(`order ${++calls}`)
         if (calls < 3) throw new Error("not yet")
       },
-      { retry: { attempts: 3, delayMs: 20_000 } },
+      { retry: { attempts: 3, delay: 20_000 } },
     )
     await broker.produce("visits", { key: "home", value: "one" })
     await broker.produce("jobs", { value: "failing", delay: "719h" }, { value: "first", delay: "2h" })
-    await broker.until.groupLag("app", 0, { timeoutMs: 60_000 })
+    await broker.until.groupLag("app", 0, { timeout: 60_000 })
     await broker.until.groupStable("readers", 1)
 
     await broker.clock.advance("30 days")
@@ -97,9 +97,9 @@ for (const duration of ["11 min", "30 days"])
       clock: "manual",
       topics: { lines: 2, copies: { configs: { "retention.ms": -1 } } },
     })
-    const killed = await broker.streams(copying(), { applicationId: "app" })
-    await broker.streams(copying(), { applicationId: "app" })
-    await broker.until.groupStable("app", 2, { timeoutMs: 60_000 })
+    const killed = await broker.streams(copying(), { group: "app" })
+    await broker.streams(copying(), { group: "app" })
+    await broker.until.groupStable("app", 2, { timeout: 60_000 })
     killed.crash()
     await broker.produce("lines", { partition: 0, value: "a" }, { partition: 1, value: "b" })
     await broker.clock.advance(duration)

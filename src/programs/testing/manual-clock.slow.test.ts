@@ -11,7 +11,7 @@ const record = { topic: "t", value: "a" }
 const readTwice = async (broker: Broker, client: ClientCore, groupProtocol: "classic" | "consumer"): Promise<void> => {
   for (const value of ["first", "second"]) {
     await broker.produce("t", value)
-    const consumer = client.consumer({ groupId: "g", topics: ["t"], from: "earliest", groupProtocol })
+    const consumer = client.consumer({ group: "g", topics: ["t"], from: "earliest", groupProtocol })
     assert.equal(String((await consumer.poll())[0]!.value), value)
     await consumer.commit()
     await consumer.close()
@@ -39,7 +39,7 @@ const operations: Record<string, (broker: Broker, client: ClientCore) => Promise
   },
   "a consumer reads": async (broker, client) => {
     const consumer = client.consumer({ topics: ["t"], from: "earliest" })
-    assert.deepEqual(await consumer.poll({ timeoutMs: 0 }), [])
+    assert.deepEqual(await consumer.poll({ timeout: 0 }), [])
     for (const value of ["a", "b"]) await Promise.all([consumer.poll(), broker.produce("t", value)])
   },
   "a consumer reads more than it keeps in memory": async (broker, client) => {
@@ -50,17 +50,17 @@ const operations: Record<string, (broker: Broker, client: ClientCore) => Promise
   "a member reads a partition without a commit beside one that is committed at its end": async (broker, client) => {
     await broker.produce("u", "a")
     await client.admin().alterGroupOffsets("g", [{ topic: "t", partition: 0, offset: 0n }])
-    await client.consumer({ groupId: "g", topics: ["t", "u"], from: "earliest" }).poll()
+    await client.consumer({ group: "g", topics: ["t", "u"], from: "earliest" }).poll()
   },
   "a run reads up to the end": async (broker, client) => {
     await broker.produce("t", "a")
-    await client.consumer({ groupId: "g", topics: ["t", "u"], until: "latest" }).run(() => {})
+    await client.consumer({ group: "g", topics: ["t", "u"], until: "latest" }).run(() => {})
   },
   "members of a classic group follow each other": (broker, client) => readTwice(broker, client, "classic"),
   "members with the consumer protocol follow each other": (broker, client) => readTwice(broker, client, "consumer"),
   "a handler sends records": async (broker, client) => {
     await broker.produce("t", "a")
-    const [consumer, producer] = [client.consumer({ groupId: "g", topics: ["t"], from: "earliest" }), client.producer()]
+    const [consumer, producer] = [client.consumer({ group: "g", topics: ["t"], from: "earliest" }), client.producer()]
     await new Promise(
       (resolve) => void consumer.run(async () => resolve(await producer.send({ ...record, topic: "u" }))),
     )
@@ -102,12 +102,12 @@ for (const brokers of [1, 3] as const)
     })
 
 const waits: Record<string, (broker: Broker) => Promise<unknown>> = {
-  lingerMs: (broker) => broker.client().producer({ lingerMs: 50 }).send(record),
+  linger: (broker) => broker.client().producer({ linger: 50 }).send(record),
   "the time-out of a poll": (broker) =>
     broker
       .client()
       .consumer({ topics: ["t"] })
-      .poll({ timeoutMs: 50 }),
+      .poll({ timeout: 50 }),
   "a lost response": (broker) => {
     broker.faults.on({ api: "Produce", nth: 1 }, { drop: "answer" })
     return broker.client().producer().send(record)
@@ -120,8 +120,8 @@ const waits: Record<string, (broker: Broker) => Promise<unknown>> = {
     await broker.crash()
     return broker
       .client()
-      .consumer({ groupId: "g", topics: ["t"] })
-      .poll({ timeoutMs: 1000 })
+      .consumer({ group: "g", topics: ["t"] })
+      .poll({ timeout: 1000 })
   },
 }
 
@@ -143,7 +143,7 @@ test("a client that retries without end stops with the clock, and has the usual 
   const fault = broker.faults.on({ api: "JoinGroup" }, { error: "COORDINATOR_LOAD_IN_PROGRESS" })
   broker
     .client()
-    .consumer({ groupId: "g", topics: ["t"] })
+    .consumer({ group: "g", topics: ["t"] })
     .run(() => {})
   while ((await watched.warningsAfter(stallMs)).length === 0);
   const before = fault.count
@@ -165,7 +165,7 @@ test("a program that waits for a manual clock does not end without a message", (
   const program = `
     const { createBroker } = await import("./dist/testing.mjs")
     const broker = await createBroker({ clock: "manual", topics: { t: 1 } })
-    await broker.client().producer({ lingerMs: 100 }).send({ topic: "t", value: "a" })`
+    await broker.client().producer({ linger: 100 }).send({ topic: "t", value: "a" })`
   const { stderr } = spawnSync(process.execPath, ["--input-type=module", "-e", program], { timeout: hangMs })
   assert.match(String(stderr), /^ottla\/testing: .*manual clock.*100 ms.*broker\.clock\.advance/s)
 })

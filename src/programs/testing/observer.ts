@@ -5,7 +5,7 @@
  * its only change. `group-state.ts` does the same for groups.
  */
 import type { ConsumerRecord } from "../../client/consumer/record.js"
-import { BrokerError, ClientError, ConfigError } from "../../client/errors.js"
+import { BrokerError, ClientError } from "../../client/errors.js"
 import { type Network, NetworkError } from "../../core/env/env.js"
 import { pause } from "../../core/env/waiting.js"
 import { ConnectionClosed, WireClient } from "../../core/net/wire-client.js"
@@ -19,6 +19,7 @@ import { fetch } from "../../core/protocol/messages/fetch.js"
 import { listOffsets } from "../../core/protocol/messages/list-offsets.js"
 import { metadata } from "../../core/protocol/messages/metadata.js"
 import type { TestCluster } from "./cluster.js"
+import { refuseUnknownOptions } from "../../client/options/unknown-options.js"
 
 export interface TopicSpec {
   readonly partitions?: number
@@ -129,17 +130,9 @@ export class Observer {
   /** Errors: ConfigError for an unknown option; BrokerError if the broker refuses the request. */
   async createTopics(topics: Readonly<Record<string, number | TopicSpec>>): Promise<void> {
     const wanted = Object.entries(topics).map(([name, spec]) => {
-      const {
-        partitions = 1,
-        replicationFactor = -1,
-        configs = {},
-        ...others
-      } = typeof spec === "number" ? { partitions: spec } : spec
-      for (const [option, value] of Object.entries(others))
-        if (value !== undefined)
-          throw new ConfigError(
-            `${option}: a new topic has no such option. Its options are partitions, replicationFactor, configs`,
-          )
+      const topic: TopicSpec = typeof spec === "number" ? { partitions: spec } : spec
+      refuseUnknownOptions("a new topic", topic, { partitions: true, replicationFactor: true, configs: true })
+      const { partitions = 1, replicationFactor = -1, configs = {} } = topic
       return {
         name,
         numPartitions: partitions,

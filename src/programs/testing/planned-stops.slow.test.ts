@@ -10,7 +10,7 @@ import { sampler } from "../../../verify/harness/series.js"
 import { untilSimulated } from "../../../verify/harness/simulated-until.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { ClientCore } from "../../client/core.js"
-import type { GroupConsumerConfig } from "../../client/options/options.js"
+import type { ConsumerGroupConfig } from "../../client/options/options.js"
 import type { Env } from "../../core/env/env.js"
 import { deferred, pause } from "../../core/env/waiting.js"
 import { logLevel } from "../../client/kafkajs/constants.js"
@@ -20,7 +20,7 @@ import { type BrokerWorld, brokerPort, inBrokerWorld } from "../node/fixtures/br
 import { topology } from "../../streams/dsl/topology.js"
 import { StreamsCore } from "../../streams/runtime/core.js"
 import { texts } from "../../streams/runtime/fixtures/topologies.js"
-import type { StreamsOptions } from "../../streams/runtime/options.js"
+import type { StreamsConfig } from "../../streams/runtime/options.js"
 
 /** What one process of a deployment has. */
 interface Process {
@@ -73,9 +73,9 @@ function withClient<R extends { close(): Promise<void> }>(
 }
 
 function consumers(groupProtocol: "classic" | "consumer"): Reader[] {
-  const heartbeats = groupProtocol === "classic" && { heartbeatIntervalMs: heartbeatMs }
-  const create = (more: Partial<GroupConsumerConfig>) => (client: ClientCore) =>
-    client.consumer({ ...source, groupId: "g", groupProtocol, ...heartbeats, ...more })
+  const heartbeats = groupProtocol === "classic" && { heartbeatInterval: heartbeatMs }
+  const create = (more: Partial<ConsumerGroupConfig>) => (client: ClientCore) =>
+    client.consumer({ ...source, group: "g", groupProtocol, ...heartbeats, ...more })
   const runs = [
     { concurrency: 1, order: "partition" },
     { concurrency: 4, order: "key" },
@@ -140,16 +140,16 @@ const queue = (concurrency: number): Reader =>
       }),
   )
 
-const application = (concurrency: number, options: Partial<StreamsOptions>): Reader => ({
+const application = (concurrency: number, options: Partial<StreamsConfig>): Reader => ({
   name: `stream application, ${concurrency} at once, ${Object.values(options).join(", ")}`,
   stops: ["signal", "close"],
   start: ({ env, bootstrap, handle, send }) => {
     const built = topology()
     built.stream(texts("in")).mapValues((value) => handle([String(value)], send), { concurrency })
     const app = new StreamsCore(env, built, {
-      applicationId: "g",
+      group: "g",
       bootstrap,
-      sessionTimeoutMs: 3 * heartbeatMs,
+      sessionTimeout: 3 * heartbeatMs,
       ...options,
     })
     const stop = new AbortController()
@@ -244,7 +244,7 @@ class Deployment {
     const send = async (value: string): Promise<void> => {
       await producer.send({ topic: "out", value })
       if (name !== "first") return
-      await using late = client.producer({ lingerMs: 0 })
+      await using late = client.producer({ linger: 0 })
       await late.send({ topic: "other", value })
       await client.admin().describeTopics(["out"])
       await client.consumer({ topics: ["other"] }).close()
@@ -499,7 +499,7 @@ test("a transaction is not committed without the offsets of a consumer that was 
   deploy(async (d) => {
     await d.produce("a")
     const { client } = d.own
-    const consumer = client.consumer({ ...source, groupId: "g", autoCommit: false })
+    const consumer = client.consumer({ ...source, group: "g", autoCommit: false })
     const records = await consumer.poll()
     const committed = client.producer({ transactionalId: "p" }).transaction(async (transaction) => {
       await transaction.sendAll(records.map(({ value }) => ({ topic: "out", value })))
@@ -514,11 +514,11 @@ test("a client that is closing creates no member of a group, and its listeners o
   deploy(async (d) => {
     await d.produce("a")
     const { client, send } = d.process("first")
-    const consumer = client.consumer({ ...source, groupId: "g" })
+    const consumer = client.consumer({ ...source, group: "g" })
     await consumer.poll()
     consumer.onRebalance(({ type }) => send(type))
     const closed = client.close()
-    assert.throws(() => client.consumer({ ...source, groupId: "g" }), { code: "CLOSED" })
+    assert.throws(() => client.consumer({ ...source, group: "g" }), { code: "CLOSED" })
     assert.throws(() => client.queue({ ...source, group: "q" }), { code: "CLOSED" })
     await closed
     assert.deepEqual(await d.results(), ["revoked"])
@@ -528,8 +528,8 @@ test("a record that a handler waits for does not linger while the client closes"
   deploy(async (d) => {
     await d.produce("a")
     const { client } = d.process("first")
-    const producer = client.producer({ lingerMs: 60_000 })
-    void client.consumer({ ...source, groupId: "g" }).run(({ value }) => {
+    const producer = client.producer({ linger: 60_000 })
+    void client.consumer({ ...source, group: "g" }).run(({ value }) => {
       d.calls++
       return producer.send({ topic: "out", value })
     })
@@ -539,13 +539,13 @@ test("a record that a handler waits for does not linger while the client closes"
 
 test("a listener of rebalances may wait for the close of its consumer", () =>
   deploy(async (d) => {
-    const consumer = d.own.client.consumer({ ...source, groupId: "g", heartbeatIntervalMs: heartbeatMs })
+    const consumer = d.own.client.consumer({ ...source, group: "g", heartbeatInterval: heartbeatMs })
     let ms: number | undefined
     consumer.onRebalance(async ({ type }) => {
       if (type === "revoked") ms ??= await d.takesMs(() => consumer.close())
     })
     await d.until(() => consumer.assignment.length > 0)
-    d.own.client.consumer({ ...source, groupId: "g" })
+    d.own.client.consumer({ ...source, group: "g" })
     await d.until(() => ms !== undefined)
     assert.ok(ms! < 3_000)
   }))

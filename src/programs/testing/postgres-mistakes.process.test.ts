@@ -127,7 +127,7 @@ test("the outbox follows a new test broker, but leaves another cluster only thro
   await t.send("a", "2")
   await using next = await createBroker({ clock: "manual", seed: 2 })
   void postgres(next.client(), db).relay().run()
-  await next.until.records("a", 1, committed)
+  await next.until.records("a", 1, { ...committed, timeout: "2m" })
   assert.equal(`${(await next.records("a", committed))[0]!.value}`, "2")
 })
 

@@ -1,17 +1,8 @@
 /** Tests of methods of the client and the test broker that other tests reach only through commands. */
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { ConfigError, notStored, withSecurityAdvice } from "../../client/index.js"
 import { copy } from "../../streams/runtime/fixtures/topologies.js"
 import { createBroker, simulate } from "./index.js"
-
-test("notStored marks an error, and withSecurityAdvice adds its advice once", () => {
-  assert.equal(notStored(new ConfigError("wrong")).stored, "no")
-  const advised = withSecurityAdvice("DELEGATION_TOKEN_AUTH_DISABLED", "refused")
-  assert.match(advised, /^refused\. Set the same delegation/)
-  assert.equal(withSecurityAdvice("DELEGATION_TOKEN_AUTH_DISABLED", advised), advised)
-  assert.equal(withSecurityAdvice("OTHER", "refused"), "refused")
-})
 
 test("the admin lists users, and lists, renews and expires delegation tokens", async () => {
   await using broker = await createBroker({
@@ -36,7 +27,7 @@ test("abortHangingTransactions lets readers of committed records continue", asyn
   await using broker = await createBroker({ topics: { t: 1 } })
   const client = broker.client()
   const partition = { topic: "t", partition: 0 }
-  const transaction = await client.producer({ transactionalId: "hanging", transactionTimeoutMs: 900_000 }).begin()
+  const transaction = await client.producer({ transactionalId: "hanging", transactionTimeout: 900_000 }).begin()
   await transaction.send({ topic: "t", value: "open" })
   await broker.produce("t", "later")
   const [found] = await client.admin().describeProducers([partition])
@@ -78,8 +69,8 @@ test("keepAlive keeps the partitions of a consumer that does not poll", async ()
     await using client = world.client()
     const pass = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms))
     await client.producer().send({ topic: "t", value: "a" })
-    const consumer = client.consumer({ groupId: "g", topics: ["t"], from: "earliest", maxPollIntervalMs: 10_000 })
-    await consumer.poll({ timeoutMs: 30_000 })
+    const consumer = client.consumer({ group: "g", topics: ["t"], from: "earliest", maxPollInterval: 10_000 })
+    await consumer.poll({ timeout: 30_000 })
     for (let round = 0; round < 4; round++) {
       await pass(5_000)
       consumer.keepAlive()
@@ -108,10 +99,10 @@ test("a stream application that processes records knows the partitions of its ow
   await using broker = await createBroker({ topics: { lines: 2, copies: 1, other: 1 } })
   const { app } = await broker.streams(
     copy((value) => value),
-    { applicationId: "copy" },
+    { group: "copy" },
   )
   await broker.produce("lines", "a")
-  await broker.until.records("copies", 1, { timeoutMs: 120_000 })
+  await broker.until.records("copies", 1, { timeout: 120_000 })
   assert.deepEqual(
     ["lines", "copies", "other"].map((topic) => app.partitionCount(topic)),
     [2, 1, undefined],
@@ -122,7 +113,7 @@ test("diskOf slows the disk of one broker and no other", async () => {
   await using broker = await createBroker({ brokers: 3, clock: "manual" })
   const client = broker.client()
   await client.admin().createTopics([{ name: "t", assignments: [[1], [2]] }])
-  const producer = client.producer({ lingerMs: 0 })
+  const producer = client.producer({ linger: 0 })
   await producer.sendAll([0, 1].map((partition) => ({ topic: "t", partition, value: "first" })))
   broker.diskOf(1).slow(200)
   const stored: number[] = []

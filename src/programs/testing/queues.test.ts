@@ -16,7 +16,7 @@ for (const brokers of [1, 3] as const)
       attempts.push(attempt)
       throw new Error("no good")
     }
-    const run = queue.run(handler, { retry: { attempts: 2, delayMs: 5_000 } })
+    const run = queue.run(handler, { retry: { attempts: 2, delay: 5_000 } })
     await broker.clock.advance("9s")
     assert.deepEqual(attempts, [])
     await broker.clock.advance("5s")

@@ -14,7 +14,7 @@ for (const options of [{ brokers: 1 }, { brokers: 3 }, { clock: "manual" }] as c
   test(`users log in with every mechanism, and may do only what the ACLs allow: ${JSON.stringify(options)}`, async () => {
     await using broker = await createBroker({ ...secured, ...options })
     for (const mechanism of ["plain", "scram-sha-256", "scram-sha-512"] as const) {
-      const producer = broker.client({ sasl: { ...broker.sasl("alice"), mechanism } }).producer({ lingerMs: 0 })
+      const producer = broker.client({ sasl: { ...broker.sasl("alice"), mechanism } }).producer({ linger: 0 })
       const sent = producer.sendAll([0, 1, 2].map((partition) => ({ topic: "orders", partition, value: mechanism })))
       const refused = assert.rejects(producer.send({ topic: "salaries", value: "x" }), {
         code: "TOPIC_AUTHORIZATION_FAILED",
@@ -60,7 +60,7 @@ test("a wrong security option is refused with its name", async () => {
   for (const [options, message] of [
     [{ users: [{ username: "a" }] }, /users: write/],
     [{ users: { a: "" } }, /a has no password/],
-    [{ users: { a: { password: "a", superuser: true } } }, /unknown option superuser/],
+    [{ users: { a: { password: "a", superuser: true } } }, /superuser: the user a has no such option/],
     [{ acls: [] }, /add users/],
     [{ ...secured, acls: [{ ...secured.acls[0], principal: "alice" }] }, /alice/],
     [{ tls: true, port: false }, /needs a port/],

@@ -10,6 +10,7 @@ import { ConfigError } from "../../client/errors.js"
 import { userPrincipal } from "../../core/security/identity.js"
 import { scramMechanisms } from "../../core/security/sasl/scram.js"
 import { createAuthority, issueCertificate } from "../../core/security/tls/issue-certificates.js"
+import { unknownOptionIn } from "../../client/options/unknown-options.js"
 
 export interface TestUser {
   readonly password: string
@@ -44,8 +45,8 @@ export function securityProblem(options: SecurityOptions): string | undefined {
     return `users: ${example}`
   for (const [name, user] of usersOf(options)) {
     if (typeof user?.password !== "string" || user.password === "") return `users: ${name} has no password; ${example}`
-    const unknown = Object.keys(user).find((key) => key !== "password" && key !== "superUser")
-    if (unknown !== undefined) return `users: ${name} has the unknown option ${unknown}; ${example}`
+    const unknown = unknownOptionIn(`the user ${name}`, user, { password: true, superUser: true })
+    if (unknown !== undefined) return unknown
     if (user.superUser && name.includes(";"))
       return `users: the name of the super user ${name} must not contain a semicolon`
   }

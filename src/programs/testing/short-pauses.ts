@@ -15,8 +15,8 @@ export const pauseMsMax = 5
 export const gatewayPauseMsMax = 120
 const retryBackoffMs = 2
 /** With these defaults, the pauses of ordinary work are shorter than `pauseMsMax`. */
-export const manualClientDefaults: ClientOptions = { retryBackoffMs }
-export const manualProducerDefaults: ProducerConfig = { lingerMs: 0 }
+export const manualClientDefaults: ClientOptions = { retryBackoff: retryBackoffMs }
+export const manualProducerDefaults: ProducerConfig = { linger: 0 }
 /** A process that retries without end waits for the clock after this number of pauses. */
 const pausesInRowMax = 100
 /** Its retries then have the usual interval, because more of them would make `advance` slow. */

@@ -110,7 +110,7 @@ test("no new seed starts after the given minutes, but at least one runs", async 
 
 test("a response can be dropped while a later request of its connection is delayed", async () => {
   await simulate({ seeds: 1, topics: { t: 1 } }, async ({ broker, client }) => {
-    const producer = client().producer({ lingerMs: 0, batchBytes: 1 })
+    const producer = client().producer({ linger: 0, batchBytes: 1 })
     await producer.send({ topic: "t", value: "first" })
     // The requests behind the first delay arrive together.
     for (const action of [{ delayMs: 100 }, { drop: "answer" }, { delayMs: 500 }] as const)

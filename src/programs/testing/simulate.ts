@@ -26,6 +26,7 @@ import type { TestStreams } from "./streams.js"
 import { type Misfortune, WorldFaults } from "./world-faults.js"
 import { worldGlobals } from "./world-globals.js"
 import type { Renewable } from "../../client/options/renewable.js"
+import { refuseUnknownOptions } from "../../client/options/unknown-options.js"
 
 export interface SimulateOptions {
   /** Number of seeds, beginning with 1 or `seed`. Default: 100; with `minutes`, as many as there is time for. */
@@ -91,6 +92,16 @@ export async function simulate(
   real: RealWorld,
   wantedSeed?: string,
 ): Promise<{ readonly seeds: number }> {
+  refuseUnknownOptions("simulate", options, {
+    seeds: true,
+    seed: true,
+    minutes: true,
+    brokers: true,
+    topics: true,
+    settings: true,
+    registry: true,
+    virtualTimeMax: true,
+  })
   const { first, count } = seedsOf(options, wantedSeed)
   const uses = { brokers: options.brokers ?? 1, hasHttp: false, hasUsers: false, hasFiles: false }
   const settings = textsOf(options.settings)

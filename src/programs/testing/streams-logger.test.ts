@@ -11,6 +11,6 @@ test("the lines of a stream application keep their fields with pino", async () =
     throw new Error("a defect")
   }
   await using broker = await createBroker({ topics: { lines: 1, copies: 1 } })
-  await broker.streams(copy(String), { applicationId: "app", logger, onStateChange })
+  await broker.streams(copy(String), { group: "app", logger, onStateChange })
   assert.equal(lines.find(({ msg }) => msg === "the function onStateChange has failed")?.error, "Error: a defect")
 })

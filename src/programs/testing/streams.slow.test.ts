@@ -4,10 +4,10 @@ import { copy, wordCount } from "../../streams/runtime/fixtures/topologies.js"
 import { type Broker, createBroker, simulate } from "./index.js"
 
 const topics = { lines: 2, counts: 1, copies: 1 }
-const options = { applicationId: "words", cacheBytes: 0 }
+const options = { group: "words", cacheBytes: 0 }
 
 const countsOf = async (broker: Broker, count: number): Promise<number[]> => {
-  await broker.until.records("counts", count, { isolationLevel: "read_committed", timeoutMs: 120_000 })
+  await broker.until.records("counts", count, { isolationLevel: "read_committed", timeout: 120_000 })
   const records = await broker.records("counts", { isolationLevel: "read_committed" })
   return records.map(({ value }) => Number(value!.readBigInt64BE()))
 }

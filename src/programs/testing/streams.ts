@@ -8,14 +8,13 @@ import { thrownText } from "../../client/thrown-text.js"
 import type { SimulatedNode } from "../../core/sim/node.js"
 import type { Topology } from "../../streams/dsl/topology.js"
 import type { StreamsCore } from "../../streams/runtime/core.js"
-import type { StreamsConfig, StreamsOptions, StreamsState } from "../../streams/runtime/options.js"
+import type { StreamsConfig, StreamsState } from "../../streams/runtime/options.js"
 import type { TestCluster } from "./cluster.js"
 import { manualClientDefaults, manualProducerDefaults } from "./short-pauses.js"
 import type { Renewable } from "../../client/options/renewable.js"
+import { refuseUnknownOptions } from "../../client/options/unknown-options.js"
 
 export type TestStreamsConfig = Omit<StreamsConfig, "bootstrap">
-/** @deprecated Use `TestStreamsConfig`, which has `group`. */
-export type TestStreamsOptions = Omit<StreamsOptions, "bootstrap">
 
 const runningStates: readonly StreamsState[] = ["restoring", "running", "rebalancing"]
 const restartPauseMs = 1_000
@@ -33,7 +32,7 @@ export class TestStreams implements AsyncDisposable {
   constructor(
     private readonly cluster: TestCluster,
     private readonly topology: Topology,
-    private readonly options: Renewable<TestStreamsConfig | TestStreamsOptions>,
+    private readonly options: Renewable<TestStreamsConfig>,
     /** Called when a process stops by itself. */
     private readonly onFailed: (reason: string) => void,
   ) {
@@ -78,8 +77,9 @@ export class TestStreams implements AsyncDisposable {
   }
 
   /** Kills the process. `power`: the files in `stateDir` also lose what was not synced. */
-  crash({ power = false }: { readonly power?: boolean } = {}): void {
-    this.machine.crash(power ? "power" : "kill")
+  crash(options: { readonly power?: boolean } = {}): void {
+    refuseUnknownOptions("crash", options, { power: true })
+    this.machine.crash(options.power ? "power" : "kill")
     for (const end of this.#waits) end()
     this.#waits.clear()
   }

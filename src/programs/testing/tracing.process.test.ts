@@ -73,7 +73,7 @@ test("one trace goes from an HTTP request through a topic and a stream applicati
     await fetch(`${broker.httpUrl}/topics/lines/messages`, { method: "POST", headers, body: `{"valueText":"${word}"}` })
     request.end()
   }
-  await broker.streams(wordCount(), { applicationId: "app" })
+  await broker.streams(wordCount(), { group: "app" })
   const queue = broker.client().queue({ group: "workers", topics: ["counts"], from: "earliest" })
   void queue.run(({ key }) => ownSpan(`job ${key}`))
   await broker.until.is("all spans have ended", () => sdk.all().length >= 16)
@@ -107,7 +107,7 @@ test("the span of a stream record contains its asynchronous function and has its
     if (line === "bad") throw new RangeError(line)
     return line
   }
-  await broker.streams(copy(change), { applicationId: "app", onError: "skip", logger: {} })
+  await broker.streams(copy(change), { group: "app", onError: "skip", logger: {} })
   await broker.until.is("the copy is sent", () => sdk.named("send copies").length > 0)
   const [bad, good] = sdk.named("process lines")
   assert.deepEqual([bad!.attributes["error.type"], good!.attributes["error.type"]], ["RangeError", undefined])
@@ -136,10 +136,10 @@ test("sends, handlers and polls have the spans of the conventions, also if the S
     .getTracer("test")
     .startActiveSpan("start", () =>
       client
-        .consumer({ ...toEnd, groupId: "g" })
+        .consumer({ ...toEnd, group: "g" })
         .run(({ offset }) => assert.equal(offset, 0n), { deadLetterTopic: "dead" }),
     )
-  const consumer = client.consumer({ ...toEnd, groupId: "once", autoCommit: false })
+  const consumer = client.consumer({ ...toEnd, group: "once", autoCommit: false })
   await client
     .producer({ transactionalId: "x" })
     .process(consumer, (_, transaction) => transaction.send({ topic: "dead" }), { max: 2 })
@@ -169,7 +169,7 @@ test("a record keeps its own context, and a failed send and a job that takes too
   assert.deepEqual((await broker.records("t")).map(parentOf), [traceparent])
   await assert.rejects(client.producer().send({ topic: "t", partition: 7 }))
   const queue = client.queue({ group: "q", topics: ["t"], from: "earliest" })
-  void queue.run(() => new Promise(() => {}), { timeoutMs: 1, retry: { attempts: 1 } })
+  void queue.run(() => new Promise(() => {}), { timeout: 1, retry: { attempts: 1 } })
   await broker.until.is("the job has failed", () => sdk.all().length > 2)
   await queue.close()
   await client.deadLetters({ group: "q" }).redrive()
@@ -186,11 +186,11 @@ test("a record that cannot be decoded has a failed span in its trace, which does
   const typed = topic("t", { key: string, value: json() })
   await client.producer().send({ topic: "t", value: "secret" })
   const options = { deadLetterTopic: "dead" }
-  await client.consumer({ ...toEnd, groupId: "g" }).run((record) => typed.decode(record), options)
+  await client.consumer({ ...toEnd, group: "g" }).run((record) => typed.decode(record), options)
   void client.queue({ group: "q", topics: [typed], from: "earliest" }).run(() => {}, options)
   const app = topology()
   app.stream(typed).to(topic("dead", { key: string, value: json() }))
-  await broker.streams(app, { applicationId: "app", onError: "deadLetter", logger: {}, ...options })
+  await broker.streams(app, { group: "app", onError: "deadLetter", logger: {}, ...options })
   await broker.until.is("each has written a letter", async () => (await broker.records("dead")).length === 3)
   assert.deepEqual(
     sdk.named("process t").map((span) => [sdk.pathTo(span)[0], span.status.code, span.status.message]),
@@ -226,7 +226,7 @@ test("the kafkajs entry, the registry's log and clients with tracing: false have
   await producer.disconnect()
   assert.equal(batches, 1, "the channel has the batches of the kafkajs entry")
   await broker.client({ tracing: false }).producer().send({ topic: "lines", value: "v" })
-  await broker.streams(copy(String), { applicationId: "app", tracing: false })
+  await broker.streams(copy(String), { group: "app", tracing: false })
   const change = { method: "PUT", headers: { "content-type": "application/json" }, body: '{"compatibility":"NONE"}' }
   assert.equal((await fetch(`${broker.httpUrl}/config`, change)).status, 200)
   await broker.until.is("both are copied", async () => (await broker.records("copies")).length === 2)

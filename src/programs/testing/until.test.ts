@@ -4,7 +4,7 @@ import { watchedBroker } from "./fixtures/watched-broker.js"
 import { createBroker } from "./index.js"
 import { slowWaitMs } from "./until.js"
 
-const worker = { groupId: "g", topics: ["t"], from: "earliest" } as const
+const worker = { group: "g", topics: ["t"], from: "earliest" } as const
 
 for (const brokers of [1, 3] as const)
   for (const groupProtocol of ["classic", "consumer"] as const)
@@ -13,7 +13,7 @@ for (const brokers of [1, 3] as const)
       const beforeMs = broker.clock.nowMs
       for (let round = 1; round <= 2; round++) {
         await broker.produce("t", "a", "b", "c")
-        const consumer = broker.client({ retryBackoffMs: 100 }).consumer({ ...worker, groupProtocol })
+        const consumer = broker.client({ retryBackoff: 100 }).consumer({ ...worker, groupProtocol })
         let handled = 0
         const running = consumer.run(() => void handled++)
         await broker.until.groupLag("g")
@@ -25,7 +25,7 @@ for (const brokers of [1, 3] as const)
 
 test("until.groupLag waits for a group that has not joined, and for partitions without a commit", async () => {
   await using broker = await createBroker({ clock: "manual", topics: { t: 2, u: 1 } })
-  const isLate = (text: RegExp) => assert.rejects(broker.until.groupLag("g", 0, { timeoutMs: 50 }), text)
+  const isLate = (text: RegExp) => assert.rejects(broker.until.groupLag("g", 0, { timeout: 50 }), text)
   await broker.produce("t", { partition: 0, value: "a" }, { partition: 1, value: "b" }, { partition: 1, value: "c" })
   await broker.produce("u", "d")
   await isLate(/Group g is Dead, its lag is unknown/)
@@ -38,7 +38,7 @@ test("until.groupLag waits for a group that has not joined, and for partitions w
   await consumer.commit([{ topic: "t", partition: 1, offset: 2n }])
   await isLate(/its lag is 1.*u-0: no commit, start 0, end 1, lag 1/s)
   await consumer.commit([{ topic: "u", partition: 0, offset: 1n }])
-  await broker.until.groupLag("g", 0, { timeoutMs: 0 })
+  await broker.until.groupLag("g", 0, { timeout: 0 })
 })
 
 test("until.groupLag does not count deleted records", async () => {
@@ -54,7 +54,7 @@ test("a wait without its own limit describes the state before a test runner ends
   await using watched = await watchedBroker({ topics: { t: 1 } }, slowWaitMs)
   const { broker } = watched
   await broker.until.records("t", 0)
-  const waits = [broker.until.records("t", 1), broker.until.records("t", 1, { timeoutMs: "1 min" })]
+  const waits = [broker.until.records("t", 1), broker.until.records("t", 1, { timeout: "1 min" })]
   assert.deepEqual(await watched.warningsAfter(slowWaitMs), [
     "not reached after 4000 ms, still waiting: topic t holds 1 records. Topic t holds 0 records\n  t-0: from 0 to 0, leader 1",
   ])

@@ -10,12 +10,11 @@ import type { WorldTime } from "./cluster.js"
 import type { RealWorld } from "./real-world.js"
 import { type Duration, durationMs } from "../../client/options/duration.js"
 import { nameOfTopic, type ReadTopic } from "../../client/options/read-topics.js"
+import { refuseUnknownOptions } from "../../client/options/unknown-options.js"
 
 export interface UntilOptions {
   /** Default: 10 s, measured by the broker's clock; then the state is also printed after 4 s of real time. */
   readonly timeout?: Duration
-  /** @deprecated Use `timeout`. */
-  readonly timeoutMs?: Duration
 }
 
 interface Query<T> {
@@ -68,8 +67,10 @@ export class Until {
 
   /** Waits until the topic contains at least this number of records. */
   async records(topic: ReadTopic, count: number, options: UntilOptions & RecordsOptions = {}): Promise<TopicState> {
+    refuseUnknownOptions("until.records", options, { timeout: true, isolationLevel: true })
+    const { isolationLevel: _, ...waiting } = options
     const name = nameOfTopic(topic)
-    const found = await this.#until(`topic ${name} holds ${count} records`, options, {
+    const found = await this.#until(`topic ${name} holds ${count} records`, waiting, {
       read: async () => {
         const state = (await this.observer.topics(name))[0]!
         // Ends of transactions have offsets too.
@@ -96,7 +97,8 @@ export class Until {
     options: UntilOptions,
     { read, isThere, describe, isFinal = false }: Query<T>,
   ): Promise<T> {
-    const { timeout = options.timeoutMs } = options
+    refuseUnknownOptions("until", options, { timeout: true })
+    const { timeout } = options
     const timeoutMs = durationMs(timeout ?? defaultTimeoutMs)
     const endMs = this.nowMs() + timeoutMs
     let last = "no state was read yet"

@@ -9,6 +9,7 @@ import type { SeededRandom } from "../../core/sim/random.js"
 import type { World } from "../../core/sim/world.js"
 import type { Member, TestCluster } from "./cluster.js"
 import type { TestStreams } from "./streams.js"
+import { refuseUnknownOptions } from "../../client/options/unknown-options.js"
 
 export interface FaultKinds {
   /** Each kind is enabled by default. */
@@ -47,6 +48,13 @@ export class WorldFaults {
 
   /** Starts the faults: they follow one another until `end`. */
   begin(wanted: FaultKinds = {}): void {
+    refuseUnknownOptions("faults.begin", wanted, {
+      kills: true,
+      powerCuts: true,
+      partitions: true,
+      delays: true,
+      resets: true,
+    })
     if (this.#running !== undefined) return
     const chosen = kinds.filter((kind) => wanted[kind] ?? true)
     this.#isOver = false

@@ -74,7 +74,7 @@ export async function* mergedRecords(
         if (queue.records.length === 0 && (follows || hasMore(queue)) && paused.delete(queue))
           consumer.resume(queue.topic, queue.partition)
       // All records of a poll are of one partition.
-      const polled = await consumer.poll({ max: pollRecordsMax, timeoutMs: pollTimeoutMs, signal })
+      const polled = await consumer.poll({ max: pollRecordsMax, timeout: pollTimeoutMs, signal })
       if (polled[0] === undefined) continue
       const queue = byTopic.get(polled[0].topic)!.find(({ partition }) => partition === polled[0]!.partition)!
       queue.records = polled.filter(({ offset }) => follows || offset < queue.end).reverse()

@@ -108,7 +108,7 @@ export class Run {
   }
 
   get producer(): Producer {
-    this.#producer ??= this.session.client.producer({ lingerMs: 0 })
+    this.#producer ??= this.session.client.producer({ linger: 0 })
     return this.#producer
   }
 

@@ -65,7 +65,7 @@ test("the last record of a batch that is checked in steps counts too", () =>
 test("records keep their order while the broker waits for the registry", () =>
   inRegistryWorld(async (r) => {
     await r.g.t.createTopic("t", 1, validated)
-    const producer = r.client.producer({ idempotent: false, lingerMs: 0, batchBytes: 1 })
+    const producer = r.client.producer({ idempotent: false, linger: 0, batchBytes: 1 })
     const ids = [await r.register("t-value", avro("A"))]
     await producer.send({ topic: "t", value: framed(1) })
     ids.unshift(await r.register("t-value", avro("A", "b?")))

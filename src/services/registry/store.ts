@@ -63,13 +63,13 @@ export class RegistryStore {
     { bootstrap, security, topic = defaultTopic }: StoreOptions,
   ) {
     this.lookup = new Lookup(env, parseBootstrap(bootstrap), requestTimeoutMs, security, clientId)
-    const options = { bootstrap, clientId, requestTimeoutMs, allowAutoTopicCreation: false }
+    const options = { bootstrap, clientId, requestTimeout: requestTimeoutMs, allowAutoTopicCreation: false }
     this.#client = new ClientCore(env, options, unobserved, security)
     this.#reader = new RegistryReader(env, this.lookup, topic)
     this.#writer = new RegistryWriter(
       env,
       this.lookup,
-      this.#client.impatientAdmin({ timeoutMs: requestTimeoutMs }),
+      this.#client.impatientAdmin({ timeout: requestTimeoutMs }),
       topic,
     )
   }

@@ -27,7 +27,7 @@ export async function prepareTopic(
     env.log.log("debug", "the schema registry skips a check of its topic", { reason: error.message })
     return []
   }
-  const limit = { timeoutMs: checkTimeoutMs }
+  const limit = { timeout: checkTimeoutMs }
   const [{ partitions }, [settings], groups] = await Promise.all([
     lookup.find(topic),
     admin.describeConfigs([{ type: "topic", name: topic, keys: ["cleanup.policy"] }], limit).catch(skipped),

@@ -5,7 +5,7 @@
  */
 import { configureTopics } from "../../core/assignment/streams-topology.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
-import { type Duration, durationMs } from "../../client/options/duration.js"
+import { type Duration, durationMs, optionMs } from "../../client/options/duration.js"
 import { ConfigError } from "../../client/errors.js"
 import { partitionOfKey } from "../../core/base/murmur2.js"
 import { type Bytes, listOf } from "../../client/producer/producer-batch.js"
@@ -23,9 +23,8 @@ import type { Plan, Subtopology } from "../plan/plan.js"
 import type { ByteStore } from "../state/byte-store.js"
 import { MemoryStore } from "../state/memory-store.js"
 import { findStore, type Queryable, type ReaderOf, storeReader } from "../stores/queries.js"
-import { type ReleasedDriverOptions, releasedNames, withReleasedNames } from "../../client/options/released-names.js"
 
-export interface TestDriverOptions extends ReleasedDriverOptions {
+export interface TestDriverOptions {
   /** Of each topic, or by the name of the topic. With several, a test shows errors of partitioning. Default: 1. */
   readonly partitions?: number | Readonly<Record<string, number>> | undefined
   /** The start of the wall clock. Default: 0. */
@@ -43,9 +42,17 @@ export interface TestDriverOptions extends ReleasedDriverOptions {
   readonly maxFuture?: Duration | undefined
 }
 
-const optionNames = ["partitions", "now", "cacheBytes", "onError", "deadLetterTopic"].concat(
-  ...Object.entries(releasedNames["test driver"]),
-)
+const names = [
+  "partitions",
+  "now",
+  "group",
+  "cacheBytes",
+  "onError",
+  "deadLetterTopic",
+  "timeout",
+  "idleTimeout",
+  "maxFuture",
+]
 
 /** More records than this after one input mean that the topology writes to its own source without an end. */
 const recordsPerInputMax = 1_000_000
@@ -80,24 +87,22 @@ export class TestDriver {
   constructor(
     private readonly timers: Timers,
     topology: Topology,
-    config: TestDriverOptions = {},
+    options: TestDriverOptions = {},
   ) {
-    checkOptions("testTopology", config, optionNames)
-    const options = withReleasedNames("test driver", config)
-    const { partitions = 1, cacheBytes = 0, onError = "stop", deadLetterTopic, idleTimeoutMs } = options
-    const { functionTimeoutMs = 2000, futureMsMax = Number.POSITIVE_INFINITY } = options
+    checkOptions("testTopology", options, names)
+    const { partitions = 1, cacheBytes = 0, onError = "stop", deadLetterTopic, idleTimeout } = options
     this.#options = {
       cacheBytes: () => cacheBytes,
       onError,
       deadLetterTopic,
-      functionTimeoutMs,
-      idleTimeoutMs,
-      futureMsMax,
+      functionTimeoutMs: optionMs("timeout", options.timeout ?? 2000),
+      idleTimeoutMs: idleTimeout === undefined ? undefined : optionMs("idleTimeout", idleTimeout),
+      futureMsMax: optionMs("maxFuture", options.maxFuture ?? Number.POSITIVE_INFINITY),
     }
     if (onError === "deadLetter" && deadLetterTopic === undefined)
       throw new ConfigError('onError: "deadLetter" needs the option deadLetterTopic')
     this.#now = Number(options.now ?? 0)
-    this.#plan = topology.plan(options.applicationId ?? "app")
+    this.#plan = topology.plan(options.group ?? "app")
     const given = (topic: string): number =>
       wholeNumber("partitions", typeof partitions === "number" ? partitions : (partitions[topic] ?? 1), 1, 10_000)
     const sources = new Set(this.#plan.subtopologies.flatMap(({ sourceTopics }) => sourceTopics))

@@ -1,9 +1,9 @@
 /** Declares and checks the options of operators. */
-import { closestName } from "../../core/base/closest-name.js"
 import type { Codec } from "../../client/typed/codecs.js"
 import { type Duration, durationMs } from "../../client/options/duration.js"
 import type { CallSettings } from "../engine/ordered-calls.js"
 import { TopologyError } from "../errors.js"
+import { unknownOptionIn } from "../../client/options/unknown-options.js"
 
 export interface Named {
   /**
@@ -25,8 +25,6 @@ export interface CallOptions extends Named {
         /** Before the second attempt. It doubles up to `maxDelay`. Default: 100 ms and 1 s. */
         readonly delay?: Duration | undefined
         readonly maxDelay?: Duration | undefined
-        /** @deprecated Use `deadLetterTopic` beside `retry`. */
-        readonly deadLetterTopic?: string | undefined
       }
     | undefined
   /** Gets the source record after the last attempt. Default: `onError` decides. */
@@ -68,14 +66,8 @@ export const windowedTableOptionNames = [...storedNames, "retention"]
 
 /** Errors: TopologyError. */
 export function checkOptions(operator: string, options: object, known: readonly string[]): void {
-  if (typeof options !== "object" || options === null)
-    throw new TopologyError(`the options of ${operator} must be an object`)
-  for (const name of Object.keys(options)) {
-    if (known.includes(name)) continue
-    const closest = closestName(name, known)
-    const advice = closest === undefined ? `Its options are ${known.join(", ")}` : `Did you mean ${closest}?`
-    throw new TopologyError(`${operator} has no option ${name}. ${advice}`)
-  }
+  const problem = unknownOptionIn(operator, options, Object.fromEntries(known.map((name) => [name, true])))
+  if (problem !== undefined) throw new TopologyError(problem)
   const { storage } = options as StorageOptions
   if (storage !== undefined) oneOf("storage", storage, ["memory", "disk"])
 }
@@ -114,7 +106,7 @@ export function callSettings(options: CallOptions, defaultConcurrency: number): 
     deadLetterTopic,
     retry = deadLetterTopic === undefined ? undefined : { attempts: 1 },
   } = options
-  if (retry !== undefined) checkOptions("retry", retry, ["attempts", "delay", "maxDelay", "deadLetterTopic"])
+  if (retry !== undefined) checkOptions("retry", retry, ["attempts", "delay", "maxDelay"])
   return {
     concurrency: wholeNumber("concurrency", concurrency ?? defaultConcurrency, 1, concurrencyMax),
     timeoutMs: timeout === undefined ? undefined : milliseconds("timeout", timeout, 1),
@@ -122,7 +114,7 @@ export function callSettings(options: CallOptions, defaultConcurrency: number): 
       attempts: wholeNumber("attempts", retry.attempts ?? 3, 1),
       delayMs: milliseconds("delay", retry.delay ?? 100),
       delayMsMax: milliseconds("maxDelay", retry.maxDelay ?? Math.max(1000, milliseconds("delay", retry.delay ?? 0))),
-      deadLetterTopic: deadLetterTopic ?? retry.deadLetterTopic,
+      deadLetterTopic,
     },
   }
 }

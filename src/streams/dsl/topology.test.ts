@@ -115,7 +115,10 @@ const refused: Record<string, readonly [(app: Topology) => unknown, RegExp]> = {
     /two stores have the name texts-count/,
   ],
   "a name that no topic can have": [(app) => app.table(texts, { store: "a/b" }), /cannot be the name of a topic/],
-  "a misspelt option": [(app) => app.table(texts, { stor: "a" } as object), /no option stor\. Did you mean store/],
+  "a misspelt option": [
+    (app) => app.table(texts, { stor: "a" } as object),
+    /^stor: table has no such option\. Did you mean store/,
+  ],
   "a topic without codecs": [(app) => app.stream("texts" as never), /needs its codecs/],
   "one topic with two codecs": [
     (app) => [app.stream(texts), app.stream(topic("texts", numbers.codecs))],
@@ -282,7 +285,7 @@ test("the test driver refuses a topic that the topology does not use, and dead l
   const app = topology()
   app
     .stream(texts)
-    .mapValues(() => 1, { retry: { deadLetterTopic: "dead" } })
+    .mapValues(() => 1, { deadLetterTopic: "dead" })
     .to(numbers)
   const driver = testTopology(app)
   assert.deepEqual([await driver.read("numbers"), await driver.read("dead")], [[], []])

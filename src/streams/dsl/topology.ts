@@ -6,7 +6,7 @@ import { describe, type TopologyDescription } from "../plan/describe.js"
 import { Graph, type Start, type TimestampExtractor } from "../plan/graph.js"
 import type { Plan } from "../plan/plan.js"
 import { StreamsCore } from "../runtime/core.js"
-import type { StreamsConfig, StreamsOptions } from "../runtime/options.js"
+import type { StreamsConfig } from "../runtime/options.js"
 import { type Flow, pathOf, sourceNode, type TopicLike, topicUse } from "./flow.js"
 import { checkOptions, type Named, type TableOptions, tableOptionNames } from "./options.js"
 import { Stream } from "./stream.js"
@@ -114,7 +114,7 @@ export class Topology {
   }
 
   /** @internal For `ottla/testing`, which does not load this code itself. Errors: ConfigError; TopologyError. */
-  application(env: Env, options: Renewable<StreamsConfig | StreamsOptions>): StreamsCore {
+  application(env: Env, options: Renewable<StreamsConfig>): StreamsCore {
     return new StreamsCore(env, this, options)
   }
 }

@@ -16,7 +16,7 @@ import type { Message, Step } from "./step.js"
 export interface CallSettings {
   /** Largest number of messages whose function runs, or whose result waits for an earlier one. */
   readonly concurrency: number
-  /** Default: the option `functionTimeoutMs` of the application. */
+  /** Default: the option `timeout` of the application. */
   readonly timeoutMs?: number | undefined
   readonly retry?:
     | {

@@ -103,22 +103,6 @@ export class TaskContext {
     return this.#times.get(key)!
   }
 
-  // The released types show this class through `GlobalTable.graph`, so its earlier methods stay.
-  /** @deprecated Use `savedTime("required", name)`. */
-  time(name: string): SavedTime {
-    return this.savedTime("required", name)
-  }
-
-  /** @deprecated Use `savedTime("optional", name)`. */
-  optionalTime(name: string): SavedTime {
-    return this.savedTime("optional", name)
-  }
-
-  /** @deprecated Use `savedTime("kafkaStreams", name)`. */
-  javaTime(name: string): SavedTime {
-    return this.savedTime("kafkaStreams", name)
-  }
-
   /** The times for a commit, the most important first. */
   get savedTimes(): Map<string, number> {
     const times = [...this.#times].flatMap(([name, { value }]) => (value < 0 ? [] : [[name, value] as const]))

@@ -368,7 +368,7 @@ test("a record with a negative time or a time far in the future closes no window
       .count()
       .toStream()
       .map((value, { key }) => ({ key, value: String(value) })) as Texts
-  const { send, values } = driverOf(count, { onError, futureMsMax: 1000 })
+  const { send, values } = driverOf(count, { onError, maxFuture: 1000 })
   for (const timestamp of [1, -1, 5000, 2]) await send("k", "v", timestamp)
   assert.deepEqual(
     [await values(), kinds],
@@ -383,7 +383,7 @@ test("a function is called again until it succeeds, and after the last attempt i
   const attempts: (string | null)[] = []
   const flaky = (value: string | null) => (attempts.push(value) === 3 ? value : fail())
   const { driver, send, values } = driverOf((stream) =>
-    stream.mapValues(flaky, { retry: { attempts: 3, deadLetterTopic: "dead" } }),
+    stream.mapValues(flaky, { retry: { attempts: 3 }, deadLetterTopic: "dead" }),
   )
   await send("k", "a")
   await send("k", "b")
@@ -460,7 +460,7 @@ test("with an idle timeout, a final result is sent without a later record", asyn
     [undefined, []],
     [500, ["1"]],
   ] as const) {
-    const { driver, send, values } = driverOf(final, { idleTimeoutMs })
+    const { driver, send, values } = driverOf(final, { idleTimeout: idleTimeoutMs })
     await send("k", "v", 100)
     await driver.advance(899)
     assert.deepEqual(await values(), [])

@@ -100,7 +100,7 @@ export class EarlierRun {
     await using consumer = this.client.consumer({
       partitions: [{ topic, partition }],
       until: "latest",
-      maxWaitMs: 10,
+      maxWait: 10,
       isolationLevel,
     })
     if (from !== undefined) consumer.seek(topic, partition, from)

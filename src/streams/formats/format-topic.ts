@@ -59,7 +59,7 @@ export class FormatTopic {
       .filter(([key, format]) => JSON.stringify(format) !== JSON.stringify(this.formats.get(key)))
       .map(([key, format]) => ({ topic: this.name, partition: 0, key, value: JSON.stringify({ version, ...format }) }))
     if (records.length === 0 || this.refusal !== undefined) return
-    await using producer = this.run.client.producer({ lingerMs: 0, idempotent: false })
+    await using producer = this.run.client.producer({ linger: 0, idempotent: false })
     await Promise.all(records.map((record) => producer.send(record))).catch(this.#refused)
   }
 }

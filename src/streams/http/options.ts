@@ -3,6 +3,7 @@ import { ConfigError } from "../../client/errors.js"
 import { numberOption } from "../../client/options/options.js"
 import { resolveHttpAllowed } from "../../core/config/http-allowed.js"
 import { isLoopbackHost } from "../../core/config/http-listeners.js"
+import { refuseUnknownOptions } from "../../client/options/unknown-options.js"
 
 export interface HttpOptions {
   /** 0 chooses a free port. */
@@ -23,14 +24,18 @@ export interface HttpOptions {
 export type HttpSettings = ReturnType<typeof httpSettingsOf>
 
 export const settingNames = { hosts: "http.allowedHosts", origins: "http.allowedOrigins" }
-const names = ["port", "host", "token", "allowedHosts", "allowedOrigins"]
 const tokenPattern = /^[\x21-\x7e]{16,1024}$/
 
 /** Errors: ConfigError. */
 export function httpSettingsOf(options: HttpOptions, applicationServer: string | undefined) {
   if (options?.port === undefined) throw new ConfigError("http: it needs a port, as in http: { port: 8080 }")
-  const unknown = Object.keys(options).find((name) => !names.includes(name))
-  if (unknown !== undefined) throw new ConfigError(`http: there is no option ${unknown}. Use ${names.join(", ")}`)
+  refuseUnknownOptions("http", options, {
+    port: true,
+    host: true,
+    token: true,
+    allowedHosts: true,
+    allowedOrigins: true,
+  })
   const { host = "127.0.0.1", token, allowedHosts = [], allowedOrigins = [] } = options
   const port = numberOption("http.port", options.port, 0, 0, 65535)
   if (typeof host !== "string" || host === "") throw new ConfigError("http.host: it is not a name or an IP address")

@@ -2,13 +2,13 @@ import assert from "node:assert/strict"
 import { get } from "node:http"
 import { test } from "node:test"
 import { until } from "../../../verify/harness/until.js"
-import { Streams, type StreamsOptions } from "../index.js"
+import { Streams, type StreamsConfig } from "../index.js"
 import { app, counts } from "../threads/fixtures/counting.js"
 import { keys, realBroker } from "../threads/fixtures/real-broker.js"
 
 const token = "0123456789abcdef"
-const create = (bootstrap: string, more: Partial<StreamsOptions> = {}) =>
-  new Streams(app, { applicationId: "app", bootstrap, http: { port: 0, token }, ...more })
+const create = (bootstrap: string, more: Partial<StreamsConfig> = {}) =>
+  new Streams(app, { group: "app", bootstrap, http: { port: 0, token }, ...more })
 
 const running = (streams: Streams): number => streams.metrics().tasks.filter(({ state }) => state === "running").length
 
@@ -106,7 +106,7 @@ test("each process answers for the whole application, and refuses wrong requests
 })
 
 test("an address for other machines needs a token and a name", () => {
-  const refused = (http: NonNullable<StreamsOptions["http"]>, message: RegExp) =>
+  const refused = (http: NonNullable<StreamsConfig["http"]>, message: RegExp) =>
     assert.throws(() => create("localhost:1", { http }), { code: "INVALID_CONFIG", message })
   refused({ port: 0, host: "0.0.0.0" }, /^http\.token: other machines/)
   refused({ port: 0, host: "0.0.0.0", token }, /^applicationServer/)

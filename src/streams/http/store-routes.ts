@@ -114,7 +114,7 @@ export function storeRoutes(plan: Plan, router: Router): Route[] {
     const found = storeNamed(plan, name)
     const { keys, decode } = pageCodec(found.store)
     const { keyFormat = keyFormatOf(found), limit = limitDefault, timeoutMs } = query
-    await router.started(found, { timeoutMs })
+    await router.started(found, { timeout: timeoutMs })
     const wanted = readOf((field, text) => {
       if (text === undefined) return undefined
       try {
@@ -136,7 +136,7 @@ export function storeRoutes(plan: Plan, router: Router): Route[] {
         "after is not a position in this store",
         "write the value of `next` from the previous page",
       )
-    const options = { timeoutMs, standby: query.standby === "true" }
+    const options = { timeout: timeoutMs, standby: query.standby === "true" }
     const { entries, hasMore } = await router.read(
       found,
       wanted,

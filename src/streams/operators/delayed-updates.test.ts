@@ -22,12 +22,7 @@ for (const owner of ["application", "operator"])
     const options = { onError: "deadLetter", deadLetterTopic: "out" } as const
     const app = topology()
     const lengths = app.table(input, { store: "a" }).mapValues((value) => value.length, { store: "b" })
-    lengths
-      .toStream()
-      .mapValues(
-        () => assert.fail("no"),
-        owner === "operator" ? { retry: { attempts: 1, deadLetterTopic: "out" } } : {},
-      )
+    lengths.toStream().mapValues(() => assert.fail("no"), owner === "operator" ? { deadLetterTopic: "out" } : {})
     const driver = testTopology(app, { cacheBytes: 1 << 20, ...(owner === "application" && options) })
     await driver.send(input, { key: "k", value: "v", headers: { own: "h" } })
     const [letter] = await driver.read(output)

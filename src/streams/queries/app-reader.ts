@@ -1,16 +1,16 @@
 /** The typed reader of `app.query`: the reads of a store, for all processes of the application. */
 import { advising } from "../../client/errors.js"
-import { limitOption } from "../../client/options/options.js"
+import { durationOption, limitOption } from "../../client/options/options.js"
 import type { Windowed } from "../codecs.js"
 import { TopologyError } from "../errors.js"
 import type { StorePlan } from "../plan/plan.js"
-import type { KeyRange, KeyValueReader } from "../stores/key-value-store.js"
+import { checkedKeyRange, type KeyRange, type KeyValueReader } from "../stores/key-value-store.js"
 import type { ReaderOf } from "../stores/queries.js"
-import type { TimeRange, WindowReader } from "../stores/window-store.js"
+import { checkedTimeRange, type TimeRange, type WindowReader } from "../stores/window-store.js"
 import { type FoundStore, hasWindows } from "./local-stores.js"
 import { pageCodec, pageEntriesMax, type Read } from "./pages.js"
 import type { QueryOptions, Router } from "./router.js"
-import { withReleasedNames } from "../../client/options/released-names.js"
+import { refuseUnknownOptions } from "../../client/options/unknown-options.js"
 
 type Asynchronous<Reader> = {
   [Call in keyof Reader]: Reader[Call] extends (...args: infer Args) => infer Result
@@ -44,9 +44,10 @@ export function checkRead(store: StorePlan, read: Read): void {
 }
 
 /** Errors: ConfigError. */
-export function appReader(router: Router, found: FoundStore, given: QueryOptions): QueryOf<string> {
-  const options = withReleasedNames("call", given)
-  for (const name of ["timeoutMs", "maxLag"] as const) limitOption(name, options[name], 0, 0)
+export function appReader(router: Router, found: FoundStore, options: QueryOptions): QueryOf<string> {
+  refuseUnknownOptions("query", options, { timeout: true, standby: true, maxLag: true })
+  durationOption("timeout", options.timeout, 0)
+  limitOption("maxLag", options.maxLag, 0)
   const { keys, decode } = pageCodec(found.store)
   const encoded = (key: unknown) => (key === undefined ? undefined : keys.encode(key))
   async function* entries(readOf: () => Read, reverse?: boolean) {
@@ -64,14 +65,18 @@ export function appReader(router: Router, found: FoundStore, given: QueryOptions
   const entry = async (key: unknown, asOf?: number) => first(() => ({ kind: "entry", key: keys.encode(key), asOf }))
   const window = ({ key, start, end }: Windowed<unknown>) =>
     first(() => ({ kind: "window", key: keys.encode(key), start, end }))
-  const windows = (key: () => string | undefined, { from, to, reverse }: TimeRange = {}) =>
-    entries(() => ({ kind: "windows", key: key(), from: finite(from), to: finite(to) }), reverse)
+  const windows = (key: () => string | undefined, range?: TimeRange) => {
+    const { from, to, reverse } = checkedTimeRange(range)
+    return entries(() => ({ kind: "windows", key: key(), from: finite(from), to: finite(to) }), reverse)
+  }
   const reader = {
     get: async (key: unknown) =>
       (await (hasWindows(found.store) ? window(key as Windowed<unknown>) : entry(key)))?.value,
     entry,
-    range: ({ from, to, prefix, reverse }: KeyRange<unknown> = {}) =>
-      entries(() => ({ kind: "range", from: encoded(from), to: encoded(to), prefix: encoded(prefix) }), reverse),
+    range(range?: KeyRange<unknown>) {
+      const { from, to, prefix, reverse } = checkedKeyRange(range)
+      return entries(() => ({ kind: "range", from: encoded(from), to: encoded(to), prefix: encoded(prefix) }), reverse)
+    },
     fetch: (key: unknown, range?: TimeRange) => windows(() => keys.encode(key), range),
     fetchAll: (range?: TimeRange) => windows(() => undefined, range),
   }

@@ -42,7 +42,7 @@ for (const groupProtocol of protocols)
       assert.ok(own.size > 0)
       for (const word of own) assert.equal(a.app.store("totals").get(word), t.sent.get(word as string))
       assert.throws(() => a.app.store("totals").get(other), { code: "STORE_ELSEWHERE", message: /but in b:1/ })
-      await assert.rejects(a.app.query("totals", { timeoutMs: 0 }).get(other), /give all of them the option http/)
+      await assert.rejects(a.app.query("totals", { timeout: 0 }).get(other), /give all of them the option http/)
 
       connect(t, a, b)
       const entries = await all(a.app.query("totals").range())
@@ -54,12 +54,12 @@ for (const groupProtocol of protocols)
 
       b.node.crash("kill")
       const expected = t.sent.get(other)
-      await assert.rejects(a.app.query("totals", { timeoutMs: 500 }).get(other), {
+      await assert.rejects(a.app.query("totals", { timeout: 500 }).get(other), {
         code: "STORE_NOT_READY",
         message: /b:1: Error: refused/,
       })
-      assert.equal(await a.app.query("totals", { timeoutMs: 0, standby: true }).get(other), expected)
-      assert.equal(await a.app.query("totals", { timeoutMs: 60_000 }).get(other), expected)
+      assert.equal(await a.app.query("totals", { timeout: 0, standby: true }).get(other), expected)
+      assert.equal(await a.app.query("totals", { timeout: 60_000 }).get(other), expected)
     }))
 
 test("a store that is being restored has no missing keys, and an iterator ends with its task", () =>

@@ -10,10 +10,9 @@ import type { StreamThread } from "../runtime/thread.js"
 import { findStore } from "../stores/queries.js"
 import { type FoundStore, followsHash, partitionCountOf, QueryError } from "./local-stores.js"
 import { joinPages, type Page, type PageRequest, type Paging, type Read, readPage } from "./pages.js"
-import type { Duration } from "../../client/options/duration.js"
-import type { ReleasedOptionalTimeout } from "../../client/options/released-names.js"
+import { type Duration, optionMs } from "../../client/options/duration.js"
 
-export interface QueryOptions extends ReleasedOptionalTimeout {
+export interface QueryOptions {
   /** How long a call waits for partitions that are moving or being restored. Default: "10s". */
   readonly timeout?: Duration | undefined
   /** A standby task may answer if the active one cannot. Its entries may be old. */
@@ -61,7 +60,7 @@ export class Router {
   /** Returns a function that pauses, and throws after the time limit of the query. */
   #waiter(found: FoundStore, options: QueryOptions): (problem: string) => Promise<void> {
     const { thread } = this.parts
-    const { timeoutMs = queryTimeoutMsDefault } = options
+    const timeoutMs = optionMs("timeout", options.timeout ?? queryTimeoutMsDefault)
     const endMs = thread.env.clock.monotonicMs() + timeoutMs
     return async (problem: string): Promise<void> => {
       if (this.parts.isEnding()) throw new ClosedError("the application")

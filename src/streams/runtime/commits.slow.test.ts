@@ -60,8 +60,8 @@ for (const { name, key } of [produce, txnOffsetCommit, endTxn])
       }
       let recoveries = 0
       await using app = new StreamsCore({ ...env, network: { ...env.network, connect } }, wordCount(), {
-        ...{ applicationId: "app", bootstrap: t.bootstrap, requestTimeoutMs: 400 },
-        producer: { maxBlockMs: 1_000, deliveryTimeoutMs: 1_000 },
+        ...{ group: "app", bootstrap: t.bootstrap, requestTimeout: 400 },
+        producer: { maxBlock: 1_000, deliveryTimeout: 1_000 },
         logger: { warn: (line) => (recoveries += Number(line.includes("since the last commit"))) },
       })
       await app.start()
@@ -80,7 +80,7 @@ for (const { name, key } of [produce, txnOffsetCommit, endTxn])
     }))
 
 test("a fenced producer is replaced, and with from latest no record is skipped", () =>
-  inAppWorld({ topics, options: { from: "latest", commitIntervalMs: 2_000 } }, async (t) => {
+  inAppWorld({ topics, options: { from: "latest", commitInterval: 2_000 } }, async (t) => {
     await t.send({ topic: "lines", value: "old" })
     const a = await t.start("a", wordCount())
     await t.shared([a], 4)

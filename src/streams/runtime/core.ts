@@ -1,7 +1,7 @@
 /** A stream application: runs a topology with the brokers until it is closed. All I/O goes through `env`. */
 import { Closing } from "../../client/handlers/closing.js"
 import { boundedStop } from "../../core/env/bounded-stops.js"
-import type { Abortable } from "../../client/abort.js"
+import { type Abortable, onlySignal } from "../../client/abort.js"
 import { ClosedError, ConfigError } from "../../client/errors.js"
 import { thrownText } from "../../client/thrown-text.js"
 import type { Env, StartThread, Timer } from "../../core/env/env.js"
@@ -20,11 +20,12 @@ import type { LocalState } from "../state/contract.js"
 import { findStore, type Queryable, type ReaderOf } from "../stores/queries.js"
 import { Workers } from "../threads/workers.js"
 import type { TaskOwner } from "./group-protocol.js"
-import { type Settings, type StreamsConfig, type StreamsOptions, type StreamsState, settingsOf } from "./options.js"
+import { type Settings, type StreamsConfig, type StreamsState, settingsOf } from "./options.js"
 import type { LocalTask } from "./task-slot.js"
 import { StreamThread, type ThreadEvents } from "./thread.js"
 import { failed, type Status, starting, stopped, waiting, waitingForMembers, working } from "../../client/status.js"
 import type { Renewable } from "../../client/options/renewable.js"
+import { refuseUnknownOptions } from "../../client/options/unknown-options.js"
 
 /** What only a real process has. */
 export interface Platform {
@@ -46,7 +47,7 @@ export class StreamsCore implements AsyncDisposable {
   readonly #meter: Meter
   /** @internal */
   readonly router: Router
-  readonly #options: Renewable<StreamsConfig | StreamsOptions>
+  readonly #options: Renewable<StreamsConfig>
   readonly #settings: Settings
   readonly #platform: Platform
   #served: Served | undefined
@@ -68,7 +69,7 @@ export class StreamsCore implements AsyncDisposable {
   constructor(
     env: Env,
     topology: Topology,
-    options: Renewable<StreamsConfig | StreamsOptions>,
+    options: Renewable<StreamsConfig>,
     loadLmdb?: () => unknown,
     platform: Platform = {},
   ) {
@@ -220,7 +221,9 @@ export class StreamsCore implements AsyncDisposable {
   }
 
   /** Starts, and resolves when the application is closed. `signal` closes it. Errors: whatever has stopped it. */
-  async run({ signal }: Abortable = {}): Promise<void> {
+  async run(options: Abortable = {}): Promise<void> {
+    refuseUnknownOptions("a run of a stream application", options, onlySignal)
+    const { signal } = options
     const close = () => void this.#closing.begin()
     if (signal?.aborted === true) close()
     signal?.addEventListener("abort", close, { once: true })

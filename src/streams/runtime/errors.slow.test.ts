@@ -4,28 +4,23 @@ import { runPromises, runWithin } from "../../core/env/node/run-within.js"
 import { StreamsCore } from "./core.js"
 import { inAppWorld, protocols } from "./fixtures/app-world.js"
 import { copy, joined, routed, wordCount } from "./fixtures/topologies.js"
-import { type StreamsOptions, settingsOf } from "./options.js"
+import { type StreamsConfig, settingsOf } from "./options.js"
 
 const topics = { lines: 2, counts: 1, copies: 1 }
 const same = (line: string) => line
 
 test("wrong options are refused with their name", () => {
   const refused = (options: object, message: RegExp) =>
-    assert.throws(() => settingsOf({ applicationId: "app", ...options } as StreamsOptions), { message })
-  refused({ comitIntervalMs: 1 }, /^comitIntervalMs: .* Did you mean commitInterval\?/)
-  refused({ applicationId: "a b" }, /^applicationId: "a b" is not a name/)
+    assert.throws(() => settingsOf({ group: "app", ...options } as StreamsConfig), { message })
+  refused({ comitInterval: 1 }, /^comitInterval: .* Did you mean commitInterval\?/)
+  refused({ group: "a b" }, /^group: "a b" is not a name/)
   refused({ processingGuarantee: "exactly_once_v2" }, /is not one of exactly_once, at_least_once/)
   refused({ onError: "deadLetter" }, /needs the option deadLetterTopic/)
   refused({ state: "disk" }, /needs the option stateDir/)
   refused({ applicationServer: "host" }, /Use host:port/)
   refused({ producer: { acks: 1 } }, /acks follows from processingGuarantee/)
-  refused(
-    { commitIntervalMs: "1s" },
-    /^commitIntervalMs: this option takes a number of milliseconds.*use commitInterval$/,
-  )
-  refused({ requestTimeoutMs: "1s" }, /^requestTimeoutMs: this option takes a number of milliseconds/)
-  refused({ producer: { lingerMs: "5ms" } }, /^lingerMs: this option takes a number of milliseconds/)
-  refused({ futureMsMax: "1h" }, /^futureMsMax: this option takes a number of milliseconds/)
+  refused({ commitInterval: "soon" }, /^commitInterval: "soon" is not a duration/)
+  refused({ maxFuture: -1 }, /^maxFuture: -1 is not a whole number/)
 })
 
 test("missing topics and topics that are not co-partitioned are named with the remedy", () =>
@@ -46,7 +41,7 @@ test("a removed store stops the start, unless it is listed or belongs to another
     const first = await t.start("a", wordCount("totals"))
     await t.counted()
     await first.app.close()
-    await (await t.start("b", wordCount("other"), { applicationId: "app-eu" })).app.close()
+    await (await t.start("b", wordCount("other"), { group: "app-eu" })).app.close()
     await assert.rejects(t.start("a", wordCount("sums")), (error: Error) => {
       assert.match(error.message, /the store totals \(topic app-totals-changelog\)/)
       assert.match(error.message, /former name.*removedStores: \["totals"\].*ottla streams reset app$/)
@@ -107,7 +102,7 @@ test("a result that the broker refuses goes through onError", () =>
     await t.start("a", sized, { ...letters, processingGuarantee: "at_least_once" })
     await t.until("there is a dead letter", async () => (await t.values("dead")).join() === "large")
     await t.until("the others are copied", async () => (await t.values("copies")).join() === "first,last")
-    const stopping = { applicationId: "other", processingGuarantee: "at_least_once" } as const
+    const stopping = { group: "other", processingGuarantee: "at_least_once" } as const
     await assert.rejects(t.create("b", sized, stopping).app.run(), { message: named })
   }))
 
@@ -156,9 +151,9 @@ test("a synchronous function that never returns is ended and named", () =>
     })
     const env = { ...t.broker.world.addNode("a").env, runWithin }
     const app = new StreamsCore(env, endless, {
-      applicationId: "app",
+      group: "app",
       bootstrap: t.bootstrap,
-      functionTimeoutMs: 1_000,
+      timeout: 1_000,
     })
     await assert.rejects(app.run(), {
       message: /\S*map\S* has not returned within timeout = 1000 ms for the record at offset 1 of lines-0/i,
@@ -177,7 +172,7 @@ test("asynchronous functions that resolve at once share the time limit of their 
     }
     const env = { ...t.broker.world.addNode("a").env, runWithin: counted, runPromises }
     const quick = copy((async (line: string) => slices.push(slice) && line) as never)
-    const app = new StreamsCore(env, quick, { applicationId: "app", bootstrap: t.bootstrap })
+    const app = new StreamsCore(env, quick, { group: "app", bootstrap: t.bootstrap })
     void app.run()
     while (slices.length < 2000) await t.broker.passTime(100)
     await app.close()
@@ -185,9 +180,9 @@ test("asynchronous functions that resolve at once share the time limit of their 
   }))
 
 test("unreachable brokers stop the start, a busy application and an idle one after taskTimeout", () =>
-  inAppWorld({ topics, options: { taskTimeoutMs: 20_000 } }, async (t) => {
+  inAppWorld({ topics, options: { taskTimeout: 20_000 } }, async (t) => {
     const idle = await t.start("a", copy(same))
-    const busy = await t.start("b", wordCount(), { applicationId: "busy", commitIntervalMs: 1_000 })
+    const busy = await t.start("b", wordCount(), { group: "busy", commitInterval: 1_000 })
     await t.sendLines(5)
     await t.broker.passTime(500)
     await t.broker.broker.stop()

@@ -7,7 +7,7 @@ import type { Settings } from "./options.js"
 const delayName = "streams.initial.rebalance.delay.ms"
 const names = {
   standbyReplicas: "streams.num.standby.replicas",
-  sessionTimeoutMs: "streams.session.timeout.ms",
+  sessionTimeout: "streams.session.timeout.ms",
 } as const
 
 /** Does not reject: the application also runs with the settings of the broker. */
@@ -28,8 +28,9 @@ export async function configureStreamsGroup(env: Env, admin: Admin, settings: Se
   }
   // Tasks that stay keep running during a rebalance, so the first member need not wait for others.
   if (configs.some(({ name, source }) => name === delayName && source !== "group")) await set(delayName, "0")
-  for (const option of ["standbyReplicas", "sessionTimeoutMs"] as const) {
-    const error = settings[option] === undefined ? undefined : await set(names[option], String(settings[option]))
+  const given = { standbyReplicas: settings.standbyReplicas, sessionTimeout: settings.sessionTimeoutMs }
+  for (const option of ["standbyReplicas", "sessionTimeout"] as const) {
+    const error = given[option] === undefined ? undefined : await set(names[option], String(given[option]))
     if (error === undefined) continue
     const advice = `Set ${names[option]} of the group on the broker, or use groupProtocol: "classic"`
     env.log.log("warn", `the option ${option} has no effect. ${advice}`, { error: thrownText(error) })

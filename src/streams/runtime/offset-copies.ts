@@ -50,7 +50,7 @@ export class OffsetCopies {
     if (!this.#exists) await this.#create()
     if (!this.#exists) return
     const keys = [probeKey, ...outdated.map(copyKey)]
-    await using producer = this.run.client.producer({ lingerMs: 0, idempotent: false })
+    await using producer = this.run.client.producer({ linger: 0, idempotent: false })
     const tombstones = keys.map((key) => ({ topic: this.topic, partition: 0, key, value: null }))
     await Promise.all(tombstones.map((record) => producer.send(record))).catch(this.#denied)
     const copies = await this.#last?.copies

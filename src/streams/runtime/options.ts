@@ -1,10 +1,9 @@
 /** Declares the options of a stream application, checks them and adds the defaults. */
-import { closestName } from "../../core/base/closest-name.js"
 import { isValidTopicName } from "../../core/base/ids.js"
 import { ConfigError, optionError } from "../../client/errors.js"
-import { checkedOptions, clientOptionNames } from "../../client/options/option-names.js"
 import {
   type ClientOptions,
+  durationOption,
   limitOption,
   numberOption,
   type TransactionalProducerConfig,
@@ -13,14 +12,9 @@ import type { ErrorPolicy } from "../errors.js"
 import { type HttpOptions, httpSettingsOf } from "../http/options.js"
 import type { RestoreProgress } from "../state/contract.js"
 import type { Duration } from "../../client/options/duration.js"
-import {
-  durationOption,
-  type ReleasedName,
-  type ReleasedStreamsOptions,
-  releasedNames,
-  withReleasedNames,
-} from "../../client/options/released-names.js"
 import type { Renewable } from "../../client/options/renewable.js"
+import { type OptionNames, refuseUnknownOptions } from "../../client/options/unknown-options.js"
+import { optionNames } from "../../client/options/option-names.js"
 
 /**
  * "restoring": a task waits for its stores or offsets, while the others run. "rebalancing": the group has removed this
@@ -49,7 +43,7 @@ export interface Endpoint {
 
 export type StreamsProducerConfig = Omit<TransactionalProducerConfig, "transactionalId" | "acks" | "idempotent">
 
-export interface StreamsConfig extends ClientOptions, ReleasedStreamsOptions {
+export interface StreamsConfig extends ClientOptions {
   /** Name of the group, and prefix of the internal topics. All processes of an application have the same. */
   readonly group: string
   /** Default: "exactly_once" if the brokers support transactions. */
@@ -111,13 +105,7 @@ export interface StreamsConfig extends ClientOptions, ReleasedStreamsOptions {
   readonly onRestore?: (event: RestoreEvent) => void
 }
 
-/** @deprecated Use `StreamsConfig`, which has `group`. */
-export interface StreamsOptions extends Omit<StreamsConfig, "group"> {
-  /** @deprecated Use `group`. */
-  readonly applicationId: string
-}
-
-const ownNames: Readonly<Record<Exclude<keyof StreamsConfig, keyof ClientOptions | ReleasedName>, true>> = {
+const names: OptionNames<StreamsConfig> = {
   group: true,
   stopTimeout: true,
   processingGuarantee: true,
@@ -149,6 +137,7 @@ const ownNames: Readonly<Record<Exclude<keyof StreamsConfig, keyof ClientOptions
   producer: true,
   onStateChange: true,
   onRestore: true,
+  ...optionNames.client,
 }
 
 /** Aborting and leaving take up to 5 seconds each, and Kubernetes kills a process 30 seconds after SIGTERM. */
@@ -157,18 +146,17 @@ const stopTimeoutMsDefault = 12_000
 export type Settings = ReturnType<typeof settingsOf>
 
 /** Errors: ConfigError, which names the option. */
-export function settingsOf(given: Renewable<StreamsConfig | StreamsOptions>) {
-  refuseUnknown(given)
-  const options = withReleasedNames("stream application", given) as StreamsOptions
+export function settingsOf(options: Renewable<StreamsConfig>) {
+  refuseUnknownOptions("a stream application", options, names)
   const {
-    applicationId,
+    group: applicationId,
     onError = "stop",
     deadLetterTopic,
     stateDir,
     removedStores = [],
-    stopTimeout = stopTimeoutMsDefault,
+    producer = {},
   } = options
-  topicName("applicationId" in given ? "applicationId" : "group", applicationId)
+  topicName("group", applicationId)
   if (deadLetterTopic !== undefined) topicName("deadLetterTopic", deadLetterTopic)
   if (typeof onError !== "function") choice("onError", onError, ["stop", "skip", "deadLetter"])
   if (onError === "deadLetter" && deadLetterTopic === undefined)
@@ -178,20 +166,21 @@ export function settingsOf(given: Renewable<StreamsConfig | StreamsOptions>) {
   if (options.isolationLevel === "read_uncommitted" && options.processingGuarantee !== "at_least_once")
     throw new ConfigError('isolationLevel: "read_uncommitted" needs processingGuarantee: "at_least_once"')
   if (!Array.isArray(removedStores)) throw new ConfigError("removedStores: it is not an array of names")
-  const producer = checkedOptions("transactional producer", options.producer ?? {})
+  refuseUnknownOptions("a transactional producer", producer, optionNames.transactionalProducer)
   for (const name of ["transactionalId", "acks", "idempotent"])
     if (name in producer) throw new ConfigError(`producer: ${name} follows from processingGuarantee. Omit it`)
-  const optional = (name: keyof StreamsOptions, min: number, max?: number): number | undefined =>
+  const optional = (name: keyof StreamsConfig, min: number, max?: number): number | undefined =>
     options[name] === undefined ? undefined : limitOption(name, options[name] as number, 0, min, max)
-  const clientNames: readonly string[] = [...Object.keys(clientOptionNames), ...Object.values(releasedNames.client)]
+  const duration = (name: keyof StreamsConfig, minMs: number, maxMs?: number): number | undefined =>
+    options[name] === undefined ? undefined : durationOption(name, options[name] as Duration, 0, minMs, maxMs)
   const client: Renewable<ClientOptions> = Object.fromEntries(
-    Object.entries(options).filter(([name, value]) => value !== undefined && clientNames.includes(name)),
+    Object.entries(options).filter(([name, value]) => value !== undefined && Object.hasOwn(optionNames.client, name)),
   )
   return {
     ...{ applicationId, client, producer, onError, deadLetterTopic, removedStores: removedStores as readonly string[] },
     guarantee: choice("processingGuarantee", options.processingGuarantee, ["exactly_once", "at_least_once"]),
     isolationLevel: choice("isolationLevel", options.isolationLevel, ["read_committed", "read_uncommitted"]),
-    commitIntervalMs: optional("commitIntervalMs", 0),
+    commitIntervalMs: duration("commitInterval", 0),
     cacheBytes: optional("cacheBytes", 0, Number.MAX_SAFE_INTEGER) ?? 10 << 20,
     from: choice("from", options.from, ["earliest", "latest"]) ?? "earliest",
     groupProtocol: choice("groupProtocol", options.groupProtocol, ["auto", "streams", "classic"]) ?? "auto",
@@ -201,14 +190,14 @@ export function settingsOf(given: Renewable<StreamsConfig | StreamsOptions>) {
       options.replicationFactor === undefined
         ? 0
         : numberOption("replicationFactor", options.replicationFactor, 1, 1, 2 ** 15 - 1),
-    sessionTimeoutMs: optional("sessionTimeoutMs", 1),
-    maxTaskIdleMs: optional("maxTaskIdleMs", -1) ?? 0,
-    taskTimeoutMs: optional("taskTimeoutMs", 1) ?? 300_000,
-    functionTimeoutMs: optional("functionTimeoutMs", 1) ?? 30_000,
-    stopTimeoutMs: limitOption("stopTimeout", durationOption("stopTimeout", stopTimeout), 0),
-    idleTimeoutMs: optional("idleTimeoutMs", 1),
+    sessionTimeoutMs: duration("sessionTimeout", 1),
+    maxTaskIdleMs: duration("maxTaskIdle", -1) ?? 0,
+    taskTimeoutMs: duration("taskTimeout", 1) ?? 300_000,
+    functionTimeoutMs: duration("timeout", 1) ?? 30_000,
+    stopTimeoutMs: duration("stopTimeout", 0) ?? stopTimeoutMsDefault,
+    idleTimeoutMs: duration("idleTimeout", 1),
     // Kafka's brokers refuse results that are further ahead (`message.timestamp.after.max.ms`).
-    futureMsMax: optional("futureMsMax", 0, Number.POSITIVE_INFINITY) ?? 3_600_000,
+    futureMsMax: duration("maxFuture", 0, Number.POSITIVE_INFINITY) ?? 3_600_000,
     endpoint: endpointOf(options.applicationServer),
     http: options.http === undefined ? undefined : httpSettingsOf(options.http, options.applicationServer),
     threads: threadsOf(options),
@@ -217,31 +206,20 @@ export function settingsOf(given: Renewable<StreamsConfig | StreamsOptions>) {
       storage: choice("state", options.state, ["memory", "disk"]),
       memoryBytesMax: optional("stateMemoryBytes", 1, Number.POSITIVE_INFINITY),
       writeBufferBytes: optional("stateWriteBufferBytes", 1, Number.POSITIVE_INFINITY),
-      cleanupDelayMs: optional("stateCleanupDelayMs", 0),
+      cleanupDelayMs: duration("stateCleanupDelay", 0),
     },
   }
 }
 
 const threadsMax = 256
 
-function threadsOf({ threads: given, threadModule }: StreamsOptions): number {
+function threadsOf({ threads: given, threadModule }: Pick<StreamsConfig, "threads" | "threadModule">): number {
   const threads = numberOption("threads", given, 1, 1, threadsMax)
   if (threads === 1 || /^(file:|\/|[a-z]:[\\/]|\\\\)/i.test(String(threadModule))) return threads
   throw new ConfigError(
     "threadModule: worker threads need the file URL or the absolute path of a module that exports the topology, " +
       'such as new URL("./topology.js", import.meta.url)',
   )
-}
-
-function refuseUnknown(options: object): void {
-  const names = Object.keys({ ...ownNames, ...clientOptionNames })
-  const released: readonly string[] = Object.values(releasedNames["stream application"])
-  for (const [name, value] of Object.entries(options)) {
-    if (value === undefined || names.includes(name) || released.includes(name)) continue
-    const closest = closestName(name, names)
-    const advice = closest === undefined ? `Its options are ${names.join(", ")}` : `Did you mean ${closest}?`
-    throw new ConfigError(`${name}: a stream application has no such option. ${advice}`)
-  }
 }
 
 function choice<const T extends string>(name: string, value: T | undefined, allowed: readonly T[]): T | undefined {

@@ -45,7 +45,7 @@ for (const place of ["decode", "encode", "commit"] as const)
     }))
 
 test("an outage of the schema registry ends after taskTimeout, also while other records are committed", () =>
-  inAppWorld({ topics, options: { taskTimeoutMs: 5_000, commitIntervalMs: 0 } }, async (t) => {
+  inAppWorld({ topics, options: { taskTimeout: 5_000, commitInterval: 0 } }, async (t) => {
     const { app } = await t.start("a", withRegistry("decode", { status: 503 }))
     await t.send(...lines)
     t.sendSteadily(50)
@@ -59,7 +59,7 @@ test("a global table waits for the schema registry, at most for taskTimeout", ()
     const registry = { status: 503 }
     const built = withRegistry("global", registry)
     const { app, warnings } = await t.start("a", built)
-    await assert.rejects(t.create("b", built, { taskTimeoutMs: 5_000 }).app.run(), { code: "TIMED_OUT" })
+    await assert.rejects(t.create("b", built, { taskTimeout: 5_000 }).app.run(), { code: "TIMED_OUT" })
     await (await t.start("c", built)).app.close()
     assert.equal(app.state, "restoring")
     registry.status = 200
@@ -78,7 +78,7 @@ test("a refusal of the schema registry stops the application at once", () =>
 for (const groupProtocol of protocols) {
   for (const processingGuarantee of ["exactly_once", "at_least_once"] as const)
     test(`${groupProtocol}, ${processingGuarantee}: close takes less than 25 seconds without brokers`, () =>
-      inAppWorld({ topics, options: { groupProtocol, processingGuarantee, commitIntervalMs: 20_000 } }, async (t) => {
+      inAppWorld({ topics, options: { groupProtocol, processingGuarantee, commitInterval: 20_000 } }, async (t) => {
         const { app, node } = await t.start("a", wordCount())
         await t.sendLines(5)
         await t.broker.passTime(28_000)

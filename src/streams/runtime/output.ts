@@ -159,12 +159,12 @@ export class Output {
     const { client, transactionalId, topics } = this
     await this.#closeProducer()
     if (this.#isEnded) throw new ClosedError("the application")
-    const config = { lingerMs, ...this.settings.producer, [isolatesRecords]: true }
-    const { transactionTimeoutMs = this.#transactionTimeoutMs, ...plain } = config
+    const { linger = lingerMs, transactionTimeout = this.#transactionTimeoutMs, ...others } = this.settings.producer
+    const plain = { ...others, linger, [isolatesRecords]: true }
     const owner =
       transactionalId === undefined
         ? client.producer(plain)
-        : client.producer({ ...plain, transactionalId, transactionTimeoutMs })
+        : client.producer({ ...plain, transactionalId, transactionTimeout })
     const session: Session = {
       ...{ owner, producer: "deliver" in owner ? owner : undefined, transaction: undefined, problem: undefined },
       failed: (error, sent) => this.#failed(session, error, sent),
@@ -341,6 +341,6 @@ export class Output {
     this.#session = undefined
     this.#deferred.take()
     this.#dropHeld()
-    if (owner !== undefined) await ("deliver" in owner ? owner.close({ timeoutMs: 0 }) : owner.close())
+    if (owner !== undefined) await ("deliver" in owner ? owner.close({ timeout: 0 }) : owner.close())
   }
 }

@@ -22,8 +22,8 @@ for (const kind of ["table", "globalTable"] as const)
         assert.deepEqual([restores.at(-1)?.task, restores.at(-1)?.restored], ["global", 3_000])
     }))
 
-test("maxTaskIdleMs lets a join wait for a row that is not written yet, and no longer", () =>
-  inAppWorld({ topics, options: { maxTaskIdleMs: 2_000 } }, async (t) => {
+test("maxTaskIdle lets a join wait for a row that is not written yet, and no longer", () =>
+  inAppWorld({ topics, options: { maxTaskIdle: 2_000 } }, async (t) => {
     await t.start("a", joined())
     await t.broker.passTime(3_000)
     await t.send(last)

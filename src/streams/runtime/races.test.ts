@@ -24,7 +24,7 @@ for (const [what, updates] of [
       await t.until("it is deleted", async () => (await t.values("copies")).at(-1) === "null")
     }))
 
-const cached = { topics: { left: 1, right: 1, copies: 1 }, options: { commitIntervalMs: 2_000 } }
+const cached = { topics: { left: 1, right: 1, copies: 1 }, options: { commitInterval: 2_000 } }
 
 /** Each list of updates is processed between two commits. Returns the last result after each. */
 async function resultsOf(t: AppWorld, app: Topology, lists: readonly (readonly string[])[]): Promise<unknown[]> {

@@ -5,7 +5,7 @@ import { asEarlierVersion, changelog, count, expiry, run, story } from "./fixtur
 import { windowedCount, wordCount } from "./fixtures/topologies.js"
 
 for (const processingGuarantee of ["exactly_once", "at_least_once"] as const) {
-  const own = { ...story, options: { processingGuarantee, commitIntervalMs: 100 } }
+  const own = { ...story, options: { processingGuarantee, commitInterval: 100 } }
   test(`${processingGuarantee}: one start without records is enough to make earlier offsets last`, () =>
     inAppWorld(own, async (t) => {
       await count(t)

@@ -153,8 +153,8 @@ test("neither an idle partition nor a busy one without results keeps a window op
     assert.equal(await total(t), 1)
   }))
 
-test("idleTimeoutMs closes the last window behind a repartition topic", () =>
-  inAppWorld({ topics, settings, options: { idleTimeoutMs: 1_000 } }, async (t) => {
+test("idleTimeout closes the last window behind a repartition topic", () =>
+  inAppWorld({ topics, settings, options: { idleTimeout: 1_000 } }, async (t) => {
     const nowMs = Math.floor(t.broker.clients.env.clock.wallMs())
     await t.send({ topic: "visits", value: "a", timestamp: nowMs - (nowMs % hourMs) - 3_000 })
     await t.start("a", hourly(final))
@@ -244,7 +244,7 @@ if (isLong)
   test("a busy partition whose time stands still keeps no window open", () =>
     inAppWorld({ topics, settings }, async (t) => {
       const nowMs = Math.floor(t.broker.clients.env.clock.wallMs())
-      await t.start("a", hourly(final), { commitIntervalMs: 1_000 })
+      await t.start("a", hourly(final), { commitInterval: 1_000 })
       const visits = [2, 0].map((hours) => ({ topic: "visits", value: "a", timestamp: nowMs - hours * hourMs }))
       for (let count = 0; count < byTier(1_500, 3_000); count++) {
         await t.send({ topic: "visits", partition: 2, value: null, timestamp: nowMs - 9 * hourMs })

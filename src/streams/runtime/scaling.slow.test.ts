@@ -12,7 +12,7 @@ for (const groupProtocol of everyNth(2, protocols)) {
 
   for (const processingGuarantee of ["exactly_once", "at_least_once"] as const)
     test(`${groupProtocol}, ${processingGuarantee}: words are counted while instances join, leave and crash`, () =>
-      inAppWorld({ topics, options: { groupProtocol, processingGuarantee, commitIntervalMs: 300 } }, async (t) => {
+      inAppWorld({ topics, options: { groupProtocol, processingGuarantee, commitInterval: 300 } }, async (t) => {
         t.sendSteadily(90)
         const a = await t.start("a", wordCount())
         const b = await t.start("b", wordCount())
@@ -97,7 +97,7 @@ for (const groupProtocol of everyNth(2, protocols)) {
     }))
 
   test(`${groupProtocol}: a restart with the same state folder waits for no timeout`, () =>
-    inAppWorld({ topics, options: { groupProtocol, stateDir: "/state", commitIntervalMs: 1_000 } }, async (t) => {
+    inAppWorld({ topics, options: { groupProtocol, stateDir: "/state", commitInterval: 1_000 } }, async (t) => {
       t.sendSteadily(50)
       const first = await t.start("a", wordCount())
       await t.broker.passTime(2_500)
@@ -110,7 +110,7 @@ for (const groupProtocol of everyNth(2, protocols)) {
     }))
 
   test(`${groupProtocol}: an instance that the group has removed drops its work and joins again`, () =>
-    inAppWorld({ topics, options: { groupProtocol, commitIntervalMs: 500 } }, async (t) => {
+    inAppWorld({ topics, options: { groupProtocol, commitInterval: 500 } }, async (t) => {
       t.sendSteadily(150)
       const [a, b] = [await t.start("a", wordCount()), await t.start("b", wordCount())]
       await t.shared([a, b], 6)

@@ -19,10 +19,10 @@ async function stopped(bootstrap: string, signal: NodeJS.Signals, more = "", rea
     let map = (line) => line
     ${more}
     const built = (id) => copy((line) => map(line, id), { lines: "visits", copies: "copies" })
-    const options = (applicationId) => ({
-      applicationId,
+    const options = (group) => ({
+      group,
       bootstrap: "${bootstrap}",
-      onStateChange: (state) => (console.log(applicationId, state), changed(state)),
+      onStateChange: (state) => (console.log(group, state), changed(state)),
     })
     await Promise.all(["a", "b"].map((id) => new Streams(built(id), options(id)).run()))`
   const child = spawn(process.execPath, ["--input-type=module", "-e", program], { timeout: hangMs, killSignal: 9 })
@@ -73,7 +73,7 @@ test("run listens for signals only without a signal of its own, and only until i
   const counts = () => ["SIGINT", "SIGTERM"].map((name) => process.listenerCount(name))
   const before = counts()
   for (const signal of [undefined, new AbortController().signal]) {
-    const app = new Streams(copy(String), { bootstrap: broker.bootstrap, applicationId: "app" })
+    const app = new Streams(copy(String), { bootstrap: broker.bootstrap, group: "app" })
     const running = app.run(signal && { signal })
     assert.deepEqual(counts(), signal ? before : before.map((count) => count + 1))
     await Promise.all([app.close(), running])

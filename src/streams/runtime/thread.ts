@@ -105,7 +105,7 @@ export class StreamThread {
     private readonly options: ThreadOptions,
     private readonly events: ThreadEvents,
   ) {
-    const client = { clientId: settings.applicationId, retryBackoffMs, ...settings.client }
+    const client = { clientId: settings.applicationId, retryBackoff: retryBackoffMs, ...settings.client }
     // A source or internal topic must never be created with the defaults of the broker.
     this.#client = new ClientCore(
       env,
@@ -114,7 +114,7 @@ export class StreamThread {
       options.security,
     )
     this.env = this.#client.cluster.env
-    this.#admin = this.#client.impatientAdmin({ timeoutMs: Math.min(settings.taskTimeoutMs, 60_000) })
+    this.#admin = this.#client.impatientAdmin({ timeout: Math.min(settings.taskTimeoutMs, 60_000) })
     this.#globalRetries = new Retries(this.env, settings.taskTimeoutMs, "a global table could not be updated")
     this.#startRetries = new Retries(this.env, settings.taskTimeoutMs, "the application could not start")
     this.#trimming = new Trimming(this.env.log, this.#admin, settings.applicationId)

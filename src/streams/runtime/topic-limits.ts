@@ -91,7 +91,7 @@ export class TopicLimits {
     const keys = Object.values(settingNames)
     const resources = Array.from(this.topics, (name) => ({ type: "topic" as const, name, keys }))
     const results = await this.admin
-      .describeConfigs(resources, { timeoutMs: requestTimeoutMs })
+      .describeConfigs(resources, { timeout: requestTimeoutMs })
       .catch((error: unknown) => {
         if (error instanceof ClientError) return []
         throw error

@@ -223,7 +223,7 @@ export class Topics {
 
   /** Creates the missing internal topics. Returns the number of tasks by sub-topology. Errors: as `check`. */
   async create(withinMs: number): Promise<ReadonlyMap<string, number>> {
-    const limit = { timeoutMs: Math.ceil(withinMs / 2) }
+    const limit = { timeout: Math.ceil(withinMs / 2) }
     const { missing, taskCounts } = this.#configure(await this.#list(limit))
     for (const { name, error } of await this.#create(missing, limit)) {
       if (error === undefined || error.code === "TOPIC_ALREADY_EXISTS") continue

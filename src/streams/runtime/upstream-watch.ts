@@ -18,7 +18,7 @@ import type { LocalTask, SlotParts } from "./task-slot.js"
 const pauseMsMin = 50
 const pauseMsMax = 500
 const pauseMsPerPartition = 0.2
-const requests = { timeoutMs: 5_000 }
+const requests = { timeout: 5_000 }
 const warningPauseMs = 60_000
 /** The time of a partition that holds nothing back. */
 const idle = Number.POSITIVE_INFINITY

@@ -13,6 +13,7 @@ import {
   type StoreEntry,
 } from "./logged-store.js"
 import { unchanged } from "./store-codec.js"
+import { refuseUnknownOptions } from "../../client/options/unknown-options.js"
 
 /** Both ends are included. Keys are compared by their bytes. */
 export interface KeyRange<K> {
@@ -21,6 +22,12 @@ export interface KeyRange<K> {
   /** Only keys whose bytes start with the bytes of this key. */
   readonly prefix?: K | undefined
   readonly reverse?: boolean | undefined
+}
+
+/** Errors: ConfigError. */
+export function checkedKeyRange<K>(range: KeyRange<K> = {}): KeyRange<K> {
+  refuseUnknownOptions("a range of keys", range, { from: true, to: true, prefix: true, reverse: true })
+  return range
 }
 
 export interface KeyValueReader<K, V> {
@@ -82,7 +89,8 @@ export class KeyValues<K = unknown, V = unknown> extends LoggedStore implements 
     return false
   }
 
-  *range({ from, to, prefix, reverse }: KeyRange<K> = {}): Iterable<StoreEntry<K, V>> {
+  *range(range?: KeyRange<K>): Iterable<StoreEntry<K, V>> {
+    const { from, to, prefix, reverse } = checkedKeyRange(range)
     let start = prefix === undefined ? rows : this.idOf(prefix)
     let end = prefixEnd(start)!
     if (from !== undefined && this.idOf(from) > start) start = this.idOf(from)

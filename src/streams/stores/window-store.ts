@@ -16,12 +16,19 @@ import {
   type StoreEntry,
 } from "./logged-store.js"
 import { layoutForRestore, type TimeEntry, type TimeLayout, TimeStore } from "./time-store.js"
+import { refuseUnknownOptions } from "../../client/options/unknown-options.js"
 
 /** Windows that start in this time, or sessions that overlap it. Both ends are included. */
 export interface TimeRange {
   readonly from?: number | undefined
   readonly to?: number | undefined
   readonly reverse?: boolean | undefined
+}
+
+/** Errors: ConfigError. */
+export function checkedTimeRange(range: TimeRange = {}): TimeRange {
+  refuseUnknownOptions("a range of time", range, { from: true, to: true, reverse: true })
+  return range
 }
 
 export interface WindowReader<K, V> {
@@ -71,10 +78,8 @@ export abstract class WindowedValues extends TimeStore implements WindowReader<u
     return this.#entries(undefined, range)
   }
 
-  *#entries(
-    key: Binary | undefined,
-    { from = 0, to = endOfTime, reverse = false }: TimeRange = {},
-  ): Iterable<StoreEntry<Windowed<unknown>, unknown>> {
+  *#entries(key: Binary | undefined, range?: TimeRange): Iterable<StoreEntry<Windowed<unknown>, unknown>> {
+    const { from = 0, to = endOfTime, reverse = false } = checkedTimeRange(range)
     for (const entry of this.matching(key, Math.max(from, this.keptFrom), to, reverse))
       yield {
         key: this.keyOf(entry.id),

@@ -5,7 +5,7 @@ import { join } from "node:path"
 import { after, test } from "node:test"
 import { fileURLToPath } from "node:url"
 import { until } from "../../../verify/harness/until.js"
-import { Streams, StreamsError, type StreamsOptions, topology } from "../index.js"
+import { Streams, StreamsError, type StreamsConfig, topology } from "../index.js"
 import { texts } from "../runtime/fixtures/topologies.js"
 import { app, counts, options } from "./fixtures/counting.js"
 import { keys, realBroker } from "./fixtures/real-broker.js"
@@ -15,8 +15,8 @@ const folder = mkdtempSync(join(tmpdir(), "ottla-threads-"))
 after(() => rmSync(folder, { recursive: true, force: true }))
 
 const logger = { warn: () => {}, error: () => {} }
-const create = (bootstrap: string, more: Partial<StreamsOptions> = {}, built = app) =>
-  new Streams(built, { ...options, applicationId: "app", bootstrap, threads: 2, threadModule, logger, ...more })
+const create = (bootstrap: string, more: Partial<StreamsConfig> = {}, built = app) =>
+  new Streams(built, { ...options, group: "app", bootstrap, threads: 2, threadModule, logger, ...more })
 
 const shared = (streams: Streams) =>
   until("each thread runs two tasks", () => {
@@ -83,7 +83,7 @@ test("a module that cannot be used is refused with the reason, before a broker i
     writeFileSync(join(folder, name), text)
     return join(folder, name)
   }
-  const starting = `const { Streams, topology } = require(${library}); new Streams(topology(), { applicationId: "a" })`
+  const starting = `const { Streams, topology } = require(${library}); new Streams(topology(), { group: "a" })`
   const withoutOptions = `exports.app = require(${JSON.stringify(fileURLToPath(threadModule))}).app`
   assert.throws(() => create(broker.bootstrap, { threadModule: "./topology.js" }), /file URL or the absolute path/)
   const refused = (threadModule: string, message: RegExp) =>

@@ -6,7 +6,7 @@ import { TopologyError } from "../errors.js"
 import { Meter } from "../observe/metrics.js"
 import type { Plan } from "../plan/plan.js"
 import { readPage } from "../queries/pages.js"
-import { type StreamsOptions, settingsOf } from "../runtime/options.js"
+import { type StreamsConfig, settingsOf } from "../runtime/options.js"
 import { StreamThread } from "../runtime/thread.js"
 import { findStore } from "../stores/queries.js"
 import { type FromWorker, type Preparation, sentError, shapeOf, type ToWorker, unloadable } from "./messages.js"
@@ -19,7 +19,7 @@ const statusMs = 1_000
 function planIn(exported: Exports, { module, shape, options }: Preparation): Plan {
   const topologies = [...new Set(Object.values(exported))].filter((each) => each instanceof Topology)
   if (topologies.length === 0) throw unloadable(module, "it exports no topology")
-  const plans = topologies.map((each) => each.plan(options.applicationId as string))
+  const plans = topologies.map((each) => each.plan(options.group as string))
   const equal = plans.filter((plan) => shapeOf(plan) === shape)
   if (equal.length === 1) return equal[0]!
   if (equal.length > 1) throw unloadable(module, "it exports several topologies with the same operators")
@@ -63,7 +63,7 @@ export function runWorker(env: Env, port: ThreadPort, loaded: Promise<Exports>, 
     const to = (level: "info" | "warn" | "error") => (text: string, fields?: object) =>
       send({ kind: "log", level, message: text, fields: { ...fields, thread: index } })
     const logger = { info: to("info"), warn: to("warn"), error: to("error") }
-    prepared = { plan, index, settings: settingsOf({ ...options, logger } as unknown as StreamsOptions) }
+    prepared = { plan, index, settings: settingsOf({ ...options, logger } as unknown as StreamsConfig) }
     send({ kind: "prepared" })
   }
 

@@ -128,7 +128,7 @@ export class Workers {
   constructor(
     private readonly env: Env,
     private readonly plan: Plan,
-    private readonly options: Renewable<Omit<StreamsConfig, "group">>,
+    private readonly options: Renewable<StreamsConfig>,
     private readonly events: ThreadEvents,
   ) {}
 

@@ -42,7 +42,7 @@ export class Readers {
     let errors = 0
     await this.site.until(`a consumer reaches offset ${end} of partition ${partition}`, async () => {
       try {
-        for (const { offset, value } of await consumer.poll({ timeoutMs: 200 })) {
+        for (const { offset, value } of await consumer.poll({ timeout: 200 })) {
           expect(!ids.has(Number(offset)), `offset ${offset} is read twice`)
           ids.set(Number(offset), idOf(value))
         }

@@ -42,16 +42,16 @@ export class ClientProducer {
       {
         bootstrap: model.bootstrap.map(({ host, port }) => `${host}:${port}`),
         clientId: this.name,
-        requestTimeoutMs: model.options.patienceMs,
-        retryBackoffMs: random.magnitude(4, 256),
+        requestTimeout: model.options.patienceMs,
+        retryBackoff: random.magnitude(4, 256),
         allowAutoTopicCreation: false,
       },
     )
     const producer = client.producer({
-      lingerMs: random.pick([0, 0, 5, 100]),
+      linger: random.pick([0, 0, 5, 100]),
       batchBytes: random.magnitude(256, 16_384),
-      deliveryTimeoutMs: this.#deliveryTimeoutMs,
-      maxBlockMs: 10_000,
+      deliveryTimeout: this.#deliveryTimeoutMs,
+      maxBlock: 10_000,
     })
     const historyProducer = model.history.addProducer({ name: this.name, mayDuplicate: false, mayReorder: false })
     const send = async (topic: ClusterTopic, partition: number): Promise<void> => {

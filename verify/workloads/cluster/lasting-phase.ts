@@ -119,7 +119,7 @@ async function untilSteady(
 async function isHealthy(writers: SteadyWriters): Promise<boolean> {
   const client = writers.newClient()
   try {
-    return (await readHealth(client.admin({ timeoutMs: 5000 }))).problems.length === 0
+    return (await readHealth(client.admin({ timeout: 5000 }))).problems.length === 0
   } catch (error) {
     if (error instanceof ClientError) return false
     throw error

@@ -90,7 +90,7 @@ export class Changes {
 
   async write(tombstoneChance = 0.2): Promise<void> {
     const client = this.site.clientOn()
-    await client.producer({ lingerMs: 0 }).sendAll(this.#records(tombstoneChance))
+    await client.producer({ linger: 0 }).sendAll(this.#records(tombstoneChance))
     await client.close()
   }
 
@@ -103,7 +103,7 @@ export class Changes {
     if (this.#endings.length > 0) return this.endTransactions()
     const client = this.site.clientOn()
     const transaction = await client
-      .producer({ transactionalId: "writer", lingerMs: 0, transactionTimeoutMs: 900_000 })
+      .producer({ transactionalId: "writer", linger: 0, transactionTimeout: 900_000 })
       .begin()
     await transaction.sendAll(this.#records(0.2))
     this.#endings.push(async () => {
@@ -188,16 +188,16 @@ export class Changes {
     const machine = site.world.addNode(`${site.name}-${groupId}`)
     this.members.set(groupId, machine)
     const options = {
-      groupId,
+      group: groupId,
       topics: [place.topic],
       autoCommit: false,
-      sessionTimeoutMs: 6000,
-      heartbeatIntervalMs: 2000,
+      sessionTimeout: 6000,
+      heartbeatInterval: 2000,
     }
     await site
       .clientOn(machine.env)
       .consumer({ ...options, groupProtocol: "classic", from: "earliest" })
-      .poll({ timeoutMs: 300 })
+      .poll({ timeout: 300 })
   }
 
   /** A worker finishes some records, so there are finished ones beyond the start offset. */

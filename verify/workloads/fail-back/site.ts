@@ -70,7 +70,11 @@ export class Site extends MirrorSite {
   }
 
   clientOn(env: Env = this.#env): ClientCore {
-    return new ClientCore(env, { bootstrap: this.bootstrap, requestTimeoutMs, allowAutoTopicCreation: false })
+    return new ClientCore(env, {
+      bootstrap: this.bootstrap,
+      requestTimeout: requestTimeoutMs,
+      allowAutoTopicCreation: false,
+    })
   }
 
   /** Resolves when all replicas are in sync, and all nodes know it. */

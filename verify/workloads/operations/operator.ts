@@ -215,7 +215,7 @@ export class Operator {
 
   async admin<T>(work: (admin: Admin) => Promise<T>): Promise<T> {
     const bootstrap = this.brokers.map(({ address }) => `${address}:${brokerPort}`)
-    const client = new ClientCore(this.clients.env, { bootstrap, requestTimeoutMs: 5000 })
+    const client = new ClientCore(this.clients.env, { bootstrap, requestTimeout: 5000 })
     try {
       return await work(client.admin())
     } finally {

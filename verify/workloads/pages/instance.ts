@@ -28,18 +28,18 @@ export class Instance {
   ) {
     const { cluster } = site
     const env = { ...machine.env, network: cluster.networkFor(machine.env.network) }
-    const options = { bootstrap: cluster.bootstrap, requestTimeoutMs }
+    const options = { bootstrap: cluster.bootstrap, requestTimeout: requestTimeoutMs }
     this.client = new ClientCore(env, options)
     this.ends = new TopicEnds(env, new ClientCore(env, options))
     this.feeds = new StreamFeeds({
       schemaRecords: { outputTexts } as SchemaRecords,
       reader: (topic, partitions, { isWhole, isolation, role }) => {
         // The gateway looks for added partitions once a minute, which would make each such seed long.
-        const own = new ClientCore(env, { ...options, metadataMaxAgeMs: addedPartitionsMs })
+        const own = new ClientCore(env, { ...options, metadataMaxAge: addedPartitionsMs })
         const consumer = own.consumer({
           partitions: partitions.map((partition) => ({ topic, partition })),
           ...(isWhole && { topics: [topic] }),
-          ...(role === "gaps" && { maxWaitMs: gapWaitMs }),
+          ...(role === "gaps" && { maxWait: gapWaitMs }),
           ...{ from: "earliest", isolationLevel: isolation },
           ...{ maxBytes: readAheadBytes, maxPartitionBytes: readAheadBytes, bufferBytes: readAheadBytes },
         })

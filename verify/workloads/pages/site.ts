@@ -56,7 +56,10 @@ export class PagesSite {
 
   /** A client that only the faults of brokers affect. */
   client(): ClientCore {
-    return new ClientCore(this.cluster.observer.env, { bootstrap: this.cluster.internalBootstrap, requestTimeoutMs })
+    return new ClientCore(this.cluster.observer.env, {
+      bootstrap: this.cluster.internalBootstrap,
+      requestTimeout: requestTimeoutMs,
+    })
   }
 
   count(what: string, amount = 1): void {

@@ -120,7 +120,7 @@ export class Writers {
 
   async #writePlainly(): Promise<void> {
     const { site, random } = this
-    const producer = this.#client.producer({ lingerMs: 0 })
+    const producer = this.#client.producer({ linger: 0 })
     let burstMs = site.options.hasBurst ? random.between(Math.ceil(site.world.nowMs), Math.ceil(this.#endMs)) : Infinity
     while (!this.#isOver) {
       const isBurst = site.world.nowMs >= burstMs
@@ -135,7 +135,7 @@ export class Writers {
   async #writeTransactions(transactionalId: string): Promise<void> {
     const { site, random } = this
     const pause = (): Promise<void> => site.world.sleep(random.magnitude(20, 1_200))
-    let producer = this.#client.producer({ transactionalId, lingerMs: 0 })
+    let producer = this.#client.producer({ transactionalId, linger: 0 })
     for (let mayBeOpen = false; mayBeOpen || !this.#isOver; await pause()) {
       const records: Written[] = []
       let outcome: Written["outcome"] = "aborted"
@@ -157,7 +157,7 @@ export class Writers {
         clientError(error)
         mayBeOpen = true
         await producer.close().catch(clientError)
-        producer = this.#client.producer({ transactionalId, lingerMs: 0 })
+        producer = this.#client.producer({ transactionalId, linger: 0 })
       }
       settle(records, outcome)
     }

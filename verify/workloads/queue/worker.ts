@@ -30,7 +30,7 @@ export class Worker {
     let open = 0
     const acquired = ({ records }: { records: number }) => judge.acquired((open += records))
     const observer = { ...unobserved, batch: { hasSubscribers: true, publish: acquired } }
-    const client = new ClientCore(env, { bootstrap: cluster.bootstrap, requestTimeoutMs: 3_000 }, observer)
+    const client = new ClientCore(env, { bootstrap: cluster.bootstrap, requestTimeout: 3_000 }, observer)
     let running = 0
     this.#client = client
     client
@@ -46,7 +46,7 @@ export class Worker {
           // A letter has the stack, whose paths would make the run of a seed depend on the folder of the checkout.
           if (attempt <= job.failures) throw Object.assign(new Error("the job has failed"), { stack: "" })
         },
-        { concurrency, retry: { attempts, delayMs }, stopTimeoutMs: 1_000 },
+        { concurrency, retry: { attempts, delay: delayMs }, stopTimeout: 1_000 },
       )
       .catch((error: unknown) => judge.violated(`the run of ${machine.name} has failed: ${String(error)}`))
   }

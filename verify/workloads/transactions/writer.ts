@@ -44,9 +44,9 @@ export class Writer {
       const own = client()
       const producer = own.producer({
         transactionalId: this.name,
-        transactionTimeoutMs: options.timeoutMs,
-        maxBlockMs: 20_000,
-        lingerMs: 0,
+        transactionTimeout: options.timeoutMs,
+        maxBlock: 20_000,
+        linger: 0,
       })
       let isUsable = true
       while (isUsable && this.#number < options.transactions) isUsable = await this.#transact(producer)

@@ -53,7 +53,11 @@ export class WaitsSite {
 
   client(): ClientCore {
     const { cluster } = this
-    return new ClientCore(cluster.envOf("clients"), { bootstrap: cluster.bootstrap, requestTimeoutMs, logger: {} })
+    return new ClientCore(cluster.envOf("clients"), {
+      bootstrap: cluster.bootstrap,
+      requestTimeout: requestTimeoutMs,
+      logger: {},
+    })
   }
 
   connect({ machine, clientPort }: Member): Promise<WireConnection | undefined> {

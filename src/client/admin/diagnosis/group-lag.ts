@@ -11,11 +11,11 @@ import { listGroupOffsets } from "../group-offsets.js"
 import { describeGroups, type GroupMember } from "../groups.js"
 import { describeJobs } from "../jobs.js"
 import { listOffsets } from "../records.js"
-import type { CallOptions, Routing, TopicPartition } from "../routing.js"
+import { type CallOptions, refuseUnknownCallOptions, type Routing, type TopicPartition } from "../routing.js"
 import { listShareGroupOffsets } from "../share-groups.js"
 import { describeTopics } from "../topics.js"
-import { withReleasedNames } from "../../options/released-names.js"
 import { delayedIn } from "./delayed-jobs.js"
+import { optionMs } from "../../options/duration.js"
 
 export type PartitionLag = TopicPartition & {
   /** -1n: nothing is committed. */
@@ -49,6 +49,7 @@ export async function groupLag(
   groupId: string,
   { topics = [], ...options }: GroupLagOptions = {},
 ): Promise<PartitionLag[]> {
+  refuseUnknownCallOptions(options, "topics")
   const group = (await describeGroups(routing, [groupId], options))[0]!
   if (group.error !== undefined && (group.error.code !== "GROUP_ID_NOT_FOUND" || topics.length === 0)) throw group.error
   const members = group.error === undefined ? group.members : []
@@ -66,15 +67,16 @@ export async function groupLag(
       if (leader < 0) leaderless.add(keyOf({ topic: each.name, partition }))
     return each.partitions.map(({ partition }) => ({ topic: each.name, partition }))
   })
-  const call = withReleasedNames("call", options)
-  const briefly = { ...call, timeoutMs: Math.min(call.timeoutMs ?? electionMsMax, electionMsMax) }
+  const within = (msMax: number): CallOptions => ({
+    ...options,
+    timeout: Math.min(optionMs("timeout", options.timeout ?? msMax), msMax),
+  })
   const calls = [...groupBy(partitions, (each) => leaderless.has(keyOf(each)))].map(([isLeaderless, some]) => {
     const queries = (["earliest", "latest"] as const).flatMap((at) => some.map((each) => ({ ...each, at })))
-    return listOffsets(routing, queries, isLeaderless ? briefly : options)
+    return listOffsets(routing, queries, isLeaderless ? within(electionMsMax) : options)
   })
-  const timeoutMs = Math.min(call.timeoutMs ?? countingMsMax, countingMsMax)
   const counting = commits.some(({ lag = 0n }) => lag > 0n)
-    ? describeJobs(routing, undefined, groupId, { ...call, timeoutMs }).catch((error: unknown) =>
+    ? describeJobs(routing, undefined, groupId, within(countingMsMax)).catch((error: unknown) =>
         error instanceof ClientError && !options.signal?.aborted ? [] : Promise.reject(error),
       )
     : []

@@ -31,7 +31,7 @@ const fencedTimeoutMs = 1000
 export async function surveyNodes(admin: Admin, timeoutMs: number): Promise<NodeSurvey> {
   const { cluster } = admin
   const survey: NodeSurvey = { reports: new Map(), silent: new Map() }
-  const list = async () => (await admin.describeCluster({ includeFenced: true, timeoutMs })).brokers
+  const list = async () => (await admin.describeCluster({ includeFenced: true, timeout: timeoutMs })).brokers
   const askAll = (brokers: readonly BrokerDescription[]) =>
     Promise.all(brokers.map((broker) => askBroker(cluster, broker, timeoutMs, survey)))
   const listed = await list()

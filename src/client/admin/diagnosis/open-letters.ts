@@ -30,7 +30,7 @@ export async function openLettersOf(
   const countIn = async ({ group, topic }: Source): Promise<OpenLetters> => {
     const letters =
       clock.monotonicMs() < endMs
-        ? await clients.admin.countDeadLetters({ group, deadLetterTopic: topic }, max, { timeoutMs: answerMsMax })
+        ? await clients.admin.countDeadLetters({ group, deadLetterTopic: topic }, max, { timeout: answerMsMax })
         : undefined
     const count = [...(letters?.counts.values() ?? [])].reduce((sum, each) => sum + each, 0)
     return { group, topic, count, hasMore: letters?.hasMore ?? true }

@@ -44,7 +44,7 @@ async function allTopicNames(admin: Admin, timeoutMs: number): Promise<string[]>
     if (!(error instanceof ClientError) || error.code !== "UNSUPPORTED_VERSION") throw error
   }
   // Before Apache Kafka 4.1, only the log directories of running brokers show the names.
-  const directories = (await admin.describeLogDirs(undefined, { timeoutMs })).flatMap((each) =>
+  const directories = (await admin.describeLogDirs(undefined, { timeout: timeoutMs })).flatMap((each) =>
     each.error === undefined ? each.directories : [],
   )
   return [unusedName, ...new Set(directories.flatMap(({ replicas }) => replicas.map(({ topic }) => topic)))]

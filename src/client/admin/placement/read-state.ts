@@ -107,7 +107,7 @@ export async function topicSettings(
 /** Undefined: the broker has no such setting or does not respond. */
 async function machineOf(admin: Admin, id: BrokerId, check: typeof expectPermitted): Promise<string | undefined> {
   const resources = [{ type: "broker", name: String(id), keys: [machineSetting] }] as const
-  const [described] = await admin.describeConfigs(resources, { timeoutMs: brokerTimeoutMs })
+  const [described] = await admin.describeConfigs(resources, { timeout: brokerTimeoutMs })
   check(described?.error, "DescribeConfigs on the cluster")
   if (described === undefined || described.error !== undefined) return undefined
   return described.configs.find(({ name }) => name === machineSetting)?.value ?? undefined

@@ -30,7 +30,7 @@ export type Usage = ReadonlyMap<BrokerId, BrokerUsage>
 
 /** Errors: ClientError. */
 export async function readUsage(admin: Admin): Promise<Usage> {
-  const described = await admin.describeLogDirs(undefined, { timeoutMs: brokerTimeoutMs })
+  const described = await admin.describeLogDirs(undefined, { timeout: brokerTimeoutMs })
   return new Map(
     described.flatMap((each) => (each.error === undefined ? [[each.broker, usageOf(each.directories)]] : [])),
   )

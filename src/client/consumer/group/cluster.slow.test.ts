@@ -55,10 +55,10 @@ for (const { name, config } of protocols) {
       const member = (memberName: string) => {
         const client = new ClientCore(t.world.addNode(memberName).env, { bootstrap, clientId: memberName })
         const consumer = client.consumer({
-          groupId: "g",
+          group: "g",
           topics: ["t"],
           from: "earliest",
-          sessionTimeoutMs: 10_000,
+          sessionTimeout: 10_000,
           ...config,
         })
         const reading = (async () => {
@@ -73,7 +73,7 @@ for (const { name, config } of protocols) {
         60_000,
       )
       const producing = new ClientCore(t.clients.env, { bootstrap })
-      const producer = producing.producer({ lingerMs: 0 })
+      const producer = producing.producer({ linger: 0 })
       const sent: Promise<unknown>[] = []
       let index = 0
       const produceFor = async (ms: number) => {

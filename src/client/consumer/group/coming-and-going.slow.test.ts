@@ -40,7 +40,7 @@ for (const { name, configs } of everyNth(2, protocols))
         let count = 0
         const come = () => {
           const config = configs[int(configs.length)]!
-          const member = t.idle(`m${count++}`, { autoCommitIntervalMs: 500 + int(3_000), ...config })
+          const member = t.idle(`m${count++}`, { autoCommitInterval: 500 + int(3_000), ...config })
           living.push(member)
           if (int(2) === 0) void run(t, member, int)
           else member.read()

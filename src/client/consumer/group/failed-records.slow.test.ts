@@ -9,14 +9,14 @@ const inWorld = async (story: (world: SimulatedWorld) => Promise<void>, partitio
   const topics = { t: partitions, dead: 1, small: { configs: { "max.message.bytes": 100 } } }
   await simulate({ seeds: 1, topics }, story)
 }
-const worker = ({ client }: SimulatedWorld) => client().consumer({ groupId: "g", topics: ["t"], until: "latest" })
+const worker = ({ client }: SimulatedWorld) => client().consumer({ group: "g", topics: ["t"], until: "latest" })
 const headersOf = ({ headers }: ConsumerRecord) => headers.map(({ key, value }) => `${key}=${value}`)
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms))
 const fail = (): never => {
   throw new RangeError("out of stock")
 }
 
-test("the delay doubles up to delayMaxMs, and after the last attempt the record is a dead letter with its origin", () =>
+test("the delay doubles up to maxDelay, and after the last attempt the record is a dead letter with its origin", () =>
   inWorld(async (world) => {
     const headers = { trace: "4f", "__dlq.errors.offset": "earlier" }
     await world.broker.produce("t", "good", { key: "k", value: "bad", headers }, "last")
@@ -29,7 +29,7 @@ test("the delay doubles up to delayMaxMs, and after the last attempt the record 
         lastMs = Date.now()
         if (String(value) === "bad") fail()
       },
-      { retry: { delayMs: 100, delayMaxMs: 500 }, deadLetterTopic: "dead" },
+      { retry: { delay: 100, maxDelay: 500 }, deadLetterTopic: "dead" },
     )
     const again = ["bad 2 after 100", "bad 3 after 200", "bad 4 after 400", "bad 5 after 500"]
     assert.deepEqual(calls, ["good 1", "bad 1", ...again, "last 1"])
@@ -56,7 +56,7 @@ test("by key, a record that waits for its next attempt delays only its own key, 
     const done: string[] = []
     await worker(world).run(
       ({ value }, { attempt }) => (String(value) === "a1" && attempt === 1 ? fail() : done.push(String(value))),
-      { order: "key", concurrency: 1, retry: { delayMs: 600_000 } },
+      { order: "key", concurrency: 1, retry: { delay: 600_000 } },
     )
     assert.deepEqual([done.length, ...done.slice(-2)], [5_002, "a1", "a2"])
   }))
@@ -66,7 +66,7 @@ test("partitions that wait for their next attempts do not stop another partition
     for (let partition = 0; partition < 8; partition++)
       await world.broker.produce("t", ...Array.from({ length: 2_000 }, () => ({ partition, value: "v" })))
     let done = 0
-    const run = worker(world).run(({ partition }) => (partition < 7 ? fail() : done++), { retry: { delayMs: 600_000 } })
+    const run = worker(world).run(({ partition }) => (partition < 7 ? fail() : done++), { retry: { delay: 600_000 } })
     await world.broker.until.is("the last partition is finished", () => done === 2_000)
     void run
   }, 8))
@@ -112,7 +112,7 @@ test("neither a delay nor a dead-letter topic without a leader delays close, and
   inWorld(async (world) => {
     await world.broker.produce("t", "bad")
     world.broker.faults.on({ api: "Produce" }, { error: "NOT_ENOUGH_REPLICAS" })
-    for (const options of [{ retry: { delayMs: 600_000 } }, { deadLetterTopic: "dead" }]) {
+    for (const options of [{ retry: { delay: 600_000 } }, { deadLetterTopic: "dead" }]) {
       const consumer = worker(world)
       let calls = 0
       const run = consumer.run(() => ++calls && fail(), options)
@@ -156,11 +156,11 @@ if (isLong)
         faults.begin()
         for (const _ of ["a", "b"])
           void client()
-            .consumer({ groupId: "g", topics: ["t"], from: "earliest" })
+            .consumer({ group: "g", topics: ["t"], from: "earliest" })
             .run(handler, { order: "key", retry: { attempts: 3 }, deadLetterTopic: "dead" })
         await pause(30_000)
         await faults.end()
-        await broker.until.groupLag("g", 0, { timeoutMs: 600_000 })
+        await broker.until.groupLag("g", 0, { timeout: 600_000 })
         const dead = new Set((await broker.records("dead")).map(({ value }) => Number(String(value))))
         assert.deepEqual(
           values.filter((value) => !(value % 10 === 0 ? dead : done).has(value)),
@@ -181,7 +181,7 @@ for (const [failing, count, bytes] of everyNth(2, [
         await broker.produce("t", ...Array.from({ length: count }, () => ({ partition, value })))
       const done = new Set<string>()
       let isBroken = true
-      const consumer = client().consumer({ groupId: "g", topics: ["t"], from: "earliest", bufferBytes: 4 << 20 })
+      const consumer = client().consumer({ group: "g", topics: ["t"], from: "earliest", bufferBytes: 4 << 20 })
       void consumer.run(
         ({ partition, offset }) => {
           if (isBroken && partition < failing) fail()
@@ -191,7 +191,7 @@ for (const [failing, count, bytes] of everyNth(2, [
         {
           retry: {
             attempts: Number.POSITIVE_INFINITY,
-            delayMaxMs: 1_000,
+            maxDelay: 1_000,
             when: (error) => error instanceof RangeError,
           },
         },

@@ -9,19 +9,19 @@ import type { Env } from "../../../core/env/env.js"
 import { backoffMs } from "../../../core/env/waiting.js"
 import type { Cluster } from "../../cluster/cluster.js"
 import { ClientError, ConfigError, optionError } from "../../errors.js"
-import { checkedOptions } from "../../options/option-names.js"
-import { limitOption } from "../../options/options.js"
+import { durationOption, limitOption } from "../../options/options.js"
 import { eventOfLetter } from "../../producer/event-ids.js"
 import type { Producer } from "../../producer/producer.js"
 import type { ConsumerRecord } from "../record.js"
 import type { Duration } from "../../options/duration.js"
-import type { ReleasedRetryOptions } from "../../options/released-names.js"
 import { CodecError } from "../../typed/topic.js"
 import { FailureLog, type Place } from "./failure-log.js"
 import { causesOf, stackOf, textOf } from "./failure-text.js"
 import { LetterTopics } from "./letter-topics.js"
+import { refuseUnknownOptions } from "../../options/unknown-options.js"
+import { optionNames } from "../../options/option-names.js"
 
-export interface RetryOptions extends ReleasedRetryOptions {
+export interface RetryOptions {
   /** Number of calls of the handler for one record, including the first. Default: 5. */
   readonly attempts?: number
   /** Delay before the second attempt. It doubles each time. Default: "1s". */
@@ -72,12 +72,12 @@ export class FailedRecords {
     const { retry = { attempts: 1 }, deadLetterTopic } = options
     if (typeof retry !== "object" || retry === null)
       throw new ConfigError(`retry: ${String(retry)} is not an object such as { attempts: 5 }`)
-    const { delayMs, delayMaxMs } = checkedOptions("retry", retry)
+    refuseUnknownOptions("retry", retry, optionNames.retry)
     if (retry.when !== undefined && typeof retry.when !== "function")
       throw new ConfigError("retry.when: it is not a function")
     this.#attempts = limitOption("retry.attempts", retry.attempts, 5, 1)
-    this.#delayMs = limitOption("retry.delayMs", delayMs, 1_000)
-    this.#delayMaxMs = limitOption("retry.delayMaxMs", delayMaxMs, Math.max(60_000, this.#delayMs))
+    this.#delayMs = durationOption("retry.delay", retry.delay, 1_000)
+    this.#delayMaxMs = durationOption("retry.maxDelay", retry.maxDelay, Math.max(60_000, this.#delayMs))
     if (deadLetterTopic !== undefined && typeof deadLetterTopic !== "function") this.#checked(deadLetterTopic)
     this.#log = new FailureLog(parts.env, parts.groupId)
     this.#letterTopics = parts.cluster && new LetterTopics(parts.cluster, parts.groupId, parts.topics)
@@ -171,6 +171,6 @@ export class FailedRecords {
   /** No handler runs any more. */
   async close(): Promise<void> {
     this.#letterTopics?.close()
-    await this.#producer?.close({ timeoutMs: 0 })
+    await this.#producer?.close({ timeout: 0 })
   }
 }

@@ -121,7 +121,7 @@ for (const { name, config } of protocols) {
     }))
 
   test(`${name}: partitions that are added later are assigned too`, () =>
-    story({ partitions: 2, client: { metadataMaxAgeMs: 3_000 } }, async (t) => {
+    story({ partitions: 2, client: { metadataMaxAge: 3_000 } }, async (t) => {
       const a = t.member("a")
       const b = t.member("b")
       await t.settled([a, b])

@@ -7,7 +7,7 @@
  */
 import { boundedStop } from "../../../core/env/bounded-stops.js"
 import type { Env } from "../../../core/env/env.js"
-import { type Abortable, unlessAborted } from "../../abort.js"
+import { type Abortable, onlySignal, unlessAborted } from "../../abort.js"
 import type { Admin } from "../../admin/admin.js"
 import { inBackground } from "../../background.js"
 import type { Cluster } from "../../cluster/cluster.js"
@@ -20,7 +20,7 @@ import type { Producer } from "../../producer/producer.js"
 import { failed, type Status, stopped } from "../../status.js"
 import type { Position, Reset } from "../position.js"
 import type { ConsumerRecord } from "../record.js"
-import { type PollOptions, type ReaderOptions, RecordReader, type TopicPartition } from "../record-reader.js"
+import { type Polling, type ReaderOptions, RecordReader, type TopicPartition } from "../record-reader.js"
 import type { TopicLife } from "../topic-lives.js"
 import { Activity } from "./activity.js"
 import { Assignment } from "./assignment.js"
@@ -40,6 +40,7 @@ import { Starts } from "./starts.js"
 import { TopicWatch } from "./topic-watch.js"
 import { TransactionalReading } from "./transactional-reading.js"
 import { WaitForPartitions } from "./wait-for-partitions.js"
+import { refuseUnknownOptions } from "../../options/unknown-options.js"
 
 export interface GroupConsumerOptions extends ReaderOptions, MembershipOptions, CommitsOptions {
   readonly from: Reset
@@ -326,7 +327,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     return this.activity.recordsMax(position, nowMs)
   }
 
-  protected override async take(options: PollOptions): Promise<ConsumerRecord[]> {
+  protected override async take(options: Polling): Promise<ConsumerRecord[]> {
     if (this.#refusal !== undefined && !this.isClosed) throw this.#refusal
     try {
       return await super.take(options)
@@ -383,6 +384,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
    * ConfigError; the signal's reason.
    */
   async commit(offsets?: readonly OffsetAndMetadata[], options: Abortable = {}): Promise<void> {
+    refuseUnknownOptions("commit", options, onlySignal)
     if (this.#isLeaving) throw new ClosedError("the consumer")
     return unlessAborted(options, () => {
       if (offsets !== undefined) return this.#commits.commit(offsets)
@@ -398,6 +400,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   async committed(
     options: Abortable = {},
   ): Promise<{ topic: string; partition: number; offset: bigint; metadata: string }[]> {
+    refuseUnknownOptions("committed", options, onlySignal)
     const partitions = this.assignment
     if (partitions.length === 0) return []
     const found = await unlessAborted(options, () =>
@@ -433,7 +436,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   async run(handler: RecordHandler<R>, options: RunOptions = {}): Promise<void> {
     const { env, cluster, fetcher, activity, producer } = this
     const { topics, maxPollIntervalMs, typedTopics, tracing } = this.options
-    const checked = checkedRunOptions(options, env.log)
+    const checked = checkedRunOptions(options)
     if (this.closing.hasBegun) throw new ClosedError("the consumer")
     const parts: RunParts = {
       ...{ env, cluster, fetcher, activity, producer, topics, maxPollIntervalMs },

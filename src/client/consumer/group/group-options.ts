@@ -5,19 +5,20 @@
  */
 import { classicAssignorNamed, classicAssignorNames } from "../../../core/assignment/classic-assignors.js"
 import { ConfigError } from "../../errors.js"
-import { type GroupConsumerConfig, limitOption, numberOption } from "../../options/options.js"
+import { type ConsumerGroupConfig, durationOption, numberOption } from "../../options/options.js"
 import type { Reset } from "../position.js"
 import type { ReaderOptions } from "../record-reader.js"
 import { defaultAssignors } from "./default-assignors.js"
 import { builtIn, type GroupAssignor } from "./group-assignor.js"
 import type { GroupConsumerOptions } from "./group-consumer.js"
+import { optionMs } from "../../options/duration.js"
 
 /** The key of an option that only the API of kafkajs uses. It is not exported from the package. */
 export const ownAssignors: unique symbol = Symbol("ownAssignors")
 /** Another such key, for the HTTP API. */
 export const ownMembership: unique symbol = Symbol("ownMembership")
 
-export interface InternalGroupConfig extends GroupConsumerConfig {
+export interface InternalGroupConfig extends ConsumerGroupConfig {
   /** Replaces `assignors`. Such a member may have no topics, as in kafkajs. */
   readonly [ownAssignors]?: readonly GroupAssignor[]
   readonly [ownMembership]?: GroupConsumerOptions["membership"]
@@ -27,7 +28,7 @@ export function groupConsumerOptions(
   config: InternalGroupConfig,
   reading: ReaderOptions & { readonly from: Reset; readonly maxBlockMs: number },
 ): GroupConsumerOptions {
-  const { groupId, topics = [], groupInstanceId, autoCommit = true } = config
+  const { group: groupId, topics = [], groupInstanceId, autoCommit = true } = config
   if (typeof groupId !== "string" || groupId === "") throw new ConfigError("group: the name of the group is empty")
   if ("partitions" in config && config.partitions !== undefined)
     throw new ConfigError(
@@ -37,16 +38,17 @@ export function groupConsumerOptions(
     throw new ConfigError("topics: name at least one topic")
   if (groupInstanceId === "")
     throw new ConfigError("groupInstanceId: it is empty. Omit it, or use a different one for each member")
-  const sessionTimeoutMs = limitOption("sessionTimeoutMs", config.sessionTimeoutMs, 45_000, 1)
+  const sessionTimeoutMs = durationOption("sessionTimeout", config.sessionTimeout, 45_000, 1)
+  const heartbeatMsDefault = Math.min(3_000, Math.ceil(sessionTimeoutMs / 3))
   const heartbeatIntervalMs = numberOption(
-    "heartbeatIntervalMs",
-    config.heartbeatIntervalMs,
-    Math.min(3_000, Math.ceil(sessionTimeoutMs / 3)),
+    "heartbeatInterval",
+    optionMs("heartbeatInterval", config.heartbeatInterval ?? heartbeatMsDefault),
+    heartbeatMsDefault,
     1,
     sessionTimeoutMs - 1,
   )
-  const maxPollIntervalMs = limitOption("maxPollIntervalMs", config.maxPollIntervalMs, 300_000, 1)
-  const autoCommitIntervalMs = Math.max(1, limitOption("autoCommitIntervalMs", config.autoCommitIntervalMs, 5_000))
+  const maxPollIntervalMs = durationOption("maxPollInterval", config.maxPollInterval, 300_000, 1)
+  const autoCommitIntervalMs = Math.max(1, durationOption("autoCommitInterval", config.autoCommitInterval, 5_000))
   return {
     ...reading,
     groupId,
@@ -55,9 +57,9 @@ export function groupConsumerOptions(
     sessionTimeoutMs,
     heartbeatIntervalMs,
     maxPollIntervalMs,
-    rebalanceTimeoutMs: limitOption("rebalanceTimeoutMs", config.rebalanceTimeoutMs, maxPollIntervalMs, 1),
+    rebalanceTimeoutMs: durationOption("rebalanceTimeout", config.rebalanceTimeout, maxPollIntervalMs, 1),
     autoCommitIntervalMs: autoCommit ? autoCommitIntervalMs : undefined,
-    commitsWhenIdle: autoCommit && config.autoCommitIntervalMs === undefined,
+    commitsWhenIdle: autoCommit && config.autoCommitInterval === undefined,
     warnsOfSkippedRecords: config.from === undefined && reading.from === "latest",
     protocol: protocolOf(config, groupId),
     membership: config[ownMembership],

@@ -30,10 +30,10 @@ for (const [name, read] of Object.entries(readers)) {
     }))
 }
 
-test("a consumer with its own autoCommitIntervalMs commits only at that interval", () =>
+test("a consumer with its own autoCommitInterval commits only at that interval", () =>
   inGroupWorld({}, async (t) => {
     await t.produce(3)
-    t.member("a", { autoCommitIntervalMs: 60_000 })
+    t.member("a", { autoCommitInterval: 60_000 })
     await t.until("all are read", () => t.readCount === 3)
     await t.passTime(10_000)
     assert.equal(await committed(t), -1)

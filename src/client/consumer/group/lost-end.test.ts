@@ -21,7 +21,7 @@ const withUnsyncedEnd = (story: (story: Story) => Promise<void>): Promise<void> 
       const producer = client.producer()
       const produce = (name: string, count: number) =>
         producer.sendAll(Array.from({ length: count }, (_, index) => ({ topic: "t", value: `${name}${index}` })))
-      const join = () => client.consumer({ groupId: "g", topics: ["t"], from: "earliest", autoCommitIntervalMs: 100 })
+      const join = () => client.consumer({ group: "g", topics: ["t"], from: "earliest", autoCommitInterval: 100 })
       await produce("kept", 10)
       const changes = [{ name: "ottla.flush.policy", value: "memory" }]
       await client.admin().incrementalAlterConfigs([{ type: "topic", name: "t", changes }])

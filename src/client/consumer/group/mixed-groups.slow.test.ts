@@ -78,7 +78,7 @@ test("of two consumers with one groupInstanceId, the earlier one is fenced and r
   }))
 
 test("with the consumer protocol, the later consumer waits for the instance id until the session of the dead one ends", () =>
-  inGroupWorld({ partitions: 2, consumer: { groupProtocol: "consumer", sessionTimeoutMs: 45_000 } }, async (t) => {
+  inGroupWorld({ partitions: 2, consumer: { groupProtocol: "consumer", sessionTimeout: 45_000 } }, async (t) => {
     const a = t.member("a", { groupInstanceId: "i" })
     await t.settled([a])
     a.kill()
@@ -90,11 +90,11 @@ test("invalid options of a group are refused by name", () =>
   inGroupWorld({}, async (t) => {
     const refused = (config: object, pattern: RegExp) =>
       assert.throws(() => t.idle("x", config as never), { name: "ConfigError", message: pattern })
-    refused({ groupId: "" }, /^group:/)
+    refused({ group: "" }, /^group:/)
     refused({ topics: [] }, /^topics:/)
     refused({ assignors: ["best"] }, /^assignors: "best" is not one of range, roundrobin, sticky, cooperative-sticky/)
     refused({ groupProtocol: "consumer", assignors: ["range"] }, /^assignors: .*groupRemoteAssignor/)
     refused({ groupProtocol: "newest" }, /^groupProtocol:/)
-    refused({ heartbeatIntervalMs: 10_000 }, /^heartbeatIntervalMs:/)
+    refused({ heartbeatInterval: 10_000 }, /^heartbeatInterval:/)
     refused({ partitions: [] }, /^partitions:/)
   }))

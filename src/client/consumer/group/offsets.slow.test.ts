@@ -55,7 +55,7 @@ for (const { name, config } of protocols) {
   test(`${name}: a commit that takes longer than the interval succeeds, and the member stays in the group`, () =>
     inGroupWorld(
       {
-        consumer: { ...config, autoCommitIntervalMs: 200 },
+        consumer: { ...config, autoCommitInterval: 200 },
         network: { latencyNs: { least: 150e6, spread: 0 } },
       },
       async (t) => {
@@ -105,7 +105,7 @@ for (const { name, config } of protocols) {
     }))
 
   test(`${name}: without a broker, a commit fails within its time limit with a retriable error`, () =>
-    inGroupWorld({ consumer: { ...config, autoCommit: false }, client: { requestTimeoutMs: 5_000 } }, async (t) => {
+    inGroupWorld({ consumer: { ...config, autoCommit: false }, client: { requestTimeout: 5_000 } }, async (t) => {
       await t.produce(1)
       const { consumer } = t.idle("a")
       await consumer.poll()
@@ -133,7 +133,7 @@ for (const { name, config } of protocols) {
     }))
 
   test(`${name}: a consumer that does not poll within maxPollInterval leaves the group and joins again with the next poll`, () =>
-    inGroupWorld({ partitions: 2, consumer: { ...config, maxPollIntervalMs: 20_000 } }, async (t) => {
+    inGroupWorld({ partitions: 2, consumer: { ...config, maxPollInterval: 20_000 } }, async (t) => {
       await t.produce(4)
       const a = t.idle("a")
       const [record] = await a.consumer.poll({ max: 1 })

@@ -58,7 +58,7 @@ for (const { name, config, intervalMs, handOverMs } of protocols)
 test("the first assignment contains a topic that the broker needs a moment to create", () =>
   inGroupWorld({ settings: { ...settings, "auto.create.topics.enable": "false" } }, async (t) => {
     await t.settled([t.member("a")])
-    const { consumer } = t.member("b", { groupId: "h", topics: ["new"] })
+    const { consumer } = t.member("b", { group: "h", topics: ["new"] })
     const joins: number[] = []
     consumer.onJoin(() => joins.push(consumer.assignment.length))
     await t.passTime(400)
@@ -69,7 +69,7 @@ test("the first assignment contains a topic that the broker needs a moment to cr
 
 test("the leader joins again as soon as it knows that a missing topic exists", () =>
   inGroupWorld({ settings, client: { allowAutoTopicCreation: false } }, async (t) => {
-    const { consumer } = t.member("a", { topics: ["later"], sessionTimeoutMs: 45_000, heartbeatIntervalMs: 15_000 })
+    const { consumer } = t.member("a", { topics: ["later"], sessionTimeout: 45_000, heartbeatInterval: 15_000 })
     await t.passTime(3_000)
     await t.world.createTopic("later", 1)
     await t.until("it has the partition", () => consumer.assignment.length === 1, 1_200 + workMs)
@@ -77,7 +77,7 @@ test("the leader joins again as soon as it knows that a missing topic exists", (
 
 for (const { name, config } of protocols)
   test(`${name}: a new partition does not wait for a fetch that was sent before it was assigned`, () =>
-    inGroupWorld({ partitions: 2, settings, consumer: { ...config, maxWaitMs: 20_000 } }, async (t) => {
+    inGroupWorld({ partitions: 2, settings, consumer: { ...config, maxWait: 20_000 } }, async (t) => {
       const [a, b] = [t.member("a"), t.member("b")]
       await t.settled([a, b])
       await t.passTime(1_000)

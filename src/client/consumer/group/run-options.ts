@@ -1,10 +1,10 @@
 /** The options of a consumer's `run`. Checks them and adds the defaults. */
-import type { Logger } from "../../../core/env/env.js"
 import { ConfigError } from "../../errors.js"
 import type { Duration } from "../../options/duration.js"
-import { limitOption } from "../../options/options.js"
-import { durationOption } from "../../options/released-names.js"
+import { durationOption } from "../../options/options.js"
 import type { FailureOptions } from "./failed-records.js"
+import { refuseUnknownOptions } from "../../options/unknown-options.js"
+import { optionNames } from "../../options/option-names.js"
 
 export interface RunOptions extends FailureOptions {
   /** Number of handlers at the same time. Default: 8. */
@@ -37,22 +37,18 @@ export interface CheckedRunOptions {
   readonly onFailure: FailureOptions
 }
 
-const optionNames = "concurrency, order, retry, deadLetterTopic, timeout, signal, stopTimeout"
 const concurrencyDefault = 8
 const concurrencyMax = 10_000
 
 /** Errors: ConfigError. */
-export function checkedRunOptions(options: RunOptions, log: Logger): CheckedRunOptions {
+export function checkedRunOptions(options: RunOptions): CheckedRunOptions {
+  refuseUnknownOptions("a run of a consumer", options, optionNames.consumerRun)
   const { concurrency = concurrencyDefault, order = "partition", signal, timeout, stopTimeout, ...onFailure } = options
-  const timeoutMs = timeout === undefined ? undefined : limitOption("timeout", durationOption("timeout", timeout), 0, 1)
-  const stopMs =
-    stopTimeout === undefined ? undefined : limitOption("stopTimeout", durationOption("stopTimeout", stopTimeout), 0)
+  const timeoutMs = timeout === undefined ? undefined : durationOption("timeout", timeout, 0, 1)
+  const stopMs = stopTimeout === undefined ? undefined : durationOption("stopTimeout", stopTimeout, 0)
   if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > concurrencyMax)
     throw new ConfigError(`concurrency: ${concurrency} is not a whole number from 1 to ${concurrencyMax}`)
   if (order !== "partition" && order !== "key")
     throw new ConfigError(`order: "${order}" is neither "partition" nor "key"`)
-  // Earlier releases have ignored unknown options here, so they are not refused.
-  for (const name of Object.keys(onFailure).filter((name) => name !== "retry" && name !== "deadLetterTopic"))
-    log.log("warn", `${name}: a run of a consumer has no such option. Its options are ${optionNames}`)
   return { concurrency, order, timeoutMs, stopMs, signal, onFailure }
 }

@@ -214,7 +214,7 @@ test("close ends a run, and after an aborted run the consumer can still be read"
   }))
 
 test("a handler that takes longer than maxPollInterval causes the consumer to leave its group until it ends", () =>
-  inGroupWorld({ partitions: 2, consumer: { maxPollIntervalMs: 15_000 } }, async (t) => {
+  inGroupWorld({ partitions: 2, consumer: { maxPollInterval: 15_000 } }, async (t) => {
     await t.produce(2)
     const a = t.idle("a")
     let release: (() => void) | undefined

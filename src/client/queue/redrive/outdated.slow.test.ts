@@ -114,7 +114,7 @@ async function createCompacted({ client }: QueueWorld): Promise<void> {
 async function failInConsumer(world: QueueWorld, texts: string): Promise<void> {
   await createCompacted(world)
   await world.send(...recordsOf(texts))
-  await using consumer = world.client.consumer({ groupId: "q", topics: ["q"], until: "latest" })
+  await using consumer = world.client.consumer({ group: "q", topics: ["q"], until: "latest" })
   await consumer.run(fails, { deadLetterTopic: "q.dead-letters" })
 }
 

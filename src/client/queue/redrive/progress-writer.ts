@@ -20,7 +20,7 @@ const progressSettings = {
   "segment.bytes": String(4 << 20),
   "max.message.bytes": String(1 << 20),
 }
-const producerOptions = { lingerMs: 0, compression: "gzip", maxRequestBytes: Number.POSITIVE_INFINITY } as const
+const producerOptions = { linger: 0, compression: "gzip", maxRequestBytes: Number.POSITIVE_INFINITY } as const
 /** Readers see a transaction a little after its commit. */
 const visibleMsMax = 5_000
 const visibleCheckMs = 5
@@ -66,7 +66,7 @@ export class ProgressWriter implements AsyncDisposable {
     await this.#producer?.close()
     const partitions = [{ topic: progressTopicOf(group), partition: 0 }]
     for (const endMs = clock.monotonicMs() + visibleMsMax; this.#lastOffset >= 0n && clock.monotonicMs() < endMs; ) {
-      const end = (await admin.listOffsets(partitions, { readCommitted: true, timeoutMs: visibleMsMax }))[0]!
+      const end = (await admin.listOffsets(partitions, { readCommitted: true, timeout: visibleMsMax }))[0]!
       if (end.error !== undefined || end.offset > this.#lastOffset) return
       await pause(timers, visibleCheckMs)
     }

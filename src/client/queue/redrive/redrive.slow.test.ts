@@ -16,7 +16,7 @@ const stored = async (broker: Broker): Promise<string[]> =>
   (await broker.records("q")).map(({ key, value }) => `${key}=${value}`)
 
 async function failInConsumer({ client }: QueueWorld, groupId = "q"): Promise<void> {
-  await using consumer = client.consumer({ groupId, topics: ["q"], until: "latest" })
+  await using consumer = client.consumer({ group: groupId, topics: ["q"], until: "latest" })
   await consumer.run(fails, { deadLetterTopic: "q.dead-letters" })
 }
 
@@ -318,7 +318,7 @@ for (const api of everyNth(2, ["Produce", "EndTxn"]))
         for (let nth = 1, isDone = false; !isDone; nth++) {
           const values = ["a", "b", "c"].map((value) => value + nth)
           await world.send(...values.map((value, at) => ({ value, partition: at % 2 })))
-          await using consumer = world.client.consumer({ groupId: "q", topics: ["q"], until: "latest" })
+          await using consumer = world.client.consumer({ group: "q", topics: ["q"], until: "latest" })
           const handler = ({ value }: { value: unknown }) => (values.includes(String(value)) ? fails() : undefined)
           await consumer.run(handler, { deadLetterTopic: "q.dead-letters" })
           const crashing = simulated.client({ clientId: "crashing" })

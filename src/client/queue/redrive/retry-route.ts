@@ -71,7 +71,7 @@ export async function openRetryTopic(
 /** Apache Kafka stores a start offset only with an acknowledgement. Workers accept an empty record. */
 async function fixStart({ client, admin, group }: LetterTopic, topic: string): Promise<void> {
   const { clock, timers } = client.cluster.env
-  await using producer = client.producer(untraced({ lingerMs: 0 }))
+  await using producer = client.producer(untraced({ linger: 0 }))
   for (const endMs = clock.monotonicMs() + stepMsMax; clock.monotonicMs() < endMs; await pause(timers, startCheckMs)) {
     const offsets = await admin.listShareGroupOffsets(group)
     if (offsets.some((each) => each.topic === topic && each.partition === 0 && each.offset >= 0n)) return

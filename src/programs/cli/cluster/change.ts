@@ -131,7 +131,7 @@ export async function reassign(session: Session, flags: ReassignFlags): Promise<
 async function hasBalancer({ admin }: Session, { brokers }: ClusterState): Promise<boolean> {
   const name = String(Math.min(...brokers.filter(({ fenced }) => !fenced).map(({ id }) => id)))
   const resources = [{ type: "broker", name, keys: ["ottla.balancer.enable"] }] as const
-  const [described] = await admin.describeConfigs(resources, { timeoutMs: brokerTimeoutMs })
+  const [described] = await admin.describeConfigs(resources, { timeout: brokerTimeoutMs })
   return described?.error === undefined && described?.configs[0]?.value === "true"
 }
 

@@ -9,7 +9,7 @@ test("health reports a metadata quorum that has lost its majority", async () => 
     await t.startAll({ "controller.quorum.voters": t.voters([1, 2, 3]) })
     const { env } = t.clients
     const client = new ClientCore(env, { bootstrap: `${t.addressOf(1)}:9092` })
-    const admin = client.admin({ timeoutMs: 15_000 })
+    const admin = client.admin({ timeout: 15_000 })
     t.crash(2)
     t.crash(3)
     await t.passTime(5000)

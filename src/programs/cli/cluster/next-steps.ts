@@ -35,7 +35,7 @@ const safeVotersMin = 3
 
 /** The registered brokers. Empty if they cannot be read, because advice must not prevent a change. */
 export async function readMembers(admin: Admin): Promise<Member[]> {
-  const options = { timeoutMs: brokerTimeoutMs }
+  const options = { timeout: brokerTimeoutMs }
   try {
     const { brokers } = await admin.describeCluster({ includeFenced: true, ...options })
     const running = brokers.filter(({ isFenced }) => !isFenced)

@@ -98,7 +98,7 @@ export async function brokers({ admin }: Session): Promise<CommandResult> {
 
 /** Bytes in the log directories of a broker, and the failed ones. Undefined: the broker does not respond. */
 async function directoriesOf(admin: Admin, id: number): Promise<{ bytes: number; failed: string[] } | undefined> {
-  const [described] = await admin.describeLogDirs([id], { timeoutMs: brokerTimeoutMs })
+  const [described] = await admin.describeLogDirs([id], { timeout: brokerTimeoutMs })
   if (described === undefined || described.error !== undefined) return undefined
   const bytes = described.directories.flatMap(({ replicas }) => replicas).reduce((sum, each) => sum + each.bytes, 0n)
   const failed = described.directories.filter(({ error }) => error !== undefined).map(({ path }) => path)

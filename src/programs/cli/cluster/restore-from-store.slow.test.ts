@@ -53,7 +53,7 @@ const story = (name: string, run: (t: Story) => Promise<void>) =>
   })
 
 async function send(site: StoreSite, from: number, to: number, topic = "t", bytes = 200) {
-  const producer = site.client.producer({ lingerMs: 0, compression: "none" })
+  const producer = site.client.producer({ linger: 0, compression: "none" })
   for (const number of numbers(from, to)) await producer.send({ topic, value: String(number).padEnd(bytes) })
   await producer.close()
 }

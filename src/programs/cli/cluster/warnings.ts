@@ -33,7 +33,7 @@ export async function warningsOf(admin: Admin, state: ClusterState): Promise<str
   const configs = await Promise.all(
     serving.map(async ({ id }) => {
       const resources = [{ type: "broker", name: String(id) }] as const
-      const [answer] = await admin.describeConfigs(resources, { includeSynonyms: true, timeoutMs: brokerTimeoutMs })
+      const [answer] = await admin.describeConfigs(resources, { includeSynonyms: true, timeout: brokerTimeoutMs })
       return { id, configs: answer === undefined || answer.error !== undefined ? [] : answer.configs }
     }),
   )

@@ -128,7 +128,7 @@ for (const replicas of [1, 3])
       }
       await admin.alterShareGroupOffsets("share", offsetsIn("share", [2, 7]))
       await admin.deleteRecords(["deleted", "share"].map((topic) => ({ topic, partition: 0, before: 6n })))
-      await client.consumer({ groupId: "no-commit", topics: ["no-commit"], from: "earliest", autoCommit: false }).poll()
+      await client.consumer({ group: "no-commit", topics: ["no-commit"], from: "earliest", autoCommit: false }).poll()
       const producer = client.producer({ transactionalId: "pay" })
       await producer.transaction((transaction) => transaction.sendAll(oneInEach("marker")))
       const aborted = producer.transaction(async (transaction) => {
@@ -171,7 +171,7 @@ test("when series are dropped, each group keeps its sum and maximum, and a group
     const admin = client.admin()
     const old = Array.from({ length: 330 }, (_, index) => `old-${index}`)
     await Promise.all(old.map((group) => admin.alterGroupOffsets(group, offsetsIn("t", [4]))))
-    await client.consumer({ groupId: "new", topics: ["t"], from: "earliest", autoCommit: false }).poll()
+    await client.consumer({ group: "new", topics: ["t"], from: "earliest", autoCommit: false }).poll()
     const metric = await scrape(t)
     const last = old.findLast((group) => metric("records", group).length === 0)!
     assert.equal(metric("records", "new").length, 100)

@@ -7,9 +7,9 @@
 import { once } from "node:events"
 import { setTimeout } from "node:timers/promises"
 import { clientProperties } from "./tool-properties.js"
-import type { Consumer } from "../../../client/consumer/consumer.js"
+import type { PollOptions } from "../../../client/consumer/record-reader.js"
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
-import type { ConsumerConfig, GroupConsumerConfig } from "../../../client/options/options.js"
+import type { ConsumerConfig, ConsumerGroupConfig } from "../../../client/options/options.js"
 import { CommandError, exitCodes, OptionError } from "../../command/errors.js"
 import { locate } from "../../../client/admin/positions.js"
 import type { Io } from "../../command/io.js"
@@ -27,6 +27,7 @@ import { matcher, numberOf, type Options, propertiesOf, readOptions, required } 
 import { defaultFormatter, recordFormatter } from "./record-formatter.js"
 import { withCluster } from "./tool.js"
 import { whenAskedToStop } from "../../command/run-until-stopped.js"
+import { optionMs } from "../../../client/options/duration.js"
 
 export const formatterOptions = {
   "key-deserializer": "value",
@@ -82,11 +83,11 @@ export async function consoleConsumer(args: readonly string[], io: Io): Promise<
     const { env } = session
     const stopping = new AbortController()
     whenAskedToStop(io, () => stopping.abort())
-    const config = { ...consumerConfigOf(properties), maxBlockMs: Infinity }
+    const config = { ...consumerConfigOf(properties), maxBlock: Infinity }
     const begin: Begin = async (topics, previous) => {
       if (groupId !== undefined) {
         await previous?.reading.finish()
-        return readAsMember(session, { ...config, ...groupConfigOf(properties), groupId, topics })
+        return readAsMember(session, { ...config, ...groupConfigOf(properties), group: groupId, topics })
       }
       if (previous === undefined) return readAlone(session, topics, partition, offset, config)
       const added = topics.filter((topic) => !previous.topics.has(topic))
@@ -111,7 +112,7 @@ export async function consoleConsumer(args: readonly string[], io: Io): Promise<
     let cameMs = env.clock.monotonicMs()
     while (count < most && !stopping.signal.aborted) {
       const max = Math.min(500, most - count)
-      const records = await reading.poll({ max, timeoutMs: lookIntervalMs, signal: stopping.signal })
+      const records = await reading.poll({ max, timeout: lookIntervalMs, signal: stopping.signal })
       if (records.length > 0) {
         count += records.length
         cameMs = env.clock.monotonicMs()
@@ -161,7 +162,7 @@ export function formatterOf(io: Io, options: Options): ReturnType<typeof recordF
 }
 
 interface Reading {
-  readonly poll: Consumer["poll"]
+  poll(options: PollOptions & { readonly timeout: number }): Promise<ConsumerRecord[]>
   finish(): Promise<void>
 }
 
@@ -205,7 +206,7 @@ async function readMatching(
   properties: ClientProperties,
   begin: Begin,
 ): Promise<Reading> {
-  const intervalMs = clientOptionsOf(properties).metadataMaxAgeMs ?? lookAgainMs
+  const intervalMs = optionMs("metadataMaxAge", clientOptionsOf(properties).metadataMaxAge ?? lookAgainMs)
   const isIncluded = matcher(pattern)
   const includeInternal = properties.get("exclude.internal.topics")?.toLowerCase() === "false"
   const matching = async (): Promise<string[]> =>
@@ -227,7 +228,7 @@ async function readMatching(
   }
 }
 
-const noReading: Reading = { poll: (options) => setTimeout(options?.timeoutMs, []), finish: async () => {} }
+const noReading: Reading = { poll: (options) => setTimeout(options.timeout, []), finish: async () => {} }
 
 /** Polls two readings, and begins with the other one each time. */
 function inTurns(one: Reading, other: Reading): Reading {
@@ -238,10 +239,10 @@ function inTurns(one: Reading, other: Reading): Reading {
       both.reverse()
       // An idle reading must not delay the records of the other one.
       for (const reading of both) {
-        const records = await reading.poll({ ...options, timeoutMs: 0 })
+        const records = await reading.poll({ ...options, timeout: 0 })
         if (records.length > 0) return records
       }
-      return options?.timeoutMs === 0 ? [] : both[0]!.poll(options)
+      return options.timeout === 0 ? [] : both[0]!.poll(options)
     },
     finish: async () => {
       for (const reading of both) await reading.finish()
@@ -249,7 +250,7 @@ function inTurns(one: Reading, other: Reading): Reading {
   }
 }
 
-function readAsMember({ client }: Session, config: GroupConsumerConfig): Reading {
+function readAsMember({ client }: Session, config: ConsumerGroupConfig): Reading {
   const consumer = client.consumer(config)
   return {
     poll: (options) => consumer.poll(options),

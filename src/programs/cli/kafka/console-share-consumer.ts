@@ -62,7 +62,7 @@ export async function consoleShareConsumer(args: readonly string[], io: Io): Pro
     const stopping = new AbortController()
     whenAskedToStop(io, () => stopping.abort())
     const { signal } = stopping
-    const queue = client.queue({ group: properties.get("group.id")!, topics: [topic], maxBlockMs: Infinity })
+    const queue = client.queue({ group: properties.get("group.id")!, topics: [topic], maxBlock: Infinity })
     queue.isPlainMember = true
     const warn = (error: Error) => io.stderr.write(`WARN ${error.message}\n`)
     let count = 0

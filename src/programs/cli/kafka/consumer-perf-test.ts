@@ -50,7 +50,7 @@ export async function consumerPerfTest(args: readonly string[], io: Io): Promise
       maxPartitionBytes: numberOf(options, "fetch-size") ?? 1024 * 1024,
       ...consumerConfigOf(properties),
       ...groupConfigOf(properties),
-      groupId: options.value("group") ?? properties.get("group.id") ?? `perf-consumer-${env.random.int(100_000)}`,
+      group: options.value("group") ?? properties.get("group.id") ?? `perf-consumer-${env.random.int(100_000)}`,
       topics,
     })
     const nowMs = () => env.clock.monotonicMs()
@@ -82,7 +82,7 @@ export async function consumerPerfTest(args: readonly string[], io: Io): Promise
       ].join(", ")
     }
     while (total.records < wanted && nowMs() - cameMs < timeoutMs) {
-      const records = await consumer.poll({ max: Math.min(10_000, wanted - total.records), timeoutMs: 100 })
+      const records = await consumer.poll({ max: Math.min(10_000, wanted - total.records), timeout: 100 })
       if (joinMs === 0 && consumer.assignment.length > 0) joinMs = nowMs() - beganMs
       for (const { key, value } of records) total.bytes += (key?.length ?? 0) + (value?.length ?? 0)
       total.records += records.length

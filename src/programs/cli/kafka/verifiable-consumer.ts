@@ -62,9 +62,9 @@ export async function verifiableConsumer(args: readonly string[], io: Io): Promi
     ...group,
     ...(isClassic && assignors !== undefined ? { assignors } : {}),
     autoCommit: isAutomatic,
-    groupId,
+    group: groupId,
     topics: [topic],
-    maxBlockMs: Infinity,
+    maxBlock: Infinity,
   }
   const consume = async ({ client, env }: Session) => {
     const stopping = new AbortController()
@@ -85,7 +85,7 @@ export async function verifiableConsumer(args: readonly string[], io: Io): Promi
     let count = 0
     while ((max < 0 || count < max) && !stopping.signal.aborted) {
       const room = max < 0 ? recordsMax : Math.min(recordsMax, max - count)
-      const records = await consumer.poll({ max: room, timeoutMs: pollMs, signal: stopping.signal })
+      const records = await consumer.poll({ max: room, timeout: pollMs, signal: stopping.signal })
       if (records.length === 0) continue
       count += records.length
       const read = summaries(records)

@@ -28,7 +28,7 @@ export function topicPatterns({ topic }: Pick<SelectionFlags, "topic">): string[
 export const selectionOf = (flags: SelectionFlags): MirrorSelection => ({
   topics: topicPatterns(flags),
   failBack: flags.failBack,
-  timeoutMs: flags.timeout,
+  timeout: flags.timeout,
   readBytes: flags.read,
   quietMs: flags.quietTime,
   accept: flags.accept?.flatMap((list) => patternsOf(list)) as MirrorSelection["accept"],

@@ -32,7 +32,7 @@ export async function withSource<T>(
   let client: Client | undefined
   try {
     client = new Client({ clientId: "ottla-cli", logger: {}, ...(await clientOptionsFor(io, env, { properties })) })
-    return await use(client.impatientAdmin({ timeoutMs: commandTimeoutMs }))
+    return await use(client.impatientAdmin({ timeout: commandTimeoutMs }))
   } catch (error) {
     if (error instanceof ConfigError)
       throw new UsageError(withOptionRenamed(error, new Map([["bootstrap", "--source"]])))

@@ -41,7 +41,7 @@ function localRunner(session: Session, flags: QueryFlags): Runner {
     const { settings, emit } = printer
     const application: RunOptions["application"] = (topology, { applicationId, from: start }, onError) => {
       printer.hasResult = true
-      return new StreamsCore(env, topology, { ...clientOptions, applicationId, from: start, onError })
+      return new StreamsCore(env, topology, { ...clientOptions, group: applicationId, from: start, onError })
     }
     try {
       const statements = texts.flatMap(parseScript)

@@ -61,7 +61,7 @@ const shortened = (text: string): string =>
 /** Names the failed jobs whose letters cannot be stored, because the list of letters lacks them. */
 async function sayHeldUp({ admin, say }: Session, group: string): Promise<void> {
   // Only a share group on Ottla's brokers has such jobs, and the command also works without this remark.
-  const jobs = await admin.describeJobs(group, { deadMax: 0, timeoutMs: answerMsMax }).catch(withoutResult)
+  const jobs = await admin.describeJobs(group, { deadMax: 0, timeout: answerMsMax }).catch(withoutResult)
   const held = (jobs ?? [])
     .flatMap(({ topic, partitions }) => partitions.map((each) => ({ ...each, topic })))
     .filter(({ awaitingLetter, obstacle }) => awaitingLetter > 0 && obstacle !== null)

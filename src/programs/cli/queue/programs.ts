@@ -5,7 +5,7 @@ import { accessSync, constants, statSync } from "node:fs"
 import type { Socket } from "node:net"
 import { delimiter, join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
-import type { ConsumerRecord, QueueContext } from "../../../client/index.js"
+import type { ConsumerRecord, JobContext } from "../../../client/index.js"
 import { CommandError } from "../../command/errors.js"
 import type { Io } from "../../command/io.js"
 
@@ -49,7 +49,7 @@ export class Programs {
   }
 
   /** Rejects with the reason if the program fails. Errors: CommandError if it cannot be started. */
-  async runFor(record: ConsumerRecord, { attempt, signal }: QueueContext): Promise<void> {
+  async runFor(record: ConsumerRecord, { attempt, signal }: JobContext): Promise<void> {
     const { timeoutMs } = this
     const [program, ...args] = this.command
     const env = variablesOf(this.io, record, attempt)

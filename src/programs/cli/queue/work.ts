@@ -1,5 +1,5 @@
 /** `ottla queue work`: runs a program for each record of a queue. */
-import type { ConsumerRecord, QueueContext } from "../../../client/index.js"
+import type { ConsumerRecord, JobContext } from "../../../client/index.js"
 import { outliveReaders } from "../../command/broken-pipe.js"
 import { CommandError, UsageError } from "../../command/errors.js"
 import type { Io } from "../../command/io.js"
@@ -60,7 +60,7 @@ export const work = (
       })
       let busyMs = 0
       let failure: CommandError | undefined
-      const handler = async (record: ConsumerRecord, context: QueueContext): Promise<void> => {
+      const handler = async (record: ConsumerRecord, context: JobContext): Promise<void> => {
         try {
           await programs.runFor(record, context)
         } catch (error) {
@@ -74,7 +74,7 @@ export const work = (
           busyMs = performance.now()
         }
       }
-      const retry = { ...(attempts !== undefined && { attempts }), ...(delay !== undefined && { delayMs: delay }) }
+      const retry = { ...(attempts !== undefined && { attempts }), ...(delay !== undefined && { delay }) }
       const queue = client.queue({ group, topics, from, isolationLevel: flags.isolation })
       const run = queue.run(handler, { concurrency, retry, deadLetterTopic, signal: stop.signal })
       const stopIfIdle = (): void => {

@@ -105,7 +105,7 @@ export async function printRecords(
   while (printed < count && !signal.aborted && !(end && reading.isAtEnd())) {
     const max = Math.min(500, count - printed)
     // All records of a poll are of one partition.
-    const records = await reading.consumer.poll({ max, timeoutMs: lookIntervalMs, signal })
+    const records = await reading.consumer.poll({ max, timeout: lookIntervalMs, signal })
     const wanted = end ? records.filter((record) => isBefore(record, reading.located)) : records
     const printing = wanted.length > 0 ? print(wanted) : undefined
     const late = records[wanted.length]

@@ -45,9 +45,9 @@ export const produce = (io: Io, flags: ProduceFlags, topic: string): Promise<num
     const producer = client.producer({
       acks: acks === "all" ? "all" : 1,
       compression,
-      lingerMs: 5,
+      linger: 5,
       maxRequestBytes: 64 << 20,
-      maxBlockMs: 15_000,
+      maxBlock: 15_000,
     })
     const sender = new PacedSender(producer, env, flags.rate)
     const progress = new Progress(env.clock, "bytes", inputBytes(io), io.stderr)

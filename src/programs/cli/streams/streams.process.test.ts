@@ -34,7 +34,7 @@ const topicsWith = async (prefix: string) =>
 
 async function counted(applicationId: string, store: string, groupProtocol: "streams" | "classic"): Promise<Streams> {
   const streams = new Streams(wordCount(store), {
-    ...{ applicationId, groupProtocol, bootstrap: broker.bootstrap, applicationServer: "localhost:1" },
+    ...{ group: applicationId, groupProtocol, bootstrap: broker.bootstrap, applicationServer: "localhost:1" },
     ...{ stateDir: join(broker.directory, "state"), logger: { warn: () => {} } },
   })
   await streams.start()

@@ -7,7 +7,7 @@ import { decodeText } from "../../../core/base/text-encoding.js"
 import type {
   ClientOptions,
   ConsumerConfig,
-  GroupConsumerConfig,
+  ConsumerGroupConfig,
   ProducerConfig,
   TransactionalProducerConfig,
 } from "../../../client/options/options.js"
@@ -92,34 +92,34 @@ type Fields<T> = { readonly [K in keyof T]?: readonly [property: string, read: R
 
 const clientFields: Fields<ClientOptions> = {
   clientId: ["client.id", word],
-  requestTimeoutMs: ["request.timeout.ms", number],
-  metadataMaxAgeMs: ["metadata.max.age.ms", number],
-  retryBackoffMs: ["retry.backoff.ms", number],
-  retryBackoffMaxMs: ["retry.backoff.max.ms", number],
+  requestTimeout: ["request.timeout.ms", number],
+  metadataMaxAge: ["metadata.max.age.ms", number],
+  retryBackoff: ["retry.backoff.ms", number],
+  maxRetryBackoff: ["retry.backoff.max.ms", number],
   allowAutoTopicCreation: ["allow.auto.create.topics", boolean],
 }
 
 const producerFields: Fields<ProducerConfig> = {
   acks: ["acks", acks],
   idempotent: ["enable.idempotence", boolean],
-  lingerMs: ["linger.ms", number],
+  linger: ["linger.ms", number],
   batchBytes: ["batch.size", number],
   maxRequestBytes: ["max.request.size", number],
   bufferBytes: ["buffer.memory", number],
   maxInFlightRequests: ["max.in.flight.requests.per.connection", number],
-  deliveryTimeoutMs: ["delivery.timeout.ms", number],
-  maxBlockMs: ["max.block.ms", number],
+  deliveryTimeout: ["delivery.timeout.ms", number],
+  maxBlock: ["max.block.ms", number],
   compression: ["compression.type", (_, text) => compressionOption(text.trim().toLowerCase())],
 }
 
-const transactionFields: Fields<Pick<TransactionalProducerConfig, "transactionalId" | "transactionTimeoutMs">> = {
+const transactionFields: Fields<Pick<TransactionalProducerConfig, "transactionalId" | "transactionTimeout">> = {
   transactionalId: ["transactional.id", word],
-  transactionTimeoutMs: ["transaction.timeout.ms", number],
+  transactionTimeout: ["transaction.timeout.ms", number],
 }
 
 const consumerFields: Fields<Omit<ConsumerConfig, "topics" | "partitions">> = {
   from: ["auto.offset.reset", oneOf("earliest", "latest")],
-  maxWaitMs: ["fetch.max.wait.ms", number],
+  maxWait: ["fetch.max.wait.ms", number],
   minBytes: ["fetch.min.bytes", number],
   maxBytes: ["fetch.max.bytes", number],
   maxPartitionBytes: ["max.partition.fetch.bytes", number],
@@ -128,15 +128,15 @@ const consumerFields: Fields<Omit<ConsumerConfig, "topics" | "partitions">> = {
   checkCrcs: ["check.crcs", boolean],
 }
 
-const groupFields: Fields<Omit<GroupConsumerConfig, keyof ConsumerConfig>> = {
-  groupId: ["group.id", word],
+const groupFields: Fields<Omit<ConsumerGroupConfig, keyof ConsumerConfig>> = {
+  group: ["group.id", word],
   autoCommit: ["enable.auto.commit", boolean],
-  autoCommitIntervalMs: ["auto.commit.interval.ms", number],
+  autoCommitInterval: ["auto.commit.interval.ms", number],
   groupProtocol: ["group.protocol", oneOf("classic", "consumer")],
   groupInstanceId: ["group.instance.id", word],
-  sessionTimeoutMs: ["session.timeout.ms", number],
-  heartbeatIntervalMs: ["heartbeat.interval.ms", number],
-  maxPollIntervalMs: ["max.poll.interval.ms", number],
+  sessionTimeout: ["session.timeout.ms", number],
+  heartbeatInterval: ["heartbeat.interval.ms", number],
+  maxPollInterval: ["max.poll.interval.ms", number],
   assignors: ["partition.assignment.strategy", assignors],
   groupRemoteAssignor: ["group.remote.assignor", word],
 }
@@ -176,7 +176,7 @@ export const transactionConfigOf = (properties: ClientProperties): Chosen<Transa
   chosenOf(transactionFields, properties)
 export const consumerConfigOf = (properties: ClientProperties): Chosen<ConsumerConfig> =>
   chosenOf(consumerFields, properties)
-export const groupConfigOf = (properties: ClientProperties): Chosen<Omit<GroupConsumerConfig, keyof ConsumerConfig>> =>
+export const groupConfigOf = (properties: ClientProperties): Chosen<Omit<ConsumerGroupConfig, keyof ConsumerConfig>> =>
   chosenOf(groupFields, properties)
 
 /**

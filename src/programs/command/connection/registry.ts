@@ -64,7 +64,7 @@ export async function securityOf(env: Env, properties: ClientProperties): Promis
 
 const loginAdvice = `Credentials are sent only to the ${registryProperty} of a profile or of --command-config, or to --registry together with --profile or --command-config`
 
-type Limits = Pick<RegistryOptions, "timeoutMs" | "retries">
+type Limits = Pick<RegistryOptions, "timeout" | "retries">
 
 /** Errors: CommandError, ConfigError. */
 export const registryFor = async (io: Io, env: Env, flags: RegistryFlags, limits?: Limits): Promise<RegistryClient> =>

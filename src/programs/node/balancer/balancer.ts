@@ -163,7 +163,7 @@ export class Balancer {
     const round = (this.#round = new AbortController())
     round.signal.addEventListener("abort", () => void client.close())
     try {
-      await work(client.impatientAdmin({ timeoutMs: callTimeoutMs }), round.signal)
+      await work(client.impatientAdmin({ timeout: callTimeoutMs }), round.signal)
       this.#failures = 0
     } catch (error) {
       if (!round.signal.aborted || !(error instanceof ClientError)) throw error

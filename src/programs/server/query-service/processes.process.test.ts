@@ -35,7 +35,7 @@ if (isLong)
     await client.producer().send(visit)
     const results = client.consumer({ topics: ["COUNTS"], from: "earliest", isolationLevel: "read_committed" })
     await broker.until("both are counted", async () =>
-      (await results.poll({ timeoutMs: 500 })).some(({ value }) => String(value) === '{"N":2}'),
+      (await results.poll({ timeout: 500 })).some(({ value }) => String(value) === '{"N":2}'),
     )
     assert.deepEqual((await askSql(httpPort, "SELECT n FROM counts WHERE id = 'a'")).rows, [{ N: 2 }])
     await client.close()

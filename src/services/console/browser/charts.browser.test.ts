@@ -22,7 +22,7 @@ test("a load shows in the charts of its topic, as lines and as text, in both the
   await admin.createTopics([{ name: topic, partitions: 1, replicationFactor: 1 }])
   await admin.alterGroupOffsets(group, [{ topic, partition: 0, offset: 0n }])
   await c.open(`topics/${topic}?tab=charts`)
-  const producer = c.client.producer({ lingerMs: 20 })
+  const producer = c.client.producer({ linger: 20 })
   let isShown = false
   const shown = ["Records per second", "Bytes per second", "Lag in records", ...(isKafka ? [] : ["Write latency"])].map(
     (name) =>

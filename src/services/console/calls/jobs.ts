@@ -63,7 +63,7 @@ async function contentsOf(clients: UserClients, decoder: Decoder, { topic, parti
 /** Errors: ClientError. */
 export async function listJobs(clients: UserClients, input: Input): Promise<Jobs> {
   const { group, state, from } = input
-  const counted = await clients.admin.describeJobs(group, { deadMax: 0, timeoutMs: answerMsMax })
+  const counted = await clients.admin.describeJobs(group, { deadMax: 0, timeout: answerMsMax })
   const places = counted
     .flatMap(({ topic, partitions }) =>
       partitions.flatMap((each) => (mayHave(each, state) ? { topic, partition: each.partition } : [])),

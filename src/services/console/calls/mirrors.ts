@@ -61,7 +61,7 @@ export const mirrorHandlers: Handlers<MirrorCalls> = {
     input: v.strictObject({ name: nameSchema, change: v.picklist(mirrorChanges) }),
     async run(clients, { name, change }) {
       const mirrors = await mirrorsWith(clients, name)
-      return statesText((await mirrors[change](name, { timeoutMs: changeMsMax })).partitionsByState)
+      return statesText((await mirrors[change](name, { timeout: changeMsMax })).partitionsByState)
     },
   },
 }

@@ -41,7 +41,7 @@ const countedQueuesMax = 20
 const shownLengthMax = 500
 
 async function jobsOf({ admin }: UserClients, group: string, deadMax: number): Promise<QueueJobs | null> {
-  const topics = await admin.describeJobs(group, { deadMax, timeoutMs: answerMsMax }).catch(withoutResult)
+  const topics = await admin.describeJobs(group, { deadMax, timeout: answerMsMax }).catch(withoutResult)
   if (!topics?.every(({ partitions }) => partitions.every(({ isCounted }) => isCounted))) return null
   const { ready, delayed, retrying, running } = sumOfJobs(topics)
   const dead = topics.some((each) => each.dead === null) ? null : topics.reduce((sum, each) => sum + each.dead!, 0)

@@ -163,7 +163,7 @@ test("integers and UUIDs are shown exactly and can be searched, and an export gu
 test("the records of internal topics are shown as JSON", () =>
   inRecordsWorld(1, async (w) => {
     await w.client.producer({ transactionalId: "tx" }).transaction((tx) => tx.send({ topic: "t", value: "a" }))
-    await w.client.consumer({ groupId: "g", topics: ["t"], from: "earliest", until: "latest" }).run(() => {})
+    await w.client.consumer({ group: "g", topics: ["t"], from: "earliest", until: "latest" }).run(() => {})
     for (const [topic, where] of [
       ["__consumer_offsets", 'key.type == "OffsetCommit" && key.group == "g" && value.offset > 0'],
       ["__transaction_state", 'key.transactionalId == "tx" && value.producerEpoch >= 0'],

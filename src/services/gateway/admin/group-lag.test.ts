@@ -31,7 +31,7 @@ test("the lag includes partitions without a commit of a topic with commits", () 
 for (const groupProtocol of ["classic", "consumer"] as const)
   test(`the lag includes the topics of members that have committed nothing (${groupProtocol} protocol)`, () =>
     inWorld(async (g, client) => {
-      await client.consumer({ groupId: "g", topics: ["t"], from: "earliest", autoCommit: false, groupProtocol }).poll()
+      await client.consumer({ group: "g", topics: ["t"], from: "earliest", autoCommit: false, groupProtocol }).poll()
       assert.equal((await lag(g)).total_lag, 6)
     }))
 

@@ -44,7 +44,7 @@ export async function findGroup(
   group: string,
   timeoutMs?: number,
 ): Promise<GroupDescription | undefined> {
-  const [found] = await admin.describeGroups([group], timeoutMs === undefined ? {} : { timeoutMs })
+  const [found] = await admin.describeGroups([group], timeoutMs === undefined ? {} : { timeout: timeoutMs })
   if (found!.error === undefined) return found
   if (isAbsent(found!.error)) return undefined
   throw found!.error

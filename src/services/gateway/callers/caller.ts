@@ -65,8 +65,8 @@ export class Caller {
     const options = {
       bootstrap,
       clientId: "ottla-gateway",
-      requestTimeoutMs,
-      metadataMaxAgeMs: 60_000,
+      requestTimeout: requestTimeoutMs,
+      metadataMaxAge: 60_000,
       allowAutoTopicCreation: false,
       tracing: true,
     }
@@ -75,14 +75,14 @@ export class Caller {
     const [client, adminClient] = [newClient(), newClient()]
     this.#clients = [client, adminClient]
     const lookup = new RouteLookup(env, parseBootstrap(bootstrap), requestTimeoutMs, security)
-    const admin = adminClient.impatientAdmin({ timeoutMs: requestTimeoutMs })
+    const admin = adminClient.impatientAdmin({ timeout: requestTimeoutMs })
     const producing = {
-      lingerMs,
+      linger: lingerMs,
       batchBytes,
-      deliveryTimeoutMs,
+      deliveryTimeout: deliveryTimeoutMs,
       [excludesWaiting]: true,
       [isolatesRecords]: true,
-      maxBlockMs: requestTimeoutMs,
+      maxBlock: requestTimeoutMs,
       // The topic limits the size of records, not the producer.
       maxRequestBytes: Math.max(requestBytesMaxMin, bodyBytesMax),
     }
@@ -136,7 +136,7 @@ export class Caller {
         const consumer = own.consumer({
           partitions: partitions.map((partition) => ({ topic, partition })),
           ...(isWhole && { topics: [topic] }),
-          ...(role === "gaps" && { maxWaitMs: gapWaitMs }),
+          ...(role === "gaps" && { maxWait: gapWaitMs }),
           from: "earliest",
           isolationLevel: isolation,
           maxBytes: readAheadBytes,

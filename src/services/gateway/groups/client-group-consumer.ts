@@ -49,19 +49,19 @@ export interface GroupConsumer
   close(isStaying: boolean): Promise<void>
 }
 
-export interface GroupConsumerConfig {
-  readonly groupId: string
+export interface ConsumerGroupConfig {
+  readonly group: string
   readonly groupInstanceId?: string
   readonly topics: readonly string[]
   readonly from: "earliest" | "latest"
   readonly autoCommit: false
   readonly isolationLevel: Isolation
   readonly groupProtocol: "classic" | "consumer"
-  readonly maxPollIntervalMs: number
+  readonly maxPollInterval: number
 }
 
 export type OpenGroupConsumer = (
-  config: GroupConsumerConfig,
+  config: ConsumerGroupConfig,
   sharing: Sharing,
   /** Called when the assignment changes. */
   onChanged: (revoked: GroupConsumer["assignment"], assigned: readonly PartitionOfTopic[]) => void,
@@ -91,7 +91,7 @@ export const openGroupConsumer =
     /** Undefined: the consumer has the classic protocol. */
     let membership: SharedMembership | undefined
     let isClosed = false
-    const join = (groupProtocol: GroupConsumerConfig["groupProtocol"]) => {
+    const join = (groupProtocol: ConsumerGroupConfig["groupProtocol"]) => {
       const limits = { maxBytes: readAheadBytes, maxPartitionBytes: readAheadBytes, bufferBytes: readAheadBytes }
       const options: InternalGroupConfig = {
         ...config,
@@ -159,7 +159,7 @@ export const openGroupConsumer =
       async renew() {
         const late = new AbortController()
         const timer = env.timers.after(renewMsMax, () =>
-          late.abort(new ConnectionError(`group ${config.groupId}: its coordinator does not respond`)),
+          late.abort(new ConnectionError(`group ${config.group}: its coordinator does not respond`)),
         )
         const committed = await unlessAborted(late, async () => {
           await membership?.renew()

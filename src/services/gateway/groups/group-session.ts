@@ -1,7 +1,7 @@
 /** One member of a group that HTTP callers use: its consumer, its subscriptions, and the mark for its successor. */
 import type { Env } from "../../../core/env/env.js"
 import { type MemberMark, markText, type PollMode, type Use } from "../../../core/protocol/member-mark.js"
-import type { GroupConsumer, GroupConsumerConfig } from "./client-group-consumer.js"
+import type { GroupConsumer, ConsumerGroupConfig } from "./client-group-consumer.js"
 import type { ConsumerOptions } from "./consumer-ids.js"
 import { GroupPolls } from "./group-polls.js"
 import type { GroupUser } from "./group-user.js"
@@ -97,15 +97,15 @@ export class GroupSession implements Sharing {
     this.#isOfNode = isOfNode
     this.#mustLoad = isAdopted
     if (!isAdopted) this.#storedMark = this.mark
-    const config: GroupConsumerConfig = {
-      groupId: group,
+    const config: ConsumerGroupConfig = {
+      group,
       ...(name !== undefined && { groupInstanceId: user.members.instanceIdOf(name) }),
       topics,
       from,
       autoCommit: false,
       isolationLevel: isolation,
       groupProtocol,
-      maxPollIntervalMs: leaseMs + pollIntervalMarginMs,
+      maxPollInterval: leaseMs + pollIntervalMarginMs,
     }
     this.consumer = user.open(config, this, (revoked, assigned) => this.#changed(revoked, assigned))
   }

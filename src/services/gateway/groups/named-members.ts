@@ -149,7 +149,7 @@ export class NamedMembers {
 
   async #remove(member: MemberName, { description, holder: { memberId } }: Place): Promise<void> {
     if (description.type === "consumer") return this.#sendLeave(member, memberId, leavingEpoch)
-    const options = { reason: "the HTTP consumer has ended", timeoutMs: memberRequestMsMax }
+    const options = { reason: "the HTTP consumer has ended", timeout: memberRequestMsMax }
     const { error } = (await this.admin.removeMembers(member.group, [{ memberId }], options))[0]!
     if (error !== undefined && !(error instanceof BrokerError && goneErrors.has(error.errorCode))) throw error
   }

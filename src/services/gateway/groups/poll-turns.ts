@@ -57,15 +57,15 @@ export class PollTurns {
 /** Waits for records, and adds those of other partitions that are in memory. `keep` gets the part of each partition. */
 export async function takeRecords(
   consumer: GroupConsumer,
-  options: PollOptions,
+  { max, timeoutMs, signal }: PollOptions,
   keep = (part: ConsumerRecord[]): ConsumerRecord[] => part,
   wantsMore = (): boolean => true,
 ): Promise<ConsumerRecord[]> {
   const records: ConsumerRecord[] = []
-  let part = await consumer.poll(options)
+  let part = await consumer.poll({ max, timeout: timeoutMs, signal })
   try {
-    while (part.length > 0 && records.push(...keep(part)) < options.max && wantsMore())
-      part = await consumer.poll({ max: options.max - records.length, signal: AbortSignal.abort() })
+    while (part.length > 0 && records.push(...keep(part)) < max && wantsMore())
+      part = await consumer.poll({ max: max - records.length, signal: AbortSignal.abort() })
   } catch (error) {
     // A later poll reports an error that lasts.
     if (!(error instanceof ClientError)) throw error

@@ -47,11 +47,11 @@ export interface QueueParts {
 const maxBlockMs = 15_000
 /** A dead letter is compressed, because the record may have fitted into its own topic only in that form. */
 const letterOptions = {
-  lingerMs: 0,
+  linger: 0,
   compression: "gzip",
   maxRequestBytes: 32 << 20,
-  deliveryTimeoutMs: 30_000,
-  maxBlockMs,
+  deliveryTimeout: 30_000,
+  maxBlock: maxBlockMs,
 } as const
 const deadLetterPauseMs = 1_000
 /** If a dead letter takes this long, its topic may have been deleted. */
@@ -81,7 +81,7 @@ export class QueueMember {
     const { env, admin } = parts
     const { group, topics, attempts, deadLetterTopic, isolation: isolationLevel } = choice
     this.#client = parts.newClient()
-    this.#queue = this.#client.queue({ group, topics, isolationLevel, maxBytes: answerBytesMax, maxBlockMs })
+    this.#queue = this.#client.queue({ group, topics, isolationLevel, maxBytes: answerBytesMax, maxBlock: maxBlockMs })
     this.#queue.keepWholeLocks()
     this.#attempts = new Attempts(env, admin, group, attempts)
     this.#queue.limitAttempts(this.#attempts)

@@ -45,8 +45,8 @@ test("a group that has moved here is neither changed while it has members, nor m
     await mirrors.start("m")
     await interval()
     await interval()
-    const consumer = copy.client.consumer({ groupId: "g", topics: ["orders"] })
-    assert.equal((await consumer.poll({ timeoutMs: 10_000 }))[0]!.offset, 3n)
+    const consumer = copy.client.consumer({ group: "g", topics: ["orders"] })
+    assert.equal((await consumer.poll({ timeout: 10_000 }))[0]!.offset, 3n)
     await consumer.commit()
     await copy.commit("assigned", "orders", 8)
     await interval()
@@ -116,9 +116,9 @@ test("a copy that ends at a gap is promoted, and uses none of the source's offse
         [],
       )
       await copy.send("orders", 1)
-      const consumer = copy.client.consumer({ groupId: "g", topics: ["orders"] })
+      const consumer = copy.client.consumer({ group: "g", topics: ["orders"] })
       assert.deepEqual(
-        (await consumer.poll({ timeoutMs: 10_000 })).map(({ offset }) => offset),
+        (await consumer.poll({ timeout: 10_000 })).map(({ offset }) => offset),
         [16n],
       )
       await consumer.close()

@@ -66,10 +66,15 @@ function openSite(
   callTimeoutMs: number,
 ) {
   const bootstrap = addresses.map(({ host, port }) => `${host.includes(":") ? `[${host}]` : host}:${port}`)
-  const options = { bootstrap, clientId: mirrorClientId, allowAutoTopicCreation: false, requestTimeoutMs }
+  const options = {
+    bootstrap,
+    clientId: mirrorClientId,
+    allowAutoTopicCreation: false,
+    requestTimeout: requestTimeoutMs,
+  }
   const client = new ClientCore(env, options, undefined, security)
   const routing = new Routing(env, client.cluster, callTimeoutMs)
-  return { admin: client.impatientAdmin({ timeoutMs: callTimeoutMs }), routing, close: () => void client.close() }
+  return { admin: client.impatientAdmin({ timeout: callTimeoutMs }), routing, close: () => void client.close() }
 }
 
 const retryMsMax = 10_000

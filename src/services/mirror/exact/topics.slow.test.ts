@@ -163,5 +163,5 @@ test("a promotion that the source does not answer in time is a timeout", () =>
   inTwoClusters(async ({ t, mirrors }) => {
     await mirrors.start("m")
     t.of(sourceNode).machine.pause(60_000)
-    await assert.rejects(mirrors.promote("m", { timeoutMs: 3000 }), { name: "TimeoutError" })
+    await assert.rejects(mirrors.promote("m", { timeout: 3000 }), { name: "TimeoutError" })
   }))

@@ -5,6 +5,7 @@ import {
   purposeOf,
   quietMsOf,
   requireAccepted,
+  timeoutMsOf,
   withSchemasApart,
 } from "../../../client/admin/mirror-gate.js"
 import { matching, topicFilter } from "../../../client/admin/mirror-rules.js"
@@ -27,7 +28,6 @@ import { checkedDefinition, settingsOf } from "./settings.js"
 import { all, Side } from "./side.js"
 import { type Skipped, silenceMsMax, StoredState, stateTopicOf, transactionalIdOf } from "./stored-state.js"
 
-const defaultTimeoutMs = 60_000
 const pollEveryMs = 100
 /** All orders are evaluated for each topic. */
 const ordersMax = 1000
@@ -74,7 +74,8 @@ class Mirror {
   async until(selection: MirrorSelection, isDone: () => boolean, missing: () => string): Promise<boolean> {
     const { stored } = this
     const { env } = this.context.side
-    const { timeoutMs = defaultTimeoutMs, signal } = selection
+    const { signal } = selection
+    const timeoutMs = timeoutMsOf(selection)
     const pauses = new Pauses(env.timers)
     const beganMs = env.clock.monotonicMs()
     for (let [seen, seenMs] = [-1, beganMs]; ; await pauses.pause(pollEveryMs)) {
@@ -136,9 +137,9 @@ class Mirror {
       check()
       return registry.current(question)?.answer !== undefined
     }
-    const timeoutMs = (selection.timeoutMs ?? defaultTimeoutMs) + quietMs + request.readMs
+    const timeoutMs = timeoutMsOf(selection) + quietMs + request.readMs
     try {
-      if (!(await this.until({ ...selection, timeoutMs }, isDone, missing))) throw refusal(noRunner(name))
+      if (!(await this.until({ ...selection, timeout: timeoutMs }, isDone, missing))) throw refusal(noRunner(name))
       const answer = registry.current(question)!.answer!
       if ("growth" in answer) throw new TimeoutError(answer.growth)
       return answer.comparison

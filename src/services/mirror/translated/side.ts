@@ -68,7 +68,7 @@ export class Side {
   /** One offset for each partition, or its error. */
   async offsets(partitions: readonly TopicPartition[], at: "earliest" | "latest"): Promise<(number | Error)[]> {
     const queries = partitions.map(({ topic, partition }) => ({ topic, partition, at }))
-    const found = await this.admin.listOffsets(queries, { timeoutMs: offsetsMsMax })
+    const found = await this.admin.listOffsets(queries, { timeout: offsetsMsMax })
     return found.map((each) => each.error ?? Number(each.offset))
   }
 
@@ -106,7 +106,7 @@ export class Side {
 
   /** Writes records outside a transaction, and returns the offset of the last one. */
   async send(records: readonly ProducerRecord[]): Promise<number> {
-    this.#producer ??= this.client.producer({ lingerMs: 0, maxBlockMs: callMsMax, deliveryTimeoutMs: callMsMax })
+    this.#producer ??= this.client.producer({ linger: 0, maxBlock: callMsMax, deliveryTimeout: callMsMax })
     return Number((await this.#producer.sendAll(records)).at(-1)?.offset ?? -1)
   }
 
@@ -114,6 +114,6 @@ export class Side {
     this.#lifetime.end()
     this.#lookup.close()
     await this.admin.close()
-    await this.#producer?.close({ timeoutMs: 0 })
+    await this.#producer?.close({ timeout: 0 })
   }
 }

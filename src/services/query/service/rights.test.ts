@@ -74,7 +74,7 @@ test("entries that the service has not signed do not run", () =>
     await t.sql(counts)
     const [entry] = await t.clients.admin
       .consumer({ topics: [queriesTopic], from: "earliest" })
-      .poll({ timeoutMs: 5_000 })
+      .poll({ timeout: 5_000 })
     const [id, text] = [String(entry!.key), String(entry!.value)]
     const values = { CHANGED: text.replace(id, "CHANGED"), COPIED: text, SHORT: "{}" }
     await t.clients.admin

@@ -15,7 +15,7 @@ import { Operation } from "../../../core/security/acl.js"
 import { type ErrorDecision, type Failure, recordText } from "../../../streams/errors.js"
 import type { Plan } from "../../../streams/plan/plan.js"
 import { StreamsCore } from "../../../streams/runtime/core.js"
-import type { StreamsOptions } from "../../../streams/runtime/options.js"
+import type { StreamsConfig } from "../../../streams/runtime/options.js"
 import type { FrozenQuery, QuerySession } from "../contract.js"
 import { mustBeRepeated, throwWithRemedy } from "../failed-record.js"
 import { topologyOf } from "../frozen-query.js"
@@ -26,7 +26,7 @@ import { AuthorRights, denied } from "./rights.js"
 export interface RunOptions {
   readonly login: ServiceLogin
   readonly schemasTopic?: string | undefined
-  readonly streams: Pick<StreamsOptions, "state" | "stateDir" | "stateMemoryBytes" | "deadLetterTopic">
+  readonly streams: Pick<StreamsConfig, "state" | "stateDir" | "stateMemoryBytes" | "deadLetterTopic">
   readonly loadLmdb?: () => unknown
   readonly signal: AbortSignal
   onReport(report: Report): void
@@ -122,7 +122,7 @@ export async function runQuery(env: Env, { query, author }: StoredQuery, options
       {
         ...streams,
         bootstrap,
-        applicationId,
+        group: applicationId,
         from,
         onError,
         processingGuarantee: "exactly_once",

@@ -51,10 +51,10 @@ export class QueryService {
     { bootstrap, security }: ServiceLogin,
     readonly options: ServiceOptions,
   ) {
-    const clientOptions = { bootstrap, clientId, requestTimeoutMs, allowAutoTopicCreation: false }
+    const clientOptions = { bootstrap, clientId, requestTimeout: requestTimeoutMs, allowAutoTopicCreation: false }
     const client = new ClientCore(env, clientOptions, unobserved, security)
     const newLookup = (): Lookup => new Lookup(env, parseBootstrap(bootstrap), requestTimeoutMs, security, clientId)
-    this.own = { env, client, admin: client.impatientAdmin({ timeoutMs: requestTimeoutMs }), say: () => {} }
+    this.own = { env, client, admin: client.impatientAdmin({ timeout: requestTimeoutMs }), say: () => {} }
     this.hasSecurity = security !== undefined
     this.#lookup = newLookup()
     this.#progressLookup = newLookup()

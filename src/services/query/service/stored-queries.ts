@@ -104,7 +104,7 @@ export class StoredQueries {
       throw new ClientError("QUERY_LIMIT", `the query and its definitions have more than ${entryBytesMax} bytes`, false)
     if ((await seenTopics(this.lookup.cluster, [queriesTopic])).get(queriesTopic)!.errorCode !== Errors.NONE)
       await this.#createTopic(Math.min(replicasMax, await this.lookup.brokers()))
-    const producer = this.own.client.producer({ lingerMs: 0, deliveryTimeoutMs: 2 * requestTimeoutMs })
+    const producer = this.own.client.producer({ linger: 0, deliveryTimeout: 2 * requestTimeoutMs })
     try {
       await producer.send({
         topic: queriesTopic,

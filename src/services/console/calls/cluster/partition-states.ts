@@ -6,7 +6,7 @@ import type { UserClients } from "../../handler.js"
 import { effectiveMinIsr } from "../../../../core/base/min-isr.js"
 
 const setting = "min.insync.replicas"
-const options = { timeoutMs: answerMsMax }
+const options = { timeout: answerMsMax }
 const none: readonly never[] = []
 
 /** Only the controller knows reassignments. */

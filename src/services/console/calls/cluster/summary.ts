@@ -58,7 +58,7 @@ export async function summaryOf(user: UserClients): Promise<ClusterSummary> {
 
 async function readVisible(user: UserClients): Promise<VisibleState> {
   const [{ clusterId, brokers }, { topics }, mayDescribe] = await Promise.all([
-    user.admin.describeCluster({ includeFenced: true, timeoutMs: answerMsMax }),
+    user.admin.describeCluster({ includeFenced: true, timeout: answerMsMax }),
     metadataOf(user, null, user.hasSecurity),
     clusterAllows(user, "describe"),
   ])
@@ -75,7 +75,7 @@ async function readVisible(user: UserClients): Promise<VisibleState> {
 
 async function readQuorum({ admin }: UserClients): Promise<ReadQuorum> {
   try {
-    return quorumStateOf(await admin.describeQuorum({ timeoutMs: answerMsMax }))
+    return quorumStateOf(await admin.describeQuorum({ timeout: answerMsMax }))
   } catch (error) {
     if (!(error instanceof ClientError)) throw error
     if (error.code === "UNSUPPORTED_VERSION" || error.code === "CLUSTER_AUTHORIZATION_FAILED")

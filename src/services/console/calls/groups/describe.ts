@@ -43,7 +43,7 @@ export async function describeGroup(clients: UserClients, groupId: string): Prom
     described && askOttla(clients, () => quickAdmin(clients).explainGroup(groupId)).catch(withoutResult)
   const counting =
     known.type === "share"
-      ? clients.admin.describeJobs(groupId, { deadMax, timeoutMs: answerMsMax }).catch(withoutResult)
+      ? clients.admin.describeJobs(groupId, { deadMax, timeout: answerMsMax }).catch(withoutResult)
       : undefined
   const [{ facts, findings }, tasks] = await Promise.all([
     diagnose(clients, known, explaining, counting),

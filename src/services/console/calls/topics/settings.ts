@@ -39,7 +39,7 @@ async function withLargerUnits(clients: UserClients, settings: readonly Setting[
   if (missing.length === 0 || !(await clusterAllows(clients, "describeConfigs"))) return settings
   const name = String((await metadataOf(clients, [])).brokers[0]?.nodeId)
   const keys = missing.map(({ from }) => from)
-  const [broker] = await clients.admin.describeConfigs([{ type: "broker", name, keys }], { timeoutMs: answerMsMax })
+  const [broker] = await clients.admin.describeConfigs([{ type: "broker", name, keys }], { timeout: answerMsMax })
   const values = new Map(broker!.error === undefined ? broker!.configs.map((each) => [each.name, each.value]) : [])
   return settings.map((setting) => {
     const found = missing.find((each) => each.name === setting.name && values.get(each.from))
@@ -78,7 +78,7 @@ function settingOf(entry: ConfigEntry, { type }: SettingsOwner): Setting {
 }
 
 async function entriesOf({ admin }: UserClients, resource: SettingsOwner): Promise<readonly ConfigEntry[]> {
-  const options = { includeSynonyms: true, includeDocumentation: true, timeoutMs: answerMsMax }
+  const options = { includeSynonyms: true, includeDocumentation: true, timeout: answerMsMax }
   const [found] = await admin.describeConfigs([resource], options)
   if (found!.error !== undefined) throw found!.error
   return found!.configs

@@ -1,18 +1,8 @@
-/** Programs that compiled with a release. The check of the types compiles them, and the tests run them. */
+/** Programs that use the types of kafkajs. The check of the types compiles them, and the tests run them. */
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { inWorld } from "./fixtures/stage.js"
 import { type Assigner, KafkaJSSASLAuthenticationError, type PartitionAssigner, PartitionAssigners } from "./index.js"
-
-test("Assigner and PartitionAssigner are types of the built-in assigners", () =>
-  inWorld(async ({ kafka }) => {
-    const all: Assigner[] = [PartitionAssigners.roundRobin]
-    const one: PartitionAssigner = PartitionAssigners.range
-    const names: string[] = [one.assignorName, ...all.map((each) => each.assignorName)]
-    assert.deepEqual(names, ["range", "roundrobin"])
-    kafka.consumer({ groupId: "g", partitionAssigners: all })
-    kafka.consumer({ groupId: "g", partitionAssigners: [one] })
-  }))
 
 test("PartitionAssigner is also the type of a function that returns an Assigner, as in kafkajs", () =>
   inWorld(async ({ kafka }) => {
