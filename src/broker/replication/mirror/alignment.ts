@@ -50,11 +50,9 @@ export async function align(step: Step): Promise<Change> {
   const remark = memory.saved?.remark?.slice(0, remarkLengthMax) ?? mirror.remark
   const removedFromOffset = await removedFrom(step, leader, offset)
   const keptEndOffset = kept > log.logStartOffset ? kept : 0
-  if (
-    remark !== mirror.remark ||
-    removedFromOffset !== mirror.removedFromOffset ||
-    keptEndOffset !== mirror.keptEndOffset
-  )
+  // Outside a fail-back, this offset alone causes no request. A slow copy that begins again would fall further behind.
+  const isKeptStored = keptEndOffset === mirror.keptEndOffset || (!topic.isFailBack && mirror.keptEndOffset < 0)
+  if (remark !== mirror.remark || removedFromOffset !== mirror.removedFromOffset || !isKeptStored)
     return { remark, removedFromOffset, keptEndOffset }
   const reason = mirror.startsAgain ? reasons.copyAgain(mirror) : reasons.failBack(memory.saved)
   return replaceLog(step, async (own) => {
