@@ -1,9 +1,9 @@
-/** `kafka-console-producer.sh`: sends each line of stdin as a record. As in Kafka, the encoding is not checked. */
+/** `kafka-console-producer.sh`: sends each line of stdin as a record. */
 import { clientProperties } from "./tool-properties.js"
 import type { ProducerRecord } from "../../../client/index.js"
 import { CommandError, exitCodes, OptionError } from "../../command/errors.js"
 import type { Io } from "../../command/io.js"
-import { linesOf } from "../records/lines.js"
+import { linesOf, textLine } from "../records/lines.js"
 import { PacedSender, type SendOutcome } from "../records/paced-sender.js"
 import type { Session } from "../../command/session.js"
 import {
@@ -82,7 +82,8 @@ export async function consoleProducer(args: readonly string[], io: Io): Promise<
     }
     try {
       for await (const line of linesOf(io.stdin)) {
-        await sender.send(recordOf(line, ++number), outcome)
+        number++
+        await sender.send(recordOf(textLine(line, number), number), outcome)
         if (options.has("sync")) await sender.finish()
       }
       await sender.finish()

@@ -67,7 +67,7 @@ test("the console consumer prints the records that the console producer sends", 
     "console-producer",
     "--topic con --property parse.key=true --property key.separator=:",
     "",
-    "k1:v1\nk2:v2\n",
+    "\ufeffk1:v1\nk2:v2\n",
   )
   const consumed = await run(
     "console-consumer",
@@ -79,6 +79,8 @@ test("the console consumer prints the records that the console producer sends", 
   assert.deepEqual([waited.code, waited.out], [0, "v2\n"])
   assert.match(waited.err, /TimeoutException\nProcessed a total of 1 messages/)
   await fails("console-producer", "--topic con --property parse.key", /Invalid property 'parse\.key'/)
+  const utf16 = await run("console-producer", "--topic con", "a\0\n\0")
+  assert.match(`${utf16.code} ${utf16.err}`, /^1 .*line 1 of standard input .* save it as UTF-8/)
   await prints("get-offsets", "--topic con", "con:0:2\n")
   await prints("get-offsets", "--topic-partitions con:0 --time -2", "con:0:0\n")
   await fails("get-offsets", "--topic nope", /Could not match any topic-partitions/)
