@@ -4,7 +4,6 @@
  * A mirror belongs to its destination cluster. States and terms are those of Kafka's KIP-1279.
  */
 import type { MirrorState } from "../../core/protocol/mirror-states.js"
-import { type Duration } from "../options/duration.js"
 
 export { type MirrorState, mirrorStates } from "../../core/protocol/mirror-states.js"
 
@@ -123,8 +122,8 @@ export interface MirrorSelection {
   readonly readBytes?: number | undefined
   /** For `promote`: how long a source that is not read-only must get no record. Default: 5000. */
   readonly quietMs?: number | undefined
-  /** How long to wait until all partitions have reached the new state. */
-  readonly timeout?: Duration | undefined
+  /** How long to wait until all partitions have reached the new state, as a duration. */
+  readonly timeout?: number | string | undefined
   readonly signal?: AbortSignal | undefined
   /** Called every few seconds with what the call still waits for. */
   readonly onWaiting?: ((reason: string) => void) | undefined

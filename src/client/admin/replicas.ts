@@ -194,11 +194,7 @@ export async function listPartitionReassignments(
 export async function electLeaders(
   routing: Routing,
   partitions?: readonly TopicPartition[],
-  {
-    type = "preferred",
-    candidate = -1,
-    ...options
-  }: CallOptions & {
+  options: CallOptions & {
     readonly type?: keyof typeof electionTypes
     /**
      * The only broker that an unclean election may choose.
@@ -207,7 +203,8 @@ export async function electLeaders(
     readonly candidate?: number
   } = {},
 ): Promise<Result<TopicPartition, { readonly elected: boolean }>[]> {
-  const call = routing.begin(options, "type")
+  const { type = "preferred", candidate = -1, ...others } = options
+  const call = routing.begin(others, "type")
   const response = await routing.one(call, async () => {
     const request = {
       electionType: electionTypes[type],

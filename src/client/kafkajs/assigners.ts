@@ -44,9 +44,7 @@ export interface AssignerParts {
   logger: Logger
 }
 
-export interface PartitionAssigner {
-  (config: AssignerParts): Assigner
-}
+export type PartitionAssigner = (config: AssignerParts) => Assigner
 
 /** An assignor of Kafka's Java client. */
 export interface NamedAssigner {
