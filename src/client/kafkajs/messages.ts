@@ -7,6 +7,7 @@ import type { ProducerRecord } from "../producer/producer.js"
 import { CompressionTypes } from "./constants.js"
 import { isId } from "./arguments.js"
 import { KafkaJSNonRetriableError } from "./errors.js"
+import { anyTime } from "../producer/record-problems.js"
 
 export interface IHeaders {
   [key: string]: Buffer | string | (Buffer | string)[] | undefined
@@ -49,7 +50,7 @@ export function recordOf(topic: string, message: Message, partition = message.pa
   return {
     ...{ topic, key, value },
     ...(partition !== null && { partition: numberOf(partition) }),
-    ...(time !== undefined && { timestamp: time }),
+    ...(time !== undefined && { timestamp: time, [anyTime]: true }),
     ...(headers !== undefined && {
       headers: Object.fromEntries(Object.entries(headers).map(([name, each]) => [name, each ?? null])),
     }),

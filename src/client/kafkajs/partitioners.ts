@@ -102,7 +102,7 @@ export function recordsOf(topic: string, messages: readonly Message[], choose?: 
 function checked(topic: string, given: number | null | undefined): number | undefined {
   if (given === undefined || given === null) return undefined
   const partition = numberOf(given)
-  const problem = problemOf({ topic, partition })
+  const problem = problemOf({ topic, partition, value: null })
   if (problem !== undefined) throw new KafkaJSNonRetriableError(problem)
   return partition
 }

@@ -10,7 +10,6 @@ import { eventIdHeaderOf, idOf, withoutEventId } from "../producer/event-ids.js"
 import type { ProducerRecord, RecordMetadata } from "../producer/producer.js"
 import { type Bytes, type Header, listOf, ProducerBatch } from "../producer/producer-batch.js"
 import { problemOf } from "../producer/record-problems.js"
-import { warnOfOmittedValue, warnOfUnknownField } from "../producer/record-warnings.js"
 import { type Database, rowsOf, type SqlValue } from "./database.js"
 import { transactionEnded } from "./guards.js"
 import type { Layouts } from "./layout.js"
@@ -105,11 +104,10 @@ export class TransactionOutbox implements Outbox {
   }
 
   #problemOf(record: ProducerRecord): ClientError | undefined {
-    const problem = problemOf(record, (name) => warnOfUnknownField(this.client.cluster, name))
+    const problem = problemOf(record)
     if (problem !== undefined) return new ConfigError(problem)
     const { topic, key, value, headers } = record
     if (!isValidTopicName(topic)) return new ConfigError(`topic: ${JSON.stringify(topic)} is not a valid name`)
-    if (value === undefined) warnOfOmittedValue(this.client.cluster, topic)
     const bytes = ProducerBatch.bytesFor(key, value, headers)
     if (bytes <= this.parts.recordBytesMax) return undefined
     const what = `a record of ${bytes} bytes for ${topic} is larger than maxRequestBytes = ${this.parts.recordBytesMax}`

@@ -8,7 +8,7 @@ import type { Timers } from "../../core/env/env.js"
 import { resultWithin } from "../../core/env/waiting.js"
 import { ConfigError, ConnectionError, TimeoutError } from "../errors.js"
 import { fromOutbox } from "../producer/event-ids.js"
-import type { ProducerRecord } from "../producer/producer.js"
+import { anyTime, type AnyTimeRecord } from "../producer/record-problems.js"
 import type { Header } from "../producer/producer-batch.js"
 import { type Database, rowsOf, type SqlValue } from "./database.js"
 import { reasonOf, sqlStateOf } from "./driver-errors.js"
@@ -33,7 +33,7 @@ export interface Lease {
 
 export interface OutboxRow {
   readonly id: string
-  readonly record: ProducerRecord
+  readonly record: AnyTimeRecord
 }
 
 export interface Overview {
@@ -85,6 +85,7 @@ const rowOf = (row: Columns): OutboxRow => ({
     value: bytesOf(row.value),
     headers: headersOf(row.headers),
     timestamp: Number(row.timestamp_ms),
+    [anyTime]: true,
     ...(row.partition !== null && { partition: Number(row.partition) }),
     ...(row.not_before_ms !== null && { notBefore: Number(row.not_before_ms) }),
   },

@@ -4,9 +4,6 @@ import { durationMs } from "../options/duration.js"
 import type { ProducerRecord } from "./producer.js"
 import { listOf } from "./producer-batch.js"
 
-/** The header has at most 15 digits. */
-const notBeforeMsMax = 10 ** 15 - 1
-
 export const isDelayed = ({ notBefore, delay }: ProducerRecord): boolean =>
   notBefore !== undefined || delay !== undefined
 
@@ -14,7 +11,7 @@ export function problemOfDelay({ notBefore, delay }: ProducerRecord): string | u
   if (notBefore !== undefined && delay !== undefined) return "delay: a record has either delay or notBefore"
   if (delay === undefined) {
     const ms = typeof notBefore === "string" || notBefore === null ? Number.NaN : Number(notBefore)
-    if (ms >= 0 && ms <= notBeforeMsMax) return undefined
+    if (ms >= 0) return undefined
     return `notBefore: ${String(notBefore)} is neither a Date nor a number of milliseconds since 1970`
   }
   try {

@@ -34,7 +34,6 @@ import { KeylessTurn } from "./keyless-turn.js"
 import type { PartitionQueue, ReportedLog } from "./partition-queue.js"
 import { type Bytes, type Headers, ProducerBatch } from "./producer-batch.js"
 import { problemOf } from "./record-problems.js"
-import { warnOfOmittedValue, warnOfUnknownField } from "./record-warnings.js"
 import { Sender, type SenderEvents, type SenderOptions } from "./sender.js"
 import type { SenderTransactions } from "./sender-transactions.js"
 import { TopicQueues } from "./topic-queues.js"
@@ -47,8 +46,8 @@ import { refuseUnknownOptions, unknownOptionIn } from "../options/unknown-option
 export interface ProducerRecord {
   readonly topic: string
   readonly key?: Bytes
-  /** null: a tombstone. An absent value is one too, with a warning. */
-  readonly value?: Bytes
+  /** null: a tombstone. */
+  readonly value: string | Uint8Array | null
   readonly headers?: Headers
   /**
    * Default: chosen by the hash of the key, as in Kafka's Java client. Records without a key go to the partitions in
@@ -61,6 +60,8 @@ export interface ProducerRecord {
   readonly notBefore?: number | Date | undefined
   /** Like `notBefore`, counted from now: "10m", or milliseconds. */
   readonly delay?: Duration | undefined
+  /** A record that was read is refused. Pick its `key`, `value` and `headers`. */
+  readonly offset?: never
 }
 
 /** The key of a field of records that is not exported from the package. */
@@ -124,7 +125,6 @@ export class Producer implements AsyncDisposable {
   readonly #emptied: (() => void)[] = []
   #closing: Promise<void> | undefined
   readonly #neededTopics = (): string[] => [...this.#waiting.topics, ...this.#sender.topics]
-  readonly #warnOfField = (name: string): void => warnOfUnknownField(this.cluster, name)
 
   constructor(
     private readonly env: Env,
@@ -288,7 +288,11 @@ export class Producer implements AsyncDisposable {
     if (tracing === undefined || !tracing.isOn) return void this.#add(given, delivery, signal)
     const { record, operation } = tracing.send(given)
     // The headers must not make the record larger than a request.
-    this.#add(this.#problemOf(record) === undefined ? record : given, new TracedDelivery(delivery, operation), signal)
+    this.#add(
+      this.#problemOfSize(record) === undefined ? record : given,
+      new TracedDelivery(delivery, operation),
+      signal,
+    )
   }
 
   /** Adds the record to a batch, or to the waiting records. */
@@ -324,10 +328,12 @@ export class Producer implements AsyncDisposable {
   }
 
   #problemOf(record: ProducerRecord): ClientError | undefined {
-    const problem = problemOf(record, this.#warnOfField)
-    if (problem !== undefined) return new ConfigError(problem)
+    const problem = problemOf(record)
+    return problem === undefined ? this.#problemOfSize(record) : new ConfigError(problem)
+  }
+
+  #problemOfSize(record: ProducerRecord): ClientError | undefined {
     const { key, value, headers } = record
-    if (value === undefined) warnOfOmittedValue(this.cluster, record.topic)
     const { requestBytesMax } = this.options
     // A character has at most three bytes in UTF-8.
     const isSmall = headers === undefined && 3 * ((key?.length ?? 0) + (value?.length ?? 0)) + 200 < requestBytesMax

@@ -3,48 +3,64 @@
  *
  * Invariant: a record without a problem can be encoded.
  */
-import type { ConsumerRecord } from "../consumer/record.js"
+import { problemOfTimeUnit } from "../options/time-unit.js"
 import { Base64Value } from "./base64-value.js"
 import { isDelayed, problemOfDelay } from "./delayed-records.js"
 import type { ProducerRecord } from "./producer.js"
 
+/**
+ * The key of a field of records that is not exported from the package. The unit of their times is not checked, because
+ * Ottla copies these from a stored record or its clock, or follows the rules of another program's API.
+ */
+export const anyTime: unique symbol = Symbol.for("ottla.anyTime")
+
+export interface AnyTimeRecord extends ProducerRecord {
+  readonly [anyTime]?: true
+}
+
 /** Returns a message that names the field and its allowed values. Undefined: the record is valid. */
-export function problemOf(record: ProducerRecord, onIgnored?: (name: string) => void): string | undefined {
-  const ofShape = problemOfShape(record, onIgnored)
+export function problemOf(record: AnyTimeRecord): string | undefined {
+  const ofShape = problemOfShape(record)
   if (ofShape !== undefined) return ofShape
   const { topic, key, value, headers, partition, timestamp } = record
   if (typeof topic !== "string" || topic === "") return "topic: the name of a topic is missing"
   if (key !== undefined && !isBytes(key)) return `key: ${nameOf(key)} is ${bytesAre}`
-  if (value !== undefined && !isBytes(value) && !(value instanceof Base64Value))
-    return `value: ${nameOf(value)} is ${bytesAre}`
+  if (!isBytes(value) && !(value instanceof Base64Value)) return `value: ${nameOf(value)} is ${bytesAre}`
   if (partition !== undefined && !(Number.isInteger(partition) && partition >= 0))
     return `partition: ${String(partition)} is not a partition number. The first partition is 0`
   if (timestamp !== undefined && !(Number.isSafeInteger(timestamp) && timestamp >= 0))
     return `timestamp: ${String(timestamp)} is not a number of milliseconds since 1970`
-  const problem = isDelayed(record) ? problemOfDelay(record) : undefined
+  const problem = (isDelayed(record) ? problemOfDelay(record) : undefined) ?? problemOfUnits(record)
   return problem ?? (headers === undefined ? undefined : problemOfHeaders(headers))
 }
 
-/**
- * Refuses what is not a record, and an unknown field in a record without a value. That field may have the content, and
- * the record would be stored as a tombstone. `onIgnored` gets the unknown fields of a record that has a value.
- */
-export function problemOfShape(record: unknown, onIgnored?: (name: string) => void): string | undefined {
-  if (typeof record !== "object" || record === null || Symbol.iterator in record)
-    return `record: ${nameOf(record)} is not a record. Use an object with the field value`
-  for (const name in record) {
-    if (!isUnknown(record, name)) continue
-    if ((record as ProducerRecord).value === undefined) return noSuchField(name)
-    onIgnored?.(name)
-  }
-  return undefined
+/** A `Date` is checked too, because `new Date(seconds)` is the same mistake. */
+function problemOfUnits(record: AnyTimeRecord): string | undefined {
+  if (record[anyTime]) return undefined
+  const { timestamp, notBefore } = record
+  const problem = timestamp === undefined ? undefined : problemOfTimeUnit("timestamp", timestamp)
+  return problem ?? (notBefore === undefined ? undefined : problemOfTimeUnit("notBefore", Number(notBefore)))
 }
 
-export const noSuchField = (name: string): string =>
-  `${name}: a record has no such field. Its fields are topic, key, value, headers, partition, timestamp, notBefore, delay`
+/** Refuses what is not a record, an unknown field, and a missing value. A field that is undefined counts as absent. */
+export function problemOfShape(record: unknown): string | undefined {
+  if (typeof record !== "object" || record === null || Symbol.iterator in record)
+    return `record: ${nameOf(record)} is not a record. Use an object with the field value`
+  for (const name in record)
+    if (!isField(name as Field) && Object.hasOwn(record, name) && Reflect.get(record, name) !== undefined)
+      return noSuchField(name)
+  return (record as ProducerRecord).value === undefined ? noValue : undefined
+}
 
-/** A record that was read can be sent again. */
-type Field = keyof ProducerRecord | keyof ConsumerRecord
+const noValue = "value: the record has none. For a tombstone, use null"
+
+/** A record that was read has a `partition`, which would put its key into a second partition of another topic. */
+const noSuchField = (name: string): string =>
+  name === "offset" || name === "timestampType"
+    ? `${name}: a record has no such field. To send a record that was read, pick { topic, key, value, headers }`
+    : `${name}: a record has no such field. Its fields are topic, key, value, headers, partition, timestamp, notBefore, delay`
+
+type Field = Exclude<keyof ProducerRecord, "offset">
 
 /** This runs for each field of each record, and a switch is faster than a set. The compiler checks its cases. */
 function isField(name: Field): boolean {
@@ -57,8 +73,6 @@ function isField(name: Field): boolean {
     case "timestamp":
     case "notBefore":
     case "delay":
-    case "offset":
-    case "timestampType":
       return true
     default:
       name satisfies never
@@ -66,20 +80,10 @@ function isField(name: Field): boolean {
   }
 }
 
-/** A field that is undefined counts only if it may be a misspelled `value`. */
-const isUnknown = (record: object, name: string): boolean =>
-  !isField(name as Field) &&
-  Object.hasOwn(record, name) &&
-  (Reflect.get(record, name) !== undefined || !("value" in record))
-
-/**
- * Returns the fields that are set, except topic, key and value. A spread would omit the getters of a class. Unknown
- * fields are included, so that the producer warns of them.
- */
+/** Returns the fields that are set, except topic, key and value. A spread would omit the getters of a class. */
 export function detailsOf(record: Details): Details {
   const { headers, partition, timestamp, notBefore, delay } = record
-  let details: { -readonly [Name in keyof Details]: Details[Name] } = {}
-  for (const name in record) if (isUnknown(record, name)) details = { ...details, [name]: Reflect.get(record, name) }
+  const details: { -readonly [Name in keyof Details]: Details[Name] } = {}
   if (headers !== undefined) details.headers = headers
   if (partition !== undefined) details.partition = partition
   if (timestamp !== undefined) details.timestamp = timestamp

@@ -12,7 +12,7 @@ import { ClosedError, ConfigError } from "../errors.js"
 import type { ReadTopic, Sent } from "../options/read-topics.js"
 import type { ProducerRecord } from "../producer/producer.js"
 import type { Headers } from "../producer/producer-batch.js"
-import { problemOf } from "../producer/record-problems.js"
+import { anyTime, type AnyTimeRecord, problemOf } from "../producer/record-problems.js"
 import { failed, type Status, starting, stopped, waiting, waitingForMembers, working } from "../status.js"
 import { thrownText } from "../thrown-text.js"
 import { CodecError, type Topic } from "../typed/topic.js"
@@ -216,7 +216,9 @@ export class RunningSchedule implements Schedule {
     }
     if (nextMs > nowMs) return changeTo(state.lastMs, nextMs)
     const lastMs = this.#rule.lastUpTo(nowMs, nextMs)
-    return { ...changeTo(lastMs, this.#rule.after(nowMs)), record: { ...(await this.#encode()), timestamp: lastMs } }
+    const change = changeTo(lastMs, this.#rule.after(nowMs))
+    const record: AnyTimeRecord = { ...(await this.#encode()), timestamp: lastMs, [anyTime]: true }
+    return { ...change, record }
   }
 
   committed({ state }: Change): void {

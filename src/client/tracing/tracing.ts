@@ -11,6 +11,7 @@ import { listOf } from "../producer/producer-batch.js"
 import type { ProducerRecord } from "../producer/producer.js"
 import { Operation, type OperationStart } from "./operation.js"
 import { activeContext, contextOf, headersOf, registered, rootContext, spanOf, withSpan } from "./registered.js"
+import { anyTime, type AnyTimeRecord } from "../producer/record-problems.js"
 
 /** The SDK's default limit. */
 const linksMax = 128
@@ -36,7 +37,7 @@ export class Tracing {
    * inherited it from `input`.
    * @internal
    */
-  send(record: ProducerRecord, input?: ConsumerRecord): { record: ProducerRecord; operation: Operation } {
+  send(record: AnyTimeRecord, input?: ConsumerRecord): { record: ProducerRecord; operation: Operation } {
     const given = listOf(record.headers ?? [])
     const active = activeContext()
     const found = spanOf(contextOf(given))
@@ -57,10 +58,8 @@ export class Tracing {
     const headers = [...given.filter(({ key }) => !replaced.includes(key)), ...added]
     // The fields may be getters of a class, which a spread would omit.
     const { topic, key, value, partition, timestamp, notBefore, delay } = record
-    return {
-      record: { topic, key, value, headers, partition, timestamp, notBefore, delay } as ProducerRecord,
-      operation,
-    }
+    const copy = { topic, key, value, headers, partition, timestamp, notBefore, delay, [anyTime]: record[anyTime] }
+    return { record: copy as ProducerRecord, operation }
   }
 
   /**

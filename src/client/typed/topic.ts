@@ -5,7 +5,7 @@ import type { Codec, CodecContext, TopicCodec } from "./codecs.js"
 import type { RecordReader } from "../consumer/record-reader.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import { ClientError, ConfigError, copyOf, notStored, advising } from "../errors.js"
-import type { Bytes, Headers } from "../producer/producer-batch.js"
+import type { Headers } from "../producer/producer-batch.js"
 import type { ProducerRecord, RecordMetadata } from "../producer/producer.js"
 import { detailsOf, problemOfShape } from "../producer/record-problems.js"
 import { SchemaOptionError, SchemaRegistryError } from "../schema/errors.js"
@@ -50,6 +50,8 @@ export class CodecError extends ClientError {
   }
 }
 
+type Coded = ProducerRecord["value"]
+
 /** A producer or an open transaction. */
 export interface RecordSender {
   send(record: ProducerRecord, options?: Abortable): Promise<RecordMetadata>
@@ -89,11 +91,9 @@ export class Topic<K, V, SentK = K, SentV = V, _Name extends string = string> {
     const problem = problemOfShape(record)
     if (problem !== undefined) throw notStored(new ConfigError(problem))
     const { key, value } = record
-    if (value === undefined)
-      throw notStored(new ConfigError(`value: a record for ${this.name} has none. For a tombstone, use null`))
     const rest = detailsOf(record)
     const codedKey = this.#coded(this.#key, "key", key, rest.headers)
-    let codedValue: Bytes | Promise<Bytes>
+    let codedValue: Coded | Promise<Coded>
     try {
       codedValue = this.#coded(this.#value, "value", value, rest.headers)
     } catch (error) {
@@ -101,7 +101,7 @@ export class Topic<K, V, SentK = K, SentV = V, _Name extends string = string> {
       if (codedKey instanceof Promise) codedKey.catch(() => {})
       throw error
     }
-    const whole = ([key, value]: readonly [Bytes, Bytes]): ProducerRecord => ({ ...rest, topic: this.name, key, value })
+    const whole = ([key, value]: readonly [Coded, Coded]): ProducerRecord => ({ ...rest, topic: this.name, key, value })
     if (codedKey instanceof Promise || codedValue instanceof Promise)
       return Promise.all([codedKey, codedValue]).then(whole)
     return whole([codedKey, codedValue])
@@ -112,7 +112,7 @@ export class Topic<K, V, SentK = K, SentV = V, _Name extends string = string> {
     part: string,
     given: Sent | null | undefined,
     headers: Headers | undefined,
-  ): Bytes | Promise<Bytes> {
+  ): Coded | Promise<Coded> {
     if (given === null || given === undefined) return null
     const refuse = (error: unknown): never => {
       if (isNotAboutRecord(error)) throw notStored(copyOf(error))
@@ -229,8 +229,8 @@ export const topic = <K, V, SentK = K, SentV = V, Name extends string = string>(
 export const inTopic = <T, Sent>(codec: Codec<T, Sent>, context: CodecContext): TopicCodec<T, Sent> =>
   codec?.inTopic?.(context) ?? { encode: (value) => codec.encode(value), decode: (bytes) => codec.decode(bytes) }
 
-/** A producer would store undefined as null. */
-function definedBytes(coded: Bytes | undefined): Bytes {
+/** A producer would store a key that is undefined as null. */
+function definedBytes(coded: Coded | undefined): Coded {
   if (coded === undefined) throw new TypeError("the codec has returned undefined")
   return coded
 }

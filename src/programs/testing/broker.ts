@@ -284,7 +284,7 @@ export class Broker implements AsyncDisposable {
       const given = typeof record === "string" ? { value: record } : record
       const problem = problemOfShape(given)
       if (problem !== undefined) return Promise.reject(notStored(new ConfigError(problem)))
-      complete.push({ ...detailsOf(given), topic, key: given.key ?? null, value: given.value ?? null })
+      complete.push({ ...detailsOf(given), topic, key: given.key ?? null, value: given.value })
     }
     return this.#own.producer.sendAll(complete)
   }

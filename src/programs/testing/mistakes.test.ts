@@ -1,6 +1,8 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { type Codec, json, string, topic } from "../../client/index.js"
+import { Kafka } from "../../client/kafkajs/index.js"
+import { testTopology, topology } from "../../streams/index.js"
 import { createBroker } from "./index.js"
 
 const orders = topic("orders", { key: string, value: json<{ id: number }>() })
@@ -10,74 +12,65 @@ class Order {
   readonly id = 1
 }
 
-test("a record with an unknown field and no value is refused in each way of sending", async () => {
+test("an unknown field, a missing value and a time in another unit are refused in each way of sending", async () => {
   await using broker = await createBroker({ topics: { orders: 1 } })
   const client = broker.client()
   const producer = client.producer()
   const transactional = client.producer({ transactionalId: "shop" })
+  const app = topology()
+  app.stream(orders).to(topic("copies", orders.codecs))
   const ways: readonly ((record: never) => Promise<unknown>)[] = [
     (record) => producer.send(record),
     (record) => producer.sendAll([{ topic: "orders", value: "valid" }, record]),
     (record) => orders.send(producer, record),
     (record) => broker.produce("orders", record),
+    (record) => broker.produce(orders, record),
+    (record) => transactional.transaction((open) => open.send(record)),
+    (record) => transactional.transaction((open) => orders.send(open, record)),
+    (record) => testTopology(app).send(orders, record),
   ]
-  for (const send of ways) {
-    await assert.rejects(send({ topic: "orders", messages: [{ value: "tea" }] } as never), refusal(/^messages: /))
-    await assert.rejects(
-      send({ topic: "orders", value: undefined, delayMs: 60_000 } as never),
-      refusal(/^delayMs: a record has no such field. Its fields are .*\bdelay\b/),
-    )
-    await assert.rejects(send({ topic: "orders", body: undefined } as never), refusal(/^body: /))
-    await assert.rejects(send(Object.assign(new Order(), { topic: "orders" }) as never), refusal(/^id: /))
-  }
-  const mistake = { topic: "orders", vaule: "tea" }
-  assert.equal((await producer.sendAllSettled([mistake])).failed.size, 1)
-  await assert.rejects(
-    transactional.transaction((open) => open.send(mistake)),
-    /vaule: /,
-  )
-  await assert.rejects(
-    transactional.transaction((open) => open.sendAll([mistake])),
-    /vaule: /,
-  )
-  await assert.rejects(
-    transactional.transaction((open) => orders.send(open, mistake as never)),
-    /vaule: /,
-  )
+  const nowMs = Math.floor(broker.clock.nowMs)
+  const seconds = Math.floor(nowMs / 1000)
+  const mistakes: readonly (readonly [object, RegExp])[] = [
+    [{ messages: [{ value: "tea" }] }, /messages: /],
+    [{ value: "tea", delayMs: 60_000 }, /delayMs: a record has no such field. Its fields are .*\bdelay\b/],
+    [{ value: "tea", partition: 0, offset: 7n }, /offset: .*pick \{ topic, key, value, headers \}/],
+    [Object.assign(new Order(), { value: null }), /id: /],
+    [{ key: "ann" }, /value: .*null/],
+    [{ key: "ann", value: undefined }, /value: .*null/],
+    [{ value: "tea", timestamp: seconds }, /timestamp: \d+ looks like seconds/],
+    [{ value: "tea", timestamp: nowMs * 1000 }, /timestamp: \d+ looks like microseconds/],
+    [{ value: "tea", notBefore: seconds }, /notBefore: \d+ looks like seconds/],
+    [{ value: "tea", notBefore: new Date(seconds) }, /notBefore: \d+ looks like seconds/],
+    [{ value: "tea", notBefore: nowMs * 1000 }, /notBefore: \d+ looks like microseconds/],
+  ]
+  for (const send of ways)
+    for (const [fields, message] of mistakes)
+      await assert.rejects(send({ topic: "orders", ...fields } as never), message)
   assert.deepEqual(await broker.records("orders"), [])
 })
 
-test("a record with a value is stored in each way of sending, with one warning for each unknown field", async () => {
+test("an unknown field that is undefined counts as absent", async () => {
   await using broker = await createBroker({ topics: { orders: 1 } })
-  const warnings: string[] = []
-  const client = broker.client({ logger: { warn: (line: string) => void warnings.push(line) } })
-  const transactional = client.producer({ transactionalId: "shop" })
-  const ways: Record<string, (record: never) => Promise<unknown>> = {
-    send: (record) => client.producer().send(record),
-    sendAll: (record) => client.producer().sendAll([record]),
-    sendAllSettled: (record) => client.producer().sendAllSettled([record]),
-    typed: (record) => orders.send(client.producer(), record),
-    transaction: (record) => transactional.transaction((open) => open.send(record)),
-    typedTransaction: (record) => transactional.transaction((open) => orders.send(open, record)),
-  }
-  for (const [name, send] of Object.entries(ways))
-    for (const value of ["tea", null]) await send({ topic: "orders", value, [name]: 1 } as never)
-  await broker.produce("orders", { value: "tea", id: 1 } as never)
-  assert.equal((await broker.records("orders")).length, 13)
-  assert.deepEqual(
-    warnings.map((line) => line.split(": a record has no such field")[0]),
-    Object.keys(ways),
-  )
+  await broker.produce("orders", { value: "tea", note: undefined } as never)
+  assert.equal((await broker.records("orders")).length, 1)
 })
 
-test("a client warns once of an omitted value, and not of null", async () => {
-  await using broker = await createBroker({ topics: { orders: 1 } })
-  const warnings: string[] = []
-  const client = broker.client({ logger: { warn: (line: string) => void warnings.push(line) } })
-  await client.producer().send({ topic: "orders", key: "a", value: null })
-  assert.deepEqual(warnings, [])
-  for (const key of ["b", "c"]) await client.producer().send({ topic: "orders", key })
-  assert.match(warnings.join("\n"), /^value: a record for orders has none.*value: null[^\n]*$/)
+test("the API of kafkajs sends any timestamp, and a stream application copies it", async () => {
+  await using broker = await createBroker({ port: 0, topics: { orders: 1, copies: 1 } })
+  const times = [1.8e9, 1.8e9 + 1]
+  const producer = new Kafka({ brokers: [broker.bootstrap], logLevel: 0 }).producer()
+  await producer.connect()
+  await producer.send({
+    topic: "orders",
+    messages: times.map((time) => ({ key: "a", value: "{}", timestamp: `${time}` })),
+  })
+  await producer.disconnect()
+  const app = topology()
+  app.stream(orders).repartition().toTable().toStream().to(topic("copies", orders.codecs))
+  await broker.streams(app, { group: "copy" })
+  await broker.until.records("copies", 1)
+  assert.ok(times.includes((await broker.records("copies"))[0]!.timestamp))
 })
 
 test("something that is not a record is refused by a typed topic and by the test broker", async () => {
@@ -118,45 +111,15 @@ test("a codec that returns nothing does not store a tombstone", async () => {
   assert.deepEqual(await broker.records("orders"), [])
 })
 
-test("a record of a producer without a value is a tombstone, and unknown fields without a value are ignored", async () => {
-  await using broker = await createBroker({ topics: { orders: 1 } })
-  const producer = broker.client().producer()
-  await producer.send({ topic: "orders", key: "ann" })
-  await producer.send({ topic: "orders", key: "ann", value: undefined, note: undefined } as never)
-  await broker.produce("orders", { key: "ann" })
-  assert.deepEqual(
-    (await broker.records("orders")).map(({ value }) => value),
-    [null, null, null],
-  )
-})
-
-test("records that a consumer or a queue has read can be sent again, also with types", async () => {
-  const configs = { "message.timestamp.type": "LogAppendTime" }
-  await using broker = await createBroker({ topics: { orders: { configs } } })
-  const client = broker.client()
-  const producer = client.producer()
-  await orders.send(producer, { key: "ann", value: { id: 1 }, headers: { from: "shop" } })
-  const [read] = await client.consumer({ topics: ["orders"], from: "earliest" }).poll()
-  const [job] = await client.queue({ group: "jobs", topics: ["orders"], from: "earliest" }).receive()
-  for (const record of [read!, job!.record]) {
-    assert.equal(record.timestampType, "LogAppendTime")
-    await producer.send(record)
-    await orders.send(producer, await orders.decode(record))
-    await broker.produce("orders", record)
-  }
-  const stored = (await broker.records("orders")).map(({ key, value, headers }) => `${key} ${value} ${headers[0]!.key}`)
-  assert.deepEqual(stored, Array(7).fill('ann {"id":1} from'))
-})
-
-test("an instance of a class may have its own fields and getters, also with a delay", async () => {
+test("an instance of a class may have private fields and getters, also with a delay", async () => {
   class Reminder {
-    readonly text = "pay"
+    readonly #text = "pay"
     readonly delay = "1m"
     get topic(): string {
       return "orders"
     }
     get value(): string {
-      return this.text
+      return this.#text
     }
   }
   await using broker = await createBroker({ topics: { orders: 1 } })

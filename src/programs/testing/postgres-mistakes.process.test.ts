@@ -151,7 +151,7 @@ test("an event counts once after a resend, and each copy that a program sends co
   await t.sent("a")
   await restore()
   assert.deepEqual([(await t.sent("a")).length, await catchUp(t)], [4, "1,1"])
-  const record = (await t.broker.records("a", committed))[0]!
+  const { offset: _offset, ...record } = (await t.broker.records("a", committed))[0]!
   const { timestamp: _, ...untimed } = record
   for (const copy of [record, untimed, { ...record, value: "2" }]) await t.client.producer().send(copy)
   await t.store.transaction((tx) => t.store.outbox(tx).send(record))

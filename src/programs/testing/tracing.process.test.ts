@@ -142,7 +142,7 @@ test("sends, handlers and polls have the spans of the conventions, also if the S
   const consumer = client.consumer({ ...toEnd, group: "once", autoCommit: false })
   await client
     .producer({ transactionalId: "x" })
-    .process(consumer, (_, transaction) => transaction.send({ topic: "dead" }), { max: 2 })
+    .process(consumer, (_, transaction) => transaction.send({ topic: "dead", value: null }), { max: 2 })
   const isOfSent = (span: ReadableSpan): boolean => span.links[0]?.context.spanId === idOf(sent)
   assert.deepEqual(
     sdk.all().map((span) => [sdk.pathTo(span).join(" > "), span.kind, span.status.code, isOfSent(span)]),
@@ -165,9 +165,9 @@ test("a record keeps its own context, and a failed send and a job that takes too
   await using broker = await createBroker({ topics: { t: 1 } })
   const client = broker.client({ logger: {} })
   const traceparent = `00-${"a".repeat(32)}-${"b".repeat(16)}-01`
-  await client.producer().send({ topic: "t", headers: { traceparent } })
+  await client.producer().send({ topic: "t", value: null, headers: { traceparent } })
   assert.deepEqual((await broker.records("t")).map(parentOf), [traceparent])
-  await assert.rejects(client.producer().send({ topic: "t", partition: 7 }))
+  await assert.rejects(client.producer().send({ topic: "t", value: null, partition: 7 }))
   const queue = client.queue({ group: "q", topics: ["t"], from: "earliest" })
   void queue.run(() => new Promise(() => {}), { timeout: 1, retry: { attempts: 1 } })
   await broker.until.is("the job has failed", () => sdk.all().length > 2)
@@ -203,11 +203,11 @@ test("a record that the producer refuses at once has a failed span", async () =>
   const producer = broker.client().producer()
   await using sdk = startSdk()
   const large = { topic: "t", value: Buffer.alloc(2 ** 21) }
-  await assert.rejects(producer.sendAll([{ topic: "t" }, large]))
+  await assert.rejects(producer.sendAll([{ topic: "t", value: null }, large]))
   await assert.rejects(producer.send(large))
-  await assert.rejects(producer.send({ topic: "t" }, { signal: AbortSignal.abort() }))
+  await assert.rejects(producer.send({ topic: "t", value: null }, { signal: AbortSignal.abort() }))
   await producer.close()
-  await producer.sendAllSettled([{ topic: "t" }])
+  await producer.sendAllSettled([{ topic: "t", value: null }])
   assert.deepEqual(
     sdk.named("send t").map(({ attributes }) => attributes["error.type"]),
     [...Array(3).fill("RECORD_TOO_LARGE"), "AbortError", "CLOSED"],

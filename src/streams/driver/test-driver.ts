@@ -23,6 +23,7 @@ import type { Plan, Subtopology } from "../plan/plan.js"
 import type { ByteStore } from "../state/byte-store.js"
 import { MemoryStore } from "../state/memory-store.js"
 import { findStore, type Queryable, type ReaderOf, storeReader } from "../stores/queries.js"
+import { problemOf } from "../../client/producer/record-problems.js"
 
 export interface TestDriverOptions {
   /** Of each topic, or by the name of the topic. With several, a test shows errors of partitioning. Default: 1. */
@@ -254,7 +255,10 @@ export class TestDriver {
     return this.#inTurn(async () => {
       if (!this.#isRead(topic.name)) throw new ConfigError(`the topology does not read the topic ${topic.name}`)
       for (const record of [records].flat() as TypedProducerRecord<SentK, SentV>[]) {
-        const { key = null, value = null, headers = [], partition, timestamp = this.#now } = await topic.encode(record)
+        const encoded = await topic.encode(record)
+        const problem = problemOf(encoded)
+        if (problem !== undefined) throw new ConfigError(problem)
+        const { key = null, value, headers = [], partition, timestamp = this.#now } = encoded
         if (partition !== undefined) wholeNumber("partition", partition, 0, this.#partitions(topic.name) - 1)
         this.#append({ topic: topic.name, partition, key, value, timestamp, headers: listOf(headers) })
         await this.#processAll()

@@ -26,6 +26,7 @@ import type { TopicLimits } from "./topic-limits.js"
 import type { Topics } from "./topics.js"
 import { TracedDelivery } from "../../client/tracing/traced-delivery.js"
 import { Tracing } from "../../client/tracing/tracing.js"
+import { anyTime } from "../../client/producer/record-problems.js"
 
 export interface Origin {
   readonly operator: string
@@ -207,8 +208,9 @@ export class Output {
   #send(output: OutputRecord, origin?: Origin): void {
     const session = this.#session
     if (session?.producer === undefined || session.problem !== undefined) return
-    const { topic, partition, key, value, timestamp, headers } = output
-    const record = { topic, partition, key, value, timestamp, headers: headers.length > 0 ? headers : undefined }
+    const { topic, partition, key, value, timestamp } = output
+    const headers = output.headers.length > 0 ? output.headers : undefined
+    const record = { topic, partition, key, value, timestamp, headers, [anyTime]: true }
     const route = this.#routes.get(topic)
     const sent =
       route && origin === undefined

@@ -12,6 +12,7 @@ import { producerConfigOf, createsTopics } from "../../command/connection/client
 import { numberOf, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 import { stopSignals } from "../../command/run-until-stopped.js"
+import { anyTime } from "../../../client/producer/record-problems.js"
 
 const spec = {
   topic: "value",
@@ -57,7 +58,9 @@ export async function verifiableProducer(args: readonly string[], io: Io): Promi
           topic,
           value,
           ...(key === null ? {} : { key }),
-          ...(createMs < 0 ? {} : { timestamp: createMs + Math.floor(env.clock.monotonicMs() - beganMs) }),
+          ...(createMs < 0
+            ? {}
+            : { timestamp: createMs + Math.floor(env.clock.monotonicMs() - beganMs), [anyTime]: true }),
         },
         {
           stored: ({ partition, offset }) => {

@@ -58,7 +58,11 @@ export async function recordEncoder(
   const value = flags.schema
     ? await parsing(`subject ${subject}`, () => serde.writer({ subject, version, messageName, logicalTypes }))
     : undefined
-  return (record) => ({ ...record, key: encoded(key, "key", record.key), value: encoded(value, "value", record.value) })
+  return (record) => ({
+    ...record,
+    key: encoded(key, "key", record.key),
+    value: encoded(value, "value", record.value) ?? null,
+  })
 }
 
 /** The returned function rejects with CommandError for a record that cannot be decoded, or with SchemaRegistryError. */

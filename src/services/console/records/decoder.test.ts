@@ -64,7 +64,9 @@ test("a schema that the registry no longer has is not used for long", () =>
 test("binary keys that look like ids cause a limited number of requests to the registry", (context) =>
   inRecordsWorld(1, async (w) => {
     await registerOrder(w)
-    await w.store(Array.from({ length: 100 }, (_, index) => ({ key: Buffer.of(0, 0, 0, 1, index, 0, 0, 0) })))
+    await w.store(
+      Array.from({ length: 100 }, (_, index) => ({ key: Buffer.of(0, 0, 0, 1, index, 0, 0, 0), value: null })),
+    )
     const { mock } = context.mock.method(RegistryClient.prototype, "byId")
     assert.equal((await w.all(oldest)).length, 100)
     assert.equal(mock.callCount(), 20)

@@ -300,7 +300,7 @@ export function toProducerRecord(topic: string, input: RecordInput, at = ""): Pr
     key: chooseOne(at, "key", input.key, input.keyBase64, input.keyJson),
     value:
       input.valueText === undefined && input.valueJson === undefined
-        ? bytesOf(input.value)
+        ? (bytesOf(input.value) ?? null)
         : chooseOne(at, "value", input.valueText, input.value ?? undefined, input.valueJson),
   }
   if (headers !== undefined) record.headers = toHeaders(headers, at)
