@@ -21,7 +21,7 @@ export type RecordHandler<R = ConsumerRecord> = (record: R, context: HandlerCont
 const handlerCall: unique symbol = Symbol.for("ottla.handlerCall")
 /** A consumer without an `isolationLevel` reads only committed records for a handler with this key. */
 export const needsCommitted: unique symbol = Symbol.for("ottla.needsCommitted")
-/** A consumer calls the handler's function with this key when its run begins. */
+/** A reader calls the handler's function with this key when its run begins. */
 export const beginsRun: unique symbol = Symbol.for("ottla.beginsRun")
 /** A consumer gives a handler with this key up to so many records in one `Call`. */
 export const batchMax: unique symbol = Symbol.for("ottla.batchMax")

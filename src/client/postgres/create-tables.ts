@@ -45,7 +45,9 @@ async function migrate(database: Database<unknown>, schema: string | undefined):
       for (const statement of additions(namesIn(schema))) await rows(statement)
     })
   } catch (error) {
-    throw new ConfigError(`Ottla's tables cannot be migrated: ${reasonOf(error)}. Try again, or ${migrationAdvice}`)
+    throw new ConfigError(
+      `Ottla's tables cannot be migrated: ${reasonOf(error)}. Try again, or ${migrationAdvice(schema)}`,
+    )
   }
 }
 

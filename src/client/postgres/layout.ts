@@ -24,8 +24,10 @@ const layoutSql = `SELECT nspname::text AS schema,
 
 type Row = Record<"schema" | "is_migrated" | "is_certain", string>
 
-export const migrationAdvice =
-  'run migrationSql({ from: "0.4" }) as the owner of the tables, and grant the rights to ottla_positions'
+export function migrationAdvice(schema: string | undefined): string {
+  const options = `${schema === undefined ? "" : `schema: ${JSON.stringify(schema)}, `}from: "0.4"`
+  return `run migrationSql({ ${options} }) as the owner of the tables, and grant the rights to ottla_positions`
+}
 
 export class Layouts {
   #known: Names | undefined
@@ -99,7 +101,7 @@ export class Layouts {
     this.#known = is_migrated === "true" ? namesIn(schema) : undefined
     if (this.#known !== undefined) return this.#known
     throw new ConfigError(
-      `Ottla's tables in the schema ${schema} lack a migration. Call createTables(), or ${migrationAdvice}`,
+      `Ottla's tables in the schema ${schema} lack a migration. Call createTables(), or ${migrationAdvice(schema)}`,
     )
   }
 }

@@ -95,7 +95,13 @@ export class Once {
         this.#slowCalls.delete(call)
       }
     }
-    return Object.assign(wrapped, { [needsCommitted]: true, [beginsRun]: (run: RunOfCalls) => this.#positionsOf(run) })
+    return Object.assign(wrapped, { [needsCommitted]: true, [beginsRun]: (run: RunOfCalls) => this.#begin(run) })
+  }
+
+  /** Ends a run on tables that lack their migration before its first record. A database that is away is no reason. */
+  #begin(run: RunOfCalls): void {
+    this.#positionsOf(run)
+    this.parts.layouts.current().catch((error: unknown) => error instanceof ConfigError && run.fail(error))
   }
 
   /** A queue has no positions, and a consumer with several stores follows the first one. */

@@ -14,7 +14,14 @@ import type { Admin } from "../admin/admin.js"
 import { goodbyeMs } from "../consumer/group/commits.js"
 import { FailedRecords, isTooLarge } from "../consumer/group/failed-records.js"
 import { ClientError, ConfigError } from "../errors.js"
-import { type Excuse, excusedLine, excusedPauseMs, type RecordHandler, type RunOfCalls } from "../handlers/call.js"
+import {
+  beginsRun,
+  type Excuse,
+  excusedLine,
+  excusedPauseMs,
+  type RecordHandler,
+  type RunOfCalls,
+} from "../handlers/call.js"
 import { Handlers, notCalled, stopMsDefault } from "../handlers/handlers.js"
 import { thrownText } from "../thrown-text.js"
 import { durationOption, limitOption, numberOption } from "../options/options.js"
@@ -172,6 +179,7 @@ export class QueueRun implements Taker {
     signal.addEventListener("abort", stopped.resolve, { once: true })
     if (this.options.signal?.aborted === true) this.stop()
     this.options.signal?.addEventListener("abort", this.stop, { once: true })
+    Object(this.handler)[beginsRun]?.(this.#ofCalls)
     try {
       await unlessAborted({ signal }, prepare)
       await step(() => this.#attempts.start(signal, definer))

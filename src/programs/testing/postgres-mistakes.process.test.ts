@@ -253,13 +253,15 @@ test("batches leave out handled records, and only the records that fail become d
 
 const toTablesOf04 = () =>
   db.exec("DROP TABLE ottla_positions; ALTER TABLE ottla_relay DROP cluster_id, DROP cluster_is_temporary")
-const lacksMigration = { name: "ConfigError", message: /createTables\(\).*migrationSql\(\{ from: "0\.4" \}\)/ }
+const lacksMigration = {
+  name: "ConfigError",
+  message: /createTables\(\).*migrationSql\(\{ schema: "public", from: "0\.4" \}\)/,
+}
 
 for (const options of [{}, { schema: "public" }])
-  test(`each use of the tables of 0.4 is refused with the remedy, with the options ${JSON.stringify(options)}`, async () => {
+  test(`each use of the tables of 0.4 is refused with the remedy before any record, with the options ${JSON.stringify(options)}`, async () => {
     await using t = await postgresSite(db)
     await toTablesOf04()
-    await produce(t, "1")
     const store = postgres(t.client, db, options)
     const send = (tx: Transaction) => store.outbox(tx).send({ topic: "b", value: "1" })
     await assert.rejects(store.transaction(send), lacksMigration)
