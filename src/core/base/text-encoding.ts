@@ -2,8 +2,8 @@
 
 /** The message has none of the bytes, which may be a secret. The caller adds where they are from. */
 export class NotUtf8Error extends Error {
-  constructor() {
-    super("it is not UTF-8; save it as UTF-8")
+  constructor(problem = "it is not UTF-8") {
+    super(`${problem}; save it as UTF-8`)
   }
 }
 
@@ -18,6 +18,6 @@ export function decodeText(bytes: Uint8Array): string {
     throw new NotUtf8Error()
   }
   // Refuses zero bytes, because ASCII in UTF-16 without a mark is valid UTF-8.
-  if (text.includes("\0")) throw new NotUtf8Error()
+  if (text.includes("\0")) throw new NotUtf8Error("it has a zero byte, as UTF-16 and binary data do")
   return text
 }

@@ -91,7 +91,7 @@ test("a file of keys may have a byte-order mark; a damaged file or a missing URL
   const file = { "jwks.endpoint.url": "file:///keys.json" }
   const text = `\ufeff${await jwks("a")}\r\n`
   assert.equal(await (await open(file, Buffer.from(text))).userOf(await signed()), "alice")
-  await assert.rejects(open(file, Buffer.from(text, "utf16le")), /keys.json: it is not UTF-8; save it as UTF-8/)
+  await assert.rejects(open(file, Buffer.from(text, "utf16le")), /keys.json: it .*; save it as UTF-8/)
   await assert.rejects(open(file, Buffer.from('{"keys')), /endpoint.url=file:.*keys.json: the content is not JSON/)
   await assert.rejects(open({ "jwks.endpoint.url": undefined }), /without a signature are not accepted/)
 })
