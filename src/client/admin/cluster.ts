@@ -11,6 +11,7 @@ import { updateFeatures as updateFeaturesApi } from "../../core/protocol/message
 import { BrokerError } from "../errors.js"
 import { type CallOptions, outcome, type Result, results, type Routing } from "./routing.js"
 import type { ValidateOptions } from "./topics.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
 
 export interface BrokerDescription {
   readonly id: number
@@ -157,6 +158,11 @@ export async function updateFeatures(
   updates: readonly FeatureUpdate[],
   { validateOnly = false, ...options }: ValidateOptions = {},
 ): Promise<Result<{ readonly name: string }>[]> {
+  for (const update of updates)
+    refuseUnknownOptions("an update of a feature", update, { name: true, level: true, type: true }, [
+      "minVersion",
+      "maxVersion",
+    ])
   const outcomes = await routing.each(updates, routing.begin(options, "validateOnly"), async (batch, call) => {
     const answer = await routing.controller(
       updateFeaturesApi,

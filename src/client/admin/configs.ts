@@ -6,6 +6,7 @@ import { incrementalAlterConfigs as incrementalAlterConfigsApi } from "../../cor
 import { listConfigResources as listConfigResourcesApi } from "../../core/protocol/messages/list-config-resources.js"
 import { type CallOptions, matched, outcome, type ItemOutcome, type Result, results, type Routing } from "./routing.js"
 import type { ValidateOptions } from "./topics.js"
+import { refuseUnknownOptions } from "../options/unknown-options.js"
 
 const resourceCodes = { topic: 2, broker: 4, "broker-logger": 8, "client-metrics": 16, group: 32 } as const
 export type ResourceType = keyof typeof resourceCodes
@@ -61,6 +62,17 @@ export interface ConfigChange {
   /** Not needed for "delete". */
   readonly value?: string
 }
+
+/** An entry of `describeConfigs` can be passed as a change. */
+const entryFields: readonly (keyof ConfigEntry)[] = [
+  "source",
+  "isDefault",
+  "isSensitive",
+  "isReadOnly",
+  "type",
+  "documentation",
+  "synonyms",
+]
 
 export interface DescribeConfigsOptions extends CallOptions {
   readonly includeSynonyms?: boolean
@@ -175,6 +187,8 @@ export async function incrementalAlterConfigs(
   resources: readonly (ConfigResource & { readonly changes: readonly ConfigChange[] })[],
   { validateOnly = false, ...options }: ValidateOptions = {},
 ): Promise<Result<ConfigResource>[]> {
+  for (const change of resources.flatMap(({ changes }) => changes))
+    refuseUnknownOptions("a change of a setting", change, { name: true, operation: true, value: true }, entryFields)
   type Item = (typeof resources)[number]
   const requestOf = (items: readonly Item[]) => ({
     resources: items.map(({ type, name, changes }) => ({

@@ -81,6 +81,8 @@ export async function alterQuotas(
   changes: readonly QuotaChange[],
   { validateOnly = false, ...options }: ValidateOptions = {},
 ): Promise<Result<{ readonly entity: QuotaEntity }>[]> {
+  for (const { entity } of changes)
+    refuseUnknownOptions("the entity of a quota", entity, { user: true, clientId: true, ip: true })
   const outcomes = await routing.each(changes, routing.begin(options, "validateOnly"), async (items, call) => {
     const entries = items.map(({ entity, values }) => ({
       entity: partsOf(entity),

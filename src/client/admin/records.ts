@@ -15,6 +15,7 @@ import {
   type Routing,
   type TopicPartition,
 } from "./routing.js"
+import { ConfigError } from "../errors.js"
 
 /**
  * "earliest": the first record. "latest": the end of the partition, after the last record. "maxTimestamp": the record
@@ -56,6 +57,9 @@ export async function listOffsets(
   queries: readonly OffsetQuery[],
   { readCommitted = false, ...options }: CallOptions & { readonly readCommitted?: boolean } = {},
 ): Promise<Result<TopicPartition, FoundOffset>[]> {
+  // A query can be any object with a partition, such as a record, so its other fields are not refused.
+  if (queries.some((query) => query.at === undefined && "timestamp" in query && !("offset" in query)))
+    throw new ConfigError("timestamp: a query of listOffsets has no such option. Write at: { timestamp }")
   const outcomes = await routing.byLeader(
     queries,
     routing.begin(options, "readCommitted"),

@@ -6,12 +6,16 @@
  */
 import { closestName } from "../../core/base/closest-name.js"
 import { ConfigError } from "../errors.js"
+import { callOf } from "../handlers/call.js"
+
+/** A handler may pass its context on for its `signal`. */
+const contextNames: readonly string[] = ["attempt", "later"]
 
 /** The names of all options of a type. The compiler reports a missing or a further one. */
 export type OptionNames<T> = Readonly<Record<keyof T & string, true>>
 
 /**
- * Returns a message that names the first unknown option and all known ones, or undefined. An option whose value is
+ * Returns a message that names a wrong signal, or the first unknown option and all known ones. An option whose value is
  * undefined counts as absent. `of` is a call or what it creates, such as "poll" or "a producer". `ignored`: the further
  * fields of objects that programs may pass as they are.
  */
@@ -23,7 +27,13 @@ export function unknownOptionIn(
 ): string | undefined {
   if (typeof given !== "object" || given === null)
     return `the options of ${of} are an object, not ${typeof given === "string" ? "a text" : String(given)}. ${listOf(known)}`
+  const { signal } = given as { readonly signal?: Partial<AbortSignal> | null }
+  if (given instanceof AbortSignal)
+    return `the options of ${of} are an object such as { signal }, not the signal itself`
+  if ("signal" in known && signal !== undefined && signal !== null && typeof signal.addEventListener !== "function")
+    return "signal: it is not an AbortSignal. Of a controller, pass controller.signal"
   for (const name of Object.keys(given)) {
+    if (contextNames.includes(name) && callOf(given) !== undefined) continue
     if (Object.hasOwn(known, name) || given[name as keyof object] === undefined || ignored.includes(name)) continue
     const closest = closestName(name, Object.keys(known))
     return `${name}: ${of} has no such option. ${closest === undefined ? "" : `Did you mean ${closest}? `}${listOf(known)}`

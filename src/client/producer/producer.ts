@@ -212,12 +212,14 @@ export class Producer implements AsyncDisposable {
   }
 
   /**
-   * Sends records in order. Resolves when each is stored or has failed, and rejects only if `records` is not an array.
+   * Sends records in order. Resolves when each is stored or has failed, and rejects only for wrong arguments.
    * For many records, this is faster than one promise per record. Errors of single records: as `send`.
    */
   sendAllSettled(records: readonly ProducerRecord[], options: Abortable = {}): Promise<Settled> {
     if (!Array.isArray(records)) return Promise.reject(noArray())
-    const refused = this.#refusalOf("sendAllSettled", options)
+    const problem = unknownOptionIn("sendAllSettled", options, onlySignal)
+    if (problem !== undefined) return Promise.reject(notStored(new ConfigError(problem)))
+    const refused = this.#whyNoMore()
     return this.#settle(records, (record, delivery) => this.#accept(record, delivery, options.signal, refused))
   }
 

@@ -4,9 +4,10 @@ import { test } from "node:test"
 import {
   Client,
   closeOnSignal,
+  type HandlerContext,
   json,
-  SchemaRegistry,
   schema,
+  SchemaRegistry,
   serverSentEvents,
   string,
   topic,
@@ -64,7 +65,7 @@ withBroker("a send with an unknown option is refused, and stores nothing", async
   await assertRefused({
     send: () => producer.send(record, wrong),
     sendAll: () => producer.sendAll([record], wrong),
-    sendAllSettled: async () => Promise.reject((await producer.sendAllSettled([record], wrong)).failed.get(0)),
+    sendAllSettled: () => producer.sendAllSettled([record], wrong),
     typed: () => lines.send(producer, { value: "v" }, wrong),
     flush: () => producer.flush(wrong),
     close: () => producer.close(wrong),
@@ -131,6 +132,12 @@ withBroker("each method of the admin client refuses an unknown option, also if i
     deleteUser: () => admin.deleteUser({ name: "u", ...wrong }),
     token: () => admin.createDelegationToken(wrong),
     quotas: () => admin.describeQuotas(wrong),
+    entity: () => admin.alterQuotas([{ entity: { user: "u", ...wrong }, values: { producer_byte_rate: 1 } }]),
+    change: () =>
+      admin.incrementalAlterConfigs([
+        { type: "topic", name: "t", changes: [{ name: "retention.ms", value: "1", ...wrong }] },
+      ]),
+    feature: () => admin.updateFeatures([{ name: "share.version", level: 1, ...wrong }]),
     acls: () => admin.deleteAcls([wrong]),
   })
 })
@@ -217,6 +224,33 @@ withBroker("the test broker and the simulation refuse an unknown option", async 
     simulate: () => simulate(wrong, async () => {}),
   })
   await simulate({ seed: 1 }, ({ faults }) => assertRefused({ begin: () => faults.begin(wrong) }))
+})
+
+withBroker("a time that is not inside at does not select the end of a partition", async (broker) => {
+  const query = { topic: "t", partition: 0, timestamp: 0 }
+  await assert.rejects(broker.client().admin().listOffsets([query]), { message: /Write at: \{ timestamp \}$/ })
+})
+
+withBroker("the handlers of consumers and queues may pass their context as options", async (broker) => {
+  await broker.produce("t", "v")
+  const client = broker.client()
+  const producer = client.producer()
+  const handler = (_: unknown, context: HandlerContext) => producer.send({ topic: "out", value: "v" }, context)
+  await client.consumer({ group: "g", topics: ["t"], until: "latest" }).run(handler)
+  void client.queue({ group: "q", topics: ["t"], from: "earliest" }).run(handler)
+  await broker.until.records("out", 2)
+})
+
+withBroker("a wrong signal or handler is refused, and the consumer can still run", async (broker) => {
+  await broker.produce("t", "v")
+  const consumer = broker.client().consumer({ group: "g", topics: ["t"], until: "latest" })
+  const controller = new AbortController()
+  await assert.rejects(consumer.run(nothing, { signal: controller as never }), { message: /^signal: it is not an/ })
+  await assert.rejects(consumer.run(nothing, controller.signal as never), { message: /not the signal itself$/ })
+  await assert.rejects(consumer.run({ eachMessage: nothing } as never), { message: /the handler is not a function$/ })
+  const values: string[] = []
+  await consumer.run(({ value }) => values.push(String(value)), controller)
+  assert.deepEqual(values, ["v"])
 })
 
 withBroker("an option that is undefined counts as absent", async (broker) => {

@@ -436,6 +436,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   async run(handler: RecordHandler<R>, options: RunOptions = {}): Promise<void> {
     const { env, cluster, fetcher, activity, producer } = this
     const { topics, maxPollIntervalMs, typedTopics, tracing } = this.options
+    if (typeof handler !== "function") throw new ConfigError("run: the handler is not a function")
     const checked = checkedRunOptions(options)
     if (this.closing.hasBegun) throw new ClosedError("the consumer")
     const parts: RunParts = {
