@@ -41,16 +41,17 @@ test("the stream of a key has only its records, and continues after the id of an
     assert.equal((await second.next()).data.valueText, "2")
   }))
 
-test("key=schema still sends all keys, and key_base64 follows that word", () =>
+test("the word schema is a key like any other, and key_format decodes keys", () =>
   inGatewayWorld(async (g) => {
     await g.t.createTopic()
-    await using all = await open(g, "key=schema")
-    await using one = await open(g, `key_base64=${btoa("schema")}`)
-    for (const each of [all, one]) await each.next()
+    await using text = await open(g, "key=schema")
+    await using bytes = await open(g, `key_base64=${btoa("schema")}`)
+    await using all = await open(g, "key_format=schema")
+    for (const each of [text, bytes, all]) await each.next()
     await send(g, "a", "of a")
-    assert.equal((await all.next()).data.valueText, "of a")
+    assert.equal(typeof (await all.next()).data.keyError, "string")
     await send(g, "schema", "of schema")
-    assert.equal((await one.next()).data.valueText, "of schema")
+    for (const each of [text, bytes]) assert.equal((await each.next()).data.valueText, "of schema")
   }))
 
 test("the stream of a key refuses foreign ids, and parameters that it would ignore", () =>

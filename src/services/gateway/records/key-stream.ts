@@ -35,12 +35,9 @@ interface KeyQuery {
   readonly partition?: number | undefined
 }
 
-/**
- * Returns the key that a request follows. Undefined: all keys. `key=schema` names no key, because it has asked for
- * decoded keys since the first release. `isolation`: as the request has it, without a default. Errors: Problem.
- */
+/** Returns the key that a request follows. Undefined: all keys. Errors: Problem. */
 export function followedKeyOf(query: KeyQuery, isolation: string | undefined): Buffer | undefined {
-  const text = query.key === "schema" ? undefined : query.key
+  const text = query.key
   if (text === undefined && query.key_base64 === undefined) return undefined
   if (text !== undefined && query.key_base64 !== undefined)
     throw badField("key_base64", "key and key_base64 both name a key", "write one of them")

@@ -11,7 +11,6 @@ import { answerBytesMax, answerRecordsMax } from "../limits.js"
 import { earliestTimestamp, type Isolation, isolations, latestTimestamp } from "../../../client/cluster/lookup.js"
 import type { TopicIds } from "../../../client/consumer/topic-lives.js"
 import { logicalTypesSchema, offsetOutOfRange, outputRecordSchema, topicNameSchema, valueForms } from "./payload.js"
-import { alsoAccepted } from "../../../core/http/json-schema.js"
 import { badField } from "../../../core/http/problem.js"
 import { problemOf } from "../../../client/http-problems.js"
 import { accepts, integerText, type Route, route } from "../../../core/http/route.js"
@@ -41,7 +40,7 @@ export const valueFormSchema = v.pipe(
   ),
 )
 export const keyFormSchema = v.pipe(
-  v.optional(v.picklist(["schema"], "key: write schema, or omit it")),
+  v.optional(v.picklist(["schema"], "write schema, or omit it")),
   v.description("Decodes keys with the registry, as `keyJson`"),
 )
 export const isolationSchema = v.pipe(
@@ -179,17 +178,15 @@ export function readRoutes(services: Services): Route[] {
         value: valueFormSchema,
         key: v.pipe(
           v.optional(v.pipe(v.string(), v.regex(/[\s\S]/, "write a key, or omit it"))),
-          v.metadata({ [alsoAccepted]: [{ enum: ["schema"] }] }),
-          v.description(
-            "Sends only the committed records with this key. The word `schema` is no key: it decodes the keys of all records with the registry, as `keyJson`.",
-          ),
+          v.description("Sends only the committed records with this key"),
         ),
         logical_types: logicalTypesSchema,
         isolation: isolationSchema,
         key_base64: v.pipe(
           v.optional(v.pipe(v.string(), v.regex(keyBase64Pattern, "key_base64: write the key in base64 or base64url"))),
-          v.description("Like `key`, for any bytes and any word. A proxy that inserts a user's key must use this one."),
+          v.description("Like `key`, for any bytes"),
         ),
+        key_format: keyFormSchema,
       }),
       headers: {
         "Last-Event-ID": v.pipe(
@@ -219,7 +216,7 @@ export function readRoutes(services: Services): Route[] {
         const asLines = accepts(context, ndjson)
         const headers = { "content-type": asLines ? ndjson : "text/event-stream", ...streamHeaders }
         const { partition, isolation, value, logical_types } = query
-        const forms = { value, key: query.key === "schema" ? query.key : undefined, logical_types, asLines } as const
+        const forms = { value, key: query.key_format, logical_types, asLines } as const
         if (followed !== undefined) {
           if (services.hasSecurity) await checkMayRead(services, topic, [0, offsetMax])
           return new Response(await openKeyStream(services, { topic, followed, lastEvent, ...forms }), { headers })
