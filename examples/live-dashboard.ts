@@ -49,6 +49,8 @@ function follow() {
     list.append(row)
     if (list.children.length > rowsMax) list.firstElementChild.remove()
   })
+  // Records were deleted before this page has got them, so its rows would have a hole.
+  source.addEventListener("reload", () => element("records").replaceChildren())
   // An EventSource reconnects after a lost connection, but not after an error status such as 502 from the proxy.
   source.addEventListener("error", (event) => {
     if (event.data !== undefined) console.error(JSON.parse(event.data).detail)

@@ -41,7 +41,7 @@ export class Stream extends Visitor {
     if (this.site.phase === "writing" && this.random.chance(0.2)) this.trail = undefined
     const isolation = this.site.options.streamsReadAborted ? "read_uncommitted" : "read_committed"
     const kind: StreamKind = { topic, isWhole: true, isolation, value: "text", asLines: false }
-    const reader = instance.feeds.open(kind, this.#cursorAt(end), () => {}, end).getReader()
+    const reader = instance.feeds.open(kind, { cursor: this.#cursorAt(end), ids: end }, () => {}).getReader()
     signal.addEventListener("abort", () => void reader.cancel())
     while (!signal.aborted) {
       const piece = (await during(reader.read()))?.value

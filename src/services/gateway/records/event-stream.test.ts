@@ -1,6 +1,8 @@
 import assert from "node:assert/strict"
 import { Buffer } from "node:buffer"
 import { test } from "node:test"
+import { ClientCore } from "../../../client/core.js"
+import { brokerPort } from "../../../programs/node/fixtures/broker-world.js"
 import { recreate } from "../../../client/fixtures/recreated-topic.js"
 import { type GatewayWorld, inGatewayWorld } from "../fixtures/gateway-world.js"
 
@@ -83,12 +85,42 @@ test("a stream begins with its position instead of an event named open, and ends
     { settings: { "ottla.hot.cache.bytes": "0" } },
   ))
 
-test("a position after the end is refused in the header, and in the URL it continues at the first record", () =>
+/** The first events of a stream, each with its reason or value. */
+const summaryOf = async (read: Awaited<ReturnType<typeof open>>, count: number): Promise<string[]> =>
+  (await read(count)).events
+    .slice(0, count)
+    .map(({ type, data }) => `${type} ${data.reason ?? data.valueText ?? ""}`.trim())
+
+async function trim(g: GatewayWorld, before: bigint): Promise<void> {
+  const client = new ClientCore(g.t.clients.env, { bootstrap: `${g.t.node.address}:${brokerPort}` })
+  await client.admin().deleteRecords([{ topic: "t", partition: 0, before }])
+  await client.close()
+}
+
+test("a page whose next record was deleted is told so, and continues at the oldest record", () =>
   inGatewayWorld(async (g) => {
     await g.t.createTopic()
-    await g.t.produce("of the new topic")
-    await g.refused(g.get("/topics/t/stream", { headers: { "last-event-id": "0:9" } }), 400, "header Last-Event-ID")
-    assert.equal(await firstValue(g, "last_event_id=0:9"), "of the new topic")
+    for (const value of ["a", "b", "c"]) await g.t.produce(value)
+    await trim(g, 2n)
+    assert.deepEqual(await summaryOf(await open(g, "last_event_id=0:1"), 3), ["reload deleted", "position", "record c"])
+    for (const query of ["last_event_id=0:2", "from=earliest"])
+      assert.deepEqual(await summaryOf(await open(g, query), 2), ["position", "record c"])
+    const headers = { accept: "application/x-ndjson" }
+    const lines = (
+      await g.request("GET", "/topics/t/stream?last_event_id=0:1", undefined, { headers })
+    ).body!.getReader()
+    assert.equal(Buffer.from((await lines.read()).value!).toString(), '{"reload":{"reason":"deleted"}}\n')
+    await lines.cancel()
+    const { json } = await g.refused(g.get("/topics/t/partitions/0/records?offset=1"), 400, "offset")
+    assert.equal(json.remedy, "write 2 to 3")
+  }))
+
+test("a page whose position is after the end is told so, and continues at the first record", () =>
+  inGatewayWorld(async (g) => {
+    await g.t.createTopic()
+    await g.t.produce("a")
+    for (const read of [await open(g, "", { "last-event-id": "0:9" }), await open(g, "last_event_id=0:9")])
+      assert.deepEqual(await summaryOf(read, 3), ["reload lost", "position", "record a"])
   }))
 
 test("a page that reconnects reads a topic that was created again from its start, and then continues in it", () =>
@@ -97,20 +129,23 @@ test("a page that reconnects reads a topic that was created again from its start
     const { id } = (await (await open(g, ""))(1)).events[0]!
     for (const count of [4, 1]) {
       await recreate(g.t, { name: "new", counts: [count] })
-      assert.equal(await firstValue(g, "", { "last-event-id": id }), "new 0 0")
-      const { events } = await (await open(g, `last_event_id=${id}`))(2)
-      assert.equal(events[1]!.data.valueText, "new 0 0")
+      const told = ["reload recreated", "position", "record new 0 0"]
+      assert.deepEqual(await summaryOf(await open(g, "", { "last-event-id": id }), 3), told)
+      const { events } = await (await open(g, `last_event_id=${id}`))(3)
+      assert.equal(events[2]!.data.valueText, "new 0 0")
       await g.t.produce("next")
-      assert.equal(await firstValue(g, `last_event_id=${events[1]!.id}`), count === 1 ? "next" : "new 0 1")
+      assert.equal(await firstValue(g, `last_event_id=${events[2]!.id}`), count === 1 ? "next" : "new 0 1")
     }
   }))
 
-test("the ids of an open stream belong to the new topic after it was created again", () =>
+test("an open stream tells that its topic was created again, and its ids then belong to the new topic", () =>
   inGatewayWorld(async (g) => {
     await recreate(g.t, { name: "old", counts: [2] })
     const read = await open(g, "")
     await recreate(g.t, { name: "new", counts: [3] })
-    const { id } = (await read(3)).events.find(({ type }) => type === "record")!
+    const { events } = await read(4)
+    assert.deepEqual([events[1]!.type, events[1]!.data], ["reload", { reason: "recreated" }])
+    const { id } = events.find(({ type }) => type === "record")!
     assert.equal(await firstValue(g, `last_event_id=${id}`), "new 0 1")
   }))
 

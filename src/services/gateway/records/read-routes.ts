@@ -9,6 +9,7 @@ import type { Buffer } from "node:buffer"
 import * as v from "valibot"
 import { answerBytesMax, answerRecordsMax } from "../limits.js"
 import { earliestTimestamp, type Isolation, isolations, latestTimestamp } from "../../../client/cluster/lookup.js"
+import type { PositionReason } from "../../../client/follow/position-error.js"
 import type { TopicIds } from "../../../client/consumer/topic-lives.js"
 import { logicalTypesSchema, offsetOutOfRange, outputRecordSchema, topicNameSchema, valueForms } from "./payload.js"
 import { badField } from "../../../core/http/problem.js"
@@ -19,7 +20,7 @@ import { BodyWriter, movable } from "../../../core/http/body-bytes.js"
 import { streamHeaders } from "../../../core/http/streams.js"
 import { followedKeyOf, invalidId, type LastEvent, openKeyStream } from "./key-stream.js"
 import { type RecordText, writeRecord } from "./record-text.js"
-import { type Cursor, cursorOf, StreamFeeds } from "./stream-feeds.js"
+import { type Cursor, cursorOf, StreamFeeds, type StreamStart } from "./stream-feeds.js"
 import { addMark, isOfEarlierTopic } from "./topic-mark.js"
 
 export const offsetMax = Number.MAX_SAFE_INTEGER
@@ -144,7 +145,7 @@ export function readRoutes(services: Services): Route[] {
                 isolation,
               )
         const page = await lookup.read(topic, partition, from, { limit, maxBytes: answerBytesMax, isolation })
-        if (page.isOutOfRange) throw offsetOutOfRange("offset", from, page.logStartOffset, page.highWatermark)
+        if (page.isOutOfRange) throw offsetOutOfRange("offset", from, ...(await rangeOf(services, topic, partition)))
         const messages = await services.schemaRecords.outputTexts(page.records, query)
         if (accepts(context, ndjson))
           return new Response(linesOf(messages), {
@@ -166,7 +167,7 @@ export function readRoutes(services: Services): Route[] {
       tag: "Read",
       summary: "Follow a topic",
       description:
-        "Sends server-sent events. The first is `position`, each `record` has a record as data, and `error` has a problem as data and ends the stream. The id of an event contains the position of every partition, and Last-Event-ID or last_event_id continues there. New partitions, and a topic that was created again, are read from their start. A comment is sent every 15 seconds. The stream of a key has a `position` event in its place, and ends with the event `reload` where records could be missing. With Accept: application/x-ndjson the response has one record per line instead.",
+        "Sends server-sent events. The first is `position`, each `record` has a record as data, and `error` has a problem as data and ends the stream. The id of an event contains the position of every partition, and Last-Event-ID or last_event_id continues there. New partitions are read from their start. The event `reload` says that records could be missing, and has the `reason` as data. The stream then continues at the oldest record, but that of a key ends. A comment is sent every 15 seconds, and for a key a `position` event. With Accept: application/x-ndjson the response has one record per line instead.",
       params: v.strictObject({ topic: topicNameSchema }),
       query: v.strictObject({
         from: v.optional(v.picklist(["earliest", "latest"], "from: write earliest or latest"), "latest"),
@@ -199,7 +200,7 @@ export function readRoutes(services: Services): Route[] {
         200: { description: "The stream.", schema: outputRecordSchema, contentTypes: ["text/event-stream", ndjson] },
       },
       problems: {
-        400: "a field is invalid, the id of the last event is invalid, or Last-Event-ID is after the end",
+        400: "a field or the id of the last event is invalid",
         404: "the topic or the partition does not exist",
         429: "too many streams are open",
         503: "no broker can be reached",
@@ -225,12 +226,12 @@ export function readRoutes(services: Services): Route[] {
           partition === undefined ? present : await lookup.findPartition(topic, partition)
         const life = { topicId, clusterId }
         const wanted = partition === undefined ? partitions.map((_, index) => index) : [partition]
-        const cursor = await startOf(services, topic, life, wanted, lastEvent, query)
-        if (services.hasSecurity) await checkMayRead(services, topic, [...cursor][0]!)
+        const start = await startOf(services, topic, life, wanted, lastEvent, query)
+        if (services.hasSecurity) await checkMayRead(services, topic, [...start.cursor][0]!)
         services.occupancy.takeStream()
         const kind = { topic, isWhole: partition === undefined, isolation, ...forms }
         return new Response(
-          feeds.open(kind, cursor, () => services.occupancy.endStream(), life),
+          feeds.open(kind, start, () => services.occupancy.endStream()),
           { headers },
         )
       },
@@ -245,43 +246,42 @@ async function checkMayRead({ lookup }: Services, topic: string, place: readonly
   })
 }
 
+/** The first offset and the end of a partition. */
+const rangeOf = ({ lookup }: Services, topic: string, partition: number): Promise<[number, number]> =>
+  Promise.all([
+    lookup.offsetAt(topic, partition, earliestTimestamp),
+    lookup.offsetAt(topic, partition, latestTimestamp),
+  ])
+
 async function startOf(
-  { lookup }: Services,
+  services: Services,
   topic: string,
   life: TopicIds,
   partitions: readonly number[],
   lastEvent: LastEvent,
   { from, isolation }: { readonly from: "earliest" | "latest"; readonly isolation: Isolation },
-): Promise<Cursor> {
-  const cursor = lastEvent.id === "" ? new Map<number, number>() : parseCursor(lastEvent)
-  const timestamp = from === "earliest" ? earliestTimestamp : latestTimestamp
-  const isNewTopic = isOfEarlierTopic(cursor, life)
-  const starts = await Promise.all(
-    partitions.map(async (partition) => {
-      const offset = isNewTopic ? undefined : cursor.get(partition)
-      if (offset === undefined) {
-        // The reader has seen nothing of a partition that is new to the cursor.
-        const start = await lookup.offsetAt(
-          topic,
-          partition,
-          cursor.size > 0 ? earliestTimestamp : timestamp,
-          isolation,
-        )
-        return [partition, start] as const
-      }
-      const [first, end] = await Promise.all([
-        lookup.offsetAt(topic, partition, earliestTimestamp),
-        lookup.offsetAt(topic, partition, latestTimestamp),
-      ])
-      // The log may have lost records. A page cannot read an error, and would repeat its URL without end.
-      if (offset > end && lastEvent.field !== "last_event_id")
-        throw offsetOutOfRange(lastEvent.field, offset, first, end)
-      return [partition, offset > end ? first : Math.max(first, offset)] as const
-    }),
-  )
-  const start = new Map(starts)
-  addMark(start, life)
-  return start
+): Promise<StreamStart> {
+  const last = lastEvent.id === "" ? undefined : parseCursor(lastEvent)
+  const isNewTopic = last !== undefined && isOfEarlierTopic(last, life)
+  let reload: PositionReason | undefined = isNewTopic ? "recreated" : undefined
+  const startIn = async (partition: number): Promise<number> => {
+    if (last === undefined)
+      return services.lookup.offsetAt(
+        topic,
+        partition,
+        from === "earliest" ? earliestTimestamp : latestTimestamp,
+        isolation,
+      )
+    // The reader has seen nothing of a partition that is new to its cursor.
+    const offset = isNewTopic ? 0 : (last.get(partition) ?? 0)
+    const [first, end] = await rangeOf(services, topic, partition)
+    if (offset >= first && offset <= end) return offset
+    reload ??= offset < first ? "deleted" : "lost"
+    return first
+  }
+  const cursor = new Map(await Promise.all(partitions.map(async (each) => [each, await startIn(each)] as const)))
+  addMark(cursor, life)
+  return { cursor, ids: life, reload }
 }
 
 function parseCursor(lastEvent: LastEvent): Cursor {

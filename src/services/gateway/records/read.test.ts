@@ -71,7 +71,7 @@ test("an invalid read names the field and the remedy", () =>
       ["/topics/t/stream?partition=1", 404, "partition"],
     ]
     for (const [path, status, field] of cases) await g.refused(g.get(path), status, field)
-    for (const id of ["x", "0:", "0:1,", "0:-1", "0:99"])
+    for (const id of ["x", "0:", "0:1,", "0:-1"])
       await g.refused(g.get("/topics/t/stream", { headers: { "last-event-id": id } }), 400, "header Last-Event-ID")
   }))
 

@@ -36,7 +36,7 @@ async function feedsIn(g: GatewayWorld) {
     },
   })
   const open = (kind: Partial<StreamKind> = {}) => {
-    const reader = feeds.open({ ...usual, ...kind }, cursorOf("0:0,1:0"), () => {}).getReader()
+    const reader = feeds.open({ ...usual, ...kind }, { cursor: cursorOf("0:0,1:0") }, () => {}).getReader()
     const offsets: [number[], number[]] = [[], []]
     const readTo = async (count: number): Promise<void> => {
       while (offsets.flat().length < count) {
@@ -121,7 +121,7 @@ test("streams read a topic that is created again from its start, also one that i
   inGatewayWorld(async (g) => {
     const { feeds } = await feedsIn(g)
     const open = () => {
-      const reader = feeds.open(usual, cursorOf("0:0,1:0"), () => {}).getReader()
+      const reader = feeds.open(usual, { cursor: cursorOf("0:0,1:0") }, () => {}).getReader()
       const idsUpTo = async (last: string): Promise<string[]> => {
         const ids: string[] = []
         while (ids.at(-1) !== last) {

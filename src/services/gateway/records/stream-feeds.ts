@@ -4,7 +4,8 @@
  */
 import { Buffer } from "node:buffer"
 import type { TopicIds } from "../../../client/consumer/topic-lives.js"
-import { heartbeatMsDefault, positionEvent } from "../../../client/follow/events.js"
+import { heartbeatMsDefault, positionEvent, reloadEvent } from "../../../client/follow/events.js"
+import type { PositionReason } from "../../../client/follow/position-error.js"
 import { SharedReader, type SharingRules, TopicReplaced } from "../../../client/follow/shared-reader.js"
 import type { Run, Subscription } from "../../../client/follow/subscription.js"
 import { problemOf } from "../../../client/http-problems.js"
@@ -51,6 +52,21 @@ export function errorText(error: unknown, asLines: boolean): string {
   return asLines ? `{"error":${json}}\n` : `event: error\ndata: ${json}\n\n`
 }
 
+/** Where a stream begins. */
+export interface StreamStart {
+  readonly cursor: Cursor
+  /** The topic that the cursor belongs to. Undefined: the one that has the name. */
+  readonly ids?: TopicIds | undefined
+  /** Why the stream does not continue where its reader has stopped. */
+  readonly reload?: PositionReason | undefined
+}
+
+/** Confirms the connection. A page that gets only the first of the two events gets it again after a reconnection. */
+function openingOf({ kind, position, reload }: Stream): string {
+  if (kind.asLines) return reload === undefined ? "" : `${JSON.stringify({ reload: { reason: reload } })}\n`
+  return (reload === undefined ? "" : reloadEvent(reload)) + positionEvent(position)
+}
+
 interface Feed {
   readonly reader: SharedReader
   streams: number
@@ -74,6 +90,8 @@ interface Stream {
   position: string
   /** The topic that the position belongs to. Undefined: the one that has the name. */
   ids: TopicIds | undefined
+  /** See `StreamStart`. */
+  reload: PositionReason | undefined
   /** Its id and the position in it, if the topic has replaced another one of this stream. */
   replaced?: { readonly topicId: TopicIds["topicId"]; readonly position: string }
   subscription?: Subscription
@@ -89,8 +107,8 @@ export class StreamFeeds {
   constructor(private readonly sources: Pick<Services, "reader" | "schemaRecords">) {}
 
   /** Returns the body of a response. `gone` is called once, when it has ended or the client has disconnected. */
-  open(kind: StreamKind, cursor: Cursor, gone: () => void, ids?: TopicIds): ReadableStream<Uint8Array> {
-    const stream: Stream = { kind, position: cursorText(cursor), ids, isGone: false }
+  open(kind: StreamKind, { cursor, ids, reload }: StreamStart, gone: () => void): ReadableStream<Uint8Array> {
+    const stream: Stream = { kind, position: cursorText(cursor), ids, reload, isGone: false }
     return streamOf(this.#follow(stream), () => {
       stream.isGone = true
       stream.subscription?.close()
@@ -101,8 +119,8 @@ export class StreamFeeds {
   async *#follow(stream: Stream): AsyncGenerator<Buffer> {
     const { asLines } = stream.kind
     for (;;) {
-      // The first event confirms the connection.
-      if (!asLines) yield Buffer.from(positionEvent(stream.position))
+      const opening = openingOf(stream)
+      if (opening !== "") yield Buffer.from(opening)
       if (stream.isGone) return
       try {
         yield* this.#chunks(stream)
@@ -225,4 +243,5 @@ function beginAgain(stream: Stream, successor: TopicReplaced["successor"]): void
     replaced !== undefined && replaced.topicId === successor.topicId ? replaced.position : cursorText(cursor)
   stream.replaced = { topicId: ids?.topicId, position }
   stream.ids = successor
+  stream.reload = "recreated"
 }
