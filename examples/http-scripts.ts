@@ -26,9 +26,8 @@ const post = (url: string, body: object, headers: Record<string, string> = {}): 
     body: JSON.stringify(body),
   })
 
-/** Throws for every status except 200. The status 207 means that some records of a batch have failed. */
 async function resultOf<T>(response: Response): Promise<T> {
-  if (response.status !== 200) throw new Error(`status ${response.status}: ${await response.text()}`)
+  if (!response.ok) throw new Error(`status ${response.status}: ${await response.text()}`)
   return (await response.json()) as T
 }
 

@@ -71,7 +71,7 @@ class Callers {
       const answer = JSON.parse(text) as Answer
       const isSettled = answer.results?.every(({ status }) => status === 200 || status === 409) === true
       if (response.status === 200 || isSettled) return answer
-      expect(response.status === 207 || answer.type === "urn:ottla:problem:rebalance", `${path}: ${text}`)
+      expect(answer.results !== undefined || answer.type === "urn:ottla:problem:rebalance", `${path}: ${text}`)
     }
   }
 

@@ -1,5 +1,5 @@
 import java.util.*;
-import org.openapitools.client.ApiClient;
+import org.openapitools.client.*;
 import org.openapitools.client.api.*;
 import org.openapitools.client.model.*;
 
@@ -7,6 +7,8 @@ import org.openapitools.client.model.*;
 public class Main {
   public static void main(String[] args) throws Exception {
     var client = new ApiClient().setBasePath(args[0]);
+    // Otherwise the client leaves out the null of a tombstone.
+    JSON.setGson(JSON.getGson().newBuilder().serializeNulls().create());
     var produce = new ProduceApi(client);
     var consume = new ConsumeApi(client);
     String topic = args[1], group = topic;
@@ -17,9 +19,13 @@ public class Main {
     batch.messages(List.of(new BatchMessage().value("dHdv"), new BatchMessage().key("a").value(null)));
     System.out.println("batch " + produce.publishBatch(topic, batch, null, null).getOffsets().get(1));
     batch.messages(List.of(new BatchMessage().valueJson(Map.of("n", 1)), new BatchMessage().valueText("x".repeat(1500000))));
-    for (MessageResult result : produce.publishBatch(topic, batch, null, null).getResults())
-      if (result.getError() != null)
-        System.out.println("failed " + result.getIndex() + " " + result.getError().getKafkaError().getName());
+    try {
+      produce.publishBatch(topic, batch, null, null);
+    } catch (ApiException error) {
+      for (MessageResult result : BatchProblem.fromJson(error.getResponseBody()).getResults())
+        if (result.getError() != null)
+          System.out.println("failed " + result.getIndex() + " " + result.getError().getKafkaError().getName());
+    }
 
     consume.subscribe(group, new SubscribeBody().topics(List.of(topic)));
     pollToEnd(consume, group);

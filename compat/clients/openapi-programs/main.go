@@ -36,7 +36,8 @@ func main() {
 	}
 	fmt.Println("batch", publish([]api.BatchMessage{{Value: text("dHdv")}, {Key: text("a"), Value: *api.NewNullableString(nil)}}).Offsets[1])
 	mixed := []api.BatchMessage{{ValueJson: map[string]int{"n": 1}}, {ValueText: text(strings.Repeat("x", 1500000))}}
-	for _, result := range publish(mixed).Results {
+	_, _, err := produce.PublishBatch(ctx, topic).PublishBatchBody(*api.NewPublishBatchBody(mixed)).Execute()
+	for _, result := range err.(*api.GenericOpenAPIError).Model().(api.BatchProblem).Results {
 		if result.Error != nil {
 			fmt.Println("failed", result.Index, result.Error.KafkaError.Name)
 		}

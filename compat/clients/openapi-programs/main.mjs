@@ -1,5 +1,5 @@
 // Uses the generated TypeScript client. `../openapi-clients.ts` has the expected output, and checks the types.
-import { Configuration, ConsumeApi, ProduceApi } from "./index.js"
+import { BatchProblemFromJSON, Configuration, ConsumeApi, ProduceApi } from "./index.js"
 
 /** @type {(basePath: string, topic: string) => Promise<void>} */
 export const main = async (basePath, topic) => {
@@ -11,7 +11,8 @@ export const main = async (basePath, topic) => {
   const messages = [{ value: "dHdv" }, { key: "a", value: null }]
   console.log("batch", (await produce.publishBatch({ topic, publishBatchBody: { messages } })).offsets?.[1])
   const publishBatchBody = { messages: [{ valueJson: { n: 1 } }, { valueText: "x".repeat(1500000) }] }
-  for (const { index, error } of (await produce.publishBatch({ topic, publishBatchBody })).results ?? [])
+  const problem = await produce.publishBatch({ topic, publishBatchBody }).catch(({ response }) => response.json())
+  for (const { index, error } of BatchProblemFromJSON(problem).results ?? [])
     if (error) console.log("failed", index, error.kafkaError.name)
 
   await consume.subscribe({ group, subscribeBody: { topics: [topic] } })

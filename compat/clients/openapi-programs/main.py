@@ -13,9 +13,12 @@ print("published", produce.publish(topic, message).timestamp)
 batch = api.PublishBatchBody.from_dict({"messages": [{"value": "dHdv"}, {"key": "a", "value": None}]})
 print("batch", produce.publish_batch(topic, batch).offsets[1])
 messages = [api.BatchMessage(value_json={"n": 1}), api.BatchMessage(value_text="x" * 1500000)]
-for result in produce.publish_batch(topic, api.PublishBatchBody(messages=messages)).results:
-    if result.error:
-        print("failed", result.index, result.error.kafka_error.name)
+try:
+    produce.publish_batch(topic, api.PublishBatchBody(messages=messages))
+except api.ApiException as error:
+    for result in error.data.results:
+        if result.error:
+            print("failed", result.index, result.error.kafka_error.name)
 
 
 def poll_to_end():

@@ -37,7 +37,9 @@ test("keys and headers with any characters are returned as they were sent", () =
       "x".repeat(99),
       ...Array.from({ length: 130 }, (_, code) => String.fromCharCode(code)),
     ]
-    await g.post("/topics/t/messages/batch", { messages: texts.map((key) => ({ key, headers: { [key]: key } })) })
+    await g.post("/topics/t/messages/batch", {
+      messages: texts.map((key) => ({ key, value: null, headers: { [key]: key } })),
+    })
     const { messages } = (await g.get("/topics/t/partitions/0/records?limit=200")).json
     assert.deepEqual(
       messages.map(({ key, headers }) => [key, headers]),
@@ -53,9 +55,7 @@ test("the document has the names and types that generated clients need", () =>
     assert.deepEqual(Message.properties.headers.type, ["object", "null"])
     for (const name of ["offset", "timestamp"]) assert.equal(StoredMessage.properties[name].format, "int64")
     for (const { name, method, path } of g.gateway.routes) {
-      const { operationId, responses } = paths[path][method.toLowerCase()]
-      assert.match(operationId, /^[a-z][A-Za-z]+$/)
-      if (207 in responses) assert.deepEqual(responses[207].content, responses[200].content, name)
+      assert.match(paths[path][method.toLowerCase()].operationId, /^[a-z][A-Za-z]+$/, name)
     }
   }))
 

@@ -39,9 +39,9 @@ test("a page behind a proxy can store records, whether the proxy forwards the ho
         {
           method: "POST",
           url: "/topics/t/messages",
-          rawHeaders: ["Host", host, "Content-Type", "application/json", "Content-Length", "2"],
+          rawHeaders: ["Host", host, "Content-Type", "application/json", "Content-Length", "12"],
         },
-        async () => Buffer.from("{}"),
+        async () => Buffer.from('{"value":""}'),
       )
     assert.equal((await plain("dash.example.com"))?.status, 200)
     assert.equal(plain("other.example.com"), undefined)

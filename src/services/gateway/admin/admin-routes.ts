@@ -17,6 +17,7 @@ import { namedValues, strictObject } from "../../../core/http/objects.js"
 import { topicNameSchema } from "../records/payload.js"
 import { Problem, unknownTopic } from "../../../core/http/problem.js"
 import { jsonAnswer, type Route, route } from "../../../core/http/route.js"
+import { noParameters } from "../no-parameters.js"
 import type { Services } from "../services.js"
 
 const noTopicId = "AAAAAAAAAAAAAAAAAAAAAA"
@@ -149,6 +150,7 @@ function topicRoutes({ lookup, audit }: Services): Route[] {
       name: "createTopic",
       method: "POST",
       path: "/topics",
+      query: noParameters,
       tag: "Administrate",
       summary: "Create a topic",
       description: "Without `partitions` and `replication_factor` the defaults of the cluster apply.",
@@ -247,6 +249,7 @@ function topicRoutes({ lookup, audit }: Services): Route[] {
       name: "deleteTopic",
       method: "DELETE",
       path: "/topics/{topic}",
+      query: noParameters,
       tag: "Administrate",
       summary: "Delete a topic",
       description: "Deletes all its records.",
@@ -353,6 +356,7 @@ function clusterGroupRoutes(services: Services): Route[] {
       name: "deleteGroup",
       method: "DELETE",
       path: "/groups/{group}",
+      query: noParameters,
       tag: "Administrate",
       summary: "Delete a group",
       description: "Deletes its offsets too. The group must not have members.",

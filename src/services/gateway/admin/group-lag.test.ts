@@ -7,7 +7,9 @@ import { type GatewayWorld, inGatewayWorld } from "../fixtures/gateway-world.js"
 const inWorld = (story: (g: GatewayWorld, client: ClientCore) => Promise<void>) =>
   inGatewayWorld(async (g) => {
     await g.t.createTopic("t", 2)
-    await g.post("/topics/t/messages/batch", { messages: [0, 0, 0, 1, 1, 1].map((partition) => ({ partition })) })
+    await g.post("/topics/t/messages/batch", {
+      messages: [0, 0, 0, 1, 1, 1].map((partition) => ({ partition, value: "" })),
+    })
     const client = new ClientCore(g.t.clients.env, { bootstrap: `${g.t.node.address}:9092` })
     await story(g, client)
     await client.close()

@@ -38,6 +38,7 @@ import {
   valueFormSchema,
 } from "../records/read-routes.js"
 import { accepts, integerText, jsonAnswer, type Route, route } from "../../../core/http/route.js"
+import { noParameters } from "../no-parameters.js"
 import type { Services } from "../services.js"
 
 export const pollRecordsMax = 10_000
@@ -236,6 +237,7 @@ export function groupRoutes(services: Services): Route[] {
       name: "subscribe",
       method: "POST",
       path: "/consumers/{group}/subscribe",
+      query: noParameters,
       tag: "Consume",
       summary: "Add a consumer to a group",
       description:
@@ -492,6 +494,7 @@ export function groupRoutes(services: Services): Route[] {
       name: "deleteConsumer",
       method: "DELETE",
       path: "/consumers/{group}/{consumerId}",
+      query: noParameters,
       tag: "Consume",
       summary: "Delete a consumer",
       description: "The consumer leaves its group. Records that it has not committed go to other members.",

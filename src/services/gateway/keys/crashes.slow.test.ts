@@ -40,8 +40,8 @@ async function post(gateway: Gateway, way: Way, key: string): Promise<string[] |
     }),
   )
   const text = await response.text()
-  assert.doesNotMatch(text, /"status":(422|500)/)
-  if (!response.ok) return undefined
+  assert.doesNotMatch(text, /"status":500|header Idempotency-Key/)
+  if (!response.ok && response.status !== 422) return undefined
   const lines = text
     .trim()
     .split("\n")

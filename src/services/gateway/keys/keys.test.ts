@@ -15,6 +15,7 @@ import { keyLogTopic } from "./key-log.js"
 import { KeyedLines, keyedLinesMax } from "./keyed-lines.js"
 import type { KeyedSend } from "./keyed-send.js"
 
+const empty = { value: "" }
 const one = "/topics/t/messages"
 const batch = `${one}/batch`
 const keyed = (key: string) => ({ headers: { "idempotency-key": key } })
@@ -47,15 +48,15 @@ test("a full budget refuses new keys and forgets none, and expired keys stay exp
     async (g) => {
       await g.t.createTopic()
       let count = 0
-      while (count < 20 && (await g.post(one, {}, keyed(`${count}`))).status === 200) count++
-      const { json, headers } = await g.refused(g.post(one, {}, keyed("new")), 429, "header Idempotency-Key")
+      while (count < 20 && (await g.post(one, empty, keyed(`${count}`))).status === 200) count++
+      const { json, headers } = await g.refused(g.post(one, empty, keyed("new")), 429, "header Idempotency-Key")
       assert.deepEqual([json.stored, json.kafka_error.retriable, headers.has("retry-after")], ["no", true, true])
       await g.t.passTime(keyLifeMs - 10_000)
-      assert.equal((await g.post(one, {}, keyed("0"))).json.offset, 0)
+      assert.equal((await g.post(one, empty, keyed("0"))).json.offset, 0)
       await g.t.passTime(30_000)
       await g.t.broker.stop()
       await g.t.start()
-      assert.equal((await g.post(one, {}, keyed("0"))).json.offset, count)
+      assert.equal((await g.post(one, empty, keyed("0"))).json.offset, count)
     },
     { settings: { "ottla.idempotency.keys.bytes.max": "3000" } },
   ))
@@ -68,10 +69,10 @@ for (const [isSent, afterMs, offsets] of [
   test(`an atomic batch is committed once, ${afterMs} ms after a crash ${isSent ? "after" : "before"} its commit`, () =>
     inGatewayWorld(async (g) => {
       await g.t.createTopic()
-      const body = { atomic: true, messages: [{}, {}] }
+      const body = { atomic: true, messages: [empty, empty] }
       void crashingAt(g.t, endTxn, isSent).post(batch, body, keyed("k"))
       await g.t.passTime(2000 + afterMs)
-      await g.refused(g.post(batch, { messages: [{}] }, keyed("k")), 422, "header Idempotency-Key")
+      await g.refused(g.post(batch, { messages: [empty] }, keyed("k")), 422, "header Idempotency-Key")
       assert.deepEqual((await g.post(batch, body, keyed("k"))).json.offsets, offsets)
       await g.t.passTime(1000)
       const { json } = await g.get("/topics/t/partitions/0/records?offset=0&isolation=read_committed")

@@ -12,7 +12,8 @@ import { isValidTopicName } from "../../../core/base/ids.js"
 import { strictObject } from "../../../core/http/objects.js"
 import { badField, Problem, problemSchema } from "../../../core/http/problem.js"
 import { problemOf } from "../../../client/http-problems.js"
-import { jsonAnswer, type Route, route } from "../../../core/http/route.js"
+import { partialAnswer, partialAnswerOf, partialStatus } from "../partial-failure.js"
+import { jsonAnswer, responseOf, type Route, route } from "../../../core/http/route.js"
 import { queueAttemptsMax } from "../../../core/protocol/messages/queue-definitions.js"
 import { groupNameSchema, subscribedTopicsMax } from "../groups/group-routes.js"
 import { pollTimeoutMsMax } from "../limits.js"
@@ -20,6 +21,7 @@ import { logicalTypesSchema, delaySchema, outputRecordSchema, topicNameSchema } 
 import { outcomes, type Result } from "./queue-receipts.js"
 import { keyFormSchema, messagesAnswer, takenAnswer, valueFormSchema } from "../records/read-routes.js"
 import { receiptLengthMax } from "./receipt-token.js"
+import { noParameters } from "../no-parameters.js"
 import type { Services } from "../services.js"
 
 /** Records of one response, and receipts of one request. */
@@ -95,10 +97,11 @@ const resultSchema = v.strictObject({
   locked_until: v.optional(lockedUntilSchema),
   error: v.optional(problemSchema),
 })
+const listedResultSchema = v.pipe(resultSchema, v.title("ReceiptResult"))
 const resultsSchema = v.pipe(
   v.strictObject({
     ...v.partial(resultSchema).entries,
-    results: v.optional(v.array(v.pipe(resultSchema, v.title("ReceiptResult")))),
+    results: v.optional(v.array(listedResultSchema)),
   }),
   v.title("ReceiptsResult"),
   v.description("`results` if the request has `receipts`, and otherwise the fields of one result"),
@@ -106,10 +109,15 @@ const resultsSchema = v.pipe(
 const forReceipts = {
   method: "POST",
   tag,
+  query: noParameters,
   params,
   answers: {
     200: { description: "It is done for all receipts.", schema: resultsSchema },
-    207: { description: "It has failed for some or all of `receipts`; `status` shows which.", schema: resultsSchema },
+    [partialStatus]: partialAnswerOf(
+      "ReceiptsProblem",
+      listedResultSchema,
+      "It has failed for some or all of `receipts`.",
+    ),
   },
   problems: {
     400: "a field is invalid",
@@ -261,7 +269,8 @@ async function answerFor(
       }),
     ),
   )
-  return jsonAnswer({ results }, results.every(({ status }) => status === 200) ? 200 : 207)
+  if (results.every(({ status }) => status === 200)) return jsonAnswer({ results })
+  return responseOf(partialAnswer("receipts", results, { remedy: "see the `error` of each entry in `results`" }))
 }
 
 const fieldsByOption: ReadonlyMap<string, string> = new Map([

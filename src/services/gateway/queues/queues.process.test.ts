@@ -78,7 +78,7 @@ story("workers share one member, each record is for one of them, and an idle mem
   const receipts = [others[0]!.receipt, a!.receipt, "other", others[1]!.receipt, others[1]!.receipt]
   const mixed = await g.post("/queues/q/acknowledge", { receipts })
   const statuses = (mixed.json.results as { status: number }[]).map(({ status }) => status)
-  assert.deepEqual([mixed.status, statuses], [207, [200, 200, 404, 200, 200]])
+  assert.deepEqual([mixed.status, statuses], [422, [200, 200, 404, 200, 200]])
   await g.t.passTime(memberIdleMs + 1_000)
   assert.deepEqual([await gauge(g, "members"), await gauge(g, "records")], [0, 0])
   assert.deepEqual((await g.get("/groups/q")).json.members, [])
@@ -324,7 +324,7 @@ story("invalid requests name their field", async (g) => {
     ["/queues/q/release", { receipt: "r", delay: "2d" }, 400, "delay"],
     ["/topics/t/messages", { delay: "soon" }, 400, "delay"],
     ["/topics/t/messages", { notBefore: "2030-01-01" }, 400, "notBefore"],
-    ["/topics/t/messages/batch", { messages: [{}, { delay: 1, notBefore: 1 }] }, 400, "messages.1.delay"],
+    ["/topics/t/messages/batch", { messages: [{ value: "" }, { delay: 1, notBefore: 1 }] }, 400, "messages.1.delay"],
   ]
   for (const [path, body, status, field] of cases) await g.refused(g.post(path, body), status, field)
   await g.t.passTime(1_000)

@@ -17,6 +17,7 @@ export interface LineResult {
 const linesTakenMax = 1_000
 
 export class LineAnswers {
+  hasFailure = false
   #partitions: number[] = []
   #offsets: number[] = []
   #timestamps: number[] = []
@@ -26,6 +27,7 @@ export class LineAnswers {
   #firstIndex = 0
   #taken = 0
   #isOver = false
+  #isDropped = false
   #wake: (() => void) | undefined
   #onTaken: (() => void) | undefined
 
@@ -39,6 +41,8 @@ export class LineAnswers {
 
   add(result: LineResult): void {
     const { id, stored } = result
+    if (this.#isDropped) return
+    this.hasFailure ||= stored === undefined
     if (id !== undefined || stored === undefined) this.#others.set(this.#firstIndex + this.#partitions.length, result)
     this.#partitions.push(stored?.partition ?? -1)
     this.#offsets.push(Number(stored?.offset ?? -1))
@@ -49,13 +53,15 @@ export class LineAnswers {
 
   /** Resolves when some results are taken, or when the client has disconnected. */
   taken(): Promise<void> {
+    if (this.#isDropped) return Promise.resolve()
     return new Promise((resolve) => {
       this.#onTaken = resolve
     })
   }
 
-  /** The client has disconnected. */
+  /** The client has disconnected, so no result is kept. */
   drop(): void {
+    this.#isDropped = true
     this.held(-this.length)
     this.#taken = this.#partitions.length
     this.#onTaken?.()

@@ -145,7 +145,7 @@ export const recordSchema = v.pipe(
   strictObject(recordEntries),
   v.title("Message"),
   v.description(
-    "A record. `key` is text (or keyBase64, keyJson), and `value` is base64 (or valueText, valueJson). Write one form of each at most. A record without a value, or with null, is a tombstone. `timestamp` is in milliseconds since 1970.",
+    'A record. `key` is text (or keyBase64, keyJson), and `value` is base64 (or valueText, valueJson). Write one form of the value, and at most one of the key. `"value": null` is a tombstone. `timestamp` is in milliseconds since 1970.',
   ),
 )
 export const recordWithIdSchema = v.pipe(
@@ -277,8 +277,9 @@ function keepTexts(record: JsonForms, text: string, start: number): void {
 function unsetNulls(fields: unknown): void {
   if (!isObject(fields)) return
   for (const name in fields) {
-    // The producer warns of an omitted value, but not of null.
+    // A null in these two fields makes a tombstone, unless another form has a value.
     if (fields[name] !== null || name === "value") continue
+    if (name === "valueText") fields.value ??= null
     if (name === "keyJson" && !("key" in fields || "keyBase64" in fields)) continue
     if (name === "valueJson" && !("value" in fields || "valueText" in fields || "valueBase64" in fields)) continue
     fields[name] = undefined
@@ -289,18 +290,24 @@ function unsetNulls(fields: unknown): void {
 /**
  * Converts a record for the producer.
  *
- * Errors: Problem if two forms exclude each other. `at` is the path before the field.
+ * Errors: Problem if the value is missing, or two forms exclude each other. `at` is the path before the field.
  */
 export function toProducerRecord(topic: string, input: RecordInput, at = ""): ProducerRecord {
   const { headers, partition, timestamp, delay, notBefore } = input
   if (delay !== undefined && notBefore !== undefined)
     throw badField(`${at}delay`, "delay and notBefore are both given", "write one of them")
+  if (input.value === undefined && input.valueText === undefined && input.valueJson === undefined)
+    throw badField(
+      `${at}value`,
+      "the record has no value",
+      'write value, valueText or valueJson; "value": null is a tombstone',
+    )
   const record: { -readonly [Name in keyof ProducerRecord]: ProducerRecord[Name] } = {
     topic,
     key: chooseOne(at, "key", input.key, input.keyBase64, input.keyJson),
     value:
       input.valueText === undefined && input.valueJson === undefined
-        ? (bytesOf(input.value) ?? null)
+        ? bytesOf(input.value ?? null)
         : chooseOne(at, "value", input.valueText, input.value ?? undefined, input.valueJson),
   }
   if (headers !== undefined) record.headers = toHeaders(headers, at)
@@ -311,8 +318,7 @@ export function toProducerRecord(topic: string, input: RecordInput, at = ""): Pr
   return record
 }
 
-const bytesOf = (text: string | null | undefined): Uint8Array | null | undefined =>
-  text === null || text === undefined ? text : base64Value(text)
+const bytesOf = (text: string | null): Uint8Array | null => (text === null ? null : base64Value(text))
 
 function chooseOne(
   at: string,

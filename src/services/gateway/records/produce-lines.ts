@@ -6,6 +6,8 @@
  */
 import { Buffer } from "node:buffer"
 import type { Env, Timer } from "../../../core/env/env.js"
+import { type Deferred, deferred } from "../../../core/env/waiting.js"
+import { partialStatus } from "../partial-failure.js"
 import { chunksOf } from "../../../core/http/request-body.js"
 import { LineAnswers, type LineResult } from "./line-answers.js"
 import { readRecord, type RecordInput, recordWithIdSchema } from "./payload.js"
@@ -39,26 +41,33 @@ interface Pending extends LineResult {
   error: unknown
 }
 
-export function storeLines(services: Services, request: Request, store: LineStore): Response {
+/**
+ * The sender of a body with a known length waits for no result. So the response begins after its last line, with a
+ * status that tells of failures, unless the results do not fit into memory.
+ */
+export async function storeLines(services: Services, request: Request, store: LineStore): Promise<Response> {
   const { occupancy } = services
   const answers = new LineAnswers((lines) => occupancy.addUnreadLines(lines))
   const leaving = new AbortController()
   const { headers } = store
-  void storeAll(services, request, { store, answers, leaving }).finally(services.hold())
-  return new Response(
-    streamOf(textsOf(answers), () => {
-      leaving.abort()
-      answers.drop()
-    }),
-    {
-      status: 200,
-      headers: {
-        "content-type": "application/x-ndjson",
-        ...streamHeaders,
-        ...headers,
-      },
+  const leave = (): void => {
+    leaving.abort()
+    answers.drop()
+  }
+  const mustRespond = deferred()
+  void storeAll(services, request, { store, answers, leaving, mustRespond }).finally(services.hold())
+  if (request.headers.has("content-length")) {
+    request.signal.addEventListener("abort", leave)
+    await mustRespond.promise
+  }
+  return new Response(streamOf(textsOf(answers), leave), {
+    status: answers.hasFailure ? partialStatus : 200,
+    headers: {
+      "content-type": "application/x-ndjson",
+      ...streamHeaders,
+      ...headers,
     },
-  )
+  })
 }
 
 async function* textsOf(answers: LineAnswers): AsyncGenerator<Buffer> {
@@ -71,13 +80,15 @@ interface Work {
   readonly answers: LineAnswers
   /** Aborted when the client has disconnected or is silent for too long. */
   readonly leaving: AbortController
+  /** Resolved when all lines have their results, or when no more can be read until some results are taken. */
+  readonly mustRespond: Deferred
 }
 
 /** Never rejects: an error becomes the response to the last line. */
 async function storeAll(
   { env, occupancy, bodyBytesMax }: Services,
   request: Request,
-  { store, answers, leaving }: Work,
+  { store, answers, leaving, mustRespond }: Work,
 ): Promise<void> {
   const pending: Pending[] = []
   const idle = new IdleTimer(env, linesIdleMs, () => leaving.abort())
@@ -103,6 +114,7 @@ async function storeAll(
         }
       } else if (first !== undefined) await first.settled
       else {
+        mustRespond.resolve()
         await answers.taken()
         idle.touch()
         if (leaving.signal.aborted) break
@@ -118,6 +130,7 @@ async function storeAll(
   } finally {
     idle.stop()
     answers.end()
+    mustRespond.resolve()
     store.end?.()
     await lines.return(undefined)
   }

@@ -17,6 +17,7 @@ import { type KeyHistory, linesDigest } from "../keys/key-history.js"
 import { KeyedLines } from "../keys/keyed-lines.js"
 import { KeyedRequest } from "../keys/keyed-request.js"
 import { KeyedSend } from "../keys/keyed-send.js"
+import { partialAnswer, partialAnswerOf, partialStatus } from "../partial-failure.js"
 import { batchRecordsMax } from "../limits.js"
 import { type LineStore, storeLines } from "./produce-lines.js"
 import {
@@ -44,8 +45,7 @@ import type { Services } from "../services.js"
 import { allWithTrace, type RequestTrace, traceOf, withTrace } from "./request-trace.js"
 
 const params = v.strictObject({ topic: topicNameSchema })
-/** Other parameters are ignored. */
-const query = v.object({ logical_types: logicalTypesSchema })
+const query = v.strictObject({ logical_types: logicalTypesSchema })
 const withQuery = <R extends RecordInput>(record: R, { logical_types: given }: TypesQuery): R =>
   given === undefined ? record : { ...record, logicalTypes: given === "true" }
 const traceIn = ({ req }: Context): RequestTrace => traceOf(req.header("traceparent"), req.header("tracestate"))
@@ -93,27 +93,20 @@ function isSurelyBatch(value: unknown): value is BatchInput {
 }
 const batchAnswerSchema = v.strictObject({
   topic: v.string(),
-  offsets: v.pipe(v.optional(v.array(integer)), v.description("With status 200: one for each message, in their order")),
-  partitions: v.pipe(
-    v.optional(v.array(outputPartitionSchema)),
-    v.description("With status 200: one for each message, in their order"),
-  ),
+  offsets: v.pipe(v.array(integer), v.description("One for each message, in their order")),
+  partitions: v.pipe(v.array(outputPartitionSchema), v.description("One for each message, in their order")),
   topics: v.pipe(
     v.optional(v.array(v.string())),
     v.description("One for each message, in their order, if a message names its topic"),
   ),
-  results: v.pipe(
-    v.optional(v.array(resultSchema)),
-    v.description("With status 207: one for each message, in their order. Those with `error` have failed."),
-  ),
 })
 
+const otherBody = "the Idempotency-Key was used with another body"
 const problems = {
   400: "the body is not a valid record, or does not match its schema: `field` names the place",
   404: "the topic does not exist and the cluster does not create it, or the partition or the schema does not exist; nothing is stored",
   413: "the body, or a record, is too large",
   415: "the body is not JSON",
-  422: "the Idempotency-Key was used with another body",
   429: "too many requests are in progress, or the memory for idempotency keys is used up; Retry-After has the time to wait",
   503: "no broker can be reached, or too few replicas are in sync; `stored` tells whether records may be stored",
   504: "the time limit is exceeded; `stored` tells whether records may be stored",
@@ -302,7 +295,9 @@ export function produceRoutes(services: Services): Route[] {
     const results = ids.map((id, index) =>
       resultOf(index, id, failed.has(index) ? undefined : placeIn(settled, index), failed.get(index)),
     )
-    return done(207, JSON.stringify({ topic, results }))
+    const remedy =
+      "send only the records again whose `error.stored` is no, or repeat a request that has an Idempotency-Key"
+    return partialAnswer("messages", results, { stored: "maybe", remedy })
   }
 
   /** A key is valid for one path only, and for lines or for JSON. */
@@ -344,7 +339,7 @@ export function produceRoutes(services: Services): Route[] {
       tag: "Produce",
       summary: "Store one record, or a stream of records",
       description:
-        "Responds when all in-sync replicas have the record. With Content-Type application/x-ndjson the body has one record per line, without a limit. Each line gets one line in the response, in the same order, while the body is still being sent. With an Idempotency-Key, lines that were stored before get the same result, so an interrupted body can be sent again completely.",
+        "Responds when all in-sync replicas have the record. With Content-Type application/x-ndjson the body has one record per line, without a limit. Each line gets one line in the response, in the same order. With Content-Length, the status tells whether all lines are stored. Without it, the status is 200, and the results come while the body is still being sent. With an Idempotency-Key, lines that were stored before get the same result, so an interrupted body can be sent again completely.",
       params,
       query,
       body: recordSchema,
@@ -363,7 +358,7 @@ export function produceRoutes(services: Services): Route[] {
           contentTypes: ["application/json", "application/x-ndjson"],
         },
       },
-      problems,
+      problems: { ...problems, [partialStatus]: `${otherBody}, or a line has failed; lines get one result each` },
       read: readRecord,
       isSurely: isSurelyRecord,
       plain: (topic, body, request) => storeOne(topic, body, traceOfPlain(request)),
@@ -380,14 +375,18 @@ export function produceRoutes(services: Services): Route[] {
       tag: "Produce",
       summary: "Store many records",
       description:
-        "Responds when all records are stored or have failed. If some have failed, the status is 207 with one result for each. All records are checked before the first is stored. With `atomic`, all records are stored or none, also in several topics.",
+        "Responds when all records are stored or have failed. If some have failed, the status is 422 with one result for each. All records are checked before the first is stored. With `atomic`, all records are stored or none, also in several topics.",
       params,
       query,
       body: batchSchema,
       headers,
       answers: {
         200: { description: "All records are stored.", schema: batchAnswerSchema },
-        207: { description: "Some records have failed; `results` shows which.", schema: batchAnswerSchema },
+        [partialStatus]: partialAnswerOf(
+          "BatchProblem",
+          resultSchema,
+          `Some records have failed, and \`results\` shows which; or ${otherBody}.`,
+        ),
       },
       problems,
       read: readBatch,

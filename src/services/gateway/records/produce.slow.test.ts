@@ -82,8 +82,9 @@ test("every form of keys, values and headers returns the same bytes", () =>
       { keyBase64: "/w==", valueText: "žluť" },
       { keyJson: { id: 1 }, valueJson: [1, { a: null }] },
       { key: null, value: null },
-      { headers: { plain: "text", 1: "one" } },
+      { value: null, headers: { plain: "text", 1: "one" } },
       {
+        value: null,
         headers: [
           { name: "b", value: "1" },
           { name: "a", value: null },
@@ -203,7 +204,7 @@ test("a batch with some failed records returns one result for each", () =>
         { id: "c", valueText: "small too" },
       ],
     })
-    assert.equal(status, 207)
+    assert.equal(status, 422)
     const results = json.results as unknown as {
       id: string
       status: number
@@ -390,13 +391,13 @@ test("an invalid request names the field and the remedy, and stores nothing", ()
       [one, { value: "YQ" }, 400, "value"],
       [one, { value: 1 }, 400, "value"],
       [one, { value: base64("a"), valueText: "a" }, 400, "value"],
-      [one, { key: "a", keyBase64: "YQ==" }, 400, "key"],
+      [one, { value: "", key: "a", keyBase64: "YQ==" }, 400, "key"],
       [one, { key: 7 }, 400, "key"],
       [one, { valeu: "YQ==" }, 400, "valeu"],
       [one, { headers: 1 }, 400, "headers"],
       [one, { headers: [{ name: "a" }, { value: "b" }] }, 400, "headers"],
-      [one, { headers: [{ name: "a", value: "b", valueBase64: "YQ==" }] }, 400, "headers.0.value"],
-      [one, { partition: 2 }, 404, "partition"],
+      [one, { value: "", headers: [{ name: "a", value: "b", valueBase64: "YQ==" }] }, 400, "headers.0.value"],
+      [one, { value: "", partition: 2 }, 404, "partition"],
       [one, { partition: -1 }, 400, "partition"],
       [one, { partition: 0.5 }, 400, "partition"],
       [one, { timestamp: -5 }, 400, "timestamp"],

@@ -48,7 +48,7 @@ test("lines keep their order while some wait for a schema, and a record that can
       { valueText: "text" },
       { valueJson: { a: "x" }, schema: true },
       { valueJson: { a: 2 }, schema: { version: 1 } },
-      { key: "k", schema: true },
+      { key: "k", value: null, schema: true },
     ]
     const headers = { "content-type": "application/x-ndjson" }
     const { text } = await g.post("/topics/t/messages", lines.map((each) => JSON.stringify(each)).join("\n"), {
@@ -96,7 +96,7 @@ test("logical_types applies to a record, a batch, lines and reads", () =>
     await r.register("t-value", '{"type":"bytes","logicalType":"decimal","precision":10,"scale":2}')
     const record = { valueJson: "9.99", schema: true }
     await g.refused(g.post("/topics/t/messages", record), 400, "valueJson")
-    await g.post("/topics/t/messages?logical_types=true&other=1", record)
+    await g.post("/topics/t/messages?logical_types=true", record)
     await g.post("/topics/t/messages/batch?logical_types=true", { messages: [record] })
     const headers = { "content-type": "application/x-ndjson" }
     await g.post("/topics/t/messages?logical_types=true", JSON.stringify(record), { headers })

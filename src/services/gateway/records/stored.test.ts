@@ -31,7 +31,7 @@ test("every refused request, message and line says that it is not stored", () =>
         assert.equal((await g.post(path, body, { headers })).json.stored, "no", `${path} ${JSON.stringify(headers)}`)
     const { json } = await g.post(batch, { messages: [small, large] })
     assert.deepEqual(storedOfItems(json.results), [undefined, "no"])
-    const { text } = await g.post(one, `{}\n{\n${JSON.stringify(large)}\n`, lines)
+    const { text } = await g.post(one, `{"value":""}\n{\n${JSON.stringify(large)}\n`, lines)
     assert.deepEqual(storedOfItems(itemsOfLines(text)), [undefined, "no", "no"])
     assert.equal((await g.get("/topics/none")).json.stored, undefined)
   }))
@@ -45,7 +45,10 @@ test("every request, message and line that may be stored says so, and its key pr
       const gateway = new Gateway(env, { bootstrap: `${t.node.address}:9092`, version: "0", isOnLoopback: true })
       const g = new GatewayWorld(t, gateway)
       assert.equal((await g.post(one, small)).json.stored, "maybe")
-      assert.deepEqual(storedOfItems(itemsOfLines((await g.post(one, "{}\n{}\n", lines)).text)), ["maybe", "maybe"])
+      assert.deepEqual(storedOfItems(itemsOfLines((await g.post(one, '{"value":""}\n'.repeat(2), lines)).text)), [
+        "maybe",
+        "maybe",
+      ])
       const withKey = { headers: { "idempotency-key": "k" } }
       assert.equal((await g.post(batch, { messages: [small, small] }, withKey)).json.stored, "maybe")
       errorCode = Errors.NONE

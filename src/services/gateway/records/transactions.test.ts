@@ -56,9 +56,9 @@ test("an atomic batch with a record that cannot be stored stores nothing", () =>
 test("only an atomic batch can name other topics", () =>
   inGatewayWorld(async (g) => {
     await g.t.createTopic("a")
-    await g.refused(g.post(batch, { messages: [{}, { topic: "b" }] }), 400, "messages.1.topic")
+    await g.refused(g.post(batch, { messages: [{ value: "" }, { topic: "b" }] }), 400, "messages.1.topic")
     await g.refused(g.post(batch, { atomic: 1, messages: [{}] }), 400, "atomic")
-    assert.equal((await g.post(batch, { atomic: false, messages: [{ topic: "a" }] })).status, 200)
+    assert.equal((await g.post(batch, { atomic: false, messages: [{ topic: "a", value: "" }] })).status, 200)
   }))
 
 test("an atomic batch is carried out once for an Idempotency-Key", () =>

@@ -6,6 +6,7 @@ import { problemOf } from "../../../client/http-problems.js"
 import { type Route, route } from "../../../core/http/route.js"
 import { streamHeaders, streamOf } from "../../../core/http/streams.js"
 import { properties } from "../../query/settings.js"
+import { noParameters } from "../no-parameters.js"
 import type { SqlRuns } from "./sql-runs.js"
 
 const ndjson = "application/x-ndjson"
@@ -55,6 +56,7 @@ export const sqlRoutes = (runs: SqlRuns): Route[] => [
     name: "runSql",
     method: "POST",
     path: "/sql",
+    query: noParameters,
     tag: "SQL",
     summary: "Run SQL",
     description:
