@@ -26,7 +26,13 @@ import { consumerIdIn, positionText } from "./position-token.js"
 import { protocolToJoin } from "../admin/groups-of-cluster.js"
 import { earliestTimestamp, latestTimestamp } from "../../../client/cluster/lookup.js"
 import { namedValues, strictObject } from "../../../core/http/objects.js"
-import { logicalTypesSchema, offsetOutOfRange, outputRecordSchema, topicNameSchema } from "../records/payload.js"
+import {
+  checkedTime,
+  logicalTypesSchema,
+  offsetOutOfRange,
+  outputRecordSchema,
+  topicNameSchema,
+} from "../records/payload.js"
 import { badField } from "../../../core/http/problem.js"
 import {
   isolationSchema,
@@ -189,7 +195,7 @@ export function groupRoutes(services: Services): Route[] {
           ambiguity.problem,
           `write {"timestamp": ${ambiguity.timeMs}} or {"offset": "latest"}`,
         )
-      return { topic, partition, offset: await lookup.offsetAt(topic, partition, timestamp) }
+      return { topic, partition, offset: await lookup.offsetAt(topic, partition, checkedTime("timestamp", timestamp)) }
     }
     const [earliest, latest] = await Promise.all([
       lookup.offsetAt(topic, partition, earliestTimestamp),

@@ -14,7 +14,7 @@ test("a seek refuses a time as its offset and microseconds as its timestamp, and
     await store(g)
     await g.refused(seek(g, { offset: nowMsOf(g) }), 400, "offset")
     await g.refused(seek(g, { timestamp: nowMsOf(g) * 1000 }), 400, "timestamp")
-    assert.equal((await seek(g, { timestamp: 8e15 })).json.offset, 1)
+    assert.equal((await seek(g, { timestamp: 9e13 })).json.offset, 1)
   }, options))
 
 test("the offset of a time is not after a newer record that arrives during the search", (context) =>

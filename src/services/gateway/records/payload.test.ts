@@ -34,3 +34,19 @@ test("a parameter that a request would ignore is refused", () =>
     await g.refused(g.ask("DELETE", "/topics/t?dry_run=true"), 400, "dry_run")
     assert.deepEqual(await g.t.readAll(), [])
   }))
+
+test("a time in seconds or microseconds is refused with its field, and nothing of its batch is stored", () =>
+  inGatewayWorld(async (g) => {
+    await g.t.createTopic()
+    for (const time of [1.7e9, 1.7e14]) {
+      for (const field of ["timestamp", "notBefore"])
+        for (const options of [{}, { headers: { "idempotency-key": "1" } }]) {
+          const messages = [{ value: "" }, { value: "", [field]: time }]
+          await g.refused(g.post("/topics/t/messages", messages[1], options), 400, field)
+          await g.refused(g.post("/topics/t/messages/batch", { messages }, options), 400, `messages.1.${field}`)
+        }
+      await g.refused(g.get(`/topics/t/partitions/0/records?timestamp=${time}`), 400, "timestamp")
+      await g.refused(g.post("/consumers/g/seek", { topic: "t", partition: 0, timestamp: time }), 400, "timestamp")
+    }
+    assert.deepEqual(await g.t.readAll(), [])
+  }))

@@ -8,6 +8,7 @@
 import { Buffer } from "node:buffer"
 import * as v from "valibot"
 import { isValidTopicName, topicNamePattern } from "../../../core/base/ids.js"
+import { problemOfTimeUnit } from "../../../client/options/time-unit.js"
 import { base64Value } from "../../../client/producer/base64-value.js"
 import { problemOfDelay } from "../../../client/producer/delayed-records.js"
 import type { ProducerRecord } from "../../../client/producer/producer.js"
@@ -290,7 +291,7 @@ function unsetNulls(fields: unknown): void {
 /**
  * Converts a record for the producer.
  *
- * Errors: Problem if the value is missing, or two forms exclude each other. `at` is the path before the field.
+ * Errors: Problem if the value is missing, a time has another unit, or two forms exclude each other. `at` is the path before the field.
  */
 export function toProducerRecord(topic: string, input: RecordInput, at = ""): ProducerRecord {
   const { headers, partition, timestamp, delay, notBefore } = input
@@ -312,10 +313,20 @@ export function toProducerRecord(topic: string, input: RecordInput, at = ""): Pr
   }
   if (headers !== undefined) record.headers = toHeaders(headers, at)
   if (partition !== undefined) record.partition = partition
-  if (timestamp !== undefined) record.timestamp = timestamp
+  if (timestamp !== undefined) record.timestamp = checkedTime(`${at}timestamp`, timestamp)
   if (delay !== undefined) record.delay = delay
-  if (notBefore !== undefined) record.notBefore = parseNotBefore(String(notBefore))
+  if (notBefore !== undefined) record.notBefore = checkedTime(`${at}notBefore`, parseNotBefore(String(notBefore))!)
   return record
+}
+
+/**
+ * Applies the client's rule for the unit of a time. The producer's own check would come after other records of the
+ * batch are sent, and records with an Idempotency-Key do not pass it. Errors: Problem 400.
+ */
+export function checkedTime(field: string, time: number): number {
+  const problem = problemOfTimeUnit(field, time)
+  if (problem !== undefined) throw badField(field, problem, "write milliseconds since 1970")
+  return time
 }
 
 const bytesOf = (text: string | null): Uint8Array | null => (text === null ? null : base64Value(text))

@@ -11,7 +11,14 @@ import { answerBytesMax, answerRecordsMax } from "../limits.js"
 import { earliestTimestamp, type Isolation, isolations, latestTimestamp } from "../../../client/cluster/lookup.js"
 import type { PositionReason } from "../../../client/follow/position-error.js"
 import type { TopicIds } from "../../../client/consumer/topic-lives.js"
-import { logicalTypesSchema, offsetOutOfRange, outputRecordSchema, topicNameSchema, valueForms } from "./payload.js"
+import {
+  checkedTime,
+  logicalTypesSchema,
+  offsetOutOfRange,
+  outputRecordSchema,
+  topicNameSchema,
+  valueForms,
+} from "./payload.js"
 import { badField } from "../../../core/http/problem.js"
 import { problemOf } from "../../../client/http-problems.js"
 import { accepts, integerText, type Route, route } from "../../../core/http/route.js"
@@ -135,6 +142,7 @@ export function readRoutes(services: Services): Route[] {
         const { offset, timestamp, limit = limitDefault, isolation } = query
         if (offset !== undefined && timestamp !== undefined)
           throw badField("timestamp", "offset and timestamp are both given", "write one of them")
+        if (timestamp !== undefined) checkedTime("timestamp", timestamp)
         const from =
           typeof offset === "number"
             ? offset
