@@ -291,7 +291,8 @@ function unsetNulls(fields: unknown): void {
 /**
  * Converts a record for the producer.
  *
- * Errors: Problem if the value is missing, a time has another unit, or two forms exclude each other. `at` is the path before the field.
+ * Errors: Problem if the value is missing, a time has another unit, or two forms exclude each other.
+ * `at` is the path before the field.
  */
 export function toProducerRecord(topic: string, input: RecordInput, at = ""): ProducerRecord {
   const { headers, partition, timestamp, delay, notBefore } = input
