@@ -102,7 +102,9 @@ async function polls(port: number, topic: string, batchRecords: number, records:
     const response = await fetch(url, { method, body, headers: { "content-type": "application/json" } })
     return response.ok ? response.text() : fail(`refused: ${await response.text()}`)
   }
-  const { consumer_id: id } = JSON.parse(await ask("POST", "subscribe", JSON.stringify({ topics: [topic] })))
+  const { consumer_id: id } = JSON.parse(
+    await ask("POST", "subscribe", JSON.stringify({ topics: [topic], hold: false })),
+  )
   const began = performance.now()
   let answered = 0
   while (answered < records) {

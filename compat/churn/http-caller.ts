@@ -5,7 +5,7 @@ import { authorizationOf, type Login } from "./site.js"
 
 interface Answer {
   readonly consumer_id: string
-  readonly messages: readonly { readonly receipt: string }[]
+  readonly messages: readonly { readonly receipt: string; readonly partition: number; readonly offset: number }[]
 }
 
 export class HttpCaller {
@@ -38,12 +38,13 @@ export class HttpCaller {
   async consume(group: string, topic: string, nodes: readonly HttpCaller[], end: "delete" | "abandon"): Promise<void> {
     const path = `/consumers/${group}`
     const { consumer_id } = await this.#call("POST", `${path}/subscribe`, { topics: [topic], lease_ms: 40_000 })
-    for (const node of nodes)
-      await until(
+    for (const node of nodes) {
+      const { partition, offset } = await until(
         `${group} gets a record`,
         async () => (await node.#call("GET", `${path}/poll?max_records=1`)).messages[0],
       )
-    await this.#call("POST", `${path}/offsets`, {})
+      await this.#call("POST", `${path}/offsets`, { offsets: { [topic]: { [partition]: offset + 1 } } })
+    }
     if (end === "delete") await this.#call("DELETE", `${path}/${consumer_id}`)
   }
 

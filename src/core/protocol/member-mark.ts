@@ -4,15 +4,14 @@
  */
 
 /**
- * How a consumer is polled. `new`: not yet. `plain`: with plain requests that hold nothing. `many`: with plain
- * requests that hold. `id`: with its id. `position`: with positions.
+ * How a consumer is polled. `new`: not yet. `plain`: with plain requests. `id`: with its id. `position`: with
+ * positions.
  */
-const uses = ["new", "plain", "many", "id", "position"] as const
+const uses = ["new", "plain", "id", "position"] as const
 export type Use = (typeof uses)[number]
 
-/** Why the polls of a member hold their partitions, or not. The gateway's `poll-ledger.ts` has the transitions. */
-const pollModes = ["undecided", "gathers", "named", "commitsEach", "several", "unknown", "holdOn", "holdOff"] as const
-export type PollMode = (typeof pollModes)[number]
+/** The stored word for `plain` if the polls hold. A node of 0.6 then expects further workers. */
+const sharedWord = "many"
 
 export const httpClientId = "ottla-gateway"
 export const gatherAdvice =
@@ -24,24 +23,27 @@ export interface MemberMark {
   /** False: the writer is a separate gateway. */
   readonly isOfNode: boolean
   readonly use: Use
-  /** It ends the field of the writer. */
-  readonly mode?: PollMode | undefined
+  /** Its subscription has `"hold": false`. */
+  readonly gathers: boolean
   readonly leaseMs: number
   readonly consumerId: string
 }
 
 export const isForPlainRequests = (use: Use): boolean => use !== "id" && use !== "position"
 
-export const markText = ({ writer, isOfNode, use, mode, leaseMs, consumerId }: MemberMark): string =>
-  [`${writer}--${mode}`, 1, isOfNode ? "node" : "gateway", use, leaseMs, consumerId].join(":")
+/** The field of the writer ends with the mode of the polls. Polls with positions have none. */
+export function markText({ writer, isOfNode, use, gathers, leaseMs, consumerId }: MemberMark): string {
+  const mode = use === "position" ? "" : gathers ? "--holdOff" : "--holdOn"
+  const word = use === "plain" && !gathers ? sharedWord : use
+  return [writer + mode, 1, isOfNode ? "node" : "gateway", word, leaseMs, consumerId].join(":")
+}
 
-/** Undefined: the rack is no mark of this version. */
+/** Undefined: the rack is no mark of this version. The further modes of 0.6 have no `"hold": false`, so they hold. */
 export function parseMark(rack: string | null): MemberMark | undefined {
   const [, writer, place, word, lease, consumerId] =
     /^([\w-]+):1:(\w+):(\w+):(\d{4,7}):([\w-]+)$/.exec(rack ?? "") ?? []
-  const use = uses.find((each) => each === word)
-  const mode = pollModes.find((each) => writer?.endsWith(`--${each}`))
-  return (
-    use && { writer: writer!, isOfNode: place === "node", use, mode, leaseMs: Number(lease), consumerId: consumerId! }
-  )
+  const use = word === sharedWord ? "plain" : uses.find((each) => each === word)
+  if (use === undefined) return undefined
+  const gathers = writer!.endsWith("--holdOff")
+  return { writer: writer!, isOfNode: place === "node", use, gathers, leaseMs: Number(lease), consumerId: consumerId! }
 }

@@ -167,7 +167,7 @@ if (isLong)
     await store()
     // The coordinator starts before the short life of the token begins.
     await curl(`${url}/groups/g`, ...admin)
-    await curl(`${url}/consumers/g/subscribe`, ...json({ topics: ["t"] }), ...bearer("admin", 4))
+    await curl(`${url}/consumers/g/subscribe`, ...json({ topics: ["t"], hold: false }), ...bearer("admin", 4))
     assert.match(await poll(bearer("admin", 4)), /"offset":0/)
     assert.match(
       await curl(`${url}/topics/t/stream`, "--max-time", "15", ...bearer("admin", 4)),

@@ -108,7 +108,7 @@ const sameWork: readonly (readonly [string, object | undefined, (client: ClientC
 const memberSteps = [
   ["POST /consumers/{group}/subscribe", { topics: ["t"] }],
   ["GET /consumers/{group}/poll"],
-  ["POST /consumers/{group}/offsets"],
+  ["POST /consumers/{group}/offsets", { offsets: { t: { 0: 0 } } }],
   ["POST /consumers/{group}/seek", { topic: "t", partition: 0, offset: 0 }],
   ["GET /consumers/{group}/{consumerId}"],
   ["DELETE /consumers/{group}/{consumerId}"],

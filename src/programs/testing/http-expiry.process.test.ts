@@ -21,7 +21,7 @@ async function store(broker: Broker, valueText: string): Promise<void> {
 }
 
 async function consume(broker: Broker): Promise<string> {
-  await call(broker, "/consumers/g/subscribe", { topics: ["t"] })
+  await call(broker, "/consumers/g/subscribe", { topics: ["t"], hold: false })
   const { messages } = await call(broker, "/consumers/g/poll?value=text&timeout_ms=30000")
   assert.equal((await call(broker, "/consumers/g/offsets", {})).status, 200)
   return messages.map(({ valueText }) => valueText).join()

@@ -57,7 +57,7 @@ test("groups can be listed, described, and deleted if they have no members", () 
     await g.refused(g.ask("DELETE", "/groups/g"), 404, "group")
     const { consumer_id: id } = (await g.post("/consumers/g/subscribe", { topics: ["t"] })).json
     assert.equal((await g.get("/consumers/g/poll?timeout_ms=10000")).json.messages.length, 1)
-    await g.post("/consumers/g/offsets", {})
+    await g.post("/consumers/g/offsets", { offsets: { t: { 0: 1 } } })
     const { groups } = (await g.get("/groups")).json
     assert.deepEqual(
       (groups as { group: string }[]).map(({ group }) => group),

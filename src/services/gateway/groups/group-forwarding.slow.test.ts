@@ -52,7 +52,7 @@ for (const how of everyNth(2, ["kill", "stop"] as const)) {
 test("a long lease and an uncommitted seek survive a move of the group", () =>
   withBalancedNodes(async (nodes) => {
     await nodes.store(2)
-    const query = `consumer_id=${(await subscribe(nodes, { lease_ms: 100_000 })).consumer_id}`
+    const query = `consumer_id=${(await subscribe(nodes, { lease_ms: 100_000, hold: false })).consumer_id}`
     await pollAll(nodes, query)
     await nodes.call(`/consumers/g/seek?${query}`, { topic: "t", partition: 0, offset: 1 })
     await nodes.end(await nodes.coordinator(), "stop")
@@ -87,9 +87,9 @@ test("the records of a response that any node could not write come again", () =>
     assert.equal(new Set(await pollAll(nodes)).size, 2 * partitionCount)
   }))
 
-test("a response that a hanging node has not passed on comes again, also before the first commit", () =>
+test("without holds, a response that a hanging node has not passed on comes again", () =>
   withBalancedNodes(async (nodes) => {
-    await subscribe(nodes)
+    await subscribe(nodes, { hold: false })
     const home = await nodes.coordinator()
     const entry = (home % 3) + 1
     void nodes.running.get(entry)!.g.get("/consumers/g/poll?timeout_ms=30000")
@@ -101,20 +101,16 @@ test("a response that a hanging node has not passed on comes again, also before 
     assert.equal(new Set(await pollAll(nodes)).size, partitionCount)
   }))
 
-for (const polls of everyNth(2, [1, 2]))
-  test(`what a first commit of ${polls} polls has decided survives the loss of the group's node`, () =>
-    withBalancedNodes(async (nodes) => {
-      await nodes.call("/topics/t/messages/batch", { messages: new Array(9).fill({ partition: 0, value: "" }) })
-      await subscribe(nodes)
-      const poll = async () => (await nodes.call("/consumers/g/poll?max_records=1&timeout_ms=5000")).messages
-      for (let count = 0; count < polls; count++) await poll()
-      await nodes.call("/consumers/g/offsets", {})
-      await poll()
-      await nodes.end(await nodes.coordinator(), "kill")
-      await nodes.call("/consumers/g/offsets", {})
-      if (polls > 1) await nodes.call("/consumers/g/offsets", commitOf(await poll()))
-      assert.deepEqual([(await poll()).length, (await poll()).length], [1, polls - 1])
-    }))
+test("a subscription without holds stays so after the loss of the group's node", () =>
+  withBalancedNodes(async (nodes) => {
+    await nodes.call("/topics/t/messages/batch", { messages: new Array(9).fill({ partition: 0, value: "" }) })
+    await subscribe(nodes, { hold: false })
+    const poll = async () => placesOf((await nodes.call("/consumers/g/poll?max_records=1&timeout_ms=5000")).messages)
+    await poll()
+    await nodes.call("/consumers/g/offsets", {})
+    await nodes.end(await nodes.coordinator(), "kill")
+    assert.deepEqual([await poll(), await poll()], [["0/1"], ["0/2"]])
+  }))
 
 const recordsEach = 40
 

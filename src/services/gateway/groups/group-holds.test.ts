@@ -49,18 +49,24 @@ rule(
   },
 )
 
-rule("a single worker that subscribes again after a lost response skips nothing", { workers: 1 }, async (worker) => {
-  assert.deepEqual([await worker.offsets(), await worker.offsets()].flat(), [0, 1, 2, 3, 4, 5, 6, 7])
-  await worker.subscribe()
-  await worker.commit(4)
-  assert.equal((await worker.offsets(`timeout_ms=${2 * leaseMs}`))[0], 4)
-})
+for (const more of [{}, { name: "worker" }])
+  for (const hasId of [false, true])
+    rule(
+      `the records of a first poll that has failed come again (${JSON.stringify({ ...more, hasId })})`,
+      { workers: 0 },
+      async (worker) => {
+        const { consumer_id: id } = await worker.subscribe(more)
+        const query = hasId ? `consumer_id=${id}` : ""
+        assert.deepEqual([await worker.offsets(query), await worker.offsets(query)], [[0, 1, 2, 3], []])
+        assert.equal((await worker.offsets(`${query}&timeout_ms=${2 * leaseMs}`))[0], 0)
+      },
+    )
 
-rule("overlapping polls of one subscription are those of several workers", { workers: 1 }, async (worker) => {
-  await worker.seek(10)
-  await Promise.all([worker.poll(), worker.poll()])
-  await worker.seek(0)
-  assert.deepEqual([await worker.offsets(), await worker.offsets()], [[0, 1, 2, 3], []])
+rule("a worker that restarts with its name gets its held records at once", { workers: 0 }, async (worker) => {
+  for (const _ of [1, 2]) {
+    await worker.subscribe({ name: "worker" })
+    assert.deepEqual(await worker.offsets(), [0, 1, 2, 3])
+  }
 })
 
 rule("a response that cannot be written holds nothing", {}, async (worker, g) => {
@@ -70,18 +76,12 @@ rule("a response that cannot be written holds nothing", {}, async (worker, g) =>
   assert.deepEqual(await worker.offsets(), [0, 1, 2, 3])
 })
 
-rule(
-  "a commit without offsets is refused when several workers poll under one host name",
-  { partitions: 3 },
-  async (worker, g) => {
-    const other = workerAt(g, "127.0.0.1")
-    const [own] = [await worker.poll(), await other.poll()]
-    assert.deepEqual(await worker.call("offsets", {}), commitOf(own))
-    await worker.poll()
-    await worker.poll()
-    await g.refused(g.post("/consumers/g/offsets"), 409, "consumer_id")
-  },
-)
+rule("a commit without offsets is refused while polls hold", { workers: 0 }, async (worker, g) => {
+  const { consumer_id } = await worker.subscribe()
+  await worker.poll()
+  for (const body of [undefined, { consumer_id }]) await g.refused(g.post("/consumers/g/offsets", body), 400, "offsets")
+  assert.equal((await g.get("/groups/g/lag")).json.total_lag, 10)
+})
 
 rule(
   "a seek moves an empty group, and no commit of earlier records undoes it in a running one",
@@ -121,16 +121,6 @@ rule("a held partition goes to another member only after its commit", { partitio
   )
 })
 
-rule("a worker never gets the records of topics that another one has subscribed to", {}, async (worker, g) => {
-  await g.t.createTopic("u")
-  await worker.poll()
-  const { consumer_id: id } = await worker.subscribe({ topics: ["u"] })
-  await g.refused(g.get("/consumers/g/poll"), 409, "consumer_id")
-  await g.ask("DELETE", `/consumers/g/${id}`)
-  await worker.commit(4)
-  assert.deepEqual(await worker.offsets(), [4, 5, 6, 7])
-})
-
 rule("separate gateways skip no record, and say what to send", { workers: 1 }, async (worker, g) => {
   const other = g.another().g
   const unknown = await g.refused(other.get("/consumers/g/poll"), 404, "consumer_id")
@@ -157,20 +147,6 @@ rule(
   },
 )
 
-rule(
-  "a restarted worker that commits without offsets continues after the lease",
-  { partitions: 6, workers: 1 },
-  async (worker, g) => {
-    await worker.poll()
-    await worker.subscribe()
-    for (let polls = 0; (await g.get("/groups/g/lag")).json.total_lag !== 0; polls++) {
-      assert.ok(polls < 40, "the group does not advance")
-      if ((await worker.poll()).length > 0) await g.post("/consumers/g/offsets")
-      await g.t.passTime(500)
-    }
-  },
-)
-
 rule("the uncommitted records of a deleted worker go to its successor", { workers: 0 }, async (worker, g) => {
   const { consumer_id: id } = await worker.subscribe()
   await worker.poll()
@@ -179,18 +155,8 @@ rule("the uncommitted records of a deleted worker go to its successor", { worker
   assert.deepEqual(await worker.offsets(), [0, 1, 2, 3])
 })
 
-rule(
-  "a group still has several workers if only one of them subscribes after the end of their member",
-  {},
-  async (worker, g) => {
-    await worker.poll()
-    await g.t.passTime(2 * leaseMs)
-    await worker.subscribe()
-    assert.deepEqual([await worker.offsets(), await worker.offsets()], [[0, 1, 2, 3], []])
-  },
-)
-
-rule("the commit of a single worker does not undo a seek", { workers: 1 }, async (worker) => {
+rule("the commit of a worker without holds does not undo a seek", { workers: 0 }, async (worker) => {
+  await worker.subscribe({ hold: false })
   await worker.poll()
   await worker.seek(1)
   assert.deepEqual((await worker.commit(4)).offsets, { t: { 0: 1 } })
@@ -198,50 +164,22 @@ rule("the commit of a single worker does not undo a seek", { workers: 1 }, async
   assert.deepEqual((await worker.commit(4)).offsets, { t: { 0: 4 } })
 })
 
-rule(
-  "after a deploy with other topics, the new workers continue before the old lease ends, as one member",
-  { workers: 0 },
-  async (worker, g) => {
-    await g.t.createTopic("u")
-    await worker.subscribe({ lease_ms: 60_000 })
-    await worker.call("offsets", commitOf(await worker.poll()))
-    for (let seconds = 0; ; seconds++, await g.t.passTime(1000)) {
-      await worker.subscribe({ topics: ["t", "u"] })
-      assert.ok(seconds < 15 && ((await g.get("/groups/g")).json.members as unknown[]).length <= 2)
-      const { status, json } = await g.get("/consumers/g/poll")
-      if (status === 200) return assert.equal(json.messages[0]?.offset, 4)
-    }
-  },
-)
-
-rule("a first commit after one poll makes the polls hold", { workers: 1 }, async (worker) => {
-  await worker.poll()
-  await worker.commit(4)
-  assert.deepEqual([await worker.offsets(), await worker.offsets()], [[4, 5, 6, 7], []])
+rule("the seek of a worker with an id does not wait for its own hold", { workers: 0 }, async (worker) => {
+  const { consumer_id } = await worker.subscribe()
+  await worker.poll(`consumer_id=${consumer_id}`)
+  await worker.call("seek", { topic: "t", partition: 0, offset: 8, consumer_id })
+  assert.deepEqual(await worker.offsets(`consumer_id=${consumer_id}`), [8, 9])
 })
 
-rule(
-  "after a first commit of several polls they continue, and the log warns once",
-  { workers: 1 },
-  async (worker, g) => {
-    for (const end of [3, 6]) {
-      for (const _ of [1, 2, 3]) await worker.call("poll?max_records=1")
-      await worker.commit(end)
-    }
-    assert.equal(
-      g.t.world.logLines.filter(({ message }) => message.includes("polls again before it commits")).length,
-      1,
-    )
-  },
-)
-
-rule("the option hold decides at once, also after a restart", { workers: 0 }, async (worker) => {
-  await worker.subscribe({ hold: true })
+rule("the newest subscription decides whether polls hold", { workers: 0 }, async (worker) => {
+  await worker.subscribe()
   assert.deepEqual([await worker.offsets(), await worker.offsets()], [[0, 1, 2, 3], []])
   await worker.subscribe({ hold: false })
   assert.deepEqual(await worker.offsets(), [0, 1, 2, 3])
   await worker.commit(4)
   assert.deepEqual([await worker.offsets(), await worker.offsets()].flat(), [4, 5, 6, 7, 8, 9])
+  await worker.subscribe()
+  assert.equal((await worker.offsets(`timeout_ms=${2 * leaseMs}`))[0], 4)
 })
 
 rule("a worker that gathers but gets holds is told what to send, and gets more after the lease", {}, async (worker) => {
@@ -285,8 +223,9 @@ rule("a wrong offset does not stop the other partitions of a commit", { partitio
 for (const leases of [0, 2])
   rule(
     `a look at the last record skips nothing for the next worker, ${leases} leases later`,
-    { workers: 1 },
+    { workers: 0 },
     async (worker, g) => {
+      await worker.subscribe({ hold: false })
       await worker.seek(9)
       assert.deepEqual(await worker.offsets(), [9])
       await g.t.passTime(leases * leaseMs)
@@ -295,62 +234,31 @@ for (const leases of [0, 2])
     },
   )
 
-rule(
-  "with the option hold, other topics are refused until the workers have ended",
-  { workers: 0 },
-  async (worker, g) => {
-    await g.t.createTopic("u")
-    await worker.subscribe({ hold: true })
-    await g.refused(g.post("/consumers/g/subscribe", { topics: ["u"] }), 409, "consumer_id")
-    assert.deepEqual(await worker.offsets(), [0, 1, 2, 3])
-    await g.t.passTime(2 * leaseMs)
-    await worker.subscribe({ topics: ["u"] })
-  },
-)
-
-for (const isStray of [true, false])
-  rule(
-    isStray ? "one stray subscription does not take a group over" : "two services with other topics get no records",
-    { workers: 1 },
-    async (worker, g) => {
-      await g.t.createTopic("u")
-      await worker.call("offsets", commitOf(await worker.poll()))
-      await worker.subscribe({ topics: ["u"] })
-      const topics = new Set<unknown>()
-      for (let seconds = 0; seconds < 30; seconds += 2, await g.t.passTime(2000))
-        for (const topic of isStray ? ["t"] : ["t", "u"]) {
-          const { status, json } = await g.get("/consumers/g/poll?timeout_ms=0")
-          if (status === 404) await worker.subscribe({ topics: [topic] })
-          assert.ok(isStray || status !== 200)
-          for (const message of json.messages ?? []) topics.add(message.topic)
-        }
-      assert.deepEqual([...topics], isStray ? ["t"] : [])
-    },
-  )
-
-rule("holds last through a deploy that deletes the old subscription", { workers: 0 }, async (worker, g) => {
-  const { consumer_id: id } = await worker.subscribe()
-  await worker.call("offsets", commitOf(await worker.poll()))
-  await worker.subscribe()
-  await g.ask("DELETE", `/consumers/g/${id}`)
-  assert.deepEqual([await worker.offsets(), await worker.offsets()], [[4, 5, 6, 7], []])
+rule("other topics are refused until the workers have ended", { workers: 1 }, async (worker, g) => {
+  await g.t.createTopic("u")
+  await worker.poll()
+  await g.refused(g.post("/consumers/g/subscribe", { topics: ["u"] }), 409, "consumer_id")
+  await worker.commit(4)
+  assert.deepEqual(await worker.offsets(), [4, 5, 6, 7])
+  await g.t.passTime(2 * leaseMs)
+  await worker.subscribe({ topics: ["u"] })
 })
 
-rule(
-  "a commit without offsets passes an earlier poll only if its records have come twice",
-  { workers: 1 },
-  async (worker) => {
-    await worker.call("offsets", commitOf(await worker.poll()))
-    for (const offsets of [{}, { t: { 0: 6 } }]) {
-      await worker.poll(`timeout_ms=${2 * leaseMs}`)
-      await worker.poll()
-      assert.deepEqual(await worker.call("offsets", {}), { offsets })
-    }
-  },
-)
+rule("of two services that subscribe before the first poll, only the first gets records", {}, async (worker, g) => {
+  await g.t.createTopic("u")
+  await worker.subscribe({ topics: ["u"] })
+  await g.refused(g.get("/consumers/g/poll"), 404, "consumer_id")
+  await g.refused(g.post("/consumers/g/subscribe", { topics: ["u"] }), 409, "consumer_id")
+  for (const _ of [1, 2]) {
+    await worker.subscribe()
+    await g.t.passTime(0.6 * leaseMs)
+  }
+  assert.deepEqual(await worker.offsets(), [0, 1, 2, 3])
+})
 
 rule("holds return when a subscription without them is deleted", { workers: 0 }, async (worker, g) => {
-  await worker.subscribe({ hold: true })
+  await worker.subscribe()
+  await worker.poll()
   await g.ask("DELETE", `/consumers/g/${(await worker.subscribe({ hold: false })).consumer_id}`)
   assert.deepEqual([await worker.offsets(), await worker.offsets()], [[0, 1, 2, 3], []])
 })
@@ -359,6 +267,6 @@ rule("a slow worker must subscribe again if other topics have taken over meanwhi
   await g.t.createTopic("u")
   const messages = await worker.poll()
   await g.t.passTime(2 * leaseMs)
-  await worker.subscribe({ topics: ["u"], hold: true })
+  await worker.subscribe({ topics: ["u"] })
   await g.refused(g.post("/consumers/g/offsets", commitOf(messages)), 404, "consumer_id")
 })

@@ -1,38 +1,26 @@
 /** Carries out polls, commits and seeks without a position, as `poll-ledger.ts` decides. */
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import type { Env, Timer } from "../../../core/env/env.js"
-import { pause, resultWithin } from "../../../core/env/waiting.js"
-import { gatherAdvice, type PollMode } from "../../../core/protocol/member-mark.js"
+import { resultWithin } from "../../../core/env/waiting.js"
+import { gatherAdvice } from "../../../core/protocol/member-mark.js"
 import type { StoredOffset } from "./client-group-consumer.js"
-import { beingPolled, whichConsumer } from "./group-problems.js"
+import { beingPolled, missingOffsets } from "./group-problems.js"
 import type { GroupSession } from "./group-session.js"
 import { noteText, parseNote } from "./offset-notes.js"
 import { nameOf, type Offset, type Partition } from "./partitions.js"
 import { isBlocked, type LedgerHost, Poll, PollLedger, type Progress } from "./poll-ledger.js"
 import { type PollOptions, takeRecords } from "./poll-turns.js"
 import type { SlowPolls } from "./slow-polls.js"
-import { UnnamedCommits } from "./unnamed-commits.js"
 
 export interface PlainPollOptions<T> extends PollOptions {
-  /** The header Host. */
-  readonly host: string
-  readonly hasId: boolean
   /** Converts the records for the response. */
   convert(records: readonly ConsumerRecord[]): T | Promise<T>
   /** See `GroupForwarding.confirmation`. */
   confirmation(): Promise<true> | undefined
 }
 
-/** How long after its lease a worker is expected to continue without a new subscription, if its member has ended. */
-const sharedAfterLeaseMs = 600_000
 const confirmationMsMax = 1000
 const lateWarning = `an HTTP worker has not committed its records within the lease, so other polls can get them. ${gatherAdvice}`
-const heldWarning =
-  "a poll has come while an earlier one holds records, so it gets none of their partitions until they are committed " +
-  `or the lease ends. ${gatherAdvice}`
-const lossWarning =
-  "an HTTP worker polls again before it commits. If it has missed a response, or shares its subscription, a commit " +
-  'skips records. Subscribe with "hold": true to prevent that, or with "hold": false if one worker gathers polls'
 
 /** The signal of a forwarded poll outlives the member, and must not keep it in memory. */
 const onLoss = (signal: AbortSignal, open: { ledger?: PollLedger }, poll: Poll): void =>
@@ -42,13 +30,10 @@ export class GroupPolls implements LedgerHost {
   readonly ledger: PollLedger
   /** `close` empties it. */
   readonly #open: { ledger?: PollLedger }
-  readonly #unnamed: UnnamedCommits
   /** The partitions that the group wants back. They get no new hold. */
   #wanted = new Map<string, Partition>()
-  /** The last poll, and without holds the confirmation of its forwarding node. */
-  #lastPoll: Poll | undefined
-  #confirmed: Promise<true> | undefined
-  readonly #warned = new Set<string>()
+  /** Without holds: the last poll with records, and the confirmation of its forwarding node. */
+  #last: { readonly poll: Poll; readonly confirmed: Promise<true> | undefined } | undefined
   #timer: Timer | undefined
   /** The partitions of each request that waits for a write. */
   readonly #writing = new Set<ReadonlySet<Progress>>()
@@ -59,11 +44,10 @@ export class GroupPolls implements LedgerHost {
     private readonly env: Env,
     private readonly session: GroupSession,
     slow: SlowPolls,
-    mode: PollMode,
+    gathers: boolean,
   ) {
-    this.ledger = new PollLedger(env.clock, this, slow, mode)
+    this.ledger = new PollLedger(env.clock, this, slow, gathers)
     this.#open = { ledger: this.ledger }
-    this.#unnamed = new UnnamedCommits(env.clock)
   }
 
   leaseMs(): number {
@@ -99,13 +83,12 @@ export class GroupPolls implements LedgerHost {
     const polls = new Map<number, Poll>()
     for (const { committed, metadata, ...partition } of stored) {
       const { hold, seek } = parseNote(metadata)
-      if (seek?.memberId === this.session.memberId) ledger.seek({ ...partition, offset: seek.offset }, false)
+      if (seek?.memberId === this.session.memberId) ledger.seek({ ...partition, offset: seek.offset }, false, false)
       const each = Object.assign(ledger.of(partition), { readUpTo: Number.POSITIVE_INFINITY })
       if (hold === undefined) continue
       const leftMs = Math.min(this.leaseMs(), hold.endsAtMs - this.env.clock.wallMs())
       const poll = polls.get(hold.endsAtMs) ?? ledger.extend(new Poll(), leftMs)
       polls.set(hold.endsAtMs, poll)
-      if (poll.endsMs >= (this.#lastPoll?.endsMs ?? 0)) this.#lastPoll = poll
       poll.records += Math.max(0, hold.end - committed)
       ledger.set(Object.assign(each, { from: committed, end: hold.end }), hold.isVoid ? "void" : "held", poll)
     }
@@ -115,50 +98,40 @@ export class GroupPolls implements LedgerHost {
   /** Ends the holds whose lease is over, and waits for the next. Call it when there may be a new one. */
   expire(): void {
     const partitions = this.ledger.expire().map(nameOf).join(", ")
-    if (partitions !== "") this.#warn(lateWarning, { partitions, leaseMs: this.leaseMs() })
+    if (partitions !== "") this.warn(lateWarning, { partitions, leaseMs: this.leaseMs() })
     const leftMs = Math.min(...this.ledger.uncommitted.filter(isBlocked).map((each) => this.#leftMs(each)))
     this.#timer?.cancel()
     if (Number.isFinite(leftMs)) this.#timer = this.env.timers.after(Math.max(1, leftMs), () => this.expire())
   }
 
-  warnOnce(line: string): void {
-    if (!this.#warned.has(line)) this.#warn(line)
-    this.#warned.add(line)
-  }
-
-  #warn(line: string, fields = {}): void {
+  warn(line: string, fields: object = {}): void {
     this.env.log.log("warn", line, { group: this.session.subscription.group, ...fields })
   }
 
   /** Errors: Problem 409; those of the consumer and of `convert`. */
   async poll<T>(options: PlainPollOptions<T>): Promise<T> {
     const { ledger, session } = this
-    const { host, signal, convert } = options
-    const [last, confirmed] = [this.#lastPoll!, this.#confirmed]
-    this.#confirmed = undefined
-    if (confirmed && !(await resultWithin(this.env.timers, confirmationMsMax, confirmed))) ledger.lost(last)
+    const { signal, convert } = options
+    const last = this.#last
+    this.#last = undefined
+    if (last?.confirmed && !(await resultWithin(this.env.timers, confirmationMsMax, last.confirmed)))
+      ledger.lost(last.poll)
     while (!session.turns.isIdle && !session.turns.isAwaited) await session.turns.endAll()
-    if (!session.turns.isIdle && ledger.isAlone && session.use === "plain" && !options.hasId) ledger.on("others")
     if (!session.turns.isIdle && !ledger.holds) throw beingPolled()
-    if (ledger.isAlone && ledger.held.size > 0) this.warnOnce(heldWarning)
-    const hasOpenPoll = [...ledger.polls].some((each) => each.host === host)
-    const isAdmitted = ledger.isAlone || this.#unnamed.admitsPoll(host, hasOpenPoll, session.leaseMs)
-    const poll = new Poll(host, ledger.isAlone ? [...session.subscriptions.keys()].at(-1) : undefined)
+    const poll = new Poll(session.onlyId)
     ledger.polls.add(poll)
     try {
       this.expire()
-      if (!isAdmitted) await pause(this.env.timers, options.timeoutMs, signal)
-      const records = (isAdmitted && (await session.turns.run(options, (left) => this.#take(poll, left)))) || []
+      const records = (await session.turns.run(options, (left) => this.#take(poll, left))) ?? []
       await session.settle()
       const [converted] = await Promise.all([convert(records), records.length > 0 && ledger.holds && this.#store()])
       if (signal.aborted || !poll.isIntact) {
         ledger.lost(poll)
         return await convert([])
       }
-      if (ledger.responded(poll) && ledger.mode === "undecided") this.warnOnce(lossWarning)
-      this.#lastPoll = poll
+      ledger.responded(poll)
       if (records.length === 0) return converted
-      if (!ledger.holds) this.#confirmed = options.confirmation()
+      if (!ledger.holds) this.#last = { poll, confirmed: options.confirmation() }
       onLoss(signal, this.#open, poll)
       this.expire()
       return converted
@@ -177,34 +150,25 @@ export class GroupPolls implements LedgerHost {
       const offsets = part.map(({ offset }) => Number(offset))
       return part.slice(0, ledger.take(poll, part[0]!, offsets))
     }
+    const isAlone = !ledger.holds || (poll.owner !== undefined && ledger.polls.size === 1)
     const wantsMore = (): boolean =>
-      ledger.isAlone || poll.firsts.size < Math.floor(consumer.assignment.length / (ledger.polls.size + 1))
+      isAlone || poll.firsts.size < Math.floor(consumer.assignment.length / (ledger.polls.size + 1))
     return takeRecords(consumer, { ...options, max: Math.min(options.max, ledger.slow.recordsMax) }, keep, wantsMore)
   }
 
-  /** Returns where the partitions continue. Errors: Problem 400, 409; those of the consumer. */
-  async commit(named: readonly Offset[] | undefined, host: string, releases: boolean): Promise<Offset[]> {
-    this.#unnamed.hasNamedCommits ||= named !== undefined && this.ledger.holds
+  /**
+   * Returns where the partitions continue. Only a worker without holds may omit the offsets, which then mean all that
+   * it has polled. Errors: Problem 400, 409; those of the consumer.
+   */
+  async commit(named: readonly Offset[] | undefined, releases: boolean): Promise<Offset[]> {
+    if (named === undefined && this.ledger.holds) throw missingOffsets()
     const offsets =
-      named ?? this.#polledUnder(host).map(({ topic, partition, end }) => ({ topic, partition, offset: end }))
+      named ?? this.ledger.uncommitted.map(({ topic, partition, end }) => ({ topic, partition, offset: end }))
     const results = this.ledger.commit(offsets, releases)
     this.expire()
     await this.#store()
     await this.session.settle()
     return results
-  }
-
-  /** Returns what a commit without offsets means. Errors: Problem 409. */
-  #polledUnder(host: string): Progress[] {
-    const { holds, held, uncommitted, isAlone } = this.ledger
-    if (!holds) return uncommitted
-    // An earlier response may have been lost. If its records have come twice, the worker probably gathers polls.
-    if (isAlone) return [...held].filter(({ poll, lateEnd }) => poll === this.#lastPoll || lateEnd !== undefined)
-    if (this.#unnamed.admitsCommit(host, this.leaseMs())) return [...held].filter(({ poll }) => poll!.host === host)
-    throw whichConsumer(
-      `several workers poll ${this.session.subscription.group}, so it is not known which records this one has handled. ${gatherAdvice}`,
-      'send {"offsets": {topic: {partition: offset of the last record + 1}}}, or ',
-    )
   }
 
   /** Without holds the seek is only noted, for a node that continues the member. Errors: those of the consumer. */
@@ -213,7 +177,7 @@ export class GroupPolls implements LedgerHost {
     const stored = this.ledger.holds ? [] : await consumer.renew()
     const committed = stored.find((each) => nameOf(each) === nameOf(target))?.committed ?? -1
     const { holds } = this.ledger
-    this.ledger.seek(target, isPlain)
+    this.ledger.seek(target, isPlain, !isPlain && this.session.onlyId !== undefined)
     const metadata = noteText({ seek: { memberId, offset: target.offset } })
     if (holds) await this.#store()
     else if (committed >= 0) await consumer.commit([{ ...target, offset: BigInt(committed), metadata }])
@@ -261,14 +225,13 @@ export class GroupPolls implements LedgerHost {
   }
 
   async #write(): Promise<void> {
-    const { unstored, isAlone } = this.ledger
+    const { unstored } = this.ledger
     const [wallMs, nowMs] = [this.env.clock.wallMs(), this.env.clock.monotonicMs()]
-    const sharedUntilMs = isAlone ? undefined : Math.ceil(wallMs) + this.leaseMs() + sharedAfterLeaseMs
     const all = [...unstored]
     const offsets = all.map(([{ topic, partition, state, end, poll }, offset]) => {
       const endsAtMs = Math.ceil(wallMs + Math.min(this.leaseMs(), (poll?.endsMs ?? 0) - nowMs))
       const hold = state === "held" || state === "void" ? { end, endsAtMs, isVoid: state === "void" } : undefined
-      return { topic, partition, offset: BigInt(offset), metadata: noteText({ sharedUntilMs, hold }) }
+      return { topic, partition, offset: BigInt(offset), metadata: noteText({ hold }) }
     })
     this.#nextWrite = undefined
     unstored.clear()

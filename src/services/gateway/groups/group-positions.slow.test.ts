@@ -88,9 +88,9 @@ for (const protocols of ["classic,consumer", "classic"])
     protocols,
   )
 
-rule("without a position, records of a response that was not written come again and are not committed", async (g) => {
+rule("without holds, records of a response that was not written come again and are not committed", async (g) => {
   await store(g, "abcdef")
-  await subscribe(g)
+  await subscribe(g, { hold: false })
   const poll = async (options = {}) => lettersOf(await g.get("/consumers/g/poll?value=text&max_records=2", options))
   const connection = new AbortController()
   assert.deepEqual([await poll(), await poll(connection)], ["ab", "cd"])
@@ -211,10 +211,10 @@ rule("a position counts only unchanged, for its consumer, and for the topic in w
   await g.refused(g.post("/consumers/g/offsets", { position, consumer_id: (await subscribe(g)).id }), 400, "position")
 })
 
-rule("without a position, a removed member commits nothing, and joins again at the committed offsets", async (g) => {
+rule("without holds, a removed member commits nothing, and joins again at the committed offsets", async (g) => {
   const other = g.another().g
   await store(g, "ab")
-  const { id } = await subscribe(g)
+  const { id } = await subscribe(g, { hold: false })
   assert.equal(lettersOf(await g.get("/consumers/g/poll?value=text")), "ab")
   await other.ask("DELETE", `/consumers/g/${id}`)
   await g.t.passTime(10_000)

@@ -24,6 +24,13 @@ export const missingPosition = (): Problem =>
     "add the position of the last response",
   )
 
+export const missingOffsets = (): Problem =>
+  badField(
+    "offsets",
+    "the commit has no offsets, so it is not known which of the polled records were handled; nothing is committed",
+    'send {"offsets": {topic: {partition: offset of the last handled record + 1}}}, or poll and commit with a position',
+  )
+
 export const unknownConsumer = (group: string, consumerId?: string): Problem =>
   new Problem({
     status: 404,

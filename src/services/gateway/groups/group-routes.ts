@@ -19,7 +19,6 @@ import { commitAt, placesAt, pollAt, positionOf, toCommit } from "./group-positi
 import type { GroupSession } from "./group-session.js"
 import { type GroupCall, joinWaitMsMax } from "./group-sessions.js"
 import { type GroupRequest, sessionFor, subscribe, unsubscribe } from "./group-subscriptions.js"
-import { noteText, parseNote } from "./offset-notes.js"
 import { nameOf, type Offset, type Partition } from "./partitions.js"
 import { pollTimeoutMsMax } from "../limits.js"
 import { consumerIdIn, positionText } from "./position-token.js"
@@ -112,9 +111,9 @@ const partitionSchema = v.pipe(
 const assignedSchema = v.array(v.strictObject({ topic: v.string(), partition: v.pipe(v.number(), v.integer()) }))
 const replacedProblem = "another consumer with the same name has replaced this one"
 const consumerProblems = {
-  400: "a field is invalid: `field` names it; nothing is committed",
+  400: "a field is invalid or missing: `field` names it; nothing is committed",
   404: "the consumer no longer exists; subscribe again",
-  409: `the lease of the records has ended, or the request must name its consumer or offsets, or the group is rebalancing, or another request polls this consumer, or ${replacedProblem}`,
+  409: `the lease of the records has ended, or the request must name its consumer, or the group is rebalancing, or another request polls this consumer, or ${replacedProblem}`,
   503: "no broker can be reached",
 }
 
@@ -171,9 +170,7 @@ export function groupRoutes(services: Services): Route[] {
     for (const each of wanted) slow?.forgetOthers(each, topics.find(({ name }) => name === each.topic)?.topicId)
     const late = wanted.filter((each) => slow?.has(each, Number(stored.get(nameOf(each))?.offset ?? -1)))
     slow?.committed(wanted, false)
-    const metadataOf = (each: Offset): string =>
-      noteText({ sharedUntilMs: parseNote(stored.get(nameOf(each))?.metadata ?? "").sharedUntilMs })
-    const offsets = late.map((each) => ({ ...toCommit(each), metadata: metadataOf(each) }))
+    const offsets = late.map(toCommit)
     if (late.length === 0 || (await admin.alterGroupOffsets(call.group, offsets)).some(({ error }) => error))
       throw unknownConsumer(call.group)
     return offsetsAnswer(late)
@@ -258,7 +255,7 @@ export function groupRoutes(services: Services): Route[] {
         name: consumerNameSchema,
         hold: flag(
           "hold",
-          "Whether a poll holds its partitions until its records are committed. Write false only for a single worker that commits after several polls. Default: the subscriptions and the first commit decide.",
+          "Whether a poll holds its partitions until its records are committed. Write false only for a single worker that commits after several polls. Default: true.",
         ),
         from: v.optional(v.picklist(["earliest", "latest"], "from: write earliest or latest"), "earliest"),
         lease_ms: v.optional(
@@ -293,7 +290,7 @@ export function groupRoutes(services: Services): Route[] {
         const groupProtocol = await protocolToJoin(admin, group)
         const { name, from, lease_ms: leaseMs, isolation, hold } = body
         const subscribedMs = Math.floor(env.clock.wallMs())
-        const options = { from, leaseMs, isolation, subscribedMs, hold }
+        const options = { from, leaseMs, isolation, subscribedMs, gathers: hold === false }
         const consumerId = user.ids.create(group, name, options)
         await subscribe(groups, callOf(context, group), { ...options, consumerId, group, name, topics, groupProtocol })
         const position = positionText(consumerId, new Map())
@@ -308,7 +305,7 @@ export function groupRoutes(services: Services): Route[] {
       tag: "Consume",
       summary: "Read the next records",
       description:
-        "Responds when there are records, or with none after timeout_ms. No record is committed. With `hold` in the subscription, a poll without `consumer_id` and `position` holds the partitions of its records until they are committed or lease_ms is over. Such a poll can be repeated, and so can one with `position`. If another one fails, subscribe again, so that its records are not skipped. `state` is `unassigned` if the consumer has no partitions, `reading` if there may be more records, `assigned_read` if it has read its partitions but has not all of its topics, and `all_read` if it has read all partitions of its topics. With Accept: application/x-ndjson the state and the position are in the headers Consumer-State and Consumer-Position.",
+        "Responds when there are records, or with none after timeout_ms. No record is committed. A poll without `position` holds the partitions of its records until they are committed or lease_ms is over, so a failed poll skips nothing. With hold: false in the subscription it holds nothing, and its caller must subscribe again after a failure. `state` is `unassigned` if the consumer has no partitions, `reading` if there may be more records, `assigned_read` if it has read its partitions but has not all of its topics, and `all_read` if it has read all partitions of its topics. With Accept: application/x-ndjson the state and the position are in the headers Consumer-State and Consumer-Position.",
       params,
       query: v.strictObject({
         max_records: v.optional(integerText("max_records", 1, pollRecordsMax)),
@@ -343,9 +340,7 @@ export function groupRoutes(services: Services): Route[] {
           const messages = await (polled === undefined
             ? session.polls.poll({
                 ...options,
-                hasId: query.consumer_id !== undefined,
                 confirmation: () => groupForwarding.confirmation(context),
-                host: hostOf(context),
                 convert: textsOf,
               })
             : textsOf(polled.records))
@@ -374,7 +369,7 @@ export function groupRoutes(services: Services): Route[] {
       tag: "Consume",
       summary: "Commit offsets",
       description:
-        "Each offset is that of the next record to read. It may be at most one more than that of the last record that this consumer has received, or the position of a seek. Without `offsets`, everything before `position` is committed, or without that everything that was polled, except for partitions that other consumers have taken over. Several workers without `consumer_id` and `position` must send `offsets`. With holds, each partition is judged by itself. Otherwise, if one offset is invalid, none is committed, but `release` leaves out the partitions that have moved.",
+        "Each offset is that of the next record to read. It may be at most one more than that of the last record that this consumer has received, or the position of a seek. With a `position` instead of `offsets`, everything before it is committed. Only a subscription with hold: false can omit both, which commits everything that was polled. With holds, each partition is judged by itself. Otherwise, if one offset is invalid, none is committed, but `release` leaves out the partitions that have moved.",
       params,
       isBodyOptional: true,
       body: strictObject({
@@ -408,7 +403,7 @@ export function groupRoutes(services: Services): Route[] {
           const places = position === undefined ? undefined : await placesAt(session, position)
           const wanted = given && (await checkOffsets(session, given, body.release === true))
           if (places !== undefined) return offsetsAnswer(await commitAt(session, places, wanted))
-          return offsetsAnswer(await session.polls.commit(wanted, hostOf(context), body.release === true))
+          return offsetsAnswer(await session.polls.commit(wanted, body.release === true))
         }
         return withConsumer(call, "commit", { ...query, ...body }, commit, () => commitLate(call, given ?? []))
       },
@@ -539,8 +534,6 @@ function offsetsAnswer(offsets: readonly Offset[]): Response {
     byTopic.set(topic, Object.assign(byTopic.get(topic) ?? {}, { [partition]: offset }))
   return jsonAnswer({ offsets: Object.fromEntries(byTopic) })
 }
-
-const hostOf = ({ req }: Context): string => req.header("host") ?? "localhost"
 
 const isAssigned = ({ assignment }: GroupConsumer, { topic, partition }: Partition): boolean =>
   assignment.some((each) => each.topic === topic && each.partition === partition)

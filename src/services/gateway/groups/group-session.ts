@@ -1,11 +1,10 @@
 /** One member of a group that HTTP callers use: its consumer, its subscriptions, and the mark for its successor. */
 import type { Env } from "../../../core/env/env.js"
-import { type MemberMark, markText, type PollMode, type Use } from "../../../core/protocol/member-mark.js"
+import { type MemberMark, markText, type Use } from "../../../core/protocol/member-mark.js"
 import type { GroupConsumer, ConsumerGroupConfig } from "./client-group-consumer.js"
 import type { ConsumerOptions } from "./consumer-ids.js"
 import { GroupPolls } from "./group-polls.js"
 import type { GroupUser } from "./group-user.js"
-import { parseNote } from "./offset-notes.js"
 import { nameOf, type Partition, type PartitionOfTopic } from "./partitions.js"
 import type { PollLedger } from "./poll-ledger.js"
 import { PollTurns } from "./poll-turns.js"
@@ -19,12 +18,11 @@ export interface Subscription extends ConsumerOptions {
   readonly name: string | undefined
   readonly topics: readonly string[]
   readonly groupProtocol: "classic" | "consumer"
-  readonly hold?: boolean | undefined
+  /** It has `"hold": false`. */
+  readonly gathers: boolean
 }
 
-export interface SessionOptions
-  extends Pick<MemberMark, "use" | "mode" | "isOfNode">,
-    Pick<Sharing, "isAdopted" | "follows"> {
+export interface SessionOptions extends Pick<MemberMark, "use" | "isOfNode">, Pick<Sharing, "isAdopted" | "follows"> {
   readonly slow: SlowPolls
 }
 
@@ -33,13 +31,7 @@ const pollIntervalMarginMs = 30_000
 /** Subscriptions that one member remembers. Older ones still count as workers, but their ids are unknown. */
 const subscriptionsMax = 100
 
-function firstMode({ hold, name }: Subscription, { use, mode }: SessionOptions): PollMode {
-  if (mode !== undefined && mode !== "several") return mode
-  if (use === "many") return "unknown"
-  if (use === "id" || use === "position") return "named"
-  if (hold !== undefined) return hold ? "holdOn" : "holdOff"
-  return name === undefined ? "undecided" : "named"
-}
+const holdsEndedWarning = 'a subscription with "hold": false has ended the holds. Several workers can now lose records'
 
 export class GroupSession implements Sharing {
   readonly memberId: string
@@ -56,9 +48,7 @@ export class GroupSession implements Sharing {
   /** Since the last plain request: the further subscriptions that have begun, and whether a poll has had an id. */
   unused: WeakSet<Subscription> = new WeakSet()
   isPolledById = false
-  /** While the group has subscriptions to other topics: since when its workers are asked to subscribe again. */
-  rollCall: { readonly sinceMs: number; isAnswered: boolean } | undefined
-  use: Exclude<Use, "many">
+  use: Use
   /** That of the newest subscription. */
   leaseMs: number
   lastUsedMs: number
@@ -76,22 +66,22 @@ export class GroupSession implements Sharing {
   #settling: Promise<void> | undefined
 
   constructor(
-    private readonly env: Env,
+    env: Env,
     readonly user: GroupUser,
     readonly subscription: Subscription,
     options: SessionOptions,
   ) {
     const { use, isAdopted, isOfNode, follows, slow } = options
     this.turns = new PollTurns(env)
-    this.polls = new GroupPolls(env, this, slow, firstMode(subscription, options))
+    this.polls = new GroupPolls(env, this, slow, subscription.gathers)
     const { consumerId, group, name, topics, from, leaseMs, groupProtocol, isolation } = subscription
     this.memberId = user.ids.memberIdOf(group, consumerId)
     this.isAdopted = isAdopted
     this.follows = follows
     this.writer = `ottla-http-${env.random.uuid()}`
     this.subscriptions.set(consumerId, subscription)
-    this.hasUnknownSubscriptions = use === "many" && !this.ledger.isAlone
-    this.use = use === "many" ? "plain" : use
+    this.hasUnknownSubscriptions = isAdopted && use === "plain" && !subscription.gathers
+    this.use = use
     this.leaseMs = leaseMs
     this.lastUsedMs = env.clock.monotonicMs()
     this.#isOfNode = isOfNode
@@ -117,8 +107,6 @@ export class GroupSession implements Sharing {
     // If the partition comes back, another consumer may have committed a higher offset.
     for (const each of revoked) this.ledger.forget(each)
     for (const each of assigned) this.ledger.assigned(each)
-    // The next request reads the notes of the new partitions.
-    if (revoked.length === 0 && this.use === "plain") this.#storedMark = undefined
   }
 
   get ledger(): PollLedger {
@@ -129,11 +117,16 @@ export class GroupSession implements Sharing {
     return this.use === "position"
   }
 
+  /** The id of the only subscription. Undefined: there may be several. */
+  get onlyId(): string | undefined {
+    const isOnly = this.subscriptions.size === 1 && !this.hasUnknownSubscriptions
+    return isOnly ? this.subscriptions.keys().next().value : undefined
+  }
+
   get mark(): string {
-    const { writer, leaseMs, subscription } = this
-    const { holds, mode } = this.ledger
-    const use = holds ? "many" : this.use
-    return markText({ writer, isOfNode: this.#isOfNode, use, mode, leaseMs, consumerId: subscription.consumerId })
+    const { writer, use, leaseMs, ledger, subscription } = this
+    const { consumerId } = subscription
+    return markText({ writer, isOfNode: this.#isOfNode, use, gathers: ledger.gathers, leaseMs, consumerId })
   }
 
   /** A caller with positions gives up partitions only during a poll, because it works on records at other times. */
@@ -145,31 +138,23 @@ export class GroupSession implements Sharing {
   addSubscription(subscription: Subscription, left?: Promise<unknown>): void {
     this.subscriptions.set(subscription.consumerId, subscription)
     this.leaseMs = subscription.leaseMs
-    if (this.rollCall !== undefined) this.rollCall.isAnswered = true
-    if (subscription.hold === false && this.ledger.mode === "holdOn")
-      this.polls.warnOnce('a subscription with "hold": false has ended the holds. Several workers can now lose records')
-    if (subscription.hold === false) void this.turns.endAll()
-    this.ledger.subscribed(subscription.hold)
+    if (subscription.gathers && !this.ledger.gathers) this.polls.warn(holdsEndedWarning)
+    if (subscription.gathers) void this.turns.endAll()
+    this.ledger.subscribed(subscription.gathers)
     this.polls.expire()
     if (left !== undefined) this.#leaving.push(left)
     if (this.subscriptions.size <= subscriptionsMax) return
     this.subscriptions.delete(this.subscriptions.keys().next().value!)
     this.hasUnknownSubscriptions = true
-    this.ledger.on("others")
   }
 
   removeSubscription(consumerId: string): void {
     this.subscriptions.delete(consumerId)
-    this.ledger.unsubscribed(consumerId)
+    this.ledger.giveBack(consumerId)
     const newest = [...this.subscriptions.values()].at(-1)
-    if (this.ledger.mode === "holdOff" && newest && newest.hold !== false) this.ledger.subscribed(newest.hold)
-    this.noteIfAlone()
-  }
-
-  noteIfAlone(): void {
-    if (this.subscriptions.size > 1) return
-    this.ledger.on("leaves")
-    if ([...this.subscriptions.values()][0]?.name !== undefined) this.ledger.on("named")
+    if (newest === undefined || newest.gathers === this.ledger.gathers) return
+    this.ledger.subscribed(newest.gathers)
+    this.polls.expire()
   }
 
   /** Resolves when the coordinator has the present mark, and the consumer its partitions. Errors: as `renew`. */
@@ -188,8 +173,6 @@ export class GroupSession implements Sharing {
     await Promise.all(this.#leaving.splice(0))
     const stored = await consumer.renew()
     this.#storedMark = mark
-    const wasShared = stored.some((each) => this.env.clock.wallMs() < (parseNote(each.metadata).sharedUntilMs ?? 0))
-    if (wasShared && this.use === "plain" && this.subscription.name === undefined) this.ledger.on("others")
     if (!takesOver) return
     const assigned = new Set(consumer.assignment.map(nameOf))
     const added = stored.filter((each) => assigned.has(nameOf(each)) && !kept.has(nameOf(each)))

@@ -96,7 +96,7 @@ export class GroupSessions {
       mustWait = await members.freePlace({ group, name }, topics)
       this.#replace(earlier())
     }
-    const session = this.#add(call, subscription, { use }, false)
+    const session = this.#add(call, subscription, use, false)
     if (mustWait)
       await members.awaitPlace({ group, name: name! }, () =>
         this.#entryOf(session) ? session.consumer.memberId : undefined,
@@ -116,7 +116,8 @@ export class GroupSessions {
     if (own === undefined) return
     const mark = parseMark(own.rackId)
     if (isHome && mark?.isOfNode) this.continue(call, own, mark)
-    else if (!needsMemory) this.continue(call, own, { consumerId, use: "position", leaseMs: id.options.leaseMs })
+    else if (!needsMemory)
+      this.continue(call, own, { consumerId, use: "position", gathers: false, leaseMs: id.options.leaseMs })
   }
 
   /** Returns the caller's members in the group that this gateway does not have. Errors: those of the client. */
@@ -132,12 +133,17 @@ export class GroupSessions {
   continue(
     call: GroupCall,
     { name, topics }: StoredMember,
-    { consumerId, leaseMs, ...how }: Omit<MemberMark, "writer" | "isOfNode">,
+    { consumerId, leaseMs, use, gathers }: Omit<MemberMark, "writer" | "isOfNode">,
   ): void {
     const { user, group } = call
     const options = user.ids.read(group, consumerId)?.options
     if (options === undefined || this.#knows(consumerId)) return
-    this.#add(call, { ...options, consumerId, group, name, topics, leaseMs, groupProtocol: "consumer" }, how, true)
+    this.#add(
+      call,
+      { ...options, consumerId, group, name, topics, leaseMs, gathers, groupProtocol: "consumer" },
+      use,
+      true,
+    )
   }
 
   #knows(consumerId: string): boolean {
@@ -154,7 +160,7 @@ export class GroupSessions {
       )
   }
 
-  #add(call: GroupCall, subscription: Subscription, how: Pick<MemberMark, "use" | "mode">, isAdopted: boolean) {
+  #add(call: GroupCall, subscription: Subscription, use: Use, isAdopted: boolean) {
     const { user, isHome } = call
     if (this.#isClosed) throw stopping()
     this.#checkRoom(user)
@@ -163,7 +169,7 @@ export class GroupSessions {
       return !this.#passedOn.has(session)
     }
     const slow = this.slowPollsOf(call) ?? new SlowPolls(this.env.clock)
-    const options = { ...how, isAdopted, isOfNode: this.brokerIds !== undefined, follows, slow }
+    const options = { use, isAdopted, isOfNode: this.brokerIds !== undefined, follows, slow }
     const session: GroupSession = new GroupSession(this.env, user, subscription, options)
     const entry: Entry = { session, isHome, release: user.hold() }
     this.#entries.set(subscription.consumerId, entry)
@@ -324,7 +330,8 @@ export class GroupSessions {
   async close(hasOtherNodes: boolean): Promise<void> {
     this.#isClosed = true
     const end = async ({ session, isHome }: Entry): Promise<void> => {
-      const isContinued = session.usesPositions || (isHome && (hasOtherNodes || session.ledger.holds))
+      const isContinued =
+        session.usesPositions || (isHome && (hasOtherNodes || (session.use !== "new" && session.ledger.holds)))
       await this.end(session, isContinued || (await this.#isUsedElsewhere(session)))
     }
     await Promise.all([...this.#entries.values()].map(end))

@@ -16,26 +16,20 @@ export interface GroupRequest extends GroupCall {
   readonly hasPosition: boolean
 }
 
-/** Workers whose polls are refused subscribe again within this time, if they still run. */
-const resubscribeMsMax = 10_000
-
-const isShared = ({ use, rollCall }: GroupSession): boolean => use === "plain" || (use === "new" && !!rollCall)
+const isShared = ({ use }: GroupSession): boolean => use === "plain"
 
 const readsTheSame = (a: Subscription, b: Subscription): boolean =>
   a.isolation === b.isolation && [...a.topics].sort().join() === [...b.topics].sort().join()
 
 /** Errors: Problem 409, 429, 503; errors of the client. */
 export async function subscribe(sessions: GroupSessions, call: GroupCall, subscription: Subscription): Promise<void> {
-  const { name, hold } = subscription
-  const use = hold === undefined ? "new" : "plain"
+  const { name } = subscription
   await takeOver(sessions, call, false)
   for (const each of sessions.of(call).filter(isShared)) {
     const earlier = name && [...each.subscriptions.values()].find((other) => other.name === name)
     await checkRights(call, each)
-    const isOnlyWorker = earlier && (each.ledger.isAlone || (earlier.hold && each.subscriptions.size === 1))
-    const isDeclared = hold !== undefined || each.ledger.mode === "holdOn" || each.ledger.mode === "holdOff"
-    if (isDeclared && !isOnlyWorker && !readsTheSame(each.subscription, subscription))
-      throw otherTopics(call.group, 409)
+    const isOnlyWorker = earlier && each.subscriptions.size === 1
+    if (!isOnlyWorker && !readsTheSame(each.subscription, subscription)) throw otherTopics(call.group, 409)
     if (earlier && !(isOnlyWorker && each.subscription === earlier))
       await unsubscribe(sessions, each, earlier.consumerId)
   }
@@ -43,15 +37,15 @@ export async function subscribe(sessions: GroupSessions, call: GroupCall, subscr
   const replacesMember = sessions
     .of(call)
     .some(({ subscriptions }) => name !== undefined && [...subscriptions.values()].some((each) => each.name === name))
-  if (shared === undefined || replacesMember) return void (await sessions.join(call, subscription, use))
+  if (shared === undefined || replacesMember) return void (await sessions.join(call, subscription, "new"))
   shared.addSubscription(subscription)
-  if (hold === undefined) shared.unused.add(subscription)
+  shared.unused.add(subscription)
   try {
     await sessions.use(call, shared, () => {})
   } catch (error) {
     shared.removeSubscription(subscription.consumerId)
     if (!(error instanceof Problem && error.status === 404)) throw error
-    await sessions.join(call, subscription, use)
+    await sessions.join(call, subscription, "new")
   }
 }
 
@@ -115,7 +109,12 @@ function onlyId(sessions: GroupSessions, request: GroupRequest): string | undefi
   throw whichConsumer(`${request.group} has ${ids.length} consumers that poll with their ids`, otherWay)
 }
 
-/** Returns the one member for plain requests. The members of the other subscriptions leave the group. */
+/**
+ * Returns the one member for plain requests. The members of the other subscriptions leave the group.
+ *
+ * A poll does not show its sender, so it is refused while a subscription reads other topics. Its status makes the
+ * workers subscribe again, which now fails for those topics, and their member ends with its lease.
+ */
 async function sharedSession(sessions: GroupSessions, request: GroupRequest): Promise<GroupSession | undefined> {
   const choose = (): GroupSession | undefined => {
     const all = forPlainRequests(sessions, request)
@@ -127,11 +126,6 @@ async function sharedSession(sessions: GroupSessions, request: GroupRequest): Pr
   if (shared === undefined) return undefined
   const others = forPlainRequests(sessions, request).filter((each) => each !== shared)
   const same = others.filter((each) => readsTheSame(each.subscription, shared.subscription))
-  if (same.length === others.length) shared.rollCall = undefined
-  else if (request.kind === "poll") {
-    await callRoll(sessions, shared, others)
-    return sharedSession(sessions, request)
-  }
   shared.use = "plain"
   shared.unused = new WeakSet()
   shared.isPolledById = false
@@ -139,39 +133,8 @@ async function sharedSession(sessions: GroupSessions, request: GroupRequest): Pr
     const left = sessions.end(other)
     for (const each of other.subscriptions.values()) shared.addSubscription(each, left)
   }
-  const { ledger, subscriptions } = shared
-  const mayChange = subscriptions.size === 1 && (ledger.mode === "several" || (!ledger.holds && ledger.polls.size > 0))
-  if (request.kind !== "poll" || request.isHome || !mayChange) return shared
-  // The uncommitted records may be those of a worker that has subscribed at another gateway.
-  if ((await sessions.elsewhere(request)).some(({ mark }) => isForPlainRequests(mark.use))) ledger.on("joins")
-  else shared.noteIfAlone()
+  if (request.kind === "poll" && same.length < others.length) throw otherTopics(request.group, 404)
   return shared
-}
-
-/**
- * Finds out which topics still have workers, and ends the other members. Until then each poll is refused, because it
- * does not show its sender, and status 404 makes that subscribe again. Errors: Problem 404, 409.
- */
-async function callRoll(
-  sessions: GroupSessions,
-  shared: GroupSession,
-  others: readonly GroupSession[],
-): Promise<unknown> {
-  const nowMs = sessions.env.clock.monotonicMs()
-  const all = [shared, ...others]
-  const { group } = shared.subscription
-  for (const each of all) each.lastUsedMs = nowMs
-  shared.polls.warnOnce(
-    "the HTTP subscriptions of a group differ in their topics or isolation, so its polls are refused",
-  )
-  const isBusy = [...shared.ledger.polls].some(({ endsMs }) => endsMs > nowMs)
-  const hasBegun = all.every(({ rollCall }) => rollCall) && !isBusy
-  if (hasBegun && nowMs < shared.rollCall!.sinceMs + resubscribeMsMax) throw otherTopics(group, 404)
-  const [present, ...further] = all.filter(({ rollCall }) => hasBegun && rollCall!.isAnswered)
-  if (present !== undefined && further.length === 0)
-    return Promise.all(all.map((each) => readsTheSame(each.subscription, present.subscription) || sessions.end(each)))
-  for (const each of all) each.rollCall = { sinceMs: nowMs, isAnswered: false }
-  throw otherTopics(group, 409)
 }
 
 /** Returns the member of a subscription that reads with its id or with positions. */
@@ -183,10 +146,9 @@ async function ownSession(
 ): Promise<GroupSession> {
   const { hasPosition, group } = request
   const isMember = subscription === session.subscription
-  const { ledger } = session
-  const isOnly = session.subscriptions.size === 1 && !session.hasUnknownSubscriptions
-  if (isOnly && (hasPosition || request.kind === "poll")) ledger.on("byId")
-  if (hasPosition ? isMember && !ledger.holds : isMember || (isOnly && ledger.isAlone)) {
+  const isOnly = session.onlyId !== undefined
+  if (hasPosition ? isMember && (isOnly || !session.ledger.holds) : isMember || isOnly) {
+    if (hasPosition) session.ledger.giveBack()
     session.isPolledById ||= request.kind === "poll"
     if (hasPosition || session.use === "new") session.use = hasPosition ? "position" : "id"
     return session

@@ -33,12 +33,11 @@ test("subscribe, poll and commit: only the given offsets are committed, and poll
     await store(g, ["a", "b", "c"])
     await subscribe(g)
     assert.deepEqual(await poll(g, "value=text&max_records=2"), ["a", "b"])
-    assert.deepEqual(await committed(g), [], "nothing is committed by polling")
+    assert.equal((await lag(g)).total_lag, 3, "nothing is committed by polling")
     const { json } = await g.post("/consumers/g/offsets", { offsets: { t: { 0: 1 } } })
     assert.deepEqual(json, { offsets: { t: { 0: 1 } } })
     assert.equal((await lag(g)).total_lag, 2)
-    // Without offsets, polled records are committed.
-    assert.deepEqual((await g.post("/consumers/g/offsets")).json, { offsets: { t: { 0: 2 } } })
+    await g.post("/consumers/g/offsets", { offsets: { t: { 0: 2 } } })
     assert.deepEqual((await lag(g)).partitions, [
       { topic: "t", partition: 0, committed_offset: 2, end_offset: 3, lag: 1 },
     ])
@@ -52,8 +51,10 @@ test("a seek to an offset, a time, the start or the end determines the next reco
     await store(g, ["a", "b", "c"])
     await subscribe(g)
     assert.deepEqual(await poll(g), ["a", "b", "c"])
-    const seek = async (to: object) =>
-      (await g.post("/consumers/g/seek", { topic: "t", partition: 0, ...to })).json.offset
+    const seek = async (to: object) => {
+      await g.post("/consumers/g/offsets", { offsets: { t: { 0: 3 } } })
+      return (await g.post("/consumers/g/seek", { topic: "t", partition: 0, ...to })).json.offset
+    }
     assert.equal(await seek({ offset: 1 }), 1)
     assert.deepEqual(await poll(g), ["b", "c"])
     assert.equal(await seek({ offset: "earliest" }), 0)
@@ -105,11 +106,11 @@ test("a consumer uses the classic protocol if the cluster or the members of the 
   })
 })
 
-test("only offsets up to the last read record, or the position of a seek, can be committed", () =>
+test("without holds, only offsets up to the last read record, or the position of a seek, can be committed", () =>
   inWorld(async (g) => {
     await g.t.createTopic()
     await store(g, ["a", "b", "c", "d"])
-    await subscribe(g)
+    await subscribe(g, { hold: false })
     const commit = (offset: number) => g.post("/consumers/g/offsets", { offsets: { t: { 0: offset } } })
     await g.refused(commit(1), 400, "offsets.t.0")
     await poll(g, "max_records=2")
@@ -122,14 +123,14 @@ test("only offsets up to the last read record, or the position of a seek, can be
     assert.equal((await commit(4)).status, 200)
   }))
 
-test("without offsets, a commit contains what was polled since the last one, without partitions that have moved", () =>
+test("without holds and offsets, a commit contains what was polled since the last one, without partitions that have moved", () =>
   inWorld(async (g) => {
     await g.t.createTopic("t", 2)
     const both = (valueText: string) => ({ messages: [0, 1].map((partition) => ({ valueText, partition })) })
     await g.post("/topics/t/messages/batch", both("a"))
-    const first = await subscribe(g)
+    const first = await subscribe(g, { hold: false })
     assert.deepEqual(await poll(g, "value=text"), ["a", "a"])
-    const second = await subscribe(g)
+    const second = await subscribe(g, { hold: false })
     const partitionsOf = async (id: string) =>
       ((await g.get(`/consumers/g/${id}`)).json.assignment as { partition: number }[]).map(({ partition }) => partition)
     const untilAssigned = async (id: string, count: number) => {
@@ -168,7 +169,7 @@ test("a commit returns the offsets of topics with names that objects inherit", (
       await g.t.createTopic(topic)
       assert.equal((await g.post(`/topics/${topic}/messages`, { valueText: "a" })).status, 200)
     }
-    await subscribe(g, { topics })
+    await subscribe(g, { topics, hold: false })
     assert.equal([...(await poll(g)), ...(await poll(g))].length, 2)
     const { text } = await g.post("/consumers/g/offsets")
     assert.deepEqual([...text.matchAll(/"(\w+)":\{"0":1\}/g)].map(([, topic]) => topic).sort(), [
@@ -191,7 +192,7 @@ test("the consumers of a group are distinguished by their ids", () =>
     assert.deepEqual(described.assignment, [{ topic: "t", partition: 0 }])
     assert.equal((await g.ask("DELETE", `/consumers/g/${second}`)).status, 204)
     await g.refused(g.get(`/consumers/g/poll?consumer_id=${second}`), 404, "consumer_id")
-    assert.equal((await g.post("/consumers/g/offsets")).status, 200)
+    assert.equal((await g.post("/consumers/g/offsets", { offsets: { t: { 0: 1 } } })).status, 200)
   }))
 
 test("a consumer leaves after its lease, and one that is used stays", () =>
@@ -212,7 +213,7 @@ test("a consumer leaves after its lease, and one that is used stays", () =>
 test("records of a poll whose client has disconnected are returned by the next poll", () =>
   inWorld(async (g) => {
     await g.t.createTopic()
-    const id = await subscribe(g)
+    const id = await subscribe(g, { hold: false })
     const leaving = new AbortController()
     const left = g.get("/consumers/g/poll?timeout_ms=60000", { signal: leaving.signal })
     await g.t.passTime(1000)
@@ -231,7 +232,7 @@ test("an invalid request is refused, and nothing is committed", () =>
     await store(g, ["a", "b"])
     await g.refused(g.get("/consumers/g/poll"), 404, "consumer_id")
     await g.refused(g.post("/consumers/g/offsets", { offsets: { t: { 0: 1 } } }), 404, "consumer_id")
-    await subscribe(g)
+    await subscribe(g, { hold: false })
     await poll(g)
     const offsets = "/consumers/g/offsets"
     const seek = "/consumers/g/seek"

@@ -27,7 +27,7 @@ const store = (g: GatewayWorld, letter: string) =>
   })
 
 async function subscribe(g: GatewayWorld, more: object = { name: "report" }) {
-  const { status, json, text } = await g.post("/consumers/g/subscribe", { topics: ["t"], ...more })
+  const { status, json, text } = await g.post("/consumers/g/subscribe", { topics: ["t"], hold: false, ...more })
   assert.equal(status, 200, text)
   const id = json.consumer_id as string
   const poll = (timeoutMs = 500) => g.get(`/consumers/g/poll?value=text&consumer_id=${id}&timeout_ms=${timeoutMs}`)

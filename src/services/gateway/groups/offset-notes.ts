@@ -6,8 +6,6 @@ const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
 
 /** Times are those of the wall clock. */
 const noteSchema = v.object({
-  /** Until then a new member must expect several workers. */
-  sharedUntilMs: v.optional(count),
   hold: v.optional(v.object({ end: count, endsAtMs: count, isVoid: v.boolean() })),
   /** A seek that the member has not committed. */
   seek: v.optional(v.object({ memberId: v.string(), offset: count })),

@@ -53,7 +53,7 @@ for (const step of ["is described", "polls"])
       const seen = [...(await worker.poll(`consumer_id=${ids[1]}`))]
       await g.t.passTime(leaseMs * 0.7)
       for (const id of [...ids, ...ids]) seen.push(...(await worker.poll(`consumer_id=${id}`)))
-      assert.deepEqual(placesOf(seen).sort(), ["0/10", "1/10"])
+      assert.deepEqual(new Set(placesOf(seen)), new Set(["0/10", "1/10"]))
     },
   )
 
@@ -81,10 +81,10 @@ for (const name of [undefined, "second"])
     )
 
 rule(
-  "a worker with an id gives its records back, also if one of their partitions has moved",
+  "a worker with an id and without holds gives its records back, also if one of their partitions has moved",
   { partitions: 2, workers: 0 },
   async (worker, g) => {
-    const id = String((await worker.subscribe()).consumer_id)
+    const id = String((await worker.subscribe({ hold: false })).consumer_id)
     for (let count = 0; count < 20; ) count += (await worker.poll(`consumer_id=${id}`)).length
     const second = String((await worker.subscribe()).consumer_id)
     while (((await worker.call(second)).assignment as unknown[]).length === 0) {

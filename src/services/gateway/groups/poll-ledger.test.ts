@@ -6,10 +6,10 @@ import { SlowPolls } from "./slow-polls.js"
 const partition = { topic: "t", partition: 0 }
 const clock = { monotonicMs: () => 0, wallMs: () => 0 }
 
-for (const mode of ["holdOn", "holdOff"] as const)
-  test(`a commit counts only for records whose response has left: ${mode}`, () => {
+for (const gathers of [false, true])
+  test(`a commit counts only for records whose response has left, ${gathers ? "without" : "with"} holds`, () => {
     const host = { leaseMs: () => 1000, position: () => 4, changed: () => {} }
-    const ledger = new PollLedger(clock, host, new SlowPolls(clock), mode)
+    const ledger = new PollLedger(clock, host, new SlowPolls(clock), gathers)
     const committed = (): number => ledger.commit([{ ...partition, offset: 4 }], false)[0]!.offset
     const poll = new Poll()
     ledger.take(poll, partition, [0, 1, 2, 3])

@@ -5,37 +5,9 @@
  * Invariant: while polls hold, each starts at the committed offset, so no commit passes the records of another poll.
  */
 import type { Clock } from "../../../core/env/env.js"
-import type { PollMode } from "../../../core/protocol/member-mark.js"
 import { leaseEnded, notRead } from "./group-problems.js"
 import { nameOf, type Offset, type Partition, type PartitionOfTopic } from "./partitions.js"
 import type { SlowPolls } from "./slow-polls.js"
-
-/**
- * `joins`, `leaves`: a further subscription begins, or the last further one ends. `others`: there are workers without
- * a known subscription, as overlapping polls show. `named`, `byId`: the only worker has a name, or polls with its id.
- */
-export type ModeEvent = "commitsOne" | "commitsSeveral" | "joins" | "leaves" | "others" | "named" | "byId"
-
-const company = { joins: "several", others: "unknown" } as const
-/** An event that is not listed changes nothing. The option `hold` leads from any mode to one of the last two. */
-const modes: Record<PollMode, { holds: boolean; isAlone: boolean } & { [Event in ModeEvent]?: PollMode }> = {
-  undecided: {
-    holds: false,
-    isAlone: true,
-    ...company,
-    commitsOne: "commitsEach",
-    commitsSeveral: "gathers",
-    named: "named",
-    byId: "named",
-  },
-  gathers: { holds: false, isAlone: true, ...company },
-  named: { holds: false, isAlone: true, ...company },
-  commitsEach: { holds: true, isAlone: true, joins: "unknown", others: "unknown", byId: "named" },
-  several: { holds: true, isAlone: false, leaves: "undecided", others: "unknown" },
-  unknown: { holds: true, isAlone: false },
-  holdOn: { holds: true, isAlone: false, byId: "named" },
-  holdOff: { holds: false, isAlone: true, joins: "several" },
-}
 
 /** One poll, from its arrival until it has no uncommitted records. */
 export class Poll {
@@ -43,8 +15,6 @@ export class Poll {
   readonly firsts = new Map<Progress, number>()
   /** Those that it still has. */
   readonly partitions = new Set<Progress>()
-  /** It has held them from its beginning. */
-  held = true
   records = 0
   leaseMs = 0
   /** Monotonic times. The lease starts when the response leaves, and again with a partial commit. */
@@ -53,11 +23,8 @@ export class Poll {
   /** No partition has been taken from it or moved back. */
   isIntact = true
 
-  /** `host`: its header Host. `owner`: the subscription, if there is only one. */
-  constructor(
-    readonly host = "",
-    readonly owner?: string,
-  ) {}
+  /** `owner`: the subscription, if there is only one. */
+  constructor(readonly owner?: string) {}
 }
 
 export interface Progress extends Partition {
@@ -110,19 +77,14 @@ export class PollLedger {
   /** The offsets that the next write commits. */
   readonly unstored = new Map<Progress, number>()
   readonly #partitions = new Map<string, Progress>()
-  /** The responses since the first open record. */
-  #openPolls = 0
 
   constructor(
     private readonly clock: Clock,
     private readonly host: LedgerHost,
     readonly slow: SlowPolls,
-    public mode: PollMode,
+    /** The newest subscription has `"hold": false`: each poll continues after the last one. */
+    public gathers: boolean,
   ) {}
-
-  get isAlone(): boolean {
-    return modes[this.mode].isAlone
-  }
 
   /** Oldest first. */
   get uncommitted(): Progress[] {
@@ -130,7 +92,7 @@ export class PollLedger {
   }
 
   get holds(): boolean {
-    return modes[this.mode].holds || this.held.size > 0
+    return !this.gathers || this.held.size > 0
   }
 
   of({ topic, partition }: Partition): Progress {
@@ -140,25 +102,15 @@ export class PollLedger {
     return this.#partitions.get(name)!
   }
 
-  on(event: ModeEvent): void {
-    this.#enter(modes[this.mode][event] ?? this.mode)
-  }
-
-  /** A further worker has subscribed with this option. It must not miss records because of another one's seek. */
-  subscribed(hold: boolean | undefined): void {
+  /** A further worker has subscribed. It must not miss records because of another one's seek. */
+  subscribed(gathers: boolean): void {
+    this.gathers = gathers
     for (const each of this.#partitions.values()) {
       if ((each.beforeSeek ?? each.from) < each.from) this.#free(each, each.beforeSeek)
-      else if (hold === false && each.poll !== undefined) this.#free(each)
+      else if (gathers && each.poll !== undefined) this.#free(each)
+      else if (each.state === "open") this.set(each, "held", each.poll)
       each.beforeSeek = undefined
     }
-    if (hold === undefined) this.on("joins")
-    else this.#enter(hold ? "holdOn" : "holdOff")
-  }
-
-  #enter(mode: PollMode): void {
-    this.mode = mode
-    const [before, after] = modes[mode].holds ? (["open", "held"] as const) : (["held", "open"] as const)
-    for (const each of this.uncommitted) if (each.state === before && !each.poll!.held) this.set(each, after, each.poll)
   }
 
   /** Gives the poll records of one partition, and returns how many of them it may have. */
@@ -171,7 +123,6 @@ export class PollLedger {
     each.end = offsets[count - 1]! + 1
     each.readUpTo = Math.max(each.readUpTo, each.end)
     poll.records += count
-    poll.held = holds
     this.set(each, holds ? "held" : "open", poll, offsets[0])
     return count
   }
@@ -184,13 +135,9 @@ export class PollLedger {
     return poll
   }
 
-  /** The response leaves. Returns whether it has passed the uncommitted records of an earlier one. */
-  responded(poll: Poll): boolean {
+  /** The response leaves. */
+  responded(poll: Poll): void {
     if (this.extend(poll).partitions.size === 0) this.polls.delete(poll)
-    const open = this.uncommitted.filter(({ state }) => state === "open")
-    const hasEarlier = open.some((each) => each.from !== poll.firsts.get(each))
-    this.#openPolls = hasEarlier ? this.#openPolls + 1 : 1
-    return hasEarlier
   }
 
   /** The worker has not got the response. Its records come again, and cannot be committed before. */
@@ -205,9 +152,9 @@ export class PollLedger {
     if (poll.partitions.size === 0) this.polls.delete(poll)
   }
 
-  /** The records of a worker that was the only one come again at once. */
-  unsubscribed(owner: string): void {
-    for (const each of this.uncommitted) if (each.poll!.owner === owner) this.#free(each)
+  /** The uncommitted records come again at once: all, or those of a worker that was the only one. */
+  giveBack(owner?: string): void {
+    for (const each of this.uncommitted) if (owner === undefined || each.poll!.owner === owner) this.#free(each)
   }
 
   /** Ends the holds whose time is over. Returns the partitions that were not committed in time. */
@@ -229,9 +176,7 @@ export class PollLedger {
       this.of(given).poll !== undefined && this.of(given).end === given.offset
     const late = new Set(offsets.filter((given) => this.slow.has(given, Math.max(0, this.host.position(given)))))
     this.slow.committed(offsets, offsets.some(isOfPoll))
-    // These records are from a member that has ended.
-    if ([...late].some((given) => given.offset > this.of(given).readUpTo)) this.on("others")
-    const { holds, uncommitted } = this
+    const { holds } = this
     const reached = (each: Progress): number =>
       holds && each.poll !== undefined ? each.end : Math.max(this.host.position(each), holds ? 0 : each.readUpTo)
     const isRight = (given: Offset, each = this.of(given)): boolean =>
@@ -252,8 +197,6 @@ export class PollLedger {
       return { ...given, offset }
     })
     for (const poll of polls) if (!this.polls.has(poll)) this.slow.finished(poll)
-    if (!holds && uncommitted.length > 0 && offsets.length > 0)
-      this.on(this.#openPolls > 1 && this.uncommitted.length === 0 ? "commitsSeveral" : "commitsOne")
     return results
   }
 
@@ -286,9 +229,9 @@ export class PollLedger {
 
   /**
    * Moves a partition. With holds that is committed: a seek to a held record ends the hold, and any other one waits for
-   * its end if there are several workers. `isPlain`: the caller may be an operator.
+   * its end unless the caller is the only worker. `isPlain`: the caller may be an operator.
    */
-  seek({ offset, ...partition }: Offset, isPlain: boolean): void {
+  seek({ offset, ...partition }: Offset, isPlain: boolean, isOnlyWorker: boolean): void {
     const [each, { holds }] = [this.of(partition), this]
     const waits = each.state === "void" || (each.state === "held" && (offset < each.from || offset > each.end))
     const before = each.beforeSeek ?? (each.poll === undefined ? this.host.position(each) : each.from)
@@ -299,7 +242,7 @@ export class PollLedger {
       lateEnd: undefined,
       beforeSeek: holds ? undefined : Math.max(0, before),
     })
-    if (waits && !this.isAlone) this.set(each, "void", each.poll)
+    if (waits && !isOnlyWorker) this.set(each, "void", each.poll)
     else this.#free(each)
     if (holds) this.unstored.set(each, offset)
     else if (isPlain) each.state = "sought"

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { committedOf, recreate, valuesOf } from "../../../client/fixtures/recreated-topic.js"
+import { commitOf } from "../fixtures/balanced-nodes.js"
 import { type GatewayWorld, inGatewayWorld } from "../fixtures/gateway-world.js"
 import { workerAt } from "../fixtures/plain-worker.js"
 
@@ -9,7 +10,7 @@ const settings = { "offsets.topic.num.partitions": "1", "group.initial.rebalance
 const inWorld = (story: (g: GatewayWorld) => Promise<void>) =>
   inGatewayWorld(story, { settings, virtualMsMax: 600_000 })
 
-for (const more of [{ hold: false }, { hold: true }])
+for (const more of [{ hold: false }, {}])
   for (const waitMs of [0, 12_000])
     test(`with ${JSON.stringify(more)}, a commit ${waitMs} ms after the topic was created again skips nothing`, () =>
       inWorld(async (g) => {
@@ -24,8 +25,9 @@ for (const more of [{ hold: false }, { hold: true }])
         assert.ok((await committedOf(g.t)).every((offset) => offset === 0))
         const values: unknown[] = []
         for (let polls = 0; polls < 8; polls++) {
-          values.push(...(await worker.poll("value=text")).map(({ valueText }) => valueText))
-          await worker.call("offsets", {})
+          const messages = await worker.poll("value=text")
+          values.push(...messages.map(({ valueText }) => valueText))
+          await worker.call("offsets", commitOf(messages))
         }
         assert.deepEqual(values.sort(), valuesOf(fresh))
         assert.deepEqual(await committedOf(g.t), fresh.counts)
@@ -70,7 +72,7 @@ test("a commit after the end of its member is refused if the topic was created a
   inWorld(async (g) => {
     await recreate(g.t, old)
     const worker = workerAt(g)
-    await worker.subscribe({ hold: true })
+    await worker.subscribe()
     await worker.poll()
     await g.t.passTime(30_000)
     await recreate(g.t, { name: "new", counts: [6] })

@@ -9,6 +9,8 @@ for (const [row, [name, habits]] of Object.entries(workers).entries())
   for (const fault of faults) {
     // No server can tell this from the worker's next poll.
     if (name === "gathering" && fault === "repeated GET") continue
+    // A seek without an id cannot choose among several members.
+    if (name === "identified" && fault === "seek") continue
     const isInShortRun = fault === faults[(row + 1) % faults.length]
     const seeds = Array.from({ length: byTier(isInShortRun ? 1 : 0, 13) }, () => ++seed)
     if (seeds.length === 0) continue

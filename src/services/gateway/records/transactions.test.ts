@@ -113,7 +113,7 @@ test("reads of committed records stop at the first open transaction and omit abo
     const reader = stream.body!.getReader()
     const next = async () => Buffer.from((await reader.read()).value!).toString()
     assert.match(await next(), /^[^\n]*"valueText":"committed"[^\n]*\n$/)
-    const subscription = { topics: ["a"], isolation: "read_committed" }
+    const subscription = { topics: ["a"], isolation: "read_committed", hold: false }
     assert.equal((await g.post("/consumers/g/subscribe", subscription)).status, 200)
     const poll = async () => {
       const { json } = await g.get("/consumers/g/poll?value=text&timeout_ms=10000")
