@@ -2,7 +2,8 @@
  * Finds out why a poll has no records: the consumer has no partitions, is not at their end yet, or has read them.
  *
  * The ends are requested from the brokers, because those that the consumer knows can be older than a record that the
- * caller has just stored. Invariant: without their response, nothing counts as read.
+ * caller has just stored. Records behind an open transaction count as unread.
+ * Invariant: without their response, nothing counts as read.
  */
 import { within } from "../../../core/env/waiting.js"
 import type { GroupSession } from "./group-session.js"
@@ -18,7 +19,7 @@ const endsWaitMsMax = 1_000
 /** Never rejects. */
 export async function stateAfterEmptyPoll({ env, lookup }: Services, session: GroupSession): Promise<ConsumerState> {
   const { consumer, ledger } = session
-  const { topics, isolation } = session.subscription
+  const { topics } = session.subscription
   const { assignment } = consumer
   if (assignment.length === 0) return "unassigned"
   // The records of another worker may come again.
@@ -27,7 +28,7 @@ export async function stateAfterEmptyPoll({ env, lookup }: Services, session: Gr
   let state: ConsumerState = "reading"
   const compare = async (): Promise<void> => {
     const [ends, metadata] = await Promise.all([
-      lookup.offsetsAt(assignment, latestTimestamp, isolation),
+      lookup.offsetsAt(assignment, latestTimestamp, "read_uncommitted"),
       lookup.metadata(topics),
     ])
     if (!ends.every((end, index) => end !== undefined && (positions[index] ?? -1n) >= end)) return

@@ -270,3 +270,12 @@ rule("a slow worker must subscribe again if other topics have taken over meanwhi
   await worker.subscribe({ topics: ["u"] })
   await g.refused(g.post("/consumers/g/offsets", commitOf(messages)), 404, "consumer_id")
 })
+
+rule("a subscription without isolation joins the one that its group has", { workers: 0 }, async (worker, g) => {
+  await worker.subscribe({ isolation: "read_uncommitted" })
+  await worker.subscribe()
+  await worker.call("offsets", commitOf(await worker.poll()))
+  await worker.subscribe()
+  assert.deepEqual(await worker.offsets(), [4, 5, 6, 7])
+  await g.refused(g.post("/consumers/g/subscribe", { topics: ["t"], isolation: "read_committed" }), 409, "consumer_id")
+})

@@ -18,7 +18,7 @@ import { notAssigned, otherTopics, unknownConsumer } from "./group-problems.js"
 import { commitAt, placesAt, pollAt, positionOf, toCommit } from "./group-positions.js"
 import type { GroupSession } from "./group-session.js"
 import { type GroupCall, joinWaitMsMax } from "./group-sessions.js"
-import { type GroupRequest, sessionFor, subscribe, unsubscribe } from "./group-subscriptions.js"
+import { type GroupRequest, isolationOf, sessionFor, subscribe, unsubscribe } from "./group-subscriptions.js"
 import { nameOf, type Offset, type Partition } from "./partitions.js"
 import { pollTimeoutMsMax } from "../limits.js"
 import { consumerIdIn, positionText } from "./position-token.js"
@@ -34,7 +34,7 @@ import {
 } from "../records/payload.js"
 import { badField } from "../../../core/http/problem.js"
 import {
-  isolationSchema,
+  isolationChoice,
   linesOf,
   messagesAnswer,
   takenAnswer,
@@ -262,7 +262,10 @@ export function groupRoutes(services: Services): Route[] {
           v.pipe(v.number("lease_ms: write a number"), v.integer(), v.minValue(leaseMsMin), v.maxValue(leaseMsMax)),
           leaseMsDefault,
         ),
-        isolation: isolationSchema,
+        isolation: v.pipe(
+          v.optional(isolationChoice),
+          v.description("Default: that of the group's other workers, or else read_committed"),
+        ),
       }),
       answers: {
         200: {
@@ -288,11 +291,13 @@ export function groupRoutes(services: Services): Route[] {
         const topics = [...new Set(body.topics)]
         await Promise.all(topics.map((topic) => services.missingTopics.findOrCreate(topic)))
         const groupProtocol = await protocolToJoin(admin, group)
-        const { name, from, lease_ms: leaseMs, isolation, hold } = body
+        const { name, from, lease_ms: leaseMs, hold } = body
+        const call = callOf(context, group)
+        const isolation = body.isolation ?? (await isolationOf(groups, call, name))
         const subscribedMs = Math.floor(env.clock.wallMs())
         const options = { from, leaseMs, isolation, subscribedMs, gathers: hold === false }
         const consumerId = user.ids.create(group, name, options)
-        await subscribe(groups, callOf(context, group), { ...options, consumerId, group, name, topics, groupProtocol })
+        await subscribe(groups, call, { ...options, consumerId, group, name, topics, groupProtocol })
         const position = positionText(consumerId, new Map())
         return jsonAnswer({ consumer_id: consumerId, name, group, topics, lease_ms: leaseMs, position })
       },

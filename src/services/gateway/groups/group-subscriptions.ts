@@ -4,6 +4,7 @@
  * `subscribe` cannot know how its caller will poll. A subscription that is polled with its id or a position has its own
  * member. All others share one member from the first plain request on, which is a request that names neither.
  */
+import type { Isolation } from "../../../client/cluster/lookup.js"
 import { Problem } from "../../../core/http/problem.js"
 import { missingPosition, otherTopics, unknownConsumer, whichConsumer } from "./group-problems.js"
 import type { GroupSession, Subscription } from "./group-session.js"
@@ -20,6 +21,23 @@ const isShared = ({ use }: GroupSession): boolean => use === "plain"
 
 const readsTheSame = (a: Subscription, b: Subscription): boolean =>
   a.isolation === b.isolation && [...a.topics].sort().join() === [...b.topics].sort().join()
+
+/**
+ * Returns the isolation for a subscription that names none: that of the workers that it may join, because another one
+ * would be refused. A worker that it replaces by its name does not count. Errors: as `subscribe`.
+ */
+export async function isolationOf(
+  sessions: GroupSessions,
+  call: GroupCall,
+  name: string | undefined,
+): Promise<Isolation> {
+  await takeOver(sessions, call, false)
+  const others = forPlainRequests(sessions, call).filter(
+    ({ subscriptions }) =>
+      name === undefined || subscriptions.size !== 1 || [...subscriptions.values()][0]!.name !== name,
+  )
+  return (others.find(isShared) ?? others[0])?.subscription.isolation ?? "read_committed"
+}
 
 /** Errors: Problem 409, 429, 503; errors of the client. */
 export async function subscribe(sessions: GroupSessions, call: GroupCall, subscription: Subscription): Promise<void> {

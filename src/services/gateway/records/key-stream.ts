@@ -32,11 +32,12 @@ interface KeyQuery {
   readonly key?: string | undefined
   readonly key_base64?: string | undefined
   readonly from: string
+  readonly isolation: string
   readonly partition?: number | undefined
 }
 
 /** Returns the key that a request follows. Undefined: all keys. Errors: Problem. */
-export function followedKeyOf(query: KeyQuery, isolation: string | undefined): Buffer | undefined {
+export function followedKeyOf(query: KeyQuery): Buffer | undefined {
   const text = query.key
   if (text === undefined && query.key_base64 === undefined) return undefined
   if (text !== undefined && query.key_base64 !== undefined)
@@ -44,7 +45,7 @@ export function followedKeyOf(query: KeyQuery, isolation: string | undefined): B
   if (query.partition !== undefined) throw badField("partition", "a key is followed in all partitions", "omit it")
   if (query.from !== "latest")
     throw badField("from", "the stream of a key starts at the end, or at the id of an event", "omit it")
-  if (isolation === "read_uncommitted")
+  if (query.isolation === "read_uncommitted")
     throw badField("isolation", "the stream of a key has only committed records", "omit it")
   return text === undefined ? Buffer.from(query.key_base64!, "base64") : Buffer.from(text)
 }

@@ -71,7 +71,7 @@ const batchSchema = strictObject({
   atomic: v.pipe(
     v.optional(v.nullable(v.boolean("atomic: write true or false"))),
     v.description(
-      "Stores all records or none, in one transaction. Reads with isolation=read_committed return all of them or none, soon after the response.",
+      "Stores all records or none, in one transaction. Reads return all of them or none, soon after the response.",
     ),
   ),
 })

@@ -51,8 +51,9 @@ export const keyFormSchema = v.pipe(
   v.optional(v.picklist(["schema"], "write schema, or omit it")),
   v.description("Decodes keys with the registry, as `keyJson`"),
 )
-export const isolationSchema = v.pipe(
-  v.optional(v.picklist(isolations, `isolation: write ${isolations.join(" or ")}`), "read_uncommitted"),
+export const isolationChoice = v.picklist(isolations, `isolation: write ${isolations.join(" or ")}`)
+const isolationSchema = v.pipe(
+  v.optional(isolationChoice, "read_committed"),
   v.description(
     "read_committed: only records of committed transactions, and those outside transactions, up to the first open transaction",
   ),
@@ -128,7 +129,7 @@ export function readRoutes(services: Services): Route[] {
       }),
       answers: {
         200: {
-          description: "The page; it is empty at the end.",
+          description: "The page. It is empty at the end, and at an open transaction.",
           schema: pageSchema,
           contentTypes: ["application/json", ndjson],
         },
@@ -214,7 +215,7 @@ export function readRoutes(services: Services): Route[] {
         503: "no broker can be reached",
       },
       async handle({ context, params: { topic }, query }) {
-        const followed = followedKeyOf(query, context.req.query("isolation"))
+        const followed = followedKeyOf(query)
         const present = await lookup.findAnew(topic)
         // An EventSource that reconnects sends its first URL again, and the newest id in the header.
         const header = context.req.header("last-event-id") ?? ""

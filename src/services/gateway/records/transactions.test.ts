@@ -6,8 +6,8 @@ import { brokerPort } from "../../../programs/node/fixtures/broker-world.js"
 import { type GatewayWorld, inGatewayWorld } from "../fixtures/gateway-world.js"
 
 const batch = "/topics/a/messages/batch"
-const values = async (g: GatewayWorld, topic: string, isolation = "read_committed") => {
-  const { status, json, text } = await g.get(`/topics/${topic}/partitions/0/records?value=text&isolation=${isolation}`)
+const values = async (g: GatewayWorld, topic: string, more = "") => {
+  const { status, json, text } = await g.get(`/topics/${topic}/partitions/0/records?value=text${more}`)
   assert.equal(status, 200, text)
   return json.messages.map(({ valueText }) => valueText).join("")
 }
@@ -82,7 +82,7 @@ test("concurrent atomic batches are all stored, also more than there are produce
     assert.equal((await values(g, "a")).length, 100)
   }))
 
-test("reads of committed records stop at the first open transaction and omit aborted records", () =>
+test("by default, reads stop at the first open transaction and omit aborted records", () =>
   inGatewayWorld(async (g) => {
     await g.t.createTopic("a")
     const client = new ClientCore(g.t.clients.env, { bootstrap: `${g.t.node.address}:${brokerPort}` })
@@ -97,29 +97,29 @@ test("reads of committed records stop at the first open transaction and omit abo
     const open = await send("open")
     await g.post("/topics/a/messages", { valueText: "later" })
     assert.equal(await values(g, "a"), "committed")
-    assert.equal(await values(g, "a", "read_uncommitted"), "abortedcommittedopenlater")
-    const page = await g.get("/topics/a/partitions/0/records?isolation=read_committed&offset=latest")
+    assert.equal(await values(g, "a", "&isolation=read_uncommitted"), "abortedcommittedopenlater")
+    const page = await g.get("/topics/a/partitions/0/records?offset=latest")
     const { next_offset, last_stable_offset, high_watermark } = page.json
     assert.deepEqual([next_offset, last_stable_offset, high_watermark], [4, 4, 6])
 
-    const stream = await g.request(
-      "GET",
-      "/topics/a/stream?from=earliest&value=text&isolation=read_committed",
-      undefined,
-      {
-        headers: { accept: "application/x-ndjson" },
-      },
-    )
+    const stream = await g.request("GET", "/topics/a/stream?from=earliest&value=text", undefined, {
+      headers: { accept: "application/x-ndjson" },
+    })
     const reader = stream.body!.getReader()
     const next = async () => Buffer.from((await reader.read()).value!).toString()
     assert.match(await next(), /^[^\n]*"valueText":"committed"[^\n]*\n$/)
-    const subscription = { topics: ["a"], isolation: "read_committed", hold: false }
+    const subscription = { topics: ["a"], hold: false }
     assert.equal((await g.post("/consumers/g/subscribe", subscription)).status, 200)
     const poll = async () => {
       const { json } = await g.get("/consumers/g/poll?value=text&timeout_ms=10000")
       return json.messages.map(({ valueText }) => valueText).join("")
     }
     assert.equal(await poll(), "committed")
+    assert.equal(
+      (await g.get("/consumers/g/poll")).json.state,
+      "reading",
+      "a stored record waits behind the transaction",
+    )
     await open.commit()
     assert.match(await next(), /"open".*\n.*"later"/)
     assert.equal(await poll(), "openlater")
