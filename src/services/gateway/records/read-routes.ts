@@ -26,6 +26,7 @@ import type { Services } from "../services.js"
 import { BodyWriter, movable } from "../../../core/http/body-bytes.js"
 import { streamHeaders } from "../../../core/http/streams.js"
 import { followedKeyOf, invalidId, type LastEvent, openKeyStream } from "./key-stream.js"
+import { readPage } from "./record-page.js"
 import { type RecordText, writeRecord } from "./record-text.js"
 import { type Cursor, cursorOf, StreamFeeds, type StreamStart } from "./stream-feeds.js"
 import { addMark, isOfEarlierTopic } from "./topic-mark.js"
@@ -129,7 +130,7 @@ export function readRoutes(services: Services): Route[] {
       }),
       answers: {
         200: {
-          description: "The page. It is empty at the end, and at an open transaction.",
+          description: "The page; it is empty at the end.",
           schema: pageSchema,
           contentTypes: ["application/json", ndjson],
         },
@@ -137,7 +138,7 @@ export function readRoutes(services: Services): Route[] {
       problems: {
         400: "a field is invalid, or the offset is before the first record or after the end",
         404: "the topic or the partition does not exist",
-        503: "no broker can be reached, or the partition has no leader",
+        503: "no broker can be reached, or the partition has no leader, or the next records wait behind an open transaction",
       },
       async handle({ context, params: { topic, partition }, query }) {
         const { offset, timestamp, limit = limitDefault, isolation } = query
@@ -153,7 +154,10 @@ export function readRoutes(services: Services): Route[] {
                 timestamp ?? (offset === "latest" ? latestTimestamp : earliestTimestamp),
                 isolation,
               )
-        const page = await lookup.read(topic, partition, from, { limit, maxBytes: answerBytesMax, isolation })
+        const options = { limit, maxBytes: answerBytesMax, isolation }
+        const page = await (offset === "latest"
+          ? lookup.read(topic, partition, from, options)
+          : readPage(services, { topic, partition, offset: from }, options))
         if (page.isOutOfRange) throw offsetOutOfRange("offset", from, ...(await rangeOf(services, topic, partition)))
         const messages = await services.schemaRecords.outputTexts(page.records, query)
         if (accepts(context, ndjson))

@@ -102,6 +102,8 @@ test("by default, reads stop at the first open transaction and omit aborted reco
     const { next_offset, last_stable_offset, high_watermark } = page.json
     assert.deepEqual([next_offset, last_stable_offset, high_watermark], [4, 4, 6])
 
+    await g.refused(g.get("/topics/a/partitions/0/records?offset=4"), 503, "offset")
+
     const stream = await g.request("GET", "/topics/a/stream?from=earliest&value=text", undefined, {
       headers: { accept: "application/x-ndjson" },
     })
@@ -120,7 +122,10 @@ test("by default, reads stop at the first open transaction and omit aborted reco
       "reading",
       "a stored record waits behind the transaction",
     )
+    const waiting = g.get("/topics/a/partitions/0/records?offset=4")
+    await g.t.passTime(500)
     await open.commit()
+    assert.equal((await waiting).json.messages.length, 2)
     assert.match(await next(), /"open".*\n.*"later"/)
     assert.equal(await poll(), "openlater")
     await reader.cancel()
