@@ -1,4 +1,5 @@
 /** The codecs that stream processing adds to those of the client. Their bytes are those of Java's serdes. */
+import { forKeys } from "../client/typed/codec-origins.js"
 import type { Codec } from "../client/typed/codecs.js"
 import { type Binary, binaryOf, binaryOfBytes, bytesOf, int32, int32At, int64, int64At } from "./binary.js"
 
@@ -76,11 +77,12 @@ const andThen = <T, R>(value: T | Promise<T>, next: (value: T) => R): R | Promis
 /** Keys with their window. `sizeMs` is needed because only the start is written. "session" writes end and start. */
 export function windowedCodec<K>(inner: Codec<K>, sizeMs: number | "session"): WindowedCodec<K> {
   const windowBytes = sizeMs === "session" ? 16 : 8
+  const ofKeys = forKeys(inner)
   return {
     windowBytes,
     inner,
     encode: ({ key, start, end }) =>
-      andThen(inner.encode(key), (bytes) =>
+      andThen(ofKeys.encode(key), (bytes) =>
         bytesOf(binaryOf(bytes) + (sizeMs === "session" ? int64(end) : "") + int64(start)),
       ),
     decode: (bytes) => {

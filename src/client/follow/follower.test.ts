@@ -237,7 +237,7 @@ test("a follower needs a key, and refuses unknown options", () =>
     for (const key of [undefined, null, 7, new Uint16Array(1)])
       assert.throws(() => f.follow(key as never), /^ConfigError: key: /)
     const typed = topic("t", { key: string, value: string })
-    await assert.rejects(f.client.position({ topic: typed, key: 7 as never }), /^ConfigError: key: /)
+    await assert.rejects(f.client.position({ topic: typed, key: 7 as never }), /^CodecError: the key /)
     assert.throws(() => f.follow("a", "", { signal: new AbortController() as never }), /^ConfigError: signal: /)
     assert.throws(() => f.follow("a", "", { position: "" } as never), /position: a follower has no such option/)
   }))

@@ -1,10 +1,8 @@
 /** Checks records as a producer does, and inserts them into `ottla_outbox` in the transaction of the application. */
 import { isValidTopicName } from "../../core/base/ids.js"
-import type { Logger } from "../../core/env/env.js"
 import { type Abortable, onlySignal } from "../abort.js"
 import type { ClientCore } from "../core.js"
 import { ClientError, ConfigError, notStored } from "../errors.js"
-import { senderLog } from "../typed/json-losses.js"
 import { isDelayed, withNotBefore } from "../producer/delayed-records.js"
 import { eventIdHeaderOf, idOf, withoutEventId } from "../producer/event-ids.js"
 import type { ProducerRecord, RecordMetadata } from "../producer/producer.js"
@@ -67,10 +65,6 @@ export class TransactionOutbox implements Outbox {
 
   private get client(): ClientCore {
     return this.parts.client
-  }
-
-  get [senderLog](): Logger {
-    return this.client.cluster.env.log
   }
 
   async send(record: ProducerRecord, options: Abortable = {}): Promise<RecordMetadata> {

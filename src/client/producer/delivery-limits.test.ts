@@ -170,13 +170,13 @@ test("an aborted sendAll tells which of its records are stored", () =>
 test('every error before the first request has stored "no"', () =>
   inWorld(async ({ client }) => {
     const producer = client().producer()
-    const typed = topic("t", { key: string, value: json<bigint>() })
+    const typed = topic("t", { key: string, value: json<number>() })
     const calls = [
       () => producer.send({ ...record("a"), partition: -1 }),
       () => producer.sendAll([record("a"), { ...record("a"), partition: -1 }]),
       () => producer.sendAll([record("x".repeat(2 << 20))]),
       () => producer.sendAll([record("a")], { signal: AbortSignal.abort() }),
-      () => typed.send(producer, { value: 1n }),
+      () => typed.send(producer, { value: Number.NaN }),
       () => producer.close().then(() => producer.sendAll([record("a")])),
     ]
     for (const call of calls) assert.equal((await failure(call())).error.stored, "no", String(call))

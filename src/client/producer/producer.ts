@@ -6,7 +6,7 @@
  * which they are sent, also after retries.
  */
 import { boundedStop } from "../../core/env/bounded-stops.js"
-import type { Env, Logger, Timer } from "../../core/env/env.js"
+import type { Env, Timer } from "../../core/env/env.js"
 import { resultWithin } from "../../core/env/waiting.js"
 import { batchHeaderBytes } from "../../core/protocol/batch-header.js"
 import { Errors, errorByCode } from "../../core/protocol/errors.js"
@@ -14,7 +14,6 @@ import { type Abortable, onlySignal, unlessAborted } from "../abort.js"
 import type { Cluster, TopicView } from "../cluster/cluster.js"
 import { type Duration, optionMs } from "../options/duration.js"
 import { ClientError, ClosedError, ConfigError, notStored, TimeoutError } from "../errors.js"
-import { senderLog } from "../typed/json-losses.js"
 import { partitionOfKey } from "../../core/base/murmur2.js"
 import { AbortedSends } from "./aborted-sends.js"
 import { BatchMemory } from "./batch-memory.js"
@@ -229,11 +228,6 @@ export class Producer implements AsyncDisposable {
    */
   deliver(record: ProducerRecord, delivery: QueuedDelivery): void {
     this.#accept(record, delivery, undefined, this.#whyNoMore())
-  }
-
-  /** @internal */
-  get [senderLog](): Logger {
-    return this.env.log
   }
 
   /**

@@ -35,7 +35,7 @@ export function problemOf(record: AnyTimeRecord): string | undefined {
 }
 
 /** A `Date` is checked too, because `new Date(seconds)` is the same mistake. */
-function problemOfUnits(record: AnyTimeRecord): string | undefined {
+export function problemOfUnits(record: AnyTimeRecord): string | undefined {
   if (record[anyTime]) return undefined
   const { timestamp, notBefore } = record
   const problem = timestamp === undefined ? undefined : problemOfTimeUnit("timestamp", timestamp)

@@ -4,7 +4,7 @@
  * Invariant: after an error, nothing more is sent, and the transaction can only be aborted. A batch never gets a new
  * sequence number or epoch within its transaction.
  */
-import type { Env, Logger } from "../../core/env/env.js"
+import type { Env } from "../../core/env/env.js"
 import type { CompressionType } from "../../core/protocol/batch-header.js"
 import { Errors, errorByCode } from "../../core/protocol/errors.js"
 import { inBackground } from "../background.js"
@@ -14,7 +14,6 @@ import { partitionKey } from "../consumer/group/membership.js"
 import type { OffsetsOfGroup } from "../consumer/group/transactional-reading.js"
 import type { TopicPartition } from "../consumer/record-reader.js"
 import { BrokerError, ClientError, ConfigError, copyOf, GroupError, type Stored, TransactionError } from "../errors.js"
-import { senderLog } from "../typed/json-losses.js"
 import type { ProducerIdentity } from "./partition-queue.js"
 import type { Producer, ProducerRecord, RecordMetadata } from "./producer.js"
 import type { TopicLife } from "../consumer/topic-lives.js"
@@ -121,10 +120,6 @@ export class OpenTransaction implements Transaction {
    */
   get producer(): Producer {
     return this.parts.producer
-  }
-
-  get [senderLog](): Logger {
-    return this.parts.env.log
   }
 
   get isVersion2(): boolean {

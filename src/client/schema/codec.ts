@@ -84,7 +84,8 @@ class SchemaCodec implements TopicCodec<unknown> {
 
   encode(value: unknown): Buffer | Promise<Buffer> {
     const writer = this.#writer.value
-    return writer === undefined ? this.#writer.get().then((found) => found.encode(value)) : writer.encode(value)
+    const part = this.context?.part ?? "value"
+    return writer?.encode(value, part) ?? this.#writer.get().then((found) => found.encode(value, part))
   }
 
   decode(bytes: Buffer, headers?: RecordHeaders): unknown {

@@ -1,5 +1,5 @@
 /** Encodes values with one registered schema, and puts its id before them. */
-import { SchemaValueError, type ValueCodec } from "../../core/schema/format.js"
+import { type RecordPart, SchemaValueError, type ValueCodec } from "../../core/schema/format.js"
 import type { ValueType } from "../../core/schema/typed/types.js"
 import { SchemaMismatchError, schemaName } from "./errors.js"
 import { prefixBytes, writePrefix } from "./wire-format.js"
@@ -17,9 +17,9 @@ export class SchemaWriter {
     return this.codec.typeOf()
   }
 
-  encode(value: unknown): Buffer {
+  encode(value: unknown, part?: RecordPart): Buffer {
     try {
-      const bytes = this.codec.encode(value, prefixBytes)
+      const bytes = this.codec.encode(value, prefixBytes, part)
       writePrefix(bytes, this.id)
       return bytes
     } catch (error) {

@@ -1,4 +1,5 @@
-/** Tells stream processing which codecs `json()` and `schema()` have made. A copy of one does not count. */
+/** Tells topics and stream processing which codecs `json()` and `schema()` have made. A copy of one does not count. */
+import type { Codec } from "./codecs.js"
 import type { StandardSchema } from "./standard-schema.js"
 
 export interface LoadRequest {
@@ -34,4 +35,11 @@ export interface RegistryOrigin {
 }
 
 export const jsonCodecs = new WeakMap<object, StandardSchema | undefined>()
+/**
+ * The form of a `json()` codec for keys. It is no `inTopic`, because stores choose another format for a codec with that
+ * method, and a copy with its own `encode` would inherit it.
+ */
+export const keyCodecs = new WeakMap<object, Codec<unknown>>()
+export const forKeys = <T, Sent>(codec: Codec<T, Sent>): Codec<T, Sent> =>
+  (keyCodecs.get(codec) as Codec<T, Sent> | undefined) ?? codec
 export const registryCodecs = new WeakMap<object, RegistryOrigin>()

@@ -2,7 +2,8 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { runInNewContext } from "node:vm"
 import * as v from "valibot"
-import { json } from "./codecs.js"
+import { Decimal } from "../../core/schema/typed/decimal.js"
+import { json, string } from "./codecs.js"
 import type { StandardSchema } from "./standard-schema.js"
 
 const at = new Date("2030-01-02T03:04:05.678Z")
@@ -69,22 +70,29 @@ test("a schema that changes its input does so once", async () => {
   assert.deepEqual(await read(schema, { at, sum: 2 }), { at, sum: 200 })
 })
 
-const codecs = [json(), json(v.unknown()), json(undefined, { logicalTypes: true })]
+const codecs = [json(), json(v.unknown(), { storeInput: true }), json(undefined, { logicalTypes: true })]
 
-const lost: unknown[] = [new Map([[1, 2]]), new Set([1]), Number.NaN, -1 / 0, new Date(Number.NaN)]
+class Hidden {
+  readonly #id = 1
+  get id(): number {
+    return this.#id
+  }
+}
+
+const lost: unknown[] = [new Map([[1, 2]]), new Set(), Number.NaN, -1 / 0, new Date(Number.NaN), undefined, () => 1]
 lost.push(/a/, new Error("a"), Promise.resolve(1), new ArrayBuffer(1), runInNewContext("new Set([1])"))
+lost.push(Buffer.of(1), Uint8Array.of(1), new Hidden(), { toJSON: () => Number.NaN })
 
-test("with a schema, a value whose content JSON would lose is refused with its path", async () => {
-  for (const codec of [json(v.unknown()), json(v.unknown(), { logicalTypes: true })])
+test("a value whose content JSON would lose is refused with its path", async () => {
+  for (const codec of [...codecs, json(v.unknown())])
     for (const each of lost) await assert.rejects(async () => codec.encode({ a: [0, each] }), /at \/a\/1: JSON has no/)
 })
 
-test("without a schema, such a value is stored as JSON.stringify writes it, and the process warns once", (t) => {
-  const { mock } = t.mock.method(process, "emitWarning", () => {})
-  for (const codec of [json(), json(undefined, { logicalTypes: true })])
-    for (const each of lost) assert.equal(codec.encode({ a: [0, each] }), JSON.stringify({ a: [0, each] }))
-  assert.equal(mock.callCount(), 1)
-  assert.match(String(mock.calls[0]!.arguments[0]), /at \/a\/1: JSON has no Map/)
+test("a value that contains itself is refused", async () => {
+  const cycle: unknown[] = []
+  cycle.push(cycle, cycle)
+  for (const codec of [...codecs, json(v.unknown())])
+    await assert.rejects(async () => codec.encode(cycle), /contains itself/)
 })
 
 test("a value whose content JSON keeps is stored", async () => {
@@ -93,6 +101,27 @@ test("a value whose content JSON keeps is stored", async () => {
     readonly describe = () => "an order"
   }
   const listed = Object.assign(new Set([1]), { toJSON: () => [1] })
-  const kept = [new Order(), { a: undefined }, listed, new Map(), Buffer.of(1), Uint8Array.of(1), new URL("a:b"), 1e300]
+  const kept = [
+    new Order(),
+    { a: undefined },
+    listed,
+    new URL("a:b"),
+    1e300,
+    Object.create(null),
+    runInNewContext("({})"),
+  ]
   for (const codec of codecs) assert.equal(await codec.encode(kept), JSON.stringify(kept))
+})
+
+test("without a schema, a Date and a Decimal are read as text, and the type says so", async () => {
+  type Tree = number | Tree[] | { [name: string]: Tree }
+  const codec = json<{ at: Date; items: { price?: Decimal }[]; tree: Tree }>()
+  const stored = await codec.encode({ at, items: [{ price: Decimal.from("9.90") }], tree: 1n as never })
+  const read: { at: string; items: { price?: string }[]; tree: Tree } = await codec.decode(Buffer.from(stored))
+  assert.deepEqual(read, { at: text, items: [{ price: "9.90" }], tree: 1 })
+})
+
+test("bytes that are not UTF-8 are refused", async () => {
+  for (const codec of [...codecs, string])
+    await assert.rejects(async () => codec.decode(Buffer.from('"Müller"', "latin1")), /not UTF-8/)
 })

@@ -3,14 +3,19 @@
  *
  * A codec is never called with null: missing keys and tombstones stay null.
  */
-import { checkNoLoss } from "../../core/schema/json/losses.js"
-import { parseJson, printJson } from "../../core/schema/typed/json.js"
-import { jsonCodecs } from "./codec-origins.js"
+import { types } from "node:util"
+import { utf8TextOf } from "../../core/base/utf8.js"
+import type { RecordPart } from "../../core/schema/format.js"
+import { parseSent, printSent, printUntyped } from "../../core/schema/json/sent-json.js"
+import type { Decimal } from "../../core/schema/typed/decimal.js"
+import { isUnicode } from "../../core/schema/typed/inputs.js"
+import { parseJson } from "../../core/schema/typed/json.js"
+import { jsonCodecs, keyCodecs } from "./codec-origins.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import type { Headers } from "../producer/producer-batch.js"
-import { warnOfLoss } from "./json-losses.js"
-import { type StandardSchema, validate } from "./standard-schema.js"
-import { validateStored } from "./stored-dates.js"
+import { type SchemaJson, storedText } from "./schema-json.js"
+import type { StandardSchema } from "./standard-schema.js"
+import { validateStored } from "./stored-types.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
 
 /** `T` is the type that is read. `Sent` is the type that is sent, if it differs. */
@@ -42,65 +47,100 @@ export interface TopicCodec<T, Sent = T> {
   decode(bytes: Buffer, headers: ConsumerRecord["headers"]): T | Promise<T>
 }
 
-/** Text in UTF-8. Bytes that are not valid UTF-8 are an error. */
+function textOf(bytes: Buffer): string {
+  const text = utf8TextOf(bytes)
+  if (text === undefined) throw new Error("these bytes are not UTF-8")
+  return text
+}
+
+/** Text in UTF-8. Bytes that are not valid UTF-8 are an error, and so is a string with half of a surrogate pair. */
 export const string: Codec<string> = {
-  encode: (value) => value,
-  decode: (bytes) => {
-    const text = bytes.toString()
-    // Invalid bytes are decoded as U+FFFD, which has three bytes in UTF-8.
-    if (text.includes("\ufffd") && !Buffer.from(text, "utf8").equals(bytes))
-      throw new Error("these bytes are not UTF-8")
-    return text
+  encode: (value) => {
+    if (isUnicode(value)) return value
+    const found = typeof value === "string" ? "half of a surrogate pair" : `a value of type ${typeof value}`
+    throw new Error(`expected a string of valid Unicode, found ${found}`)
   },
+  decode: textOf,
 }
 
 /** Bytes, unchanged. */
 export const bytes: Codec<Uint8Array> = {
-  encode: (value) => value,
+  encode: (value) => {
+    if (types.isUint8Array(value)) return value
+    throw new Error(`expected a Uint8Array, found a value of type ${typeof value}`)
+  },
   decode: (value) => value,
 }
 
 /** The input type of the schema, if it declares one. Otherwise its output type. */
 type SentBy<Output, Input> = unknown extends Input ? Output : Input
 
+type JsonData =
+  | string
+  | number
+  | bigint
+  | boolean
+  | null
+  | undefined
+  | readonly JsonData[]
+  | { [name: string]: JsonData }
+
+/** What a reader without a schema gets of a `T`: a `Date` is a `string`. The types of `Kept` stay. */
+type Received<T, Kept = never> = T extends JsonData | Kept | ((...args: never) => unknown)
+  ? T
+  : T extends { toJSON(): infer Written }
+    ? Written
+    : T extends object
+      ? { [Name in keyof T]: Received<T[Name], Kept> }
+      : T
+
+interface JsonOptions {
+  /** A fraction that a `number` would round is a `Decimal`. */
+  readonly logicalTypes?: boolean
+  /** Stores the value as it is sent, with its undeclared fields. For a schema whose output is no valid input. */
+  readonly storeInput?: boolean
+}
+
 /**
- * JSON. With a schema, values that do not match it are neither sent nor returned. Any library that implements Standard
- * Schema can be used, such as Zod, Valibot or ArkType.
+ * JSON. A value is read as it was sent, or it is refused: `NaN`, a `Map` and the like. An integer beyond 2^53 is read
+ * as a `bigint`, unless a schema declares a number. A `Date` is read as text, unless a schema declares a `Date`.
  *
- * A schema may change values. Its input is stored unchanged, and its output is read. A `Date` is stored as text, and is
- * read as a `Date` where the schema asks for one. A schema also refuses a value whose content JSON would lose, such as
- * a `Map`. Without one, such a value is stored as `JSON.stringify` writes it, with one warning. With `logicalTypes`, a
- * number that `JSON.parse` would round is a `bigint` or a `Decimal`.
+ * With a schema, values that do not match it are neither sent nor returned, and its output is stored. Any library that
+ * implements Standard Schema can be used, such as Zod, Valibot or ArkType.
  */
+export function json<T = unknown>(
+  schema?: undefined,
+  options?: { readonly logicalTypes?: false },
+): Codec<Received<T>, T | Received<T>>
+export function json<T = unknown>(
+  schema: undefined,
+  options: { readonly logicalTypes?: boolean },
+): Codec<Received<T, Decimal>, T | Received<T, Decimal>>
 export function json<Output = unknown, Input = unknown>(
-  schema?: StandardSchema<Output, Input>,
-  options: { readonly logicalTypes?: boolean } = {},
-): Codec<Output, SentBy<Output, Input>> {
-  refuseUnknownOptions("json", options, { logicalTypes: true })
-  if (options.logicalTypes) return jsonCodec(schema, { parse: parseJson, stringify: printJson })
-  const codec = jsonCodec(schema, JSON)
-  jsonCodecs.set(codec, schema)
+  schema: StandardSchema<Output, Input> | undefined,
+  options?: JsonOptions,
+): Codec<Output, SentBy<Output, Input>>
+export function json(schema?: StandardSchema, options: JsonOptions = {}): Codec<unknown> {
+  refuseUnknownOptions("json", options, { logicalTypes: true, storeInput: true })
+  const codec = jsonCodec(schema, "value", options)
+  keyCodecs.set(codec, jsonCodec(schema, "key", options))
+  if (!options.logicalTypes) jsonCodecs.set(codec, schema)
   return codec
 }
 
-function jsonCodec<Output>(
-  schema: StandardSchema<Output> | undefined,
-  format: { parse(text: string): unknown; stringify(value: unknown): string },
-): Codec<Output, unknown> {
-  const text = (value: unknown): string => {
-    const written: string | undefined = format.stringify(value)
-    if (written === undefined) throw new Error(`a value of type ${typeof value} cannot be written as JSON`)
-    if (schema === undefined) warnOfLoss(value)
-    else checkNoLoss(value, false)
-    return written
-  }
-  const parse = (value: Buffer): unknown => format.parse(value.toString("utf8"))
-  if (schema === undefined) return { encode: text, decode: (value) => parse(value) as Output }
+function jsonCodec(schema: StandardSchema | undefined, part: RecordPart, options: JsonOptions): Codec<unknown> {
+  const { logicalTypes = false, storeInput = false } = options
+  const parse: (text: string) => unknown = logicalTypes ? parseJson : parseSent
+  if (schema === undefined)
+    return { encode: (value) => printUntyped(value, part, logicalTypes), decode: (bytes) => parse(textOf(bytes)) }
+  const style = { hasExponents: part === "value", hasDecimals: logicalTypes }
+  const json: SchemaJson = { schema, part, storeInput, parse, print: (value) => printSent(value, style) }
+  // Stores recognise a codec that may wait by its `async` functions.
   return {
-    encode: async (value) => {
-      await validate(schema, value)
-      return text(value)
+    encode: async (value) => storedText(json, value),
+    decode: async (bytes) => {
+      const text = textOf(bytes)
+      return validateStored(schema, () => parse(text))
     },
-    decode: async (value) => validateStored(schema, () => parse(value)),
   }
 }

@@ -7,12 +7,16 @@ export type Path = readonly string[]
 
 export interface Fault {
   readonly path: Path
+  /** The schema has asked for a bigint. */
+  readonly wantsBigint: boolean
   /** The outermost union around it. The items of an array have their own, because each can take another branch. */
   readonly unionPath?: Path
 }
 
 /** The fields in which libraries report the issues of the branches of a union. */
 interface UnionIssue extends SchemaIssue {
+  /** All of them name the type here, also if the message is the program's own. */
+  readonly expected?: unknown
   /** Valibot. The paths begin at the union. */
   readonly issues?: readonly SchemaIssue[]
   /** Zod 3. The paths are complete. */
@@ -20,6 +24,13 @@ interface UnionIssue extends SchemaIssue {
   /** Zod 4 has a list for each branch, with paths that begin at the union. ArkType has issues with complete paths. */
   readonly errors?: readonly (SchemaIssue | SchemaIssue[])[]
 }
+
+const asksForBigint = ({ expected, message }: UnionIssue): boolean =>
+  /bigint/i.test(typeof expected === "string" ? expected : message)
+
+/** The issue asks for a bigint, or has branches that may. */
+export const mayAskForBigint = (issue: UnionIssue): boolean =>
+  asksForBigint(issue) || (issue.issues ?? issue.unionErrors ?? issue.errors) !== undefined
 
 export const isIndex = (key: string): boolean => /^\d+$/.test(key)
 
@@ -30,9 +41,9 @@ export function faultsOf(issues: readonly UnionIssue[], base: Path, canMend: (pa
     const path = [...base]
     for (const step of issue.path ?? []) path.push(String(typeof step === "object" ? step.key : step))
     const inner = canMend(path) ? [] : faultsOfBranches(issue, path, canMend)
-    if (inner.length === 0) faults.push({ path })
+    if (inner.length === 0) faults.push({ path, wantsBigint: asksForBigint(issue) })
     for (const fault of inner)
-      faults.push(fault.unionPath?.slice(path.length).some(isIndex) ? fault : { path: fault.path, unionPath: path })
+      faults.push(fault.unionPath?.slice(path.length).some(isIndex) ? fault : { ...fault, unionPath: path })
   }
   return faults
 }

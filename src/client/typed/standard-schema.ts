@@ -1,6 +1,6 @@
 /**
  * The interface that validation libraries share (Standard Schema, version 1: standardschema.dev), and a function that
- * validates with it.
+ * reads its results.
  *
  * Any of these libraries can describe the keys and values of a topic.
  */
@@ -25,12 +25,7 @@ interface SchemaIssue {
 /** Number of problems in an error message. Further ones are only counted. */
 const shownIssuesMax = 5
 
-/** Returns the output of the schema. Rejects with an Error that names each invalid field and its problem. */
-export async function validate<Output>(schema: StandardSchema<Output>, value: unknown): Promise<Output> {
-  return outputOf(await schema["~standard"].validate(value))
-}
-
-/** Throws the Error of `validate`. */
+/** Returns the output of the schema. Throws an Error that names each invalid field and its problem. */
 export function outputOf<Output>(result: SchemaResult<Output>): Output {
   if (result.issues === undefined) return result.value
   const shown = result.issues.slice(0, shownIssuesMax).map(({ message, path }) => {

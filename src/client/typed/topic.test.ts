@@ -172,7 +172,7 @@ test("bytes that are not UTF-8 are an error, but an encoded replacement characte
 })
 
 test("a value that cannot be written as JSON is not sent", () => {
-  assert.throws(() => json().encode(undefined), /undefined cannot be written/)
+  assert.throws(() => json().encode(undefined), /JSON has no undefined/)
 })
 
 test("a codec gets its topic and the headers only through inTopic, and no second argument otherwise", async () => {

@@ -1,5 +1,4 @@
 /** A topic whose keys and values have types: converts records before they are sent and after they are read. */
-import type { Logger } from "../../core/env/env.js"
 import { type Abortable, onlySignal } from "../abort.js"
 import type { Codec, CodecContext, TopicCodec } from "./codecs.js"
 import type { RecordReader } from "../consumer/record-reader.js"
@@ -9,7 +8,7 @@ import type { Headers } from "../producer/producer-batch.js"
 import type { ProducerRecord, RecordMetadata } from "../producer/producer.js"
 import { detailsOf, problemOfShape } from "../producer/record-problems.js"
 import { SchemaOptionError, SchemaRegistryError } from "../schema/errors.js"
-import { encodeIn, senderLog } from "./json-losses.js"
+import { forKeys } from "./codec-origins.js"
 import { refuseUnknownOptions, unknownOptionIn } from "../options/unknown-options.js"
 
 /**
@@ -57,8 +56,6 @@ export interface RecordSender {
   send(record: ProducerRecord, options?: Abortable): Promise<RecordMetadata>
   /** Transactions have this method: they are not committed before the record is encoded and stored. */
   sendEncoded?(record: Promise<ProducerRecord>): Promise<RecordMetadata>
-  /** @internal */
-  readonly [senderLog]?: Logger
 }
 
 /** `_Name` lets readers tell topics apart. No member has it, so topics with equal codecs can replace each other. */
@@ -71,7 +68,6 @@ export class Topic<K, V, SentK = K, SentV = V, _Name extends string = string> {
 
   readonly #key: TopicCodec<K, SentK>
   readonly #value: TopicCodec<V, SentV>
-  readonly #place: string
 
   constructor(
     readonly name: string,
@@ -80,7 +76,6 @@ export class Topic<K, V, SentK = K, SentV = V, _Name extends string = string> {
     refuseUnknownOptions("a typed topic", codecs, { key: true, value: true })
     this.#key = inTopic(codecs.key, { topic: name, part: "key" })
     this.#value = inTopic(codecs.value, { topic: name, part: "value" })
-    this.#place = `the topic ${name}`
   }
 
   /**
@@ -120,7 +115,7 @@ export class Topic<K, V, SentK = K, SentV = V, _Name extends string = string> {
       throw notStored(new CodecError(message, error))
     }
     try {
-      const coded = encodeIn(this.#place, undefined, codec, given, headers)
+      const coded = codec.encode(given, headers)
       return coded instanceof Promise ? coded.then(definedBytes).catch(refuse) : definedBytes(coded)
     } catch (error) {
       return refuse(error)
@@ -167,7 +162,7 @@ export class Topic<K, V, SentK = K, SentV = V, _Name extends string = string> {
   ): ProducerRecord | Promise<ProducerRecord> {
     let encoded: ProducerRecord | Promise<ProducerRecord>
     try {
-      encoded = encodeIn(this.#place, producer[senderLog], this, record)
+      encoded = this.encode(record)
     } catch (error) {
       return Promise.reject(error)
     }
@@ -226,8 +221,10 @@ export const topic = <K, V, SentK = K, SentV = V, Name extends string = string>(
   codecs: TopicCodecs<K, V, SentK, SentV>,
 ): Topic<K, V, SentK, SentV, Name> => new Topic(name, codecs)
 
-export const inTopic = <T, Sent>(codec: Codec<T, Sent>, context: CodecContext): TopicCodec<T, Sent> =>
-  codec?.inTopic?.(context) ?? { encode: (value) => codec.encode(value), decode: (bytes) => codec.decode(bytes) }
+export function inTopic<T, Sent>(given: Codec<T, Sent>, context: CodecContext): TopicCodec<T, Sent> {
+  const codec = context.part === "key" ? forKeys(given) : given
+  return codec?.inTopic?.(context) ?? { encode: (value) => codec.encode(value), decode: (bytes) => codec.decode(bytes) }
+}
 
 /** A producer would store a key that is undefined as null. */
 function definedBytes(coded: Coded | undefined): Coded {

@@ -78,10 +78,15 @@ export interface SchemaFormat {
   parse(source: SchemaSource, isNew: boolean): ParsedSchema
 }
 
+export type RecordPart = "key" | "value"
+
 /** Converts between values and the bytes that follow the schema id. All methods throw SchemaValueError. */
 export interface ValueCodec {
-  /** Checks the value. The result begins with `prefixBytes` bytes that the caller fills. */
-  encode(value: unknown, prefixBytes: number): Buffer
+  /**
+   * Checks the value. The result begins with `prefixBytes` bytes that the caller fills. With `part`, JSON keeps a
+   * `number` beyond 2^53 apart from a bigint.
+   */
+  encode(value: unknown, prefixBytes: number, part?: RecordPart): Buffer
   /** Reads from `at` to the end. */
   decode(bytes: Buffer, at: number): unknown
   /** Like `encode`, for a JSON text that a user wrote. */

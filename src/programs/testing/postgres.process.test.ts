@@ -39,15 +39,21 @@ test("a record is published if and only if its transaction commits, also while t
   assert.equal(relay.status.state, "stopped")
 })
 
-test("the outbox stores a value of json() with a loss, and its client warns", async () => {
+test("the outbox refuses a record that cannot be meant, and the relay sends a stored row with any time", async () => {
   await using t = await postgresSite(db)
-  const lines: string[] = []
-  const store = postgres(t.broker.client({ logger: { warn: (line: string) => void lines.push(line) } }), db)
-  const rates = topic("a", { key: string, value: json() })
-  await store.transaction((tx) => rates.send(store.outbox(tx), { value: { rate: 0 / 0 } }))
-  assert.match(lines.join(), /in the topic a: at \/rate: JSON has no NaN/)
+  const send = (record: object) =>
+    t.store.transaction((tx) => t.store.outbox(tx).send({ topic: "a", ...record } as never))
+  for (const record of [
+    {},
+    { value: "1", delayMs: 1 },
+    { value: "1", timestamp: 1.8e9 },
+    { value: "1", notBefore: 1.8e9 },
+  ])
+    await assert.rejects(send(record), { name: "ConfigError", stored: "no" })
+  await send({ value: "2" })
+  await t.column("UPDATE ottla_outbox SET timestamp_ms = 1800000000, not_before_ms = 1800000000 RETURNING id::text")
   void t.store.relay().run()
-  assert.deepEqual(await t.sent("a"), ['{"rate":null}'])
+  assert.deepEqual(await t.sent("a"), ["2"])
 })
 
 test("the outbox stores the same record as a producer, and its id", async () => {

@@ -4,11 +4,13 @@
  * A value that such a format would change is written with the mark of the default codec, which neither format uses.
  */
 import { isDeepStrictEqual } from "node:util"
-import { jsonCodecs, type LoadedCodec } from "../../client/typed/codec-origins.js"
+import { forKeys, jsonCodecs, type LoadedCodec } from "../../client/typed/codec-origins.js"
 import { covers } from "../../client/schema/covers.js"
 import { SchemaMismatchError } from "../../client/schema/errors.js"
 import { prefixBytes } from "../../client/schema/wire-format.js"
-import { validateStored } from "../../client/typed/stored-dates.js"
+import { validateStored } from "../../client/typed/stored-types.js"
+import { checkNoLoss } from "../../core/schema/json/losses.js"
+import { parseSent } from "../../core/schema/json/sent-json.js"
 import { type Binary, binaryOf, binaryOfBytes, bytesOf, textOf } from "../binary.js"
 import { directCodec } from "../codecs.js"
 import { defaultCodec, isJson, isMarked, marked } from "../default-codec.js"
@@ -18,9 +20,9 @@ import type { StoredPart } from "./stored-codec.js"
 const fallback = defaultCodec.binary
 
 /** `given` is `json()`, with or without a schema, or the default codec. */
-export function inJson(given: AnyCodec): AnyCodec {
+export function inJson(given: AnyCodec, part: StoredPart["part"]): AnyCodec {
   const schema = jsonCodecs.get(given)
-  const isPlain = jsonCodecs.has(given) && schema === undefined
+  if (jsonCodecs.has(given) && schema === undefined) return part === "key" ? plainKeys(given) : plainValues(given)
   let isAsynchronous = false
   const parse = (text: string): unknown => {
     if (schema === undefined) return JSON.parse(text)
@@ -38,18 +40,48 @@ export function inJson(given: AnyCodec): AnyCodec {
       return false
     }
   }
-  const codec = directCodec<unknown>({
+  return directCodec<unknown>({
     encode: (value) => {
-      if (isPlain) return binaryOf(given.encode(value as never) as string)
       if (!isJson(value, 0)) return marked(value)
       const text = JSON.stringify(value)
       return schema === undefined || isKept(text, value) ? binaryOf(text) : marked(value)
     },
     decode: (binary) => (isMarked(binary) ? fallback.decode(binary) : parse(textOf(binary))),
   })
-  if (!isPlain) return codec
-  // A repartition topic needs no binary string in between.
-  return { ...codec, encode: given.encode, decode: (bytes) => (bytes[0]! >= 0xfe ? codec : given).decode(bytes) }
+}
+
+/** A repartition topic needs no binary string in between. */
+function withTexts(
+  print: (value: unknown) => string | undefined,
+  parse: (text: string) => unknown,
+  mark = marked,
+): AnyCodec {
+  const codec = directCodec<unknown>({
+    encode: (value) => {
+      const text = print(value)
+      return text === undefined ? mark(value) : binaryOf(text)
+    },
+    decode: (binary) => (isMarked(binary) ? fallback.decode(binary) : parse(textOf(binary))),
+  })
+  return {
+    ...codec,
+    encode: (value) => print(value) ?? bytesOf(mark(value)),
+    decode: (bytes) => (bytes[0]! >= 0xfe ? codec.decode(bytes) : parse(bytes.toString())),
+  }
+}
+
+/** Keys have the bytes of their topic, because those decide their partitions. */
+const plainKeys = (given: AnyCodec): AnyCodec => withTexts(forKeys(given).encode as (key: unknown) => string, parseSent)
+
+/** Digits in an entry are always a `number`, as in all releases. So a value with a bigint gets the mark. */
+function plainValues(given: AnyCodec): AnyCodec {
+  const asRead = (value: unknown): unknown => parseSent(given.encode(value as never) as string)
+  const print = (value: unknown): string | undefined => {
+    const kept = checkNoLoss(value, false) ? asRead(value) : undefined
+    if (kept === undefined) return JSON.stringify(value) ?? given.encode(value as never)
+    return isJson(kept, 0) ? JSON.stringify(kept) : undefined
+  }
+  return withTexts(print, JSON.parse, (value) => marked(asRead(value)))
 }
 
 export const hasSchemaId = (binary: Binary): boolean => binary.length >= prefixBytes && binary.charCodeAt(0) === 0

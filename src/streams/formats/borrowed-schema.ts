@@ -1,6 +1,7 @@
 /** Lets a `schema()` codec that registers nothing write a repartition topic with the schema of its source topic. */
 import type { LoadRequest, RegistryOrigin } from "../../client/typed/codec-origins.js"
 import { covers } from "../../client/schema/covers.js"
+import { SchemaMismatchError } from "../../client/schema/errors.js"
 import { inTopic } from "../../client/typed/topic.js"
 import type { AnyCodec } from "../stores/store-codec.js"
 import type { Format, Opened } from "./stored-codec.js"
@@ -22,11 +23,19 @@ export async function withBorrowedSchema(
       "written. Give the codec the option `subject` or `id`, or register the schema and start again"
     return { codec: given, format, warning }
   }
+  const remedy = part === "key" ? "run `ottla streams reset`" : "start the application again"
+  const refusal = (cause?: SchemaMismatchError): Error => {
+    const what = `the schema ${writer.id} of ${topic} would change this ${part}${cause ? `: ${cause.message}` : ""}`
+    return new Error(`${what}. To use a newer schema, ${remedy}`, { cause })
+  }
   const encode = (value: unknown): Buffer => {
-    const bytes = writer.encode(value)
-    if (covers(decode(bytes), value)) return bytes
-    const remedy = part === "key" ? "run `ottla streams reset`" : "start the application again"
-    throw new Error(`the schema ${writer.id} of ${topic} would change this ${part}. To use a newer schema, ${remedy}`)
+    try {
+      const bytes = writer.encode(value)
+      if (covers(decode(bytes), value)) return bytes
+    } catch (error) {
+      throw error instanceof SchemaMismatchError ? refusal(error) : error
+    }
+    throw refusal()
   }
   const reader = inTopic(given, { topic, part })
   const codec: AnyCodec = { encode, decode: (bytes) => reader.decode(bytes, []) }

@@ -44,10 +44,10 @@ export function newFormat({ kind }: Place, part: StoredPart): Format {
   return isOwn ? formatOf(part, name) : unrecordedFormat(part)
 }
 
-function adapted({ given, unrecorded, use }: StoredCodec, bytes: string): AnyCodec | undefined {
+function adapted({ part, codec: { given, unrecorded, use } }: StoredPart, bytes: string): AnyCodec | undefined {
   const name = nameOf(given)
   if (use === "fixed") return asText(name) === asText(bytes) ? given : undefined
-  if (bytes === "json") return name === "json" || name === "default" ? inJson(given) : undefined
+  if (bytes === "json") return name === "json" || name === "default" ? inJson(given, part) : undefined
   if (bytes === nameOf(unrecorded)) return unrecorded
   if (bytes === "string") return name === "default" ? defaultCodec : undefined
   return bytes === "default" && (name === "json" || builtInNames.has(given)) ? defaultCodec : undefined
@@ -75,7 +75,7 @@ export async function openFormat(
   if (use === "fixed" && origin === given && format.bytes === "schema" && registry?.needsSubject)
     return withBorrowedSchema(given, registry, format, { part: part.part, topic, sources })
   if (use === "fixed" || registry === undefined) {
-    const codec = adapted(part.codec, format.bytes)
+    const codec = adapted(part, format.bytes)
     return codec && { codec, format: codec === defaultCodec ? { ...format, bytes: "default" } : format }
   }
   if (format.bytes !== "schema" && format.bytes !== "default") return undefined

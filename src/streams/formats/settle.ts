@@ -124,7 +124,6 @@ function registryFailed(error: unknown): never {
 /** `user` relies on the formats until `releaseFormats`. Errors: StreamsError; TopologyError; those of the client. */
 export async function settleFormats(run: EarlierRun, plan: Plan, user: object): Promise<void> {
   const places = placesOf(plan)
-  for (const { codec } of places.flatMap(({ parts }) => parts)) codec.log = run.client.cluster.env.log
   // Such stores begin empty at each start.
   if (places.every(({ kind }) => kind === "local" && run.settings.state.directory === undefined))
     return useNewFormats(plan).catch(registryFailed)

@@ -5,8 +5,6 @@
  */
 import { jsonCodecs, registryCodecs } from "../../client/typed/codec-origins.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
-import { encodeIn } from "../../client/typed/json-losses.js"
-import type { Logger } from "../../core/env/env.js"
 import { inTopic } from "../../client/typed/topic.js"
 import type { BinaryCodec } from "../codecs.js"
 import { defaultCodec } from "../default-codec.js"
@@ -44,9 +42,6 @@ export class StoredCodec implements AnyCodec {
   readonly users = new Set<object>()
   /** The entries are read as strings but could be JSON, and the program has not shown the type of its values yet. */
   mayBeJson = false
-  /** Of the application that has started last. */
-  log: Logger | undefined
-  readonly #place: string
   #codec: AnyCodec
   #binary: BinaryCodec
 
@@ -55,7 +50,6 @@ export class StoredCodec implements AnyCodec {
     readonly given: AnyCodec,
     readonly use: CodecUse,
   ) {
-    this.#place = `the store ${owner}`
     this.#codec = this.unrecorded
     this.#binary = binaryCodec(this.#codec, owner)
   }
@@ -103,7 +97,7 @@ export class StoredCodec implements AnyCodec {
   readonly binary: BinaryCodec = {
     encode: (value) => {
       this.checkType(value)
-      return encodeIn(this.#place, this.log, this.#binary, value)
+      return this.#binary.encode(value)
     },
     decode: (binary) => this.#binary.decode(binary),
   }

@@ -1,7 +1,6 @@
 /** Encodes records and writes them to a topic. */
 import type { TopicCodec } from "../../client/typed/codecs.js"
 import { partitionOfKey } from "../../core/base/murmur2.js"
-import { encodeIn } from "../../client/typed/json-losses.js"
 import { inTopic } from "../../client/typed/topic.js"
 import { windowBytesOf } from "../codecs.js"
 import { OrderedCalls } from "../engine/ordered-calls.js"
@@ -17,8 +16,6 @@ export interface SinkSettings {
 
 interface Target {
   readonly topic: string
-  /** The topic in a warning. */
-  readonly place: string
   readonly key: TopicCodec<unknown, never>
   readonly value: TopicCodec<unknown, never>
   readonly windowBytes: number
@@ -44,7 +41,7 @@ export function sink(step: Step, { topicOf, partitionOf }: SinkSettings): Proces
     if (target === undefined) {
       const topic = internalName(task.applicationId, use)
       const [key, value] = [inTopic(use.key, { topic, part: "key" }), inTopic(use.value, { topic, part: "value" })]
-      target = { topic, place: `the topic ${topic}`, key, value, windowBytes: windowBytesOf(use.key) }
+      target = { topic, key, value, windowBytes: windowBytesOf(use.key) }
       targets.set(use, target)
     }
     return target
@@ -52,12 +49,10 @@ export function sink(step: Step, { topicOf, partitionOf }: SinkSettings): Proces
 
   const encode = (record: Message): Encoded | Promise<unknown> => {
     const target = targetOf(topicOf(record))
-    const { place } = target
-    const key = record.key === null ? null : encodeIn(place, host.log, target.key, record.key as never, record.headers)
+    const key = record.key === null ? null : target.key.encode(record.key as never, record.headers)
     // If the value throws, nothing else waits for the key.
     if (isThenable(key)) key.then(undefined, () => {})
-    const value =
-      record.value === null ? null : encodeIn(place, host.log, target.value, record.value as never, record.headers)
+    const value = record.value === null ? null : target.value.encode(record.value as never, record.headers)
     return isThenable(key) || isThenable(value) ? Promise.all([target, key, value]) : [target, key, value]
   }
 

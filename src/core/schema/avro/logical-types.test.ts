@@ -113,8 +113,8 @@ test("values and JSON are refused by the same rules", () => {
     }
     assert.deepEqual(again(codecOf(["null", row]), { "db.Value": { id: 1 } }), { id: 1, total: 0 })
   }
-  assert.deepEqual(again(plain(row), { id: 1, cached: true }), { id: 1, total: 0 })
-  assert.throws(() => again(typed(row), { id: 1, cached: true }), { path: "/cached" })
+  for (const codec of [plain(row), typed(row)])
+    assert.throws(() => again(codec, { id: 1, cached: true }), { path: "/cached" })
 })
 
 test("a number of JSON takes a branch that does not round it", () => {
@@ -129,13 +129,11 @@ test("a damaged length does not change the bytes of later records", () => {
   assert.deepEqual(again(codec, { a: Buffer.of(1) }), { a: Buffer.of(1) })
 })
 
-test("without the option, a further field is ignored unless it is an absent one that is misspelt", () => {
-  const written = ([known, given]: string[]): unknown =>
-    again(plain(withDefaults("R", { [known!]: ["int", 0] })), { [given!]: 1 })
-  for (const pair of ["createdAt createdBy", "note name", "line2 line3", "date rate", "coupon trace"])
-    assert.doesNotThrow(() => written(pair.split(" ")), pair)
-  for (const pair of ["total totl", "total totall", "total toatl", "user_id userId", "id ID", "address adrress"])
-    assert.throws(() => written(pair.split(" ")), /no such field/, pair)
+test("without the option, an unknown field is refused too, unless it is undefined", () => {
+  for (const schema of [withDefaults("R", { id: ["int", 0] }), record("R", { id: "int" })]) {
+    assert.throws(() => again(plain(schema), { id: 1, discount: 500 }), /at \/discount: record R has no such field/)
+    assert.deepEqual(again(plain(schema), { id: 1, discount: undefined }), { id: 1 })
+  }
 })
 
 test("without the option, an amount with spaces or a currency is not stored as the bytes of a decimal", () => {

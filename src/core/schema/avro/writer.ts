@@ -127,15 +127,15 @@ function recordWriter(type: RecordType, records: Map<RecordType, Write>): Write 
   const steps = type.fields.map((field, index) => {
     const literal = literalOf(field.name)
     const given = literal === undefined ? `fieldOf(value, names[${index}])` : `value[${literal}]`
-    const orDefault = `(given = ${given}) === undefined ? (hasDefault = true, defaults[${index}]()) : given`
+    const orDefault = `(given = ${given}) === undefined ? defaults[${index}]() : given`
     return `at = ${index}; part${index}(tap, ${field.default === undefined ? given : orDefault}, depth + 1);`
   })
   const code = `(tap, value, depth) => {
     if (!isObject(value)) refuse(type, value);
     if (depth > ${typeDepthMax}) throw tooDeep();
-    let at = 0, given, hasDefault = false;
+    let at = 0, given;
     try { ${steps.join("\n")} } catch (error) { throw within(error, names[at]) }
-    if (hasDefault) checkLostFields(value);
+    checkLostFields(value);
   }`
   const names = type.fields.map(({ name }) => name)
   const scope = { type, names, defaults: type.fields.map(defaultOf), fieldOf, isObject, refuse, tooDeep, within }

@@ -81,13 +81,20 @@ export const parseExactly = (
 export const compacted = (text: string): string =>
   JSON.stringify(parsePlain(text)) === text ? text : printJsonValue(parseTree(text))
 
+/** Returns the text of a number, or undefined for the usual one. `given` is the value before its `toJSON`. */
+type DigitsOf = (value: unknown, given: unknown) => string | undefined
+
+const exactDigits: DigitsOf = (value, given) =>
+  typeof value === "bigint" || given instanceof Decimal ? String(value) : undefined
+
 /** Node 20 cannot write raw digits. Two texts that have 0 and 1 for each such number differ exactly at their places. */
-function printWithDigits(value: unknown): string | undefined {
+function printWithDigits(value: unknown, digitsOf: DigitsOf): string | undefined {
   const numbers: string[] = []
   const printWith = (mark: number): string =>
     JSON.stringify(value, function (this: Record<string, unknown>, key: string, each: unknown): unknown {
-      if (typeof each !== "bigint" && !(typeof each === "string" && this[key] instanceof Decimal)) return each
-      if (mark === 0) numbers.push(String(each))
+      const digits = digitsOf(each, typeof each === "string" ? this[key] : each)
+      if (digits === undefined) return each
+      if (mark === 0) numbers.push(digits)
       return mark
     })
   const zeros = printWith(0)
@@ -106,10 +113,10 @@ function printWithDigits(value: unknown): string | undefined {
 }
 
 /** Like `JSON.stringify`, but writes the digits of a bigint and of a Decimal. Errors: SchemaValueError. */
-export function printExactly(value: unknown): string {
+export function printExactly(value: unknown, digitsOf: DigitsOf = exactDigits): string {
   let text: string | undefined
   try {
-    text = isPlain(value) ? JSON.stringify(value) : printWithDigits(value)
+    text = isPlain(value) ? JSON.stringify(value) : printWithDigits(value, digitsOf)
   } catch (error) {
     const cause = error instanceof Error ? error.message : String(error)
     throw new SchemaValueError("", `the value cannot be written as JSON: ${cause}`)

@@ -39,8 +39,8 @@ test("an error has the JSON pointer and the rule", () => {
 test("a value is checked as it will be read", () => {
   const of = (type: string, value: unknown) => () => codec({ items: { type } }).encode([value], 0)
   assert.equal(String(of("string", new Date(0))()), '["1970-01-01T00:00:00.000Z"]')
-  for (const value of [new Date(0), { toJSON: () => 1 }, new String("a")]) fails(of("object", value), /must be object/)
-  for (const value of [Number.NaN, Number.POSITIVE_INFINITY, undefined]) fails(of("number", value), /must be number/)
+  for (const value of [new Date(0), { toJSON: () => 1 }]) fails(of("object", value), /must be object/)
+  for (const value of [Number.NaN, Number.POSITIVE_INFINITY, undefined]) fails(of("number", value), /JSON has no/)
   assert.equal(String(codec({ additionalProperties: false }).encode({ a: undefined }, 0)), "{}")
   fails(() => codec({ required: ["a"] }).encode(Object.create({ a: 1 }), 0), /required/)
 })
@@ -49,7 +49,7 @@ test("what is no JSON is a SchemaValueError", () => {
   const any = codec(true)
   const cycle: unknown[] = []
   cycle.push(cycle, cycle)
-  fails(() => any.encode(cycle, 0), /circular/)
+  fails(() => any.encode(cycle, 0), /contains itself/)
   fails(() => any.encode(undefined, 0), /undefined/)
   fails(() => any.decode(Buffer.from('{"a":'), 0), /invalid JSON at line 1, column 6/)
   fails(() => any.decode(Buffer.from([0x22, 0xff, 0x22]), 0), /not UTF-8/)

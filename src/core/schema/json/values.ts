@@ -1,19 +1,26 @@
 /** Encodes, decodes and checks the records of a JSON schema. */
-import { type CodecOptions, type SchemaSource, SchemaValueError, type ValueCodec, type ValueFormat } from "../format.js"
+import { utf8TextOf } from "../../base/utf8.js"
+import {
+  type CodecOptions,
+  type RecordPart,
+  type SchemaSource,
+  SchemaValueError,
+  type ValueCodec,
+  type ValueFormat,
+} from "../format.js"
 import { exactNumber, parseUnrounded } from "../typed/json.js"
 import type { ValueType } from "../typed/types.js"
 import { bundle } from "./bundle.js"
 import { writeDeclarations } from "./declarations.js"
-import { compacted, isPlain, numberOrBigint, parseExactly, parsePlain, printExactly } from "./exact-json.js"
+import { compacted, isPlain, numberOrBigint, parseExactly, parsePlain } from "./exact-json.js"
 import { checkNoLoss } from "./losses.js"
+import { printSent, printUntyped } from "./sent-json.js"
 import { Validator } from "./validator.js"
 import { jsonValueType } from "./value-type.js"
 
 function textOf(bytes: Buffer, at: number): string {
-  const text = bytes.toString("utf8", at)
-  // Invalid bytes become this character.
-  if (text.includes("\ufffd") && !Buffer.from(text).equals(bytes.subarray(at)))
-    throw new SchemaValueError("", "the payload is not UTF-8")
+  const text = utf8TextOf(bytes.subarray(at))
+  if (text === undefined) throw new SchemaValueError("", "the payload is not UTF-8")
   return text
 }
 
@@ -31,6 +38,9 @@ function storedNumber(text: string, path: string): unknown {
 
 /** `JSON.stringify` writes such an escape only for half of a surrogate pair. */
 const surrogateEscape = /\\ud[89a-f]/i
+
+const printed = (value: unknown, part: RecordPart | undefined): string =>
+  part === undefined ? printSent(value, { hasExponents: false, hasDecimals: true }) : printUntyped(value, part, true)
 
 function codecOf(source: SchemaSource, { logicalTypes = false, readCheck = "all" }: CodecOptions = {}): ValueCodec {
   // Reading without a check compiles nothing, so it works with every schema.
@@ -67,14 +77,11 @@ function codecOf(source: SchemaSource, { logicalTypes = false, readCheck = "all"
   }
 
   return {
-    encode(value: unknown, prefixBytes: number): Buffer {
+    encode(value: unknown, prefixBytes: number, part?: RecordPart): Buffer {
       const isPlainValue = isPlain(value)
-      const text = isPlainValue ? JSON.stringify(value) : printExactly(value)
+      const text = isPlainValue ? JSON.stringify(value) : printed(value, part)
       if (isPlainValue && !(logicalTypes && surrogateEscape.test(text))) check(value, text, true, "all")
-      else {
-        checkText(text)
-        checkNoLoss(value, false)
-      }
+      else checkText(text)
       return bytesOf(text, prefixBytes)
     },
     encodeJson(text: string, prefixBytes: number): Buffer {

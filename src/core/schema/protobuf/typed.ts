@@ -63,9 +63,8 @@ export function typedFormsOf(slotsOf: SlotsOf, json: JsonMapping): (type: Messag
       type: stringForms.has(name) ? { kind: "string", example: name === "Duration" ? "1s" : "text" } : anyType,
       toTyped: (message, depth) => toValue(json.write(type, message, depth), name === "Any" ? exactNumber : Number),
       toMessage(value, depth) {
-        const parsed = parseJsonValue(printJson(value))
         checkNoLoss(value, true)
-        return json.read(type, parsed, depth)
+        return json.read(type, parseJsonValue(printJson(value)), depth)
       },
     }
   })

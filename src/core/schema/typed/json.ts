@@ -42,4 +42,4 @@ export const parseJson = (text: string, numberOf: (text: string, path: string) =
   (numberOf === exactNumber ? parseUnrounded(text) : undefined) ?? parseExactly(text, numberOf)
 
 /** Like `JSON.stringify`, but a bigint and a Decimal are numbers with all digits. Errors: SchemaValueError. */
-export const printJson: (value: unknown) => string = printExactly
+export const printJson = (value: unknown): string => printExactly(value)

@@ -1,13 +1,14 @@
 /**
- * Validates stored JSON, and turns a text back into a `Date` where the schema asks for one.
+ * Validates stored JSON, and gives a text or an integer the type that the schema wants: `Date`, `number` or `bigint`.
  *
  * Standard Schema does not describe a schema, so the places come from its issues. A text that has the form of a stored
- * `Date` becomes one if an issue names it, and the value is validated again. A union also reports the issues of its
- * wrong branches. So if the `Date` is named too, the combinations of such doubtful places are tried.
+ * `Date` becomes one if an issue names it, and the value is validated again. In the same way a bigint becomes a number,
+ * and a safe integer becomes a bigint. A union also reports the issues of its wrong branches. So if the converted value
+ * is named too, the combinations of such doubtful places are tried.
  *
  * Invariants: a value that is valid as it is stored stays unchanged. The schema has accepted each returned value.
  */
-import { faultsOf, isIndex, type Path, type SchemaIssue, type SchemaResult } from "./schema-faults.js"
+import { faultsOf, isIndex, mayAskForBigint, type Path, type SchemaIssue, type SchemaResult } from "./schema-faults.js"
 import { outputOf, type StandardSchema } from "./standard-schema.js"
 
 /** Validations of one value. Most values with dates need two. */
@@ -23,11 +24,11 @@ const dateForm = /^(?:\d{4}|[+-]\d{6})-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/
 
 type Fields = Record<string, unknown>
 
-/** A text that may be a stored `Date`. */
+/** A value that may have had another type. */
 interface Place {
   readonly path: Path
-  readonly timeMs: number
-  isDate: boolean
+  convert(): unknown
+  isConverted: boolean
   /** The union that decides about it, once it is doubtful. */
   union?: Union
 }
@@ -35,7 +36,7 @@ interface Place {
 interface Union {
   readonly id: string
   readonly doubtful: Set<Place>
-  /** The next combination. A set bit stands for a `Date`. */
+  /** The next combination. A set bit stands for a converted value. */
   combination: number
 }
 
@@ -44,7 +45,7 @@ interface Union {
  * because a schema may change its input. Errors: as `outputOf`.
  */
 export function validateStored<Output>(schema: StandardSchema<Output>, parse: () => unknown): Output | Promise<Output> {
-  let search: DateSearch | undefined
+  let search: TypeSearch | undefined
   const attempt = (value: unknown): Output | Promise<Output> => {
     const result = schema["~standard"].validate(value)
     return "then" in result ? result.then(settle) : settle(result)
@@ -52,13 +53,15 @@ export function validateStored<Output>(schema: StandardSchema<Output>, parse: ()
   const settle = (result: SchemaResult<Output>): Output | Promise<Output> => {
     if (result.issues === undefined) return result.value
     const value = parse()
-    search ??= new DateSearch(value)
-    return search.advance(result.issues) ? attempt(search.withDates(value)) : outputOf({ issues: search.fewestIssues })
+    search ??= new TypeSearch(value)
+    return search.advance(result.issues, value)
+      ? attempt(search.converted(value))
+      : outputOf({ issues: search.fewestIssues })
   }
   return attempt(parse())
 }
 
-class DateSearch {
+class TypeSearch {
   /** The issues of the attempt that came closest. They show what is wrong apart from the dates. */
   fewestIssues: readonly SchemaIssue[] = []
   readonly #places = new Map<string, Place>()
@@ -73,8 +76,9 @@ class DateSearch {
   #findPlaces(value: unknown, path: string[]): void {
     if (typeof value === "string" && dateForm.test(value)) {
       const date = new Date(value)
-      if (date.toJSON() === value) this.#places.set(idOf(path), { path: [...path], timeMs: +date, isDate: false })
-    } else if (typeof value === "object" && value !== null)
+      if (date.toJSON() === value) this.#add(path, () => new Date(date))
+    } else if (typeof value === "bigint") this.#add(path, () => Number(value))
+    else if (typeof value === "object" && value !== null)
       for (const key of Object.keys(value)) {
         path.push(key)
         this.#findPlaces((value as Fields)[key], path)
@@ -82,19 +86,34 @@ class DateSearch {
       }
   }
 
-  /** Writes the chosen dates into a value that was just parsed. */
-  withDates(value: unknown): unknown {
-    for (const { path, timeMs, isDate } of this.#places.values()) {
-      if (!isDate) continue
-      if (path.length === 0) return new Date(timeMs)
+  #add(path: Path, convert: () => unknown): void {
+    this.#places.set(idOf(path), { path: [...path], convert, isConverted: false })
+  }
+
+  /** Safe integers are too many to try them all, so one is a place only if an issue asks for a bigint there. */
+  #findIntegers(issues: readonly SchemaIssue[], stored: unknown): void {
+    const valueAt = (path: Path): unknown => path.reduce((outer, key) => (outer as Fields | null)?.[key], stored)
+    const canMend = (path: Path): boolean => this.#places.has(idOf(path)) || Number.isSafeInteger(valueAt(path))
+    for (const { path, wantsBigint } of faultsOf(issues, [], canMend)) {
+      const value = valueAt(path)
+      if (wantsBigint && Number.isSafeInteger(value) && !this.#places.has(idOf(path)))
+        this.#add(path, () => BigInt(value as number))
+    }
+  }
+
+  /** Writes the chosen types into a value that was just parsed. */
+  converted(value: unknown): unknown {
+    for (const { path, convert, isConverted } of this.#places.values()) {
+      if (!isConverted) continue
+      if (path.length === 0) return convert()
       const parent = path.slice(0, -1).reduce((outer, key) => outer[key] as Fields, value as Fields)
-      parent[path.at(-1)!] = new Date(timeMs)
+      parent[path.at(-1)!] = convert()
     }
     return value
   }
 
-  /** Chooses the dates of the next attempt from the issues of the last one. False: nothing is left to try. */
-  advance(issues: readonly SchemaIssue[]): boolean {
+  /** Chooses the types of the next attempt from the issues of the last one. False: nothing is left to try. */
+  advance(issues: readonly SchemaIssue[], stored: unknown): boolean {
     this.#attempts++
     if (issues.length < this.#fewestCount) {
       this.#fewestCount = issues.length
@@ -102,6 +121,7 @@ class DateSearch {
     } else if (this.#attempts === 2 && this.#unions.size === 0)
       // The schema may want a text or a date, and refuse this one. Only one of the two attempts shows why.
       this.fewestIssues = [...issues, ...this.fewestIssues]
+    if (issues.some(mayAskForBigint)) this.#findIntegers(issues, stored)
     const { size } = this.#places
     if (size === 0 || this.#attempts >= attemptsMax || (this.#attempts - 1) * size > effortMax) return false
     const faults = faultsOf(issues, [], (path) => this.#places.has(idOf(path)))
@@ -110,7 +130,7 @@ class DateSearch {
       const place = this.#places.get(idOf(path))
       if (place !== undefined && place.union === undefined) named.set(place, unionPath)
     }
-    if (this.#convert([...named.keys()].filter(({ isDate }) => !isDate))) return true
+    if (this.#convert([...named.keys()].filter(({ isConverted }) => !isConverted))) return true
     for (const [place, unionPath] of named) this.#doubt(place, idOf(unionPath))
     const failing = new Set(faults.flatMap(({ path }) => idsAlong(path)))
     // A union that has chosen its branch by a text, or a function that checks a whole object, does not name the place.
@@ -127,11 +147,11 @@ class DateSearch {
   }
 
   #convert(places: readonly Place[]): boolean {
-    for (const place of places) place.isDate = true
+    for (const place of places) place.isConverted = true
     if (this.#attempts >= wholeArraysAttempt && places.length > 0) {
       const shapes = new Set(places.map(shapeOf))
       for (const place of this.#places.values())
-        if (place.union === undefined && shapes.has(shapeOf(place))) place.isDate = true
+        if (place.union === undefined && shapes.has(shapeOf(place))) place.isConverted = true
     }
     return places.length > 0
   }
@@ -156,7 +176,7 @@ class DateSearch {
       const bits = new Map([...new Set(groups)].map((group, bit) => [group, bit]))
       if (combination >= 2 ** bits.size) continue
       for (const [index, place] of doubtful.entries())
-        place.isDate = Math.floor(combination / 2 ** bits.get(groups[index]!)!) % 2 === 1
+        place.isConverted = Math.floor(combination / 2 ** bits.get(groups[index]!)!) % 2 === 1
       union.combination++
       hasChanged = true
     }
