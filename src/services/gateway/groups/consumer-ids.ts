@@ -33,14 +33,20 @@ export class ConsumerIds {
     private readonly identity: string,
   ) {}
 
-  create(group: string, name: string | undefined, { from, leaseMs, isolation, subscribedMs }: ConsumerOptions): string {
+  /**
+   * `isChosen`: the caller has named the isolation. A default one is in a last field, which a node of 0.6 does not
+   * read. That node so continues the member with its own default, and does not refuse the workers' next subscriptions.
+   */
+  create(group: string, name: string | undefined, options: ConsumerOptions, isChosen: boolean): string {
+    const { from, leaseMs, isolation, subscribedMs } = options
     return writeToken(this.#scopeOf(group), (writer) => {
       writer.uuid(this.random.uuid())
       writer.int32(numberOf(name ?? ""))
       writer.bool(from === "latest")
-      writer.bool(isolation === "read_committed")
+      writer.bool(isChosen && isolation === "read_committed")
       writer.int32(leaseMs)
       writer.varlong(subscribedMs)
+      writer.bool(isolation === "read_committed")
     })
   }
 
@@ -49,11 +55,16 @@ export class ConsumerIds {
     return readToken(this.#scopeOf(group), consumerId, (reader) => {
       reader.uuid()
       const nameNumber = reader.int32()
+      const from = reader.bool() ? "latest" : "earliest"
+      const hasChosenCommitted = reader.bool()
+      const leaseMs = Math.min(leaseMsMax, reader.int32())
+      const subscribedMs = reader.varlong()
+      const isCommitted = reader.remaining > 0 ? reader.bool() : hasChosenCommitted
       const options: ConsumerOptions = {
-        from: reader.bool() ? "latest" : "earliest",
-        isolation: reader.bool() ? "read_committed" : "read_uncommitted",
-        leaseMs: Math.min(leaseMsMax, reader.int32()),
-        subscribedMs: reader.varlong(),
+        from,
+        leaseMs,
+        subscribedMs,
+        isolation: isCommitted ? "read_committed" : "read_uncommitted",
       }
       return { options, hasName: (name) => name !== undefined && numberOf(name) === nameNumber }
     })
