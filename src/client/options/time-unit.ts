@@ -12,5 +12,5 @@ const millisecondsMax = 1e14
 export function problemOfTimeUnit(name: string, time: number): string | undefined {
   if (time < secondsMin || (time > secondsMax && time <= millisecondsMax)) return undefined
   const unit = time <= secondsMax ? "seconds" : "microseconds or nanoseconds"
-  return `${name}: ${time} looks like ${unit}. Give milliseconds since 1970, as Date.now() does`
+  return `${name}: ${time} looks like ${unit}. Give milliseconds since 1970`
 }
