@@ -10,6 +10,7 @@ import type { GroupSettings } from "../coordinator/group/contract.js"
 import { configOverrides, type MetadataImage, resourceTypes } from "../metadata/image.js"
 import type { ConfigView } from "./config-view.js"
 import { hasShareGroups } from "./features.js"
+import { emptyGroupsMax } from "../coordinator/group/empty-groups.js"
 
 const minuteMs = 60_000
 
@@ -31,6 +32,10 @@ export function groupSettings(config: ServerConfig, configs: ConfigView, image: 
     initialRebalanceDelayMs: config.int("group.initial.rebalance.delay.ms"),
     offsetMetadataMaxBytes: config.int("offset.metadata.max.bytes"),
     offsetsRetentionMs: config.int("offsets.retention.minutes") * minuteMs,
+    // A retention that an operator has set holds for all groups.
+    emptyGroupsMax: config.values.has("offsets.retention.minutes")
+      ? Number.POSITIVE_INFINITY
+      : Math.ceil(emptyGroupsMax / config.int("offsets.topic.num.partitions")),
     writeTimeoutMs: config.int("offsets.commit.timeout.ms"),
     consumerMaxSize: config.int("group.consumer.max.size"),
     consumerAssignors: config.list("group.consumer.assignors"),

@@ -26,6 +26,11 @@ const lacking = [
   /^sasl\.oauthbearer\.allow\.unverified\./,
 ]
 
+/** With Kafka's default, offsets can expire before the records after them. */
+const ownDefaults: Readonly<Record<string, { default: string }>> = {
+  "offsets.retention.minutes": { default: "525600" },
+}
+
 /** What Kafka declares too, by name. */
 const factsOf = (scope: ConfigScope, entries: readonly Setting[]): Map<string, unknown[]> =>
   new Map(
@@ -50,6 +55,7 @@ for (const scope of ["broker", "topic", "group", "client-metrics"] as const) {
     const theirs = kafka
       .filter((entry) => entry.scope === scope && !lacking.some((pattern) => pattern.test(entry.name)))
       .map(({ scope: _, required, ...entry }) => ({ ...entry, default: required ? undefined : entry.default }))
+      .map((entry) => ({ ...entry, ...ownDefaults[entry.name] }))
     const ours = configTables[scope].filter(
       ({ name }) => !/^(ottla\.|confluent\.|mirror\.|rsm\.|rlmm\.|super\.users$|allow\.everyone\.)/.test(name),
     )

@@ -42,7 +42,7 @@ for (const days of [2, 8, 40]) {
       assert.equal(values.join(), "a,b")
   })
 
-  test(`after a stop of ${days} days, offsets have lasted one week, a job two, and the state of a queue stays`, async () => {
+  test(`after a stop of ${days} days, a job has lasted two weeks, and offsets and the state of a queue stay`, async () => {
     await using broker = await createBroker({ topics })
     const seen = { consumer: [], worker: [] }
     const first = start(broker, seen)
@@ -51,8 +51,7 @@ for (const days of [2, 8, 40]) {
     await broker.produce("jobs", "waiting")
     await broker.clock.advance(`${days} days`)
     await start(broker, seen).send("b")
-    for (const values of [seen.consumer, await valuesOf(broker, "paid")])
-      assert.equal(values.join(), days < 7 ? "a,b" : "a,a,b")
+    for (const values of [seen.consumer, await valuesOf(broker, "paid")]) assert.equal(values.join(), "a,b")
     assert.equal(seen.worker.join(), days < 14 ? "a,waiting,b" : "a,b")
   })
 }

@@ -29,12 +29,12 @@ async function consume(broker: Broker): Promise<string> {
 
 // A caller without requests is the same to the brokers, whether it is idle or stopped.
 for (const days of [2, 8, 40])
-  test(`after ${days} days without requests, a key is free, a lease is over, and offsets have lasted one week`, async () => {
+  test(`after ${days} days without requests, a key is free, a lease is over, and offsets stay`, async () => {
     await using broker = await createBroker({ http: true, topics })
     await store(broker, "a")
     assert.equal(await consume(broker), "a")
     await broker.clock.advance(`${days} days`)
     await store(broker, "b")
     assert.equal((await call(broker, "/consumers/g/poll")).status, 404)
-    assert.equal(await consume(broker), days < 7 ? "b" : "a,b")
+    assert.equal(await consume(broker), "b")
   })

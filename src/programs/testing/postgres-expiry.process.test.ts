@@ -45,7 +45,7 @@ for (const days of [2, 8, 40]) {
     assert.equal(await effectsAfter(t, "2"), "1,2")
   })
 
-  test(`after a stop of ${days} days, the relay repeats no committed batch, and once no record within keep`, async () => {
+  test(`after a stop of ${days} days, the relay repeats no committed batch, and once no record`, async () => {
     await using t = await lastingSite()
     const relay = t.disturbed((text) => text.startsWith("WITH sent") && Promise.reject(new Error("away"))).relay()
     void relay.run()
@@ -57,7 +57,7 @@ for (const days of [2, 8, 40]) {
     await pass(t, days)
     void t.store.relay().run()
     startOnce(t)
-    assert.equal(await effectsAfter(t, "2"), days < 14 ? "1,2" : "1,1,2")
+    assert.equal(await effectsAfter(t, "2"), "1,2")
     assert.deepEqual(await t.sent("a"), ["1", "2"])
   })
 }

@@ -11,6 +11,8 @@ import { copyKey, type OffsetCopies, type OffsetCopy } from "./offset-copies.js"
 
 /** Assumed if the brokers do not tell their setting. No version of Kafka has a shorter default. */
 const offsetsRetentionMinutesDefault = 1440
+/** With its default, Ottla can let offsets expire after a week: if too many groups have no members, and up to 0.6. */
+const shortestDefaultMinutes = 7 * 1440
 /** The rest allows for different clocks. */
 const trustedPart = 0.9
 
@@ -116,13 +118,15 @@ export class Remains {
     return copies.some(({ writtenAtMs }) => writtenAtMs > expiredBeforeMs)
   }
 
+  /** Offsets cannot have expired earlier. */
   async #offsetsRetentionMs(): Promise<number> {
     const { admin } = this.run
     const name = String((await admin.describeCluster()).brokers[0]?.id)
     const keys = ["offsets.retention.minutes"]
     const [result] = await admin.describeConfigs([{ type: "broker", name, keys }]).catch(() => [])
     const configs = result === undefined || result.error !== undefined ? [] : result.configs
-    return Number(configs[0]?.value ?? offsetsRetentionMinutesDefault) * 60_000
+    const minutes = Number(configs[0]?.value ?? offsetsRetentionMinutesDefault)
+    return (configs[0]?.source === "default" ? Math.min(minutes, shortestDefaultMinutes) : minutes) * 60_000
   }
 
   /** The group has no offsets. `kept`: the copies, which tell whose state the changelogs are. */

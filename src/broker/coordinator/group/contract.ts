@@ -32,6 +32,8 @@ export interface GroupSettings {
   readonly initialRebalanceDelayMs: number
   readonly offsetMetadataMaxBytes: number
   readonly offsetsRetentionMs: number
+  /** The share of a shard in the bound of `empty-groups.ts`. */
+  readonly emptyGroupsMax: number
   /** How long a request may wait until its records are written (`offsets.commit.timeout.ms`). */
   readonly writeTimeoutMs: number
   readonly consumerMaxSize: number

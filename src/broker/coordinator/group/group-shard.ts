@@ -38,6 +38,7 @@ import type { DescribedStreamsGroup } from "./streams/describe.js"
 import type { HeartbeatRequest as StreamsHeartbeat, HeartbeatResult } from "./streams/heartbeat-request.js"
 import { isStreamsRecord, type StreamsRecord } from "./streams/records.js"
 import { Timelines, type TimedGroupEvent } from "./timelines.js"
+import { EmptyGroups } from "./empty-groups.js"
 
 type Decide<Request, Response> = (
   request: Request,
@@ -134,6 +135,7 @@ export class GroupShard implements ShardState<GroupRecord> {
   readonly #classic: ClassicRules
   readonly #consumer: ConsumerRules
   readonly #streams: StreamsRules
+  readonly #emptyGroups: EmptyGroups
   #context: ShardContext
 
   constructor(
@@ -143,6 +145,7 @@ export class GroupShard implements ShardState<GroupRecord> {
     private readonly expiryCheckIntervalMs: number,
   ) {
     this.#context = { ...context, note: (groupId, event, now) => this.#note(groupId, event, now) }
+    this.#emptyGroups = new EmptyGroups(context)
     const groups: Groups = {
       get: (groupId) => this.#groups.get(groupId),
       put: (group) => {
@@ -349,11 +352,13 @@ export class GroupShard implements ShardState<GroupRecord> {
     const records: GroupRecord[] = []
     let next = first
     while (next < groupIds.length) {
-      for (const record of this.offsets.expire(groupIds[next++]!, now)) records.push(record)
+      for (const record of this.offsets.expire(groupIds[next++]!, now, this.#emptyGroups)) records.push(record)
       if (this.#context.timers.mustPause()) break
     }
-    if (next >= groupIds.length) this.#scheduleExpiry()
-    else this.#context.timers.continueLater((later) => this.#expireSome(groupIds, next, later))
+    if (next >= groupIds.length) {
+      this.#emptyGroups.endCheck()
+      this.#scheduleExpiry()
+    } else this.#context.timers.continueLater((later) => this.#expireSome(groupIds, next, later))
     return { records, mayBeSplit: true }
   }
 

@@ -16,6 +16,7 @@ import type { offsetFetch } from "../../../core/protocol/messages/offset-fetch.j
 import type { GroupBase, GroupProtocol, GroupRecord, Now, GroupOutcome, Respond, ShardContext } from "./contract.js"
 import { type CommittedOffset, type OffsetStore, offsetTombstone, offsetTombstones } from "./offset-store.js"
 import type { PendingOffsets } from "./pending-offsets.js"
+import { crowdedRetentionMs, type EmptyGroups } from "./empty-groups.js"
 
 export type CommitRequest = RequestOf<typeof offsetCommit>
 export type CommitResponse = ResponseInputOf<typeof offsetCommit>
@@ -249,18 +250,23 @@ export class OffsetRequests {
   }
 
   /** The records that remove the expired offsets of a group. If no offset remains, they also remove the group. */
-  expire(groupId: string, now: Now): readonly GroupRecord[] {
+  expire(groupId: string, now: Now, emptyGroups: EmptyGroups): readonly GroupRecord[] {
     const found = this.find(groupId)
     if (found === undefined) return []
     const { group, rules } = found
     const emptySinceMs = rules.emptySinceMs(group)
     if (emptySinceMs === undefined) return []
     const wallMs = this.context.trustedWallMs()
+    let usedMs = emptySinceMs
+    for (const partitions of this.offsets.of(groupId).values())
+      for (const { commitTimestamp } of partitions.values()) usedMs = Math.max(usedMs, commitTimestamp)
+    const isCrowdedOut = emptyGroups.count(usedMs) && wallMs - usedMs >= crowdedRetentionMs
     const records: GroupRecord[] = []
     let kept = 0
     for (const [topic, partitions] of this.offsets.of(groupId)) {
       for (const [partition, offset] of partitions) {
-        if (this.pending.has(groupId, topic, partition) || !this.#hasExpired(offset, emptySinceMs, wallMs)) kept++
+        const hasExpired = isCrowdedOut || this.#hasExpired(offset, emptySinceMs, wallMs)
+        if (this.pending.has(groupId, topic, partition) || !hasExpired) kept++
         else records.push(offsetTombstone(groupId, topic, partition))
       }
     }
@@ -270,10 +276,13 @@ export class OffsetRequests {
         {
           type: "offsets-expired",
           partitions: records.length,
-          reason: "the group had no members, and these partitions no commit, for offsets.retention.minutes",
+          reason: isCrowdedOut
+            ? "the group was unused for over a week, and its coordinator has too many groups without members"
+            : "the group had no members, and these partitions no commit, for offsets.retention.minutes",
         },
         now,
       )
+    if (records.length > 0 && isCrowdedOut) emptyGroups.expired++
     if (kept === 0 && rules.isRemovable(group) && this.pending.of(groupId).length === 0)
       records.push(...rules.tombstones(group))
     return records

@@ -157,7 +157,7 @@ export const groupSettings = [
     text: "Time between checks for expired offsets.",
     valid: "[1,...]",
   }),
-  restart("offsets.retention.minutes", "int", "10080", {
+  restart("offsets.retention.minutes", "int", "525600", {
     text: "How long committed offsets are kept after a group has become empty, or after their commit if that is later.",
     valid: "[1,...]",
   }),
