@@ -36,8 +36,10 @@ export async function runShop(bootstrap: string, registry: string): Promise<() =
   }
   await Promise.all(Array.from({ length: 300 }, sendOrder))
   await client.consumer({ group: "shipping", topics: ["orders"], from: "earliest", until: "latest" }).run(() => {})
-  const readers = ["billing", "billing"].map((groupId) => client.consumer({ group: groupId, topics: ["orders"] }))
-  readers.push(client.consumer({ group: "analytics", topics: ["page-views"] }))
+  const readers = ["billing", "billing"].map((groupId) =>
+    client.consumer({ group: groupId, topics: ["orders"], from: "latest" }),
+  )
+  readers.push(client.consumer({ group: "analytics", topics: ["page-views"], from: "latest" }))
   const reading = readers.map((reader) => reader.run(() => {}))
   let isOver = false
   const sending = (async () => {

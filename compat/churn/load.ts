@@ -23,6 +23,7 @@ const memberOf = (client: Client, groupProtocol: (typeof protocols)[number]) =>
     groupProtocol,
     topics: [lastingTopic],
     ...(groupProtocol === "classic" && { heartbeatInterval: "1s" }),
+    from: "latest",
   })
 
 export class Load {

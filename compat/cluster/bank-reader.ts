@@ -1,12 +1,12 @@
 /** Follows the committed entries of a bank and writes them into its own book. */
-import type { Client } from "../../src/client/index.js"
+import type { Client, Consumer } from "../../src/client/index.js"
 import { until } from "../../verify/harness/until.js"
 import type { Entry } from "./bank-entries.js"
 import { BankBook } from "./bank-book.js"
 
 export class BankReader {
   readonly book = new BankBook()
-  readonly #consumer: ReturnType<Client["consumer"]>
+  readonly #consumer: Consumer
   readonly #ended: Promise<void>
   #failure: unknown
 

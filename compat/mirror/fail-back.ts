@@ -156,7 +156,7 @@ const group: Story = {
     await b.send("orders", numbered("new", 100))
     // A static member does not leave when it is closed, like one that is killed.
     const member = { groupProtocol: "classic", groupInstanceId: "one", sessionTimeout: 20_000 } as const
-    const consumer = a.client.consumer({ ...member, group: "billing", topics: ["orders"] })
+    const consumer = a.client.consumer({ ...member, group: "billing", topics: ["orders"], from: "latest" })
     await until("the group has read all", async () => {
       await consumer.poll({ timeout: 1000 })
       await consumer.commit()

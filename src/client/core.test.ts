@@ -12,8 +12,8 @@ test("a client closes everything that it has created and that is not closed yet"
       const made = [
         client.producer(),
         client.consumer({ topics: ["t"] }),
-        client.consumer({ topics: ["t"], group: "g" }),
-        client.consumer({ topics: ["t"], group: "g", groupProtocol: "consumer" }),
+        client.consumer({ topics: ["t"], group: "g", from: "latest" }),
+        client.consumer({ topics: ["t"], group: "g", groupProtocol: "consumer", from: "latest" }),
       ]
       assert.equal(client.openCount, 4)
       await t.passTime(100)

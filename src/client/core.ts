@@ -24,11 +24,13 @@ import type { FetcherOptions } from "./consumer/fetcher.js"
 import type { Reset } from "./consumer/position.js"
 import {
   type AdminConfig,
+  checkedTime,
   type ClientOptions,
   compressionOption,
   type ConsumerConfig,
   type ConsumerGroupConfig,
   durationOption,
+  endsAtOpenTransaction,
   excludesWaiting,
   isolatesRecords,
   isUntraced,
@@ -36,6 +38,8 @@ import {
   numberOption,
   parseBootstrap,
   type ProducerConfig,
+  recreatesTopics,
+  resetsAsKafka,
   spreadsEachBatch,
   type TransactionalProducerConfig,
   untilOption,
@@ -128,6 +132,7 @@ export class ClientCore implements AsyncDisposable {
       retryBackoffMs: this.#retryBackoffMs,
       retryBackoffMaxMs: this.#retryBackoffMaxMs,
       allowAutoTopicCreation: options.allowAutoTopicCreation ?? true,
+      recreatesTopics: recreatesTopics in options,
       security: security ?? connectionSecurity(env, options),
     }
     this.#cluster = new Cluster(this.env, clusterOptions, observer, log)
@@ -211,9 +216,8 @@ export class ClientCore implements AsyncDisposable {
    */
   consumer<const T extends ReadTopic = string>(config: ConsumerConfig<T> & WithoutGroup): Consumer<RecordOf<T>>
   /** Creates a member of a group. Errors: ConfigError. */
-  // Of equally wrong overloads the compiler reports the last, so this one is not the first.
+  // Of equally wrong overloads the compiler reports the last, which then names a missing `from`.
   consumer<const T extends ReadTopic = string>(config: ConsumerGroupConfig<T>): GroupConsumer<RecordOf<T>>
-  consumer(config: ConsumerConfig & WithoutGroup): Consumer
   consumer(given: AnyConsumerConfig): Consumer<unknown> | GroupConsumer<unknown> {
     const isMember = given.group !== undefined
     if (this.#isClosed || (isMember && !this.#acceptsMembers)) throw new ClosedError("the client")
@@ -333,7 +337,7 @@ export class ClientCore implements AsyncDisposable {
       maxRequestBytes: answerBytesMax,
       compression: "gzip",
     })
-    return new Producer(this.env, this.#cluster, { ...options, tracing: undefined }, () => {})
+    return new Producer(this.env, this.#cluster, { ...options, tracing: undefined, recreatesTopics: true }, () => {})
   }
 
   #readSet({
@@ -352,7 +356,7 @@ export class ClientCore implements AsyncDisposable {
       throw new ConfigError(
         `from: ${inspect(from)} is neither "earliest", "latest" nor { timestamp }. To start at an offset, call seek`,
       )
-    const { isolationLevel = "read_uncommitted" } = config
+    const { isolationLevel = "read_committed" } = config
     if (isolationLevel !== "read_uncommitted" && isolationLevel !== "read_committed")
       throw new ConfigError(
         `isolationLevel: "${String(isolationLevel)}" is neither "read_uncommitted" nor "read_committed"`,
@@ -360,18 +364,18 @@ export class ClientCore implements AsyncDisposable {
     const bytes = (name: string, value: number | undefined, fallback: number, max = answerBytesMax) =>
       atLeastOne(limitOption(name, value, fallback, 0, max))
     return {
-      from,
+      from: checkedTime("from", from),
       until,
       tracing: isUntraced in config ? undefined : this.tracing,
       resetTo: typeof from === "object" ? "earliest" : from,
-      skipsOnlyDeleted: config.from === undefined,
+      resetsAsKafka: resetsAsKafka in config,
       maxWaitMs: durationOption("maxWait", config.maxWait, 500),
       minBytes: bytes("minBytes", config.minBytes, 1),
       maxBytes: bytes("maxBytes", config.maxBytes, 50 << 20),
       partitionMaxBytes: bytes("maxPartitionBytes", config.maxPartitionBytes, 1 << 20),
       bufferBytes: bytes("bufferBytes", config.bufferBytes, 32 << 20, Number.POSITIVE_INFINITY),
       isReadCommitted: isolationLevel === "read_committed",
-      hasDefaultIsolation: config.isolationLevel === undefined,
+      endsAtOpenTransaction: endsAtOpenTransaction in config,
       rackId: config.rack ?? "",
       checkCrcs: config.checkCrcs ?? true,
       requestTimeoutMs: this.#requestTimeoutMs,

@@ -73,7 +73,7 @@ test("interest in a topic ends with its last user, and after an idle time", () =
     await producer.sendAll([record, { topic: "closed", value: "v" }])
     await client.producer().send({ topic: "idle", value: "v" })
     const consumer = client.consumer({ topics: ["t"], maxWait: 20_000 })
-    const member = client.consumer({ topics: ["of-group"], group: "g" })
+    const member = client.consumer({ topics: ["of-group"], group: "g", from: "latest" })
     await member.poll({ timeout: 5000 })
     await Promise.all([producer.close(), member.close()])
     assert.deepEqual(await asked(), ["idle", "t"])

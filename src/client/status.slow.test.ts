@@ -28,7 +28,7 @@ test("consumers, queues and stream applications report their lives in the same w
     const plan = topology()
     plan.stream(topic("t", { key: string, value: string })).forEach(ignore)
     const streams = new StreamsCore(t.clients.env, plan, { ...options, group: "s" })
-    const consumer = client.consumer({ group: "c", topics: ["t"] })
+    const consumer = client.consumer({ group: "c", topics: ["t"], from: "latest" })
     const queue = client.queue({ group: "q", topics: ["t"] })
     const parts = [consumer, queue, streams]
     const runs = [consumer.run(ignore), queue.run(ignore), streams.run()]
@@ -66,7 +66,7 @@ for (const groupProtocol of ["classic", "consumer"] as const)
   test(`with the ${groupProtocol} protocol, a member says once that a killed one has the partitions, and is ready`, () =>
     inBrokerWorld(async (t) => {
       await t.createTopic()
-      const config = { group: "g", topics: ["t"], groupProtocol }
+      const config = { group: "g", topics: ["t"], from: "latest", groupProtocol } as const
       const machine = t.world.addNode("earlier")
       const earlier = programOn(t, {}, machine)
       void earlier.client.consumer(config).run(ignore)
@@ -90,7 +90,7 @@ test("a member that has reached its coordinator late is not ready during the usu
     await t.restart({ "group.initial.rebalance.delay.ms": "3000" })
     t.node.crash("kill")
     const { client, count } = programOn(t)
-    const consumer = client.consumer({ group: "g", topics: ["t"] })
+    const consumer = client.consumer({ group: "g", topics: ["t"], from: "latest" })
     const run = consumer.run(ignore)
     await t.passTime(5000)
     t.node.restart()
@@ -103,7 +103,7 @@ test("a member that has reached its coordinator late is not ready during the usu
 test("a missing topic is named once, whoever waits for it", () =>
   inBrokerWorld(async (t) => {
     const { client, count } = programOn(t, { allowAutoTopicCreation: false })
-    const consumer = client.consumer({ group: "c", topics: ["a"] })
+    const consumer = client.consumer({ group: "c", topics: ["a"], from: "latest" })
     const queue = client.queue({ group: "q", topics: ["b"] })
     const waits = [consumer.poll(), queue.receive(), client.producer().send({ topic: "c", value: "v" })]
     const counts = () => ["a", "b", "c"].map((name) => count(new RegExp(`the topic ${name} does not exist`)))
@@ -125,7 +125,7 @@ test("a reader says once that its topic was created, because the name may be wro
   inBrokerWorld(async (t) => {
     const { client, lines } = programOn(t)
     const runs = [
-      client.consumer({ group: "c", topics: ["ordres"] }).run(ignore),
+      client.consumer({ group: "c", topics: ["ordres"], from: "latest" }).run(ignore),
       client.queue({ group: "q", topics: ["remindres"] }).run(ignore),
     ]
     await client.producer().send({ topic: "new", value: "v" })
@@ -172,24 +172,11 @@ function unplugged({ world }: BrokerWorld): string {
   return machine.address
 }
 
-test("a new group warns that it skips records, unless the program has chosen that", () =>
-  inBrokerWorld(async (t) => {
-    await t.createTopic()
-    await t.produce(batchOf(["a", "b"]))
-    const { client, lines } = programOn(t)
-    client.consumer({ group: "new", topics: ["t"] })
-    client.consumer({ group: "chosen", topics: ["t"], from: "latest" })
-    await t.passTime(5000)
-    assert.equal(lines.length, 1)
-    assert.match(lines[0]!, /^the group new starts at the end of t and skips its existing records \(up to 2\)/)
-    await client.close()
-  }))
-
 test("a consumer that stops polling says so once for each pause", () =>
   inBrokerWorld(async (t) => {
     await t.createTopic()
     const { client, count } = programOn(t)
-    const consumer = client.consumer({ group: "g", topics: ["t"], maxPollInterval: "20s" })
+    const consumer = client.consumer({ group: "g", topics: ["t"], maxPollInterval: "20s", from: "latest" })
     for (const pauses of [1, 2]) {
       await consumer.poll({ timeout: "10s" })
       await t.passTime(60_000)

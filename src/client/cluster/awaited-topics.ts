@@ -13,7 +13,7 @@ export class AwaitedTopics {
   ) {}
 
   /** `unknown`: the needed topics that the last metadata response did not know. */
-  update(unknown: readonly string[]): void {
+  update(unknown: readonly string[], wasDeleted: (topic: string) => boolean): void {
     const nowMs = this.clock.monotonicMs()
     this.#topics = new Map(
       unknown.map((name) => [name, this.#topics.get(name) ?? { sinceMs: nowMs, isMissing: false }]),
@@ -21,8 +21,11 @@ export class AwaitedTopics {
     for (const [topic, state] of this.#topics) {
       if (state.isMissing || nowMs - state.sinceMs < creationMs) continue
       state.isMissing = true
-      const advice = `Check its name, or create it: ottla topic create ${topic}`
-      this.log?.log("warn", `the topic ${topic} does not exist, and the client waits for it. ${advice}`, { topic })
+      const [what, advice] = wasDeleted(topic)
+        ? ["was deleted", "Create it again"]
+        : ["does not exist", "Check its name, or create it"]
+      const line = `the topic ${topic} ${what}, and the client waits for it. ${advice}: ottla topic create ${topic}`
+      this.log?.log("warn", line, { topic })
     }
   }
 

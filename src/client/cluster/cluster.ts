@@ -24,6 +24,7 @@ import { TopicInterest, topicIdleMsMax } from "./topic-interest.js"
 import { AwaitedTopics } from "./awaited-topics.js"
 import { askInTurn, hostsInTurn } from "./ask-in-turn.js"
 import { describeError, placeOf, UnreachableAddresses } from "../connections/unreachable-addresses.js"
+import { DeletedTopics } from "./deleted-topics.js"
 
 export interface ClusterOptions {
   readonly bootstrap: readonly PeerAddress[]
@@ -33,6 +34,8 @@ export interface ClusterOptions {
   readonly retryBackoffMs: number
   readonly retryBackoffMaxMs: number
   readonly allowAutoTopicCreation: boolean
+  /** Also creates a topic that it has seen deleted, as Kafka's clients do. */
+  readonly recreatesTopics?: boolean
   readonly security?: ConnectionSecurity | undefined
 }
 
@@ -81,6 +84,7 @@ export class Cluster {
   readonly #topics = new Map<string, TopicView>()
   /** Missing topics that the broker was asked to create, each with the number of `views` at that time. */
   readonly #created = new Map<string, number>()
+  readonly #deleted = new DeletedTopics()
   readonly #waiting = new Set<() => void>()
   #refreshing = false
   #isWanted = false
@@ -263,7 +267,10 @@ export class Cluster {
       this.#failure = undefined
       const unknown = names.filter((name) => this.#topics.get(name)?.errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION)
       const needed = unknown.length === 0 ? undefined : this.interest.needed()
-      this.#awaited.update(unknown.filter((name) => needed!.has(name)))
+      this.#awaited.update(
+        unknown.filter((name) => needed!.has(name)),
+        (name) => this.#deleted.has(name, response.clusterId),
+      )
       // A topic without a leader is requested again after a pause, as long as it is in use.
       const unused = this.interest.unusedSince(this.#refreshedMs)
       const isComplete = names.every((name) => unused.has(name) || this.#topics.get(name)?.errorCode === Errors.NONE)
@@ -299,13 +306,26 @@ export class Cluster {
     const first = await ask(names, false)
     const { topics } = first.response
     const unknown = topics.filter(({ errorCode }) => errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION)
+    for (const { name } of unknown) {
+      const before = this.#topics.get(name ?? "")
+      if (before?.errorCode === Errors.NONE) this.#deleted.add(name!, before.clusterId)
+    }
     if (unknown.length === 0 || !this.options.allowAutoTopicCreation) return first
     const needed = this.interest.needed()
-    const wanted = unknown.flatMap(({ name }) => (name !== null && needed.has(name) ? [name] : []))
+    const { clusterId } = first.response
+    const wanted = unknown.flatMap(({ name }) =>
+      name !== null && needed.has(name) && this.#mayCreate(name, clusterId) ? [name] : [],
+    )
     if (wanted.length === 0) return first
     for (const name of wanted) this.#created.set(name, this.#views)
     const second = await ask(wanted, true)
     return { ...second, response: { ...second.response, topics: [...topics, ...second.response.topics] } }
+  }
+
+  #mayCreate(name: string, clusterId: string | null): boolean {
+    return (
+      this.options.recreatesTopics === true || !this.#deleted.has(name, clusterId) || this.interest.isRecreated(name)
+    )
   }
 
   #take({ brokers, topics, clusterId }: ResponseOf<typeof metadata>, hasReliableEpochs: boolean): void {
@@ -315,6 +335,7 @@ export class Cluster {
     this.learn(brokers)
     for (const { errorCode, name, topicId, partitions } of topics) {
       if (name === null || !this.interest.has(name)) continue
+      if (errorCode === Errors.NONE) this.#deleted.remove(name)
       const before = this.#topics.get(name)
       const views: PartitionView[] = []
       for (const { partitionIndex, leaderId, ...each } of partitions) {

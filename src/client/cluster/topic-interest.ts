@@ -13,10 +13,11 @@ export type TopicUser = () => Iterable<string>
 
 export class TopicInterest {
   readonly #topics = new Map<string, { readMs: number }>()
-  readonly #users = new Set<TopicUser>()
+  readonly #users = new Map<TopicUser, { readonly recreates: boolean }>()
 
-  add(user: TopicUser): void {
-    this.#users.add(user)
+  /** `recreates`: its topics may be created also after their deletion. */
+  add(user: TopicUser, recreates = false): void {
+    this.#users.set(user, { recreates })
   }
 
   /** The metadata of `used` stays until the next request, so that a user that follows at once need not wait for it. */
@@ -45,9 +46,13 @@ export class TopicInterest {
     return [...this.#topics.keys()]
   }
 
+  isRecreated(name: string): boolean {
+    return [...this.#users].some(([user, { recreates }]) => recreates && [...user()].includes(name))
+  }
+
   needed(): Set<string> {
     const needed = new Set<string>()
-    for (const user of this.#users) for (const name of user()) needed.add(name)
+    for (const user of this.#users.keys()) for (const name of user()) needed.add(name)
     return needed
   }
 

@@ -48,7 +48,7 @@ for (const [name, [accept, reason, finalCode]] of Object.entries(places))
         ["CONNECTION_FAILED", () => client.admin({ timeout: "5s" }).listTopics()],
         ["TIMED_OUT", () => client.producer(limits).send({ topic: "t", value: "v" })],
         ["TIMED_OUT", () => client.consumer(reads).poll()],
-        ["TIMED_OUT", () => client.consumer({ ...reads, group: "g" }).poll()],
+        ["TIMED_OUT", () => client.consumer({ ...reads, group: "g", from: "latest" }).poll()],
       ] as const) {
         const beganMs = clock.monotonicMs()
         await assert.rejects(call(), { code: finalCode ?? code, message: expected })

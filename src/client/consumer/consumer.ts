@@ -15,7 +15,6 @@ export interface ConsumerOptions extends ReaderOptions {
   readonly partitions: readonly TopicPartition[]
   readonly from: Reset
   readonly metadataMaxAgeMs: number
-  readonly maxBlockMs: number
 }
 
 /** Learns what the records of a consumer with one topic do not show. It must not use the consumer during a call. */

@@ -37,18 +37,18 @@ export interface FetcherOptions {
   /** Memory for records that are read ahead, in total. */
   readonly bufferBytes: number
   readonly isReadCommitted: boolean
-  /** The program has not chosen an isolation level. */
-  readonly hasDefaultIsolation?: boolean
   readonly checkCrcs: boolean
   readonly rackId: string
   readonly requestTimeoutMs: number
   readonly retryBackoffMs: number
-  /** Where reading continues if the next record was deleted. Undefined: this is an error. */
+  /** Where reading continues if the position is after the end of the log. Undefined: a missing offset is an error. */
   readonly resetTo: "earliest" | "latest" | undefined
-  /** If the position is before the oldest record, reading continues at that record, whatever `resetTo` says. */
-  readonly skipsOnlyDeleted?: boolean
+  /** `resetTo` also applies if the next record was deleted. Otherwise reading continues at the oldest one. */
+  readonly resetsAsKafka?: boolean
   /** Where reading ends. Undefined: it does not end. */
   readonly until?: Until | undefined
+  /** With committed records, reading ends before the first open transaction. Otherwise it waits for that. */
+  readonly endsAtOpenTransaction?: boolean
   readonly tracing?: Tracing | undefined
 }
 
@@ -121,7 +121,7 @@ export class Fetcher {
   /** They outlast `close`, for the last commits. An owner whose client stays open must end them. */
   readonly lives: TopicLives
   /** Shared by all positions. */
-  readonly #rules: ReadingRules & { isReadCommitted: boolean }
+  readonly #rules: ReadingRules
   #isComing = false
   #timer: Timer | undefined
   #timerDueMs = Number.POSITIVE_INFINITY
@@ -159,17 +159,6 @@ export class Fetcher {
 
   get isReadCommitted(): boolean {
     return this.#rules.isReadCommitted
-  }
-
-  /** Reads committed records from now on, unless the program has chosen the level. Drops what was read ahead. */
-  preferCommitted(): void {
-    if (this.#rules.isReadCommitted || this.options.hasDefaultIsolation !== true) return
-    this.#rules.isReadCommitted = true
-    for (const position of this.positions) {
-      if (position.reset === undefined) position.rewind(position.offset)
-      else position.generation++
-    }
-    this.stir()
   }
 
   get positions(): Iterable<Position> {
@@ -336,8 +325,9 @@ export class Fetcher {
       if (known === undefined) group.set(nodeId, [position])
       else known.push(position)
     }
-    for (const [nodeId, positions] of resets)
-      inBackground(this.env, "requesting the offsets where reading starts", this.#lookUp(nodeId, positions))
+    for (const [nodeId, all] of resets)
+      for (const [isStable, positions] of groupBy(all, (position) => this.#needsStable(position)))
+        inBackground(this.env, "requesting the offsets where reading starts", this.#lookUp(nodeId, positions, isStable))
     for (const [nodeId, positions] of wanted) this.#ask(nodeId, positions, isPartial.has(nodeId), nowMs)
   }
 
@@ -353,8 +343,18 @@ export class Fetcher {
     return leaderId < 0 ? undefined : leaderId
   }
 
+  /**
+   * Whether the unknown offset must not be after the first open transaction. A start at "latest" gets that transaction.
+   * An end, and the search for a time, also cover the acknowledged records behind it.
+   */
+  #needsStable({ unknownEnds, reset, search }: Position): boolean {
+    if (!this.#rules.isReadCommitted) return false
+    if (unknownEnds.length > 0) return this.options.endsAtOpenTransaction === true
+    return reset === "latest" && search === undefined
+  }
+
   /** Requests the offsets where reading starts or ends. */
-  async #lookUp(nodeId: number, positions: readonly Position[]): Promise<void> {
+  async #lookUp(nodeId: number, positions: readonly Position[], isStable: boolean): Promise<void> {
     const { requestTimeoutMs } = this.options
     const asked = positions.map((position) => ({ position, generation: position.generation, reset: position.unknown! }))
     for (const position of positions) position.isAsked = true
@@ -372,7 +372,7 @@ export class Fetcher {
         listOffsets,
         {
           replicaId: -1,
-          isolationLevel: this.#rules.isReadCommitted ? 1 : 0,
+          isolationLevel: isStable ? 1 : 0,
           topics: [...byTopic].map(([name, partitions]) => ({ name, partitions })),
           timeoutMs: brokerTimeoutMs(requestTimeoutMs),
         },
@@ -653,7 +653,7 @@ export class Fetcher {
     }
     // The log may have lost its end. The leader's response to ListOffsets tells.
     if (this.options.until !== undefined && highWatermark < position.endOffset) position.unknownEnds.push("latest")
-    return position.isAtEnd
+    return position.isAtEnd || position.waitsForTransaction
   }
 
   #outOfRange(nodeId: number, position: Position): void {
@@ -662,10 +662,10 @@ export class Fetcher {
       position.preferredReplica = undefined
       return
     }
-    const { resetTo, skipsOnlyDeleted } = this.options
+    const { resetTo, resetsAsKafka } = this.options
     if (resetTo !== undefined) {
       // The records that were read before are returned first.
-      if (!position.hasBuffered) position.resetTo(skipsOnlyDeleted ? "earliest" : resetTo, position.fetchOffset)
+      if (!position.hasBuffered) position.resetTo(resetsAsKafka ? resetTo : "earliest", position.fetchOffset)
       else this.#block(position)
       return
     }

@@ -224,6 +224,13 @@ export class Position {
     return this.unknown === undefined && this.offset >= this.endOffset && this.isInLog
   }
 
+  /** An open transaction hides the next record before `endOffset`. */
+  get waitsForTransaction(): boolean {
+    const { offset, endOffset, lastStableOffset } = this
+    if (!this.rules.isReadCommitted || this.unknown !== undefined || !Number.isFinite(endOffset)) return false
+    return lastStableOffset >= 0 && lastStableOffset <= offset && offset < Math.min(endOffset, this.highWatermark)
+  }
+
   /** Offset after the records that the program has got. Nothing beyond it may be committed. */
   get returnedOffset(): number {
     return Math.min(this.decodingFrom ?? this.offset, this.offset)

@@ -23,6 +23,8 @@ import { failed, type Status, stopped } from "../status.js"
 import { type Abortable, onlySignal } from "../abort.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
 import { optionNames } from "../options/option-names.js"
+import { TransactionWait } from "./transaction-wait.js"
+import { checkedTime } from "../options/options.js"
 
 export interface TopicPartition {
   readonly topic: string
@@ -55,7 +57,9 @@ export const batchRecordsMax = 500
 
 const anotherPoll = (): ConfigError => new ConfigError("poll: another poll or an iteration is already waiting")
 
-export interface ReaderOptions extends FetcherOptions, Pick<ReadTopics, "typedTopics"> {}
+export interface ReaderOptions extends FetcherOptions, Pick<ReadTopics, "typedTopics"> {
+  readonly maxBlockMs: number
+}
 
 export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposable {
   /** @internal */
@@ -63,6 +67,8 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   protected readonly fetcher: Fetcher
   protected readonly pauses: ProgramPauses
   readonly #observed: Observed<BatchEvent>
+  /** Only with `until`. */
+  readonly #transactionWait: TransactionWait | undefined
   #wake: (() => void) | undefined
   #failure: ClientError | undefined
   /** The error of the last call that has read. */
@@ -91,6 +97,13 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
       moved: () => this.moved(),
       failed: (error) => this.fail(error),
     })
+    if (fetcherOptions.until !== undefined)
+      this.#transactionWait = new TransactionWait(
+        cluster,
+        fetcherOptions.maxBlockMs,
+        () => this.fetcher.positions,
+        (error) => this.fail(error),
+      )
     this.pauses = new ProgramPauses(this.fetcher, topics, (position, isPaused) => this.#setPaused(position, isPaused))
   }
 
@@ -282,6 +295,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
         const records = waits ? [] : this.#takeOut(wanted, isAcross, nowMs)
         if (records.length > 0) return records
         this.waitsForRecords()
+        this.#transactionWait?.look()
         if (isOver || this.isAtEnd) return records
         if (this.#wake !== undefined) throw anotherPoll()
         await new Promise<void>((resolve) => {
@@ -389,7 +403,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
 
   /** Continues reading at this position. Records that were read ahead are dropped. */
   seek(topic: string, partition: number, to: bigint | Reset): void {
-    this.#seek(this.positionOf(topic, partition), to)
+    this.#seek(this.positionOf(topic, partition), typeof to === "bigint" ? to : checkedTime("seek", to))
   }
 
   #seek(position: Position, to: bigint | Reset): void {
@@ -438,6 +452,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   protected endReading(): void {
     this.#wasAtEnd = this.isAtEnd
     this.#isClosed = true
+    this.#transactionWait?.end()
     this.fetcher.close()
     this.wakeUp()
   }

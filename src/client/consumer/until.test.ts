@@ -48,7 +48,7 @@ for (const [name, [configAt, start, end]] of Object.entries(spans))
       assert.deepEqual(await all(client().consumer(config)), between(start, end))
       for (const groupProtocol of ["classic", "consumer"] as const)
         assert.deepEqual(
-          await all(client().consumer({ ...config, group: groupProtocol, groupProtocol })),
+          await all(client().consumer({ ...config, until: config.until!, group: groupProtocol, groupProtocol })),
           between(start, end),
         )
     }))

@@ -19,8 +19,6 @@ export type RecordHandler<R = ConsumerRecord> = (record: R, context: HandlerCont
 
 /** The key of the `Call` in a context, for wrappers such as `once` of `ottla/postgres`. */
 const handlerCall: unique symbol = Symbol.for("ottla.handlerCall")
-/** A consumer without an `isolationLevel` reads only committed records for a handler with this key. */
-export const needsCommitted: unique symbol = Symbol.for("ottla.needsCommitted")
 /** A reader calls the handler's function with this key when its run begins. */
 export const beginsRun: unique symbol = Symbol.for("ottla.beginsRun")
 /** A consumer gives a handler with this key up to so many records in one `Call`. */

@@ -38,6 +38,7 @@ import { OffsetCommits } from "./offset-commits.js"
 import { pauseAfterMs, retriesOf } from "./retry.js"
 import { partitionsByTopic } from "./topic-partitions.js"
 import type { TransactionCommits } from "./transaction-commits.js"
+import { resetsAsKafka } from "../options/options.js"
 
 /**
  * How long a program may run without a processed message or a call of `heartbeat()`. The default of Kafka's
@@ -229,6 +230,7 @@ export class Consumer {
       autoCommit: false,
       from: [...beginnings.values()].some(Boolean) ? "earliest" : "latest",
       [ownAssignors]: this.#assignors,
+      [resetsAsKafka]: true,
       ...this.#times,
       maxPollInterval: silenceMsMax,
       ...(config.maxWaitTimeInMs !== undefined && { maxWait: config.maxWaitTimeInMs }),

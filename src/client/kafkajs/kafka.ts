@@ -22,6 +22,7 @@ import type { RetryOptions } from "./retry.js"
 import { type SASLOptions, type SslOptions, securityOf } from "./security.js"
 import { TransactionCommits } from "./transaction-commits.js"
 import { channels } from "../tracing/channels.js"
+import { recreatesTopics } from "../options/options.js"
 
 export type BrokersFunction = () => string[] | Promise<string[]>
 
@@ -106,6 +107,7 @@ export class KafkaCore {
       const bootstrap = checkBrokers(typeof brokers === "function" ? await brokers() : brokers)
       const options = {
         ...{ bootstrap, clientId, logger: this[rootLogger].namespace("Client") },
+        [recreatesTopics]: true,
         ...(requestTimeout !== undefined && { requestTimeout }),
         ...(retry?.initialRetryTime !== undefined && { retryBackoff: Math.max(1, retry.initialRetryTime) }),
         ...(allowAutoTopicCreation !== undefined && { allowAutoTopicCreation }),

@@ -6,10 +6,12 @@
 import { type CompressionType, compressionTypes } from "../../core/protocol/batch-header.js"
 import type { PeerAddress } from "../../core/net/peer.js"
 import type { Until } from "../consumer/fetcher.js"
+import type { Reset } from "../consumer/position.js"
 import { ConfigError, optionError } from "../errors.js"
 import type { SecurityOptions } from "./security-options.js"
 import { type Duration, optionMs } from "./duration.js"
 import type { ReadTopic } from "./read-topics.js"
+import { problemOfTimeUnit } from "./time-unit.js"
 
 /**
  * Receives the log lines of the client, for example `console` or a logger of winston or pino. A logger of pino gets the
@@ -35,7 +37,7 @@ export interface ClientOptions extends SecurityOptions {
   readonly retryBackoff?: Duration
   /** Longest pause between attempts. Default: "1s". */
   readonly maxRetryBackoff?: Duration
-  /** Creates missing topics if the broker allows it. Default: true. */
+  /** Creates missing topics if the broker allows it, except those that it has seen deleted. Default: true. */
   readonly allowAutoTopicCreation?: boolean
   /** Default: lines of level `info` and above are written to standard error. */
   readonly logger?: ClientLogger
@@ -96,10 +98,10 @@ export interface ConsumerConfig<T extends ReadTopic = string> {
   /** Single partitions to read. */
   readonly partitions?: readonly { readonly topic: string; readonly partition: number }[]
   /**
-   * Where reading starts, and where it continues if the next record was deleted. A timestamp selects the first record
-   * that is not older. Default: "latest", and with `until` "earliest".
+   * Where reading starts. A timestamp selects the first record that is not older. Default: "latest", and with `until`
+   * "earliest".
    */
-  readonly from?: "earliest" | "latest" | { readonly timestamp: number }
+  readonly from?: Reset
   /**
    * Where reading ends in each partition: before the first record with this offset or that is not older than this
    * timestamp, and at the latest at the present end ("latest"). Default: reading does not end.
@@ -116,28 +118,29 @@ export interface ConsumerConfig<T extends ReadTopic = string> {
   /** Memory for records that are read ahead. Default: 32 MiB. */
   readonly bufferBytes?: number
   /**
-   * "read_uncommitted" (default): also returns records of open and aborted transactions. "read_committed": returns only
-   * records of committed transactions, and none after the start of the first open transaction. It becomes the default
-   * when the consumer is given to `producer.process`.
+   * "read_committed" (default): returns no records of aborted transactions, and waits at the start of the first open
+   * one. "read_uncommitted": returns all records.
    */
   readonly isolationLevel?: "read_uncommitted" | "read_committed"
   /** Reads from replicas in this rack if there are any. */
   readonly rack?: string
   /** Verifies the checksums of records. Default: true. */
   readonly checkCrcs?: boolean
-  /** How long a topic may be missing. Default: "1m". */
+  /** How long a topic may be missing, and how long `until` waits for an open transaction. Default: "1m". */
   readonly maxBlock?: Duration
 }
 
-/** Options of a consumer with `group`. Such a consumer reads whole topics. */
-export interface ConsumerGroupConfig<T extends ReadTopic = string>
-  extends Omit<ConsumerConfig, "partitions" | "topics"> {
+/** Options of a consumer with `group`. Such a consumer reads whole topics, and must have `from` or `until`. */
+export type ConsumerGroupConfig<T extends ReadTopic = string> = GroupOptions<T> &
+  ({ readonly until: Until } | { readonly from: Reset })
+
+export interface GroupOptions<T extends ReadTopic = string> extends Omit<ConsumerConfig, "partitions" | "topics"> {
   /** The members of a group share the partitions, and continue at its committed offsets. */
   readonly group: string
   /** Names or typed topics. The records of a typed topic are decoded. Partitions that are added later are read too. */
   readonly topics: readonly T[]
-  /** Where reading starts in partitions without a committed offset. Default: as without a group. */
-  readonly from?: NonNullable<ConsumerConfig["from"]>
+  /** Where reading starts in partitions without a committed offset. Required, except with `until`. */
+  readonly from?: Reset
   /** Commits processed records automatically. Default: true. */
   readonly autoCommit?: boolean
   /** Time between automatic commits. Default: "5s", and earlier when the consumer has nothing to do. */
@@ -193,8 +196,15 @@ export const excludesWaiting: unique symbol = Symbol("excludesWaiting")
 export const isolatesRecords: unique symbol = Symbol("isolatesRecords")
 /** Another such key: records without a key change the partition with each batch, however small it is. */
 export const spreadsEachBatch: unique symbol = Symbol("spreadsEachBatch")
+/** Such a key of the client: it also creates a topic that it has seen deleted, as Kafka's clients do. */
+export const recreatesTopics: unique symbol = Symbol("recreatesTopics")
+/** Such a key of consumers: if the next record was deleted, reading continues where `from` says, as in Java. */
+export const resetsAsKafka: unique symbol = Symbol("resetsAsKafka")
 /** Another such key, also for consumers: the records are internal or copies, so they are not traced. */
 export const isUntraced: unique symbol = Symbol("isUntraced")
+/** Another key of consumers: `until` ends before the first open transaction, so that the reading does not wait. */
+export const endsAtOpenTransaction: unique symbol = Symbol("endsAtOpenTransaction")
+export const withoutWaiting = <const T extends object>(config: T): T => ({ ...config, [endsAtOpenTransaction]: true })
 export const untraced = <const T extends object>(config: T): T => ({ ...config, [isUntraced]: true })
 
 const defaultPort = 9092
@@ -262,12 +272,19 @@ export function durationOption(
   return limitOption(name, optionMs(name, value ?? fallbackMs), fallbackMs, minMs, maxMs)
 }
 
+/** Refuses a time in seconds or microseconds, with which a reader would get all records or none. Errors: ConfigError. */
+export function checkedTime<T extends Reset>(name: string, place: T): T {
+  const problem = typeof place === "object" ? problemOfTimeUnit(name, Number(place.timestamp)) : undefined
+  if (problem !== undefined) throw new ConfigError(problem)
+  return place
+}
+
 /** Errors: ConfigError. */
 export function untilOption(until: Until | undefined): Until | undefined {
   if (until === undefined || until === "latest") return until
   const { timestamp, offset } = Object(until) as { timestamp?: unknown; offset?: unknown }
   if (offset === undefined && Number.isInteger(timestamp) && (timestamp as number) >= 0)
-    return { timestamp: timestamp as number }
+    return checkedTime("until", { timestamp: timestamp as number })
   if (timestamp === undefined && typeof offset === "bigint" && offset >= 0n) return { offset }
   throw new ConfigError('until: use "latest", { timestamp } with milliseconds since 1970, or { offset } with a bigint')
 }

@@ -80,7 +80,7 @@ for (const [name, [sasl, port, cause]] of Object.entries(refusals))
         () => client.admin().createTopics([{ name: "new" }]),
         () => client.producer().send(record),
         () => client.producer({ transactionalId: "x" }).begin(),
-        () => client.consumer({ group: "t", topics: ["t"] }).poll(),
+        () => client.consumer({ group: "t", topics: ["t"], from: "latest" }).poll(),
       ]) {
         const beganMs = nowMs()
         await assert.rejects(call(), { code: /SASL/, retriable: false, message: cause })
@@ -181,7 +181,7 @@ test(
       attempts++
       return login.begin(broker)
     }
-    connect({ ...login, begin }).consumer({ group: "t", topics: ["t"] })
+    connect({ ...login, begin }).consumer({ group: "t", topics: ["t"], from: "latest" })
     await pass(60_000)
     assert.ok(attempts < 150, `${attempts} attempts`)
   }),

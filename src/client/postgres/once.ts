@@ -1,14 +1,6 @@
 /** Wraps handlers so that their writes count once for each record, and deletes the ids whose time is over. */
 import { ConfigError, ConnectionError } from "../errors.js"
-import {
-  batchMax,
-  beginsRun,
-  type Call,
-  callOf,
-  type HandlerContext,
-  needsCommitted,
-  type RunOfCalls,
-} from "../handlers/call.js"
+import { batchMax, beginsRun, type Call, callOf, type HandlerContext, type RunOfCalls } from "../handlers/call.js"
 import { Attempt, type AttemptParts, type Work } from "./attempt.js"
 import { rowsOf } from "./database.js"
 import { Positions, type PositionsParts } from "./positions.js"
@@ -95,7 +87,7 @@ export class Once {
         this.#slowCalls.delete(call)
       }
     }
-    return Object.assign(wrapped, { [needsCommitted]: true, [beginsRun]: (run: RunOfCalls) => this.#begin(run) })
+    return Object.assign(wrapped, { [beginsRun]: (run: RunOfCalls) => this.#begin(run) })
   }
 
   /** Ends a run on tables that lack their migration before its first record. A database that is away is no reason. */

@@ -163,7 +163,7 @@ test("an error of the transaction does not end the membership of the consumer", 
 test("a consumer that commits by itself is refused", async () => {
   await simulate({ seed: 1, topics: { in: 1, out: 1 } }, async ({ client }) => {
     const own = client()
-    const consumer = own.consumer({ group: "g", topics: ["in"] })
+    const consumer = own.consumer({ group: "g", topics: ["in"], from: "latest" })
     const refusal = (error: unknown) => error instanceof ConfigError && /autoCommit: false/.test(error.message)
     await assert.rejects(own.producer({ transactionalId: "p" }).process(consumer, copy), refusal)
   })

@@ -91,6 +91,8 @@ export interface ProducerOptions extends SenderOptions {
   readonly maxBlockMs: number
   /** `deliveryTimeoutMs` includes the time that a record waits for memory or for its topic. */
   readonly limitsWaiting: boolean
+  /** Its topics are created again after a deletion. A reader must not end because someone has removed its letters. */
+  readonly recreatesTopics?: boolean
   readonly tracing?: Tracing | undefined
 }
 
@@ -151,7 +153,7 @@ export class Producer implements AsyncDisposable {
       },
     }
     this.#sender = new Sender(env, cluster, options, events, transactions)
-    cluster.interest.add(this.#neededTopics)
+    cluster.interest.add(this.#neededTopics, options.recreatesTopics)
     transactions?.connect({
       goOn: () => this.#sender.goOn(),
       abandon: (errorOf) => this.#abandon(errorOf),

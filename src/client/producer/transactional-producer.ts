@@ -225,8 +225,7 @@ export class TransactionalProducer implements AsyncDisposable {
   /**
    * Reads records with the consumer and calls the handler with them and an open transaction. Commits the transaction
    * together with the offsets of the records, so that each record has an effect exactly once, also through rebalances
-   * and restarts. The consumer needs `autoCommit: false`. Without an `isolationLevel`, it reads only committed
-   * records from now on.
+   * and restarts. The consumer needs `autoCommit: false`.
    *
    * If a transaction is aborted because the group or the cluster has changed, its records are processed again. Ends
    * at the consumer's `until`, or after the current transaction when `signal` aborts or the consumer is closed.

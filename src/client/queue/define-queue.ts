@@ -1,19 +1,21 @@
 /**
  * Tells Ottla's brokers that a share group is a queue, so that they keep its jobs and store its dead letters.
  *
- * A worker also runs without the definition: with Apache Kafka, and while there is no controller. It sends the
- * definition again from time to time, which changes nothing if the brokers have it.
+ * The definition also makes a new queue start at its first job. Without one, as with Apache Kafka, a setting of the
+ * group does that. A worker sends the definition again from time to time, which changes nothing if the brokers have it.
  */
 import { pause } from "../../core/env/waiting.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
 import { describeCluster } from "../../core/protocol/messages/describe-cluster.js"
 import { defineQueue as defineApi, queueAttemptsMax } from "../../core/protocol/messages/queue-definitions.js"
+import type { Admin } from "../admin/admin.js"
 import { outcome, Routing } from "../admin/routing.js"
 import { inBackground } from "../background.js"
 import { capabilityQuestion } from "../cluster/capabilities.js"
 import type { Cluster } from "../cluster/cluster.js"
 import { BrokerError, ClientError, ConnectionError } from "../errors.js"
+import { hasOwnStart, startAtFirstJob } from "./new-queue.js"
 
 export interface QueueDefinition {
   readonly group: string
@@ -37,26 +39,30 @@ const callTimeoutMs = 20_000
 /** How long a worker waits until the other brokers know a changed definition. */
 const spreadMsMax = 2500
 const repeatMs = 60_000
-/** The member reports these when it joins, or they mean that the brokers have no queues. */
-const silentErrors: readonly number[] = [
-  Errors.UNSUPPORTED_VERSION,
+/** The member reports these when it joins. */
+const memberErrors: readonly number[] = [
   Errors.GROUP_ID_NOT_FOUND,
   Errors.GROUP_AUTHORIZATION_FAILED,
   Errors.TOPIC_AUTHORIZATION_FAILED,
 ]
 
-/** Undefined: the brokers have not stored the definition. Errors: retriable ones of the admin client. */
-export async function defineQueue(
+/**
+ * Returns the reason if the brokers have not stored the definition. With `fromStart`, the topics that the queue has not
+ * named before are read from their start. Errors: retriable ones of the admin client.
+ */
+async function defineQueue(
   cluster: Cluster,
-  { group: groupId, topics, retryTopics = [], deadLetterTopic = "", attempts = 0, keepsIsolation }: QueueDefinition,
+  definition: QueueDefinition,
+  { fromStart, isRepeated }: { readonly fromStart: boolean; readonly isRepeated: boolean },
   signal: AbortSignal,
-  isRepeated = false,
-): Promise<DefinedQueue | undefined> {
+): Promise<DefinedQueue | BrokerError> {
+  const { group: groupId, topics, retryTopics = [], deadLetterTopic = "", attempts = 0, keepsIsolation } = definition
+  const isFromStart = (name: string): boolean => fromStart || retryTopics.includes(name)
   const routing = new Routing(cluster.env, cluster, callTimeoutMs)
   const call = routing.begin({ signal })
   const request = {
     groupId,
-    topics: [...new Set([...topics, ...retryTopics])].map((name) => ({ name, fromStart: retryTopics.includes(name) })),
+    topics: [...new Set([...topics, ...retryTopics])].map((name) => ({ name, fromStart: isFromStart(name) })),
     deadLetterTopic,
     isRepeated,
     attempts: Math.min(attempts, queueAttemptsMax),
@@ -75,8 +81,9 @@ export async function defineQueue(
     if (!(error instanceof BrokerError) || (error.retriable && error.errorCode !== Errors.REQUEST_TIMED_OUT))
       throw error
     const line = "the brokers have not stored the definition of a queue. Until they do, they can give up its jobs"
-    if (!silentErrors.includes(error.errorCode)) cluster.env.log.log("warn", line, { groupId, error: error.message })
-    return undefined
+    if (error.errorCode !== Errors.UNSUPPORTED_VERSION && !memberErrors.includes(error.errorCode))
+      cluster.env.log.log("warn", line, { groupId, error: error.message })
+    return error
   }
   // A leader that does not know the definition yet would deliver aborted records.
   const others = value.metadataOffset < 0 ? [] : cluster.brokerIds.filter((nodeId) => nodeId !== value.nodeId)
@@ -96,22 +103,54 @@ export class QueueDefiner {
   #isRepeating = false
   /** Then it does not replace the dead-letter topic that a later worker has named. */
   #wasStored = false
+  /** Neither the program nor the group's own setting has chosen a start, so the queue starts at the first job. */
+  #fromStart = false
+  /** The brokers know where the queue starts. */
+  #hasStart = false
+  #keepsStart = false
 
   constructor(
     private readonly cluster: Cluster,
+    private readonly admin: Admin,
     definition: QueueDefinition,
     private readonly signal: AbortSignal,
   ) {
     this.#definition = definition
   }
 
-  /** Adds `more` to the definition, also for later calls. Result and errors: as `defineQueue`. */
+  /** The program has chosen a start. Call it before `define`. */
+  keepStart(): void {
+    this.#keepsStart = true
+  }
+
+  /**
+   * Adds `more` to the definition, also for later calls. Undefined: the brokers have not stored it. Errors: retriable
+   * ones of the admin client; ClientError if the brokers cannot be made to start at the first job.
+   */
   async define(more: Partial<QueueDefinition> = {}): Promise<DefinedQueue | undefined> {
     this.#definition = { ...this.#definition, ...more }
-    const defined = await defineQueue(this.cluster, this.#definition, this.signal)
+    const defined = await this.#send(false)
     this.#wasStored = defined !== undefined
     if (!this.#isRepeating) inBackground(this.cluster.env, "it defined a queue", this.#repeat())
     return defined
+  }
+
+  /** Defines the queue with its start again, for brokers that may have lost their data. Errors: as `define`. */
+  async restore(): Promise<void> {
+    this.#hasStart = false
+    await this.#send(this.#wasStored)
+  }
+
+  async #send(isRepeated: boolean): Promise<DefinedQueue | undefined> {
+    const { cluster, admin, signal } = this
+    const { group } = this.#definition
+    if (!this.#hasStart) this.#fromStart = !this.#keepsStart && !(await hasOwnStart(admin, group, signal))
+    const result = await defineQueue(cluster, this.#definition, { fromStart: this.#fromStart, isRepeated }, signal)
+    const isStored = !(result instanceof BrokerError)
+    if (!isStored && memberErrors.includes(result.errorCode)) return undefined
+    if (!isStored && !this.#hasStart && this.#fromStart) await startAtFirstJob(cluster, admin, group, signal)
+    this.#hasStart = true
+    return isStored ? result : undefined
   }
 
   async #repeat(): Promise<void> {
@@ -120,7 +159,7 @@ export class QueueDefiner {
     for (;;) {
       await pause(cluster.env.timers, repeatMs, signal)
       if (signal.aborted) return
-      const defined = await defineQueue(cluster, this.#definition, signal, this.#wasStored).catch((error: unknown) => {
+      const defined = await this.#send(this.#wasStored).catch((error: unknown) => {
         if (!(error instanceof ClientError) && !signal.aborted) throw error
       })
       this.#wasStored ||= defined !== undefined

@@ -26,13 +26,14 @@ export async function readGroupSettings(
   return Object.fromEntries(result!.configs.map(({ name, value }) => [name, value ?? ""]))
 }
 
-/** Changes the settings that differ. Errors: those of the admin client. */
+/** Changes the settings that differ. `advice` is for a missing permission. Errors: those of the admin client. */
 export async function ensureGroupSettings(
   cluster: Cluster,
   admin: Admin,
   group: string,
   wanted: GroupSettings,
   signal: AbortSignal,
+  advice = "Allow DescribeConfigs and AlterConfigs on the group, or set it there and omit the option",
 ): Promise<void> {
   const keys = Object.keys(wanted)
   try {
@@ -46,7 +47,6 @@ export async function ensureGroupSettings(
     }
   } catch (error) {
     if (!(error instanceof BrokerError) || error.retriable) throw error
-    const advice = "Allow DescribeConfigs and AlterConfigs on the group, or set it there and omit the option"
     const what = `${keys.join(" and ")} cannot be set: ${error.message.replace(/\.$/, "")}`
     throw new ClientError(error.code, error.code.endsWith("AUTHORIZATION_FAILED") ? `${what}. ${advice}` : what, false)
   }

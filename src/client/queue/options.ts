@@ -27,7 +27,7 @@ export interface QueueConfig<T extends ReadTopic = ReadTopic> {
   readonly topics: readonly T[]
   /**
    * Where the group starts in a partition that it has never read. This sets `share.auto.offset.reset` of the group.
-   * Default: the group's setting, which is "latest" unless it was changed.
+   * Default: the group's own setting, and without one "earliest".
    */
   readonly from?: "earliest" | "latest" | undefined
   /** Sets `share.isolation.level` of the group. Default: the group's setting, "read_committed" for a new queue. */

@@ -241,16 +241,6 @@ story(
   { brokers: 3 },
 )
 
-story("only a new queue that skips records says so", async (world, _, warnings) => {
-  await world.create()
-  await world.queue({ group: "early", from: undefined }).ready()
-  await world.send("a", "b")
-  await world.queue({ group: "all" }).ready()
-  for (const group of ["early", "all", "q", "q"]) await world.queue({ group, from: undefined }).ready()
-  assert.equal(warnings.length, 1)
-  assert.match(warnings[0]!, /queue q starts at the end of q and skips .*up to 2.*earliest/)
-})
-
 plainStory("only a new group without its own setting becomes read_committed", async (world) => {
   await world.create({ "share.isolation.level": "read_uncommitted" })
   const admin = world.client.admin()

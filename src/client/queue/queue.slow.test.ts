@@ -32,10 +32,10 @@ story("Ottla's broker ends a waiting fetch for an acknowledgement, and for a mem
   await waiting
 })
 
-story("without from, a new group gets the records that are sent after it is ready", async (world) => {
+story("with latest, a new group gets the records that are sent after it is ready", async (world) => {
   await world.create()
   await world.send("old")
-  const queue = world.queue({ from: undefined })
+  const queue = world.queue({ from: "latest" })
   await queue.ready()
   await world.send("new")
   assert.deepEqual(seen(await queue.receive({ wait: 2_000 })), ["new1"])

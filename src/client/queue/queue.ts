@@ -20,7 +20,7 @@ import type { Producer } from "../producer/producer.js"
 import { QueueDefiner } from "./define-queue.js"
 import type { Delivery } from "./delivery.js"
 import { ensureGroupSettings } from "./group-settings.js"
-import { readCommittedIfNew, warnOfSkippedRecords } from "./new-queue.js"
+import { readCommittedIfNew, resetSetting } from "./new-queue.js"
 import type { CheckedQueueConfig, JobHandler, QueueRunOptions, ReceiveOptions } from "./options.js"
 import { patiently } from "./patiently.js"
 import { QueueRun, recordsMax } from "./queue-run.js"
@@ -54,7 +54,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
    */
   isPlainMember = false
   /**
-   * What the queue has logged at its start: the records that it skips, and the stored rules that it does not name.
+   * What the queue has logged at its start: the stored rules that it does not name.
    * @internal
    */
   warnings: readonly string[] = []
@@ -77,7 +77,8 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
     this.#admin = new Admin(env, cluster, { timeoutMs: options.maxBlockMs })
     const { group, topics, settings } = options
     const keepsIsolation = "share.isolation.level" in settings
-    this.definer = new QueueDefiner(cluster, { group, topics, keepsIsolation }, this.#ended.signal)
+    this.definer = new QueueDefiner(cluster, this.#admin, { group, topics, keepsIsolation }, this.#ended.signal)
+    if (resetSetting in settings) this.definer.keepStart()
     this.closing = new Closing(
       env.timers,
       () => boundedStop(this.#close()).finally(owner.closed),
@@ -157,7 +158,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
     refuseUnknownOptions("ready", options, onlySignal)
     const member = this.#member
     // A broker decides what "latest" is after the first fetch, when it has loaded the state of the partition.
-    const opensSessions = this.options.settings["share.auto.offset.reset"] !== "earliest"
+    const opensSessions = this.options.settings[resetSetting] !== "earliest"
     return unlessAborted(options, async () => {
       await this.#join()
       await new Promise<void>((resolve, fail) => {
@@ -268,24 +269,22 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
       )
     if (defined === undefined && !("share.isolation.level" in settings))
       await readCommittedIfNew(this.cluster, this.#admin, group, signal)
-    const warning = [warnOfSkippedRecords, warnOfStoredRules].map((warn) =>
-      warn(this.cluster, this.#admin, this.options, signal),
-    )
-    this.warnings = (await Promise.all(warning)).flat()
+    this.warnings = await warnOfStoredRules(this.cluster, this.#admin, this.options, signal)
   }
 
   /**
-   * Writes the group's settings again. If a topic has a new id, the brokers may have lost all their data, and the first
+   * Writes the group's settings and its definition again. If a topic has a new id, the brokers may have lost all their data, and the first
    * fetch would then skip the existing records.
    */
   async #restoreSettings(): Promise<void> {
     const { group, settings, maxBlockMs } = this.options
     const { signal } = this.#ended
-    if (Object.keys(settings).length === 0) return
     try {
-      await patiently(this.cluster, maxBlockMs, signal, () =>
-        ensureGroupSettings(this.cluster, this.#admin, group, settings, signal),
-      )
+      await patiently(this.cluster, maxBlockMs, signal, async () => {
+        if (Object.keys(settings).length > 0)
+          await ensureGroupSettings(this.cluster, this.#admin, group, settings, signal)
+        if (!this.isPlainMember) await this.definer.restore()
+      })
     } catch (error) {
       const line = "the settings of a queue could not be checked after its topic was created again"
       if (!signal.aborted) this.env.log.log("warn", line, { groupId: group, error: thrownText(error) })

@@ -6,13 +6,14 @@ import type { Admin } from "../admin/admin.js"
 import { brokerCapabilities } from "../cluster/capabilities.js"
 import type { Cluster } from "../cluster/cluster.js"
 import { ClientError, ConfigError } from "../errors.js"
-import { warningStepMs } from "../skipped-records.js"
 import { type GroupSettings, readGroupSettings } from "./group-settings.js"
 import type { CheckedQueueConfig, QueueConfig, QueueLimit } from "./options.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
 import { optionNames } from "../options/option-names.js"
 import { optionMs } from "../options/duration.js"
 
+/** The warning about stored rules must not keep a worker from starting. */
+const warningMsMax = 3_000
 const perMsMax = 86_400_000
 const countMax = 2 ** 31 - 1
 
@@ -93,7 +94,7 @@ export async function warnOfStoredRules(
   const keys = Object.values(ruleSettings).filter((name) => !(name in settings) && name !== ruleSettings.isPaused)
   if (keys.length === 0) return []
   const [own] = await admin
-    .describeConfigs([{ type: "group", name: group, keys }], { signal, timeout: warningStepMs })
+    .describeConfigs([{ type: "group", name: group, keys }], { signal, timeout: warningMsMax })
     .catch((error: unknown) => (error instanceof ClientError ? [] : Promise.reject(error)))
   if (own === undefined || own.error !== undefined) return []
   const rules = queueRulesOf((key) => own.configs.find(({ name }) => name === key)?.value ?? undefined)

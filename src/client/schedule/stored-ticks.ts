@@ -6,7 +6,7 @@
 import { readable } from "../admin/diagnosis/inquirer.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import type { ClientCore } from "../core.js"
-import { untraced } from "../options/options.js"
+import { untraced, withoutWaiting } from "../options/options.js"
 import type { ListedSchedule } from "./listed-schedule.js"
 
 export const schedulesTopic = "ottla-schedules"
@@ -90,7 +90,7 @@ export async function listSchedules(client: ClientCore): Promise<ListedSchedule[
   if ((await readable(inquirer, [statePartition])).length === 0) return []
   const states = new States()
   await using consumer = client.consumer(
-    untraced({ partitions: [statePartition], until: "latest", isolationLevel: "read_committed" }),
+    untraced(withoutWaiting({ partitions: [statePartition], until: "latest", isolationLevel: "read_committed" })),
   )
   for await (const records of consumer.batches()) for (const record of records) states.apply(record)
   return states.list()

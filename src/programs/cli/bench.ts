@@ -96,7 +96,7 @@ export const benchConsume = (io: Io, flags: BenchFlags, topic: string): Promise<
     const located = await locate(admin, await partitionsOf({ admin }, topic, undefined), { kind: "earliest" })
     const there = located.reduce((sum, { start, end }) => sum + Number(end - start), 0)
     if (there === 0) throw new NotFoundError(`topic ${topic} has no records: ottla bench produce ${topic}`)
-    const consumer = client.consumer({ partitions: located, from: "earliest" })
+    const consumer = client.consumer({ partitions: located, from: "earliest", isolationLevel: "read_uncommitted" })
     const isAtEnd = () => located.every(({ partition, end }) => (consumer.position(topic, partition) ?? 0n) >= end)
     let records = 0
     let bytes = 0

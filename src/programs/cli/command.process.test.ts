@@ -81,6 +81,10 @@ test("the exit code is 4 if only some topics are changed, and --if-not-exists ac
     /^ottla: Topic 'twice' already exists\.\n$/,
   )
   assert.match(await ok("ottla topic create twice --if-not-exists"), /topic twice exists already/)
+  const again = await ok(
+    "ottla topic create twice -p 6 -r 1 -c cleanup.policy=compact -c min.cleanable.dirty.ratio=0.50 --if-not-exists 2>&1",
+  )
+  assert.match(again, /twice differs, .*: partitions 1, not 6; cleanup.policy delete, not compact\n/)
   await fails("ottla topic delete twice nowhere --yes", 4, /there is no topic nowhere/)
   await ok("ottla topic delete twice --yes --if-exists")
 })

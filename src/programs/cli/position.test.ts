@@ -6,18 +6,18 @@ import { parsePosition } from "./position.js"
 const bounds = { start: 10n, end: 100n }
 
 test("a position is the start or end, an offset, or a number of records from them, and always inside the partition", () => {
-  const offset = (text: string) => offsetOf(parsePosition(process, text, 0), bounds)
+  const offset = (text: string) => offsetOf(parsePosition(text, 0), bounds)
   assert.deepEqual(["earliest", "start", "latest", "end"].map(offset), [10n, 10n, 100n, 100n])
   assert.deepEqual(["47", "5", "500"].map(offset), [47n, 10n, 100n])
   assert.deepEqual(["-5", "-500", "+5", "+500", "-0"].map(offset), [95n, 10n, 15n, 100n, 100n])
 })
 
 test("the cluster looks up the offset of a time", () => {
-  assert.deepEqual(parsePosition(process, "@10m", 1_000_000), { kind: "time", timestamp: 400_000 })
-  assert.equal(offsetOf(parsePosition(process, "@10m", 1_000_000), bounds), undefined)
+  assert.deepEqual(parsePosition("@10m", 1_000_000), { kind: "time", timestamp: 400_000 })
+  assert.equal(offsetOf(parsePosition("@10m", 1_000_000), bounds), undefined)
 })
 
 test("an invalid position is refused with the valid forms", () => {
   for (const text of ["", "middle", "4.5", "@noon", "--5"])
-    assert.throws(() => parsePosition(process, text, 0), /write .*earliest|write it as/)
+    assert.throws(() => parsePosition(text, 0), /write .*earliest|write it as/)
 })

@@ -45,7 +45,7 @@ async function firstValue(by: Interface, broker: Broker, topic: string, groupId?
   return (await Promise.all([first, broker.until.is("a record is read", store, { timeout: "1 min" })]))[0]
 }
 
-async function valuesAfterAbort(by: Interface, broker: Broker, isolation?: "read_committed"): Promise<unknown> {
+async function valuesAfterAbort(by: Interface, broker: Broker, isolation?: "read_uncommitted"): Promise<unknown> {
   const producer = broker.client().producer({ transactionalId: "x" })
   const aborted = producer.transaction(async (transaction) => {
     await transaction.send({ topic: "t", value: "aborted" })
@@ -129,15 +129,14 @@ const operations: Record<string, Operation> = {
     run: (by, broker) => broker.produce("t", "old").then(() => firstValue(by, broker, "t")),
     expected: "new",
   },
-  "a new group starts at the end": {
+  "a new group reads the existing records": {
     run: (by, broker) => broker.produce("t", "old").then(() => firstValue(by, broker, "t", "g")),
-    expected: "new",
-    except: { http: "old" },
+    expected: "old",
   },
-  "aborted records are read by default": { run: valuesAfterAbort, expected: ["aborted", "end"] },
-  "read_committed leaves out aborted records": {
-    run: (by, broker) => valuesAfterAbort(by, broker, "read_committed"),
-    expected: ["end"],
+  "aborted records are left out by default": { run: valuesAfterAbort, expected: ["end"] },
+  "read_uncommitted includes aborted records": {
+    run: (by, broker) => valuesAfterAbort(by, broker, "read_uncommitted"),
+    expected: ["aborted", "end"],
   },
   "a created topic has the defaults of the cluster": {
     run: async (by, broker) => {

@@ -13,11 +13,11 @@ import {
   parseRate,
   parseSetting,
   parseSize,
-  parseTime,
   settingValue,
   wholeNumber,
   within,
 } from "./units.js"
+import { parseTime } from "./position.js"
 
 const refused = (parse: (text: string) => unknown, ...texts: string[]) => {
   for (const text of texts)
@@ -51,11 +51,11 @@ test("a rate is per second or, with /m, per minute", () => {
 
 test("a time is a date, milliseconds since 1970, or a duration before now", () => {
   const nowMs = Date.UTC(2026, 0, 31, 12)
-  assert.equal(parseTime(process, "2026-01-31T10:00:00Z", nowMs), Date.UTC(2026, 0, 31, 10))
-  assert.equal(parseTime(process, "1767225600000", nowMs), 1_767_225_600_000)
-  assert.equal(parseTime(process, "2h", nowMs), nowMs - 7_200_000)
-  assert.equal(parseTime(process, "-2h", nowMs), nowMs - 7_200_000)
-  refused((text) => parseTime(process, text, nowMs), "yesterday", "12", "2026-13-01")
+  assert.equal(parseTime("2026-01-31T10:00:00Z", nowMs), Date.UTC(2026, 0, 31, 10))
+  assert.equal(parseTime("1767225600000", nowMs), 1_767_225_600_000)
+  assert.equal(parseTime("2h", nowMs), nowMs - 7_200_000)
+  assert.equal(parseTime("-2h", nowMs), nowMs - 7_200_000)
+  refused((text) => parseTime(text, nowMs), "yesterday", "12", "2026-13-01")
 })
 
 test("a setting is split at the first =, and sizes and durations may have units", () => {
@@ -91,18 +91,12 @@ test("times and durations have the formats of Kafka's tools, and a time without 
     "2026-01-31T11:00:00.000+0100",
     "2026-01-31T05:00:00.000-05",
   ])
-    assert.equal(parseTime(process, text, nowMs), ten, text)
-  assert.equal(parseTime(process, "2026-01-31", nowMs), Date.UTC(2026, 0, 31))
-  assert.equal(parseTime(process, "2026-01-31T10:00:00.123456", nowMs), ten + 123)
-  refused(
-    (text) => parseTime(process, text, nowMs),
-    "2026-02-30",
-    "2026-01-31T25:00:00",
-    "31/01/2026",
-    "2026-01-31T10:00 CET",
-  )
+    assert.equal(parseTime(text, nowMs), ten, text)
+  assert.equal(parseTime("2026-01-31", nowMs), Date.UTC(2026, 0, 31))
+  assert.equal(parseTime("2026-01-31T10:00:00.123456", nowMs), ten + 123)
+  refused((text) => parseTime(text, nowMs), "2026-02-30", "2026-01-31T25:00:00", "31/01/2026", "2026-01-31T10:00 CET")
   assert.deepEqual(["P1D", "PT1H30M", "pt1h", "PT0.5S", "+PT1M"].map(parseDuration), [864e5, 54e5, 36e5, 500, 6e4])
-  assert.equal(parseTime(process, "PT1H", nowMs), nowMs - 3_600_000)
+  assert.equal(parseTime("PT1H", nowMs), nowMs - 3_600_000)
   refused(parseDuration, "P", "PT", "P1Y", "-PT1H")
 })
 
@@ -152,7 +146,7 @@ test("options, settings, times, the console and the client accept the same durat
       parseDuration(text),
       Number(settingValue("retention.ms", text)),
       Number(typedValue("retention.ms", text)),
-      nowMs - parseTime(process, text, nowMs),
+      nowMs - parseTime(text, nowMs),
       nowMs - typedTime(text, nowMs)!,
       durationMs(text),
     ]
@@ -165,8 +159,7 @@ test("a retention that can mean months is refused", () => {
   assert.equal(Number(settingValue("retention.ms", "0.4ms")), 0.4, "a fraction is not rounded to 0")
 })
 
-test("a time of ten digits stays milliseconds, with a warning", (t) => {
-  const write = t.mock.method(process.stderr, "write", () => true)
-  assert.equal(parseTime(process, "1767225600", 0), 1_767_225_600)
-  assert.match(String(write.mock.calls[0]!.arguments[0]), /write 1767225600000/)
+test("a time in seconds or microseconds is refused", () => {
+  assert.throws(() => parseTime("1767225600", 0), /looks like seconds/)
+  assert.throws(() => parseTime("1767225600000000", 0), /looks like microseconds/)
 })

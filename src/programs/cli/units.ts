@@ -1,13 +1,11 @@
 /**
- * Parses values of options: sizes, durations, rates, times, settings, partitions, percentages and whole numbers.
+ * Parses values of options: sizes, durations, rates, settings, partitions, percentages and whole numbers.
  *
  * Errors: UsageError with the text and the expected format.
  */
 import { ownValue } from "../../core/base/own-value.js"
-import { timeMs } from "../../core/base/times.js"
 import { durationMs, plainSettingValue, sizeBytes, sizeUnits } from "../../core/base/units.js"
 import { UsageError } from "../command/errors.js"
-import type { Io } from "../command/io.js"
 
 function notSize(text: string): never {
   throw new UsageError(`${text} is not a size; write it as 64KiB, 10MB or 2GiB`)
@@ -58,24 +56,6 @@ export function parseRate(text: string): number {
   const rate = Number(match?.[1]) * { k: 1e3, m: 1e6, "": 1 }[(match?.[2] ?? "").toLowerCase() as "k" | "m" | ""]!
   if (match === null || rate === 0) throw new UsageError(`${text} is not a rate; write it as 100/s, 5k/s or 60/m`)
   return match[3]?.toLowerCase() === "m" ? rate / 60 : rate
-}
-
-/**
- * Returns milliseconds since 1970 of "2026-01-31T10:00:00Z", "1767225600000", or a duration before the present: "10m",
- * "2h", "PT2H". `nowMs` is wall time. Without a zone the time is UTC, as for Kafka's tools.
- */
-export function parseTime(io: Io, text: string, nowMs: number): number {
-  if (/^\d{10}$/.test(text))
-    io.stderr.write(
-      `ottla: ${text} is read as milliseconds, a time in 1970; for seconds, write ${text}000 in its place\n`,
-    )
-  if (/^\d{9,}$/.test(text)) return Number(text)
-  const ms = timeMs(text, nowMs, "utc")
-  if (ms === undefined)
-    throw new UsageError(
-      `${text} is not a time; write it as 2026-01-31T10:00:00Z, as milliseconds since 1970, or as a duration before now, such as 10m`,
-    )
-  return ms
 }
 
 /** Splits `name=value` at the first equals sign. */

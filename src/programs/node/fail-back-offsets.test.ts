@@ -48,7 +48,7 @@ test("a fail-back saves the offset that a member replaces meanwhile, and also th
     await b.commit("g", 2)
     await a.send(["a1", "a2"])
     await a.commit("g", 5)
-    const consumer = a.client.consumer({ group: "g", topics: [topic], autoCommit: false })
+    const consumer = a.client.consumer({ group: "g", topics: [topic], autoCommit: false, from: "latest" })
     await consumer.poll({ timeout: 10_000 })
     await a.follow(b, { failBack: true })
     await consumer.commit([{ topic, partition: 0, offset: 1n }])

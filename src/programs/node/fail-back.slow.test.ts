@@ -175,7 +175,9 @@ test("a group that has members at a fail-back is corrected when they have left, 
     await b.send(["b1", "b2", "b3"])
     const groups = ["both", "here"]
     for (const groupId of groups) await a.commit(groupId, 4)
-    const consumers = groups.map((groupId) => a.client.consumer({ group: groupId, topics: [topic], autoCommit: false }))
+    const consumers = groups.map((groupId) =>
+      a.client.consumer({ group: groupId, topics: [topic], autoCommit: false, from: "latest" }),
+    )
     for (const consumer of consumers) await consumer.poll({ timeout: 10_000 })
     await a.follow(b, { failBack: true })
     await assert.rejects(a.admin.mirrors.promote(mirrorName, { timeout: 20_000 }), /both.*members/)

@@ -50,12 +50,12 @@ story("a running worker stores a missing definition again", {}, async (t) => {
 for (const when of ["a worker runs", "no worker runs"])
   story(`a queue reads partitions from their start that are created while ${when}`, {}, async (t) => {
     await t.send("before")
-    let queue = await t.work({ from: undefined })
+    let queue = await t.work({ from: "latest" })
     const step = async (value: string, partition: number, change: () => Promise<unknown>): Promise<void> => {
       if (when === "no worker runs") await queue.close()
       await change()
       await t.send({ value, partition })
-      if (when === "no worker runs") queue = await t.work({ from: undefined })
+      if (when === "no worker runs") queue = await t.work({ from: "latest" })
       await until(() => t.done.includes(value))
     }
     await step("added", 1, () => t.admin.createPartitions([{ name: "q", count: 2 }]))

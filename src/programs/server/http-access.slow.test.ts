@@ -172,7 +172,7 @@ for (const [name, acls] of Object.entries(rights))
       assert.equal(printed.includes('"type":"rows"'), (await byKafka(read)) === "done", printed)
 
       const asMember = await byKafka((client) =>
-        client.consumer({ group: "g", topics: ["t"], autoCommit: false }).poll({ timeout: 5000 }),
+        client.consumer({ group: "g", topics: ["t"], autoCommit: false, from: "latest" }).poll({ timeout: 5000 }),
       )
       let [result, consumerId] = ["done", ""]
       for (const [route, body] of memberSteps) {

@@ -38,7 +38,7 @@ test("a broker serves its clients in memory", async () => {
   assert.deepEqual(first!.headers, [{ key: "h", value: Buffer.from("x") }])
 })
 
-test("a test can read committed records only, and the ends of transactions are not counted as records", async () => {
+test("a test reads committed records by default, and the ends of transactions are not counted as records", async () => {
   await using broker = await createBroker({ topics: { t: 1 } })
   const producer = broker.client().producer({ transactionalId: "payments", linger: 0 })
   await producer.transaction((tx) => tx.send({ topic: "t", value: "a" }))
@@ -48,12 +48,12 @@ test("a test can read committed records only, and the ends of transactions are n
       throw new Error("refused")
     }),
   )
-  const isolation = { isolationLevel: "read_committed" } as const
-  await broker.until.records("t", 1, isolation)
-  assert.deepEqual(values(await broker.records("t", isolation)), ["a"])
-  assert.deepEqual(values(await broker.records("t")), ["a", "aborted"])
-  await assert.rejects(broker.until.records("t", 3, { timeout: 50 }), /Topic t holds 2 records/)
-  await assert.rejects(broker.until.records("t", 2, { ...isolation, timeout: 50 }), /Topic t holds 1 records/)
+  const all = { isolationLevel: "read_uncommitted" } as const
+  await broker.until.records("t", 1)
+  assert.deepEqual(values(await broker.records("t")), ["a"])
+  assert.deepEqual(values(await broker.records("t", all)), ["a", "aborted"])
+  await assert.rejects(broker.until.records("t", 3, { ...all, timeout: 50 }), /Topic t holds 2 records/)
+  await assert.rejects(broker.until.records("t", 2, { timeout: 50 }), /Topic t holds 1 records/)
 })
 
 test("a broker with a port serves TCP clients, and clients in memory see the same data", async () => {

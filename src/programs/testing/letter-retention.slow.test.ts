@@ -96,8 +96,8 @@ for (const [name, retentionDays] of [
     assert.deepEqual([(await broker.records(name)).length, hasWarned(broker)], [0, false])
   })
 
-test("the letter of a stopped consumer stays for 2 and 8 days, and goes with a warning before 40", async () => {
-  await using broker = await createBroker({ topics: { jobs: 1 } })
+test("the letter of a stopped consumer stays for 2 and 8 days, and goes with a warning after its offsets", async () => {
+  await using broker = await createBroker({ topics: { jobs: 1 }, settings: { "offsets.retention.minutes": 7 * 1440 } })
   await (await withConsumerLetter(broker, topic)).consumer.close()
   for (const days of [2, 6]) await broker.clock.advance(days * dayMs)
   assert.deepEqual([await stored(broker), hasWarned(broker)], [1, false])

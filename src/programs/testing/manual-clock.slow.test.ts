@@ -120,7 +120,7 @@ const waits: Record<string, (broker: Broker) => Promise<unknown>> = {
     await broker.crash()
     return broker
       .client()
-      .consumer({ group: "g", topics: ["t"] })
+      .consumer({ group: "g", topics: ["t"], from: "latest" })
       .poll({ timeout: 1000 })
   },
 }
@@ -143,7 +143,7 @@ test("a client that retries without end stops with the clock, and has the usual 
   const fault = broker.faults.on({ api: "JoinGroup" }, { error: "COORDINATOR_LOAD_IN_PROGRESS" })
   broker
     .client()
-    .consumer({ group: "g", topics: ["t"] })
+    .consumer({ group: "g", topics: ["t"], from: "latest" })
     .run(() => {})
   while ((await watched.warningsAfter(stallMs)).length === 0);
   const before = fault.count

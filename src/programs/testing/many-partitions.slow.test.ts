@@ -26,7 +26,7 @@ test("the fetch of a queue looks only at partitions with jobs, and each job come
 
 test("more tasks can ask for their offsets than a connection takes requests, without a retry", async () => {
   await simulate({ seed: 1, brokers: 1, topics: { t: 1 } }, async ({ client, sleep }) => {
-    const consumer = client().consumer({ group: "g", topics: ["t"] })
+    const consumer = client().consumer({ group: "g", topics: ["t"], from: "latest" })
     await consumer.poll({ timeout: "10s" })
     const all = Promise.all(Array.from({ length: 3 * peerRequestsMax }, () => consumer.committed()))
     assert.equal((await Promise.race([all, sleep(90)]))?.length, 3 * peerRequestsMax)

@@ -47,7 +47,7 @@ export interface TopicState {
 }
 
 export interface RecordsOptions {
-  /** "read_committed": without the records of open and aborted transactions. Default: "read_uncommitted". */
+  /** "read_committed" (default): without aborted records, and only up to the first open transaction. */
   readonly isolationLevel?: "read_uncommitted" | "read_committed"
 }
 
@@ -214,7 +214,7 @@ export class Observer {
    * Returns the records up to the high watermark by partition and offset. Errors: BrokerError; ClientError if a
    * partition has no leader.
    */
-  async records(topic: string, { isolationLevel }: RecordsOptions = {}): Promise<ConsumerRecord[]> {
+  async records(topic: string, { isolationLevel = "read_committed" }: RecordsOptions = {}): Promise<ConsumerRecord[]> {
     const { partitions } = await this.#ledTopic(topic)
     const all: ConsumerRecord[] = []
     for (const { partition, leader, startOffset, endOffset } of partitions) {

@@ -297,7 +297,10 @@ test("a run that would read aborted records ends before once has an effect", asy
   await t.broker.produce("a", { value: "1" })
   const handler = t.store.once(effect)
   const errors: string[] = []
-  for (const each of [t.client.queue(reader), t.client.consumer({ ...reader, group: "other" })])
+  for (const each of [
+    t.client.queue(reader),
+    t.client.consumer({ ...reader, group: "other", isolationLevel: "read_uncommitted" }),
+  ])
     each.run((record, context) => handler(record, context), oneAttempt).catch(({ message }) => errors.push(message))
   await t.broker.until.is("both runs have ended", () => errors.length === 2)
   for (const message of errors) assert.match(message, /read_committed/)

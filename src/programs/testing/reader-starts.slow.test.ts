@@ -81,7 +81,7 @@ test("a new group does not take the partitions that its client has not seen yet 
 /** Starts a member that never commits. The result lets another one come and go. */
 async function withoutCommits(s: Scene) {
   const client = new ClientCore(s.t.clients.env, { bootstrap: s.bootstrap, metadataMaxAge: 1_000 })
-  const config = { group: "g", topics: ["bulk"], autoCommit: false }
+  const config = { group: "g", topics: ["bulk"], from: "latest", autoCommit: false } as const
   const consumer = client.consumer(config)
   void consumer.run(({ key }) => s.finished.push(String(key)))
   await s.wait(2_000)
@@ -134,7 +134,7 @@ test("kafkajs: a batch that a rebalance cuts short does not report that its lag 
 test("commits of the program tell the next member which partitions are added, and it sees only its own metadata", () =>
   inScene(readers["run by partition"]!, async (s) => {
     await s.create(2, 3)
-    const consumer = s.client.consumer({ group: "g", topics: ["bulk"], autoCommit: false })
+    const consumer = s.client.consumer({ group: "g", topics: ["bulk"], autoCommit: false, from: "latest" })
     await s.until("it has joined", () => consumer.assignment.length > 0)
     await consumer.commit([
       { topic: "bulk", partition: 0, offset: 3n },

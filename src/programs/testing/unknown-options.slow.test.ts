@@ -44,7 +44,7 @@ withBroker("the client refuses an unknown option for each of its parts", async (
     producer: () => client.producer(wrong),
     transactions: () => client.producer({ transactionalId: "p", ...wrong }),
     consumer: () => client.consumer({ topics: ["t"], ...wrong }),
-    member: () => client.consumer({ group: "g", topics: ["t"], ...wrong }),
+    member: () => client.consumer({ group: "g", topics: ["t"], ...wrong, from: "latest" }),
     queue: () => client.queue({ group: "q", topics: ["t"], ...wrong }),
     limit: () => client.queue({ group: "q", topics: ["t"], limit: wrong }),
     schedule: () => client.schedule({ name: "s", cron: "* * * * *", ...record, ...wrong }),

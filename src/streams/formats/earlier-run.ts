@@ -6,6 +6,7 @@ import { within } from "../../core/env/waiting.js"
 import { decodeCommitMetadata } from "../engine/commit-metadata.js"
 import { StreamsError } from "../errors.js"
 import type { Settings } from "../runtime/options.js"
+import { withoutWaiting } from "../../client/options/options.js"
 
 /** The last offsets of one partition that are read to check a codec. */
 const sampledOffsets = 32n
@@ -97,12 +98,9 @@ export class EarlierRun {
     isolationLevel: "read_committed" | "read_uncommitted" = "read_committed",
   ): Promise<void> {
     const { taskTimeoutMs } = this.settings
-    await using consumer = this.client.consumer({
-      partitions: [{ topic, partition }],
-      until: "latest",
-      maxWait: 10,
-      isolationLevel,
-    })
+    await using consumer = this.client.consumer(
+      withoutWaiting({ partitions: [{ topic, partition }], until: "latest", maxWait: 10, isolationLevel }),
+    )
     if (from !== undefined) consumer.seek(topic, partition, from)
     const readAll = async (): Promise<void> => {
       for await (const record of consumer) if (take(record) === "stop") return

@@ -48,7 +48,7 @@ export interface StreamsConfig extends ClientOptions {
   readonly group: string
   /** Default: "exactly_once" if the brokers support transactions. */
   readonly processingGuarantee?: "exactly_once" | "at_least_once"
-  /** Of source topics. Default: "read_committed", and "read_uncommitted" with "at_least_once". */
+  /** Of source topics. Default: "read_committed". "read_uncommitted" needs "at_least_once". */
   readonly isolationLevel?: "read_committed" | "read_uncommitted"
   /** Default: "100ms". With "at_least_once": "30s", or "1s" if there are windows behind a repartition topic. */
   readonly commitInterval?: Duration

@@ -191,7 +191,7 @@ export class StreamThread {
     const { env, plan, settings, topics, events } = this
     const { cluster } = this.#client
     const { index } = this.options
-    const isReadCommitted = isTransactional || settings.isolationLevel === "read_committed"
+    const isReadCommitted = settings.isolationLevel !== "read_uncommitted"
     const upstream: UpstreamWatch = new UpstreamWatch({ env, plan, topics }, this.#admin, isReadCommitted, {
       tasks: () => tasks.all,
       advanced: () => loop.woken(),

@@ -17,7 +17,6 @@ import type { Membership } from "./membership.js"
 import type { GroupOffsets } from "./offsets.js"
 import type { Assigned, Processed, Start } from "./processed.js"
 import { RebalanceListeners } from "./rebalance-listeners.js"
-import type { SkipWarning } from "./skip-warning.js"
 import type { Starts } from "./starts.js"
 
 export interface AssignmentOptions {
@@ -36,7 +35,6 @@ export interface AssignmentParts {
   readonly starts: Starts
   readonly processed: Processed
   readonly commits: Commits
-  readonly skipWarning: SkipWarning | undefined
   isClosing(): boolean
   /** A change has ended, or the group has finished partitions that this member has given up. */
   changed(hadPartitions: boolean): void
@@ -103,7 +101,7 @@ export class Assignment {
   }
 
   async #assign(partitions: readonly TopicPartition[]): Promise<void> {
-    const { membership, fetcher, processed, starts, skipWarning, isClosing, failed } = this.parts
+    const { membership, fetcher, processed, starts, isClosing, failed } = this.parts
     const { epoch } = membership.identity
     const isMember = (): boolean => !isClosing() && membership.identity.epoch >= 0
     try {
@@ -128,7 +126,6 @@ export class Assignment {
       }
       const unnoted = processed.withoutNotes(partitions)
       if (unnoted.length > 0) this.parts.commitStarts(unnoted)
-      skipWarning?.startsAtEnd(found.filter(({ offset, from }) => offset < 0 && from === "latest"))
       await this.listeners.notify("assigned", partitions)
     } catch (error) {
       // If the error concerns the membership, the membership has received it too and joins again.

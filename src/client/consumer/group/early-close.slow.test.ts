@@ -5,7 +5,7 @@ import { inGroupWorld } from "./fixtures/group-world.js"
 
 const starts = {
   consumer: (client: ClientCore) => {
-    const consumer = client.consumer({ group: "g", topics: ["t"], groupProtocol: "consumer" })
+    const consumer = client.consumer({ group: "g", topics: ["t"], groupProtocol: "consumer", from: "latest" })
     consumer.poll().catch(() => {})
     return consumer
   },

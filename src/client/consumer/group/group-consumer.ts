@@ -35,17 +35,15 @@ import { Processed, type Start } from "./processed.js"
 import type { RebalanceListener } from "./rebalance-listeners.js"
 import { ConsumerRun, type RunParts } from "./run.js"
 import { checkedRunOptions, type RunOptions } from "./run-options.js"
-import { SkipWarning } from "./skip-warning.js"
 import { Starts } from "./starts.js"
 import { TopicWatch } from "./topic-watch.js"
 import { TransactionalReading } from "./transactional-reading.js"
 import { WaitForPartitions } from "./wait-for-partitions.js"
 import { refuseUnknownOptions } from "../../options/unknown-options.js"
+import { checkedTime } from "../../options/options.js"
 
 export interface GroupConsumerOptions extends ReaderOptions, MembershipOptions, CommitsOptions {
   readonly from: Reset
-  /** The program has not chosen to start at the end. */
-  readonly warnsOfSkippedRecords: boolean
   readonly protocol:
     | { readonly name: "classic"; readonly assignors: ClassicMembershipOptions["assignors"] }
     | { readonly name: "consumer"; readonly serverAssignor: string | null }
@@ -88,7 +86,6 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   readonly #assignment: Assignment
   readonly #topics: TopicWatch
   readonly #wait: WaitForPartitions
-  readonly #skipWarning: SkipWarning | undefined
   #run: ConsumerRun | undefined
   /** A run has ended, and the program has not read since. */
   #hasStopped = false
@@ -155,7 +152,6 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     this.transactional = new TransactionalReading(processed, membership, starts, options, {
       refused,
       moved: () => fetcher.stir(),
-      preferCommitted: () => fetcher.preferCommitted(),
       isClosed: () => this.isClosed,
     })
     this.#wait = new WaitForPartitions(env, groupId, {
@@ -164,10 +160,9 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
       joiningMs: () => this.#loop.joiningMs,
       problem: () => cluster.problemOf(topics),
     })
-    if (options.warnsOfSkippedRecords) this.#skipWarning = new SkipWarning(cluster, groupId)
     this.#assignment = new Assignment(
       {
-        ...{ env, fetcher, pauses, membership, offsets, starts, processed, commits, skipWarning: this.#skipWarning },
+        ...{ env, fetcher, pauses, membership, offsets, starts, processed, commits },
         isClosing: () => this.closing.hasBegun,
         changed: (hadPartitions) => {
           this.#wait.changed(hadPartitions)
@@ -341,6 +336,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   }
 
   override seek(topic: string, partition: number, to: bigint | Reset): void {
+    if (typeof to !== "bigint") checkedTime("seek", to)
     this.#processed.forgetRecords(this.positionOf(topic, partition))
     super.seek(topic, partition, to)
   }
@@ -492,8 +488,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   }
 
   async #close(): Promise<void> {
-    for (const part of [this.#commits, this.#assignment, this.#topics, this.#wait, this.#skipWarning, this.activity])
-      part?.end()
+    for (const part of [this.#commits, this.#assignment, this.#topics, this.#wait, this.activity]) part.end()
     this.endReading()
     const { process } = this.transactional
     if (process !== undefined) await process.handlers.stop(process.ended.promise, stopMsDefault)

@@ -1,11 +1,11 @@
 /**
- * Checks the options of a consumer with `group` and adds the defaults, which are those of Kafka.
+ * Checks the options of a consumer with `group` and adds the defaults.
  *
  * Errors: ConfigError, which names the option.
  */
 import { classicAssignorNamed, classicAssignorNames } from "../../../core/assignment/classic-assignors.js"
 import { ConfigError } from "../../errors.js"
-import { type ConsumerGroupConfig, durationOption, numberOption } from "../../options/options.js"
+import { type ConsumerGroupConfig, durationOption, numberOption, type resetsAsKafka } from "../../options/options.js"
 import type { Reset } from "../position.js"
 import type { ReaderOptions } from "../record-reader.js"
 import { defaultAssignors } from "./default-assignors.js"
@@ -18,15 +18,16 @@ export const ownAssignors: unique symbol = Symbol("ownAssignors")
 /** Another such key, for the HTTP API. */
 export const ownMembership: unique symbol = Symbol("ownMembership")
 
-export interface InternalGroupConfig extends ConsumerGroupConfig {
+export type InternalGroupConfig = ConsumerGroupConfig & {
   /** Replaces `assignors`. Such a member may have no topics, as in kafkajs. */
   readonly [ownAssignors]?: readonly GroupAssignor[]
+  readonly [resetsAsKafka]?: true
   readonly [ownMembership]?: GroupConsumerOptions["membership"]
 }
 
 export function groupConsumerOptions(
   config: InternalGroupConfig,
-  reading: ReaderOptions & { readonly from: Reset; readonly maxBlockMs: number },
+  reading: ReaderOptions & { readonly from: Reset },
 ): GroupConsumerOptions {
   const { group: groupId, topics = [], groupInstanceId, autoCommit = true } = config
   if (typeof groupId !== "string" || groupId === "") throw new ConfigError("group: the name of the group is empty")
@@ -36,6 +37,11 @@ export function groupConsumerOptions(
     )
   if (topics.length === 0 && config[ownAssignors] === undefined)
     throw new ConfigError("topics: name at least one topic")
+  // Neither start is right for all: skipped records are missed, and the work for old ones may be done already.
+  if (config.from === undefined && config.until === undefined)
+    throw new ConfigError(
+      'from: say where the group starts in a partition without a commit. "earliest" reads the stored records, and "latest" skips them',
+    )
   if (groupInstanceId === "")
     throw new ConfigError("groupInstanceId: it is empty. Omit it, or use a different one for each member")
   const sessionTimeoutMs = durationOption("sessionTimeout", config.sessionTimeout, 45_000, 1)
@@ -60,7 +66,6 @@ export function groupConsumerOptions(
     rebalanceTimeoutMs: durationOption("rebalanceTimeout", config.rebalanceTimeout, maxPollIntervalMs, 1),
     autoCommitIntervalMs: autoCommit ? autoCommitIntervalMs : undefined,
     commitsWhenIdle: autoCommit && config.autoCommitInterval === undefined,
-    warnsOfSkippedRecords: config.from === undefined && reading.from === "latest",
     protocol: protocolOf(config, groupId),
     membership: config[ownMembership],
   }

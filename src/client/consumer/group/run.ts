@@ -2,7 +2,7 @@
 import type { Env } from "../../../core/env/env.js"
 import { deferred } from "../../../core/env/waiting.js"
 import { ClosedError, UnreadableError } from "../../errors.js"
-import { beginsRun, needsCommitted, type RecordHandler, type RunOfCalls } from "../../handlers/call.js"
+import { beginsRun, type RecordHandler, type RunOfCalls } from "../../handlers/call.js"
 import { Handlers, type HandlersOptions, stopMsDefault } from "../../handlers/handlers.js"
 import type { Producer } from "../../producer/producer.js"
 import type { LoopTurn } from "../../progress/loop-turn.js"
@@ -95,10 +95,9 @@ export class ConsumerRun {
 
   /** Resolves when the run has ended, with or without a `failure`. */
   async run(): Promise<void> {
-    const { fetcher, processed, commits, maxPollIntervalMs } = this.parts
+    const { processed, commits, maxPollIntervalMs } = this.parts
     const { signal, stopMs } = this.options
     const work = this.#work
-    if (needsCommitted in Object(this.handler)) fetcher.preferCommitted()
     if (signal?.aborted === true) this.#halt()
     signal?.addEventListener("abort", this.#halt, { once: true })
     processed.work = work

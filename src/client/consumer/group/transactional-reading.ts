@@ -25,7 +25,6 @@ export interface TransactionalReadingHost {
   refused(errorCode: number, epoch: number): void
   /** Positions have changed. */
   moved(): void
-  preferCommitted(): void
   isClosed(): boolean
 }
 
@@ -74,7 +73,6 @@ export class TransactionalReading {
    */
   begin(): void {
     this.#check()
-    this.host.preferCommitted()
     this.processed.isTransactional = true
   }
 

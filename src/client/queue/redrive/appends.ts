@@ -94,7 +94,9 @@ export async function appendedLetters(
     next = ends
     if (unread.length > 0) {
       const partitions = unread.map(({ topic, partition }) => ({ topic, partition }))
-      await using consumer = client.consumer(untraced({ partitions, from: "earliest", until: "latest" }))
+      await using consumer = client.consumer(
+        untraced({ partitions, from: "earliest", until: "latest", isolationLevel: "read_uncommitted" }),
+      )
       for (const place of unread) consumer.seek(place.topic, place.partition, BigInt(place.offset))
       for await (const records of consumer.batches(signal === undefined ? {} : { signal })) {
         for (const record of records) {

@@ -6,7 +6,7 @@
  */
 import { groupBy } from "../../../core/base/group-by.js"
 import { isNotFound } from "../../admin/routing.js"
-import { untraced } from "../../options/options.js"
+import { untraced, withoutWaiting } from "../../options/options.js"
 import { appendedHeader } from "./appends.js"
 import { type DeadLetter, type LetterTopic, lettersAfter, resultOf } from "./letters.js"
 import { contentDigestOf } from "./omitted-content.js"
@@ -133,7 +133,9 @@ class Scan {
     const waitingOffsets = await waiting?.(topic, partition, from)
     const isolationLevel = isForQueue ? "read_committed" : "read_uncommitted"
     await using consumer = client.consumer(
-      untraced({ partitions: [{ topic, partition }], from: "earliest", until: "latest", isolationLevel }),
+      untraced(
+        withoutWaiting({ partitions: [{ topic, partition }], from: "earliest", until: "latest", isolationLevel }),
+      ),
     )
     consumer.seek(topic, partition, from)
     for await (const records of consumer.batches())

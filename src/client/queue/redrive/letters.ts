@@ -97,7 +97,9 @@ export async function* openLetters(
   }
   if (spans.size === 0 || max <= 0) return
   const partitions = [...spans.keys()].map((partition) => ({ topic, partition }))
-  await using consumer = client.consumer(untraced({ partitions, from: "earliest", until: "latest" }))
+  await using consumer = client.consumer(
+    untraced({ partitions, from: "earliest", until: "latest", isolationLevel: "read_uncommitted" }),
+  )
   for (const [partition, { first }] of spans) if (first > 0) consumer.seek(topic, partition, BigInt(first))
   let left = max
   for await (const all of consumer.batches(signal === undefined ? {} : { signal })) {

@@ -12,7 +12,7 @@ import { mayRead, permitted, topicNameFor } from "../retry-topics.js"
 import type { Appends } from "./appends.js"
 import { type LetterTopic, resultOf } from "./letters.js"
 import { type OffsetRange, OffsetSet } from "./offset-set.js"
-import { untraced } from "../../options/options.js"
+import { untraced, withoutWaiting } from "../../options/options.js"
 
 interface Stored {
   readonly version: number
@@ -106,7 +106,9 @@ async function isReadable({ client, admin, group }: LetterTopic): Promise<boolea
 
 async function readStored({ client, group, topic }: LetterTopic): Promise<Stored | undefined> {
   const partitions = [{ topic: progressTopicOf(group), partition: 0 }]
-  await using consumer = client.consumer(untraced({ partitions, until: "latest", isolationLevel: "read_committed" }))
+  await using consumer = client.consumer(
+    untraced(withoutWaiting({ partitions, until: "latest", isolationLevel: "read_committed" })),
+  )
   let last: Buffer | null = null
   for await (const { key, value } of consumer) if (key?.toString() === topic) last = value
   if (last === null) return undefined

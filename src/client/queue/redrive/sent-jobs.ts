@@ -6,7 +6,7 @@
  */
 import { createHash } from "node:crypto"
 import { headerPrefix } from "../../consumer/group/failed-records.js"
-import { untraced } from "../../options/options.js"
+import { untraced, withoutWaiting } from "../../options/options.js"
 import { redrivenOf } from "../retry-topics.js"
 import { type DeadLetter, letterHeader, type LetterTopic, resultOf } from "./letters.js"
 
@@ -97,7 +97,7 @@ export class EarlierJobs {
     if (offset < 0n || offset >= end) return
     this.#unread.end = offset > first ? offset : first
     await using consumer = client.consumer(
-      untraced({ partitions: [place], until: { offset: end }, isolationLevel: "read_committed" }),
+      untraced(withoutWaiting({ partitions: [place], until: { offset: end }, isolationLevel: "read_committed" })),
     )
     consumer.seek(this.topic, 0, this.#unread.end)
     for await (const record of consumer) {

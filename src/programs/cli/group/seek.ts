@@ -20,7 +20,7 @@ export const seek = (io: Io, flags: SeekFlags, groupId: string): Promise<number>
   runSession(io, flags, async ({ admin, env, say }) => {
     const { topic, partition, dryRun } = flags
     if (partition !== undefined && topic === undefined) throw new UsageError("--partition needs --topic")
-    const position = parsePosition(io, flags.to, env.clock.wallMs())
+    const position = parsePosition(flags.to, env.clock.wallMs())
     const [group] = await admin.describeGroups([groupId])
     const isShare = group!.error === undefined && group!.type === "share"
     const committed = await (isShare ? admin.listShareGroupOffsets : admin.listGroupOffsets)(groupId)

@@ -87,7 +87,13 @@ export async function consoleConsumer(args: readonly string[], io: Io): Promise<
     const begin: Begin = async (topics, previous) => {
       if (groupId !== undefined) {
         await previous?.reading.finish()
-        return readAsMember(session, { ...config, ...groupConfigOf(properties), group: groupId, topics })
+        return readAsMember(session, {
+          from: "latest",
+          ...config,
+          ...groupConfigOf(properties),
+          group: groupId,
+          topics,
+        })
       }
       if (previous === undefined) return readAlone(session, topics, partition, offset, config)
       const added = topics.filter((topic) => !previous.topics.has(topic))
@@ -167,7 +173,7 @@ interface Reading {
 }
 
 async function readAlone(
-  { client, admin, env, io }: Session,
+  { client, admin, env }: Session,
   topics: readonly string[],
   partition: number | undefined,
   offset: string | undefined,
@@ -179,7 +185,7 @@ async function readAlone(
     return topic.partitions.map((each) => ({ topic: topic.name, partition: each.partition }))
   })
   const partitions = existing.filter((each) => partition === undefined || each.partition === partition)
-  const position = parsePosition(io, offset ?? (config.from === "earliest" ? "earliest" : "latest"), env.clock.wallMs())
+  const position = parsePosition(offset ?? (config.from === "earliest" ? "earliest" : "latest"), env.clock.wallMs())
   // With `topics`, the consumer also reads partitions that are added later.
   const source = partition === undefined ? { partitions, topics } : { partitions: [{ topic: topics[0]!, partition }] }
   // All records of a partition that does not exist yet are newer than the start of this command.

@@ -53,11 +53,11 @@ export async function verifiableConsumer(args: readonly string[], io: Io): Promi
   for (const [option, property] of Object.entries(shortForms))
     if (options.has(option)) properties.set(property, required(options, option))
   if (!properties.has("partition.assignment.strategy")) properties.set("partition.assignment.strategy", "RangeAssignor")
-  if (!properties.has("auto.offset.reset")) properties.set("auto.offset.reset", "earliest")
   const isAutomatic = options.has("enable-autocommit")
   const { assignors, ...group } = groupConfigOf(properties)
   const isClassic = group.groupProtocol !== "consumer"
   const config = {
+    from: "earliest" as const,
     ...consumerConfigOf(properties),
     ...group,
     ...(isClassic && assignors !== undefined ? { assignors } : {}),

@@ -32,7 +32,7 @@ async function textsOf(io: Io, { file }: QueryFlags, sql: string | undefined): P
 
 function localRunner(session: Session, flags: QueryFlags): Runner {
   const { env, client, admin, clientOptions } = session
-  const from = flags.from === undefined ? undefined : parsePosition(session.io, flags.from, env.clock.wallMs())
+  const from = flags.from === undefined ? undefined : parsePosition(flags.from, env.clock.wallMs())
   const memoryBytesMax = Math.floor(getHeapStatistics().heap_size_limit / 2)
   const serde: RunOptions["serde"] = flags.schema
     ? async () => (await import("../schema/records.js")).serdeFor(session, flags)

@@ -103,7 +103,7 @@ const reading = {
   isolation: {
     kind: "enum",
     values: ["read_uncommitted", "read_committed"],
-    brief: "read_committed leaves out open and aborted transactions; default: read_uncommitted",
+    brief: "read_uncommitted includes open and aborted transactions; default: read_committed",
     optional: true,
   },
   count: parsed(wholeNumber("--count", 1, Number.MAX_SAFE_INTEGER), "count", "Stop after this number of records"),
@@ -115,12 +115,12 @@ export const consumeCommand = defineCommand({
   docs: {
     brief: "Print the records of a topic",
     fullDescription:
-      "Waits for new records unless --end is given. An offset is earliest, latest, 47, -5 (five before the end), +5 (five after the start), @2026-01-31T10:00:00Z or @10m (ten minutes ago).\nExamples:\n  ottla consume orders -o earliest -e -f '%p %o %k %v\\n'\n  ottla consume orders -o -10 -n 10\n  ottla consume orders -o @1h -f json\n  ottla consume orders -g billing -o earliest        (-o counts where the group has no committed offset)",
+      "Waits for new records unless --end is given. An offset is earliest, latest, 47, -5 (five before the end), +5 (five after the start), @2026-01-31T10:00:00Z or @10m (ten minutes ago).\nExamples:\n  ottla consume orders -o earliest -e -f '%p %o %k %v\\n'\n  ottla consume orders -o -10 -n 10\n  ottla consume orders -o @1h -f json\n  ottla consume orders -g billing        (-o counts where the group has no committed offset)",
   },
   parameters: {
     flags: {
       ...reading,
-      offset: text("position", "Where to start; default: latest"),
+      offset: text("position", "Where to start; default: latest, and earliest with --group"),
       group: text("group", "Read as a member of this group, from its committed offsets, and commit printed records"),
       end: { kind: "boolean", brief: "Stop after the last record that exists now", default: false },
       follow: { kind: "boolean", brief: "Wait for new records at the end (default)", default: false },

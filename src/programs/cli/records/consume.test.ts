@@ -12,12 +12,7 @@ test("with --end, a group commits only printed records, not those that arrived a
       const { env } = t.clients
       const client = new ClientCore(env, { bootstrap: `${t.node.address}:9092` })
       const run = async (whenOpen: () => Promise<unknown> = async () => {}) => {
-        const reading = await readAsMember(
-          process,
-          { client, admin: client.admin(), env },
-          { group: "g", offset: "earliest" },
-          "t",
-        )
+        const reading = await readAsMember({ client, admin: client.admin(), env }, { group: "g" }, "t")
         await whenOpen()
         const printed: string[] = []
         const signal = new AbortController().signal

@@ -2,13 +2,14 @@
 import { once } from "node:events"
 import type { Consumer } from "../../../client/consumer/consumer.js"
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerConfig } from "../../../client/options/options.js"
 import type { Env } from "../../../core/env/env.js"
 import { CommandError, exitCodes, UsageError } from "../../command/errors.js"
 import { locate, type LocatedPartition } from "../../../client/admin/positions.js"
 import type { Io } from "../../command/io.js"
 import { parsePosition } from "../position.js"
 import type { DecodingFlags } from "../schema/records.js"
-import { commandLogger, runSession, type Session } from "../../command/session.js"
+import { runSession, type Session } from "../../command/session.js"
 import { partitionsOf } from "../topic/change.js"
 import { createIfMissing } from "../topic/missing-topic.js"
 import { defaultFormat } from "../forms.js"
@@ -19,7 +20,7 @@ export interface ReadingFlags extends DecodingFlags {
   readonly format: string
   readonly output?: "json"
   readonly partition?: readonly number[]
-  /** Default: "read_uncommitted". */
+  /** Default: "read_committed". */
   readonly isolation?: "read_uncommitted" | "read_committed"
 }
 
@@ -37,9 +38,7 @@ export interface ConsumeFlags extends ReadingFlags {
 const lookIntervalMs = 200
 
 export const consume = (io: Io, flags: ConsumeFlags, topic: string): Promise<number> =>
-  runSession(io, flags, (session) => printTopic(io, session, flags, topic), {
-    logger: commandLogger(io, [['from: "earliest"', "--offset earliest"]]),
-  })
+  runSession(io, flags, (session) => printTopic(io, session, flags, topic))
 
 async function printTopic(io: Io, session: Session, flags: ConsumeFlags, topic: string): Promise<number> {
   if (flags.output !== undefined && ![defaultFormat, flags.output].includes(flags.format))
@@ -55,7 +54,7 @@ async function printTopic(io: Io, session: Session, flags: ConsumeFlags, topic: 
   const reading =
     flags.group === undefined
       ? await readAlone(session, flags, topic)
-      : await readAsMember(io, session, flags, topic, () => createIfMissing(session, topic))
+      : await readAsMember(session, flags, topic, () => createIfMissing(session, topic))
   const counts = { printed: 0, skipped: 0 }
   const isInTime = await printRecords(session.env, reading, flags, stopping.signal, async (given) => {
     const records = decode ? await decodeAll(given, decode, reading, session) : given
@@ -134,19 +133,33 @@ export interface Reading {
   finish(): Promise<void>
 }
 
-async function readAlone({ client, admin, env, io }: Session, flags: ConsumeFlags, topic: string): Promise<Reading> {
-  const position = parsePosition(io, flags.offset ?? "latest", env.clock.wallMs())
+type EndFlag = Partial<Pick<ConsumeFlags, "end" | "isolation">>
+
+/** A reading with an end includes the acknowledged records behind an open transaction. */
+const startsAtOpenTransaction = ({ end, isolation }: EndFlag): boolean => !end && isolation !== "read_uncommitted"
+
+/** `until` limits the wait for an open transaction. */
+const readingOf = ({
+  end,
+  isolation = "read_committed",
+}: EndFlag): Pick<ConsumerConfig, "isolationLevel" | "until"> => ({
+  isolationLevel: isolation,
+  ...(end && { until: "latest" }),
+})
+
+async function readAlone({ client, admin, env }: Session, flags: ConsumeFlags, topic: string): Promise<Reading> {
+  const position = parsePosition(flags.offset ?? "latest", env.clock.wallMs())
   const partitions = await partitionsOf({ admin }, topic, flags.partition)
-  const { isolation: isolationLevel = "read_uncommitted" } = flags
-  const located = await locate(admin, partitions, position, isolationLevel === "read_committed")
+  const located = await locate(admin, partitions, position, startsAtOpenTransaction(flags))
   // A subscription to the topic includes new partitions.
   const topics = flags.partition === undefined ? [topic] : []
-  const consumer = client.consumer({ partitions, topics, from: "earliest", isolationLevel })
+  const consumer = client.consumer({ partitions, topics, from: "earliest", ...readingOf(flags) })
   for (const { partition, offset } of located) consumer.seek(topic, partition, offset)
   return {
     consumer,
     located,
     isAtEnd: () =>
+      consumer.isAtEnd ||
       located.every(({ partition, end, offset }) => (consumer.position(topic, partition) ?? offset) >= end),
     stopBefore: () => {},
     finish: () => consumer.close(),
@@ -155,31 +168,28 @@ async function readAlone({ client, admin, env, io }: Session, flags: ConsumeFlag
 
 /** `prepareTopic` runs when the flags are checked. */
 export async function readAsMember(
-  io: Io,
   { client, admin, env }: Pick<Session, "admin" | "env"> & { readonly client: Pick<Session["client"], "consumer"> },
-  flags: Pick<ConsumeFlags, "group" | "offset" | "partition" | "isolation">,
+  flags: Pick<ConsumeFlags, "group" | "offset" | "partition" | "isolation"> & EndFlag,
   topic: string,
   prepareTopic = async (): Promise<void> => {},
 ): Promise<Reading> {
   if (flags.partition !== undefined)
     throw new UsageError("--partition: the members of a group cannot choose partitions")
-  const position = parsePosition(io, flags.offset ?? "latest", env.clock.wallMs())
+  const position = parsePosition(flags.offset ?? "earliest", env.clock.wallMs())
   if ("count" in position)
     throw new UsageError(
       `--offset ${flags.offset} cannot be used with --group. Use earliest, latest or @time, which apply where the group has no committed offset. To change committed offsets, use ottla group seek`,
     )
   const from = position.kind === "time" ? { timestamp: position.timestamp } : position.kind
-  const { isolation: isolationLevel = "read_uncommitted" } = flags
   await prepareTopic()
   const partitions = await partitionsOf({ admin }, topic, undefined)
-  const located = await locate(admin, partitions, { kind: "latest" }, isolationLevel === "read_committed")
-  // Without `from`, a new group warns of the records that it skips.
-  const start = flags.offset === undefined ? {} : { from }
-  const consumer = client.consumer({ group: flags.group!, topics: [topic], ...start, isolationLevel })
+  const located = await locate(admin, partitions, { kind: "latest" }, startsAtOpenTransaction(flags))
+  const consumer = client.consumer({ group: flags.group!, topics: [topic], from, ...readingOf(flags) })
   return {
     consumer,
     located,
     isAtEnd: () => {
+      if (consumer.isAtEnd) return true
       const own = located.filter(({ partition }) => consumer.assignment.some((each) => each.partition === partition))
       return own.length > 0 && own.every(({ partition, end }) => (consumer.position(topic, partition) ?? -1n) >= end)
     },

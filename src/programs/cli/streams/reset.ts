@@ -45,7 +45,7 @@ const mayBeOfUser = (applicationId: string, topics: readonly string[]): CommandE
 export const reset = (io: Io, flags: ResetFlags, applicationId: string): Promise<number> =>
   runSession(io, flags, async ({ admin, client, env, say }) => {
     const { dryRun, keep = [], delete: named = [], topic: further = [] } = flags
-    const position = parsePosition(io, flags.to, env.clock.wallMs())
+    const position = parsePosition(flags.to, env.clock.wallMs())
     const [group] = await describeGroups(admin, [applicationId])
     const topics = await topicsOf(admin, applicationId, group)
     const copies = offsetCopiesTopic(applicationId)

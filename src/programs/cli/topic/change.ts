@@ -87,7 +87,7 @@ export const trim = (io: Io, flags: TrimFlags, topic: string): Promise<number> =
   runSession(io, flags, async (session) => {
     const { admin, env } = session
     const { dryRun } = flags
-    const position = parsePosition(io, flags.before, env.clock.wallMs())
+    const position = parsePosition(flags.before, env.clock.wallMs())
     const idOfTopic = async (): Promise<string | undefined> => {
       const [found] = await admin.describeTopics([topic])
       return found!.error === undefined ? found!.topicId : undefined

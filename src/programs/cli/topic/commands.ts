@@ -39,7 +39,11 @@ const create = defineCommand({
       partitions,
       replicas: parsed(wholeNumber("--replicas", 1, 1000), "count", "Number of replicas of each partition"),
       config: { ...texts("name=value", "A setting, as name=value; may be given several times"), parse: parseSetting },
-      ifNotExists: { kind: "boolean", brief: "Do not fail for topics that exist", default: false },
+      ifNotExists: {
+        kind: "boolean",
+        brief: "Do not fail for topics that exist, and say how they differ",
+        default: false,
+      },
       dryRun,
     },
     aliases: { ...listingAliases, p: "partitions", r: "replicas", c: "config" },

@@ -9,6 +9,7 @@ import { runSession, type Session, type SessionFlags } from "../../command/sessi
 import { table } from "../../command/text.js"
 import { settingValue } from "../units.js"
 import { sayHowToTier } from "./consequences.js"
+import { differencesOf } from "./differences.js"
 
 export interface ListFlags extends SessionFlags {
   readonly output: OutputForm
@@ -73,12 +74,18 @@ export const create = (io: Io, flags: CreateFlags, names: readonly string[]): Pr
     const configs = Object.fromEntries(config.map(([name, value]) => [name, settingValue(name, value)]))
     const topics = names.map((name): NewTopic => ({ name, partitions, replicationFactor, configs }))
     const made = await admin.createTopics(topics, { validateOnly: dryRun })
+    const isAccepted = ({ error }: (typeof made)[number]): boolean =>
+      ifNotExists && error instanceof BrokerError && error.errorCode === Errors.TOPIC_ALREADY_EXISTS
+    for (const topic of topics.filter((_, at) => isAccepted(made[at]!))) {
+      const differences = await differencesOf(admin, topic)
+      if (differences.length > 0)
+        say(`the existing topic ${topic.name} differs, and stays as it is: ${differences.join("; ")}`)
+    }
     const changes = made.map((each) => {
-      const isThere = each.error instanceof BrokerError && each.error.errorCode === Errors.TOPIC_ALREADY_EXISTS
       if (each.error !== undefined) {
         const data = { partitions: null, replicationFactor: null, dryRun }
         const done = `topic ${each.name} exists already`
-        return { name: each.name, done, data, error: ifNotExists && isThere ? undefined : each.error }
+        return { name: each.name, done, data, error: isAccepted(each) ? undefined : each.error }
       }
       const what = `${each.partitions} partition${each.partitions === 1 ? "" : "s"}, ${each.replicationFactor} replica${each.replicationFactor === 1 ? "" : "s"} each`
       return {

@@ -4,12 +4,14 @@
  */
 import { ownValue } from "../../../core/base/own-value.js"
 import { decodeText } from "../../../core/base/text-encoding.js"
-import type {
-  ClientOptions,
-  ConsumerConfig,
-  ConsumerGroupConfig,
-  ProducerConfig,
-  TransactionalProducerConfig,
+import {
+  type ClientOptions,
+  type ConsumerConfig,
+  type ConsumerGroupConfig,
+  type ProducerConfig,
+  recreatesTopics,
+  resetsAsKafka,
+  type TransactionalProducerConfig,
 } from "../../../client/options/options.js"
 import { compressionOption, excludesWaiting } from "../../../client/options/options.js"
 import { parseProperties } from "../../../core/config/properties.js"
@@ -153,6 +155,8 @@ const fieldNames: ReadonlySet<string> = new Set(
 
 export const isKnown = (name: string): boolean => fieldNames.has(name) || needless.test(name)
 
+const javaConsumerDefaults = { isolationLevel: "read_uncommitted", [resetsAsKafka]: true } as const
+
 type Chosen<T> = { -readonly [K in keyof T]?: T[K] }
 
 function chosenOf<T>(fields: Fields<T>, properties: ClientProperties): Chosen<T> {
@@ -166,7 +170,7 @@ function chosenOf<T>(fields: Fields<T>, properties: ClientProperties): Chosen<T>
 
 /** Errors of this function and the next four: OptionError with Kafka's message; ConfigError from the client. */
 export const clientOptionsOf = (properties: ClientProperties): Chosen<ClientOptions> =>
-  chosenOf(clientFields, properties)
+  Object.assign(chosenOf(clientFields, properties), properties.has(createsTopics[0]) && { [recreatesTopics]: true })
 export const producerConfigOf = (properties: ClientProperties): Chosen<ProducerConfig> =>
   Object.assign(
     chosenOf(producerFields, properties),
@@ -174,8 +178,10 @@ export const producerConfigOf = (properties: ClientProperties): Chosen<ProducerC
   )
 export const transactionConfigOf = (properties: ClientProperties): Chosen<TransactionalProducerConfig> =>
   chosenOf(transactionFields, properties)
-export const consumerConfigOf = (properties: ClientProperties): Chosen<ConsumerConfig> =>
-  chosenOf(consumerFields, properties)
+export const consumerConfigOf = (properties: ClientProperties): Chosen<ConsumerConfig> => ({
+  ...javaConsumerDefaults,
+  ...chosenOf(consumerFields, properties),
+})
 export const groupConfigOf = (properties: ClientProperties): Chosen<Omit<ConsumerGroupConfig, keyof ConsumerConfig>> =>
   chosenOf(groupFields, properties)
 

@@ -46,7 +46,7 @@ test("the list leads to a group without members, whose page says how much waits"
 
 test("a stuck member is named with a link to its record, and its offsets cannot be moved", async (c) => {
   const { topic, group } = await groupBehind(c)
-  await c.client.consumer({ group, topics: [topic], autoCommit: false }).poll()
+  await c.client.consumer({ group, topics: [topic], autoCommit: false, from: "latest" }).poll()
   await c.open(`groups/${group}?tab=members`)
   await c.page.getByRole("cell", { name: `${topic} 0-1` }).waitFor()
   const dialog = await openDialog(c, "Move offsets")

@@ -29,7 +29,9 @@ function asBob(rights: readonly string[], story: (bob: ConsoleCaller, t: BrokerW
         await transaction.send({ topic, value: "c" })
         await client.admin().alterGroupOffsets("g", [{ topic, partition: 0, offset: 2n }])
       }
-      await client.consumer({ group: "g", topics: ["hidden"], autoCommit: false }).poll({ timeout: 1000 })
+      await client
+        .consumer({ group: "g", topics: ["hidden"], autoCommit: false, from: "latest" })
+        .poll({ timeout: 1000 })
       const path: BrokerPath = { bootstrap, securityFor: (_address, login) => ({ login }) }
       const access: GatewayAccess = {
         methods: [{ mechanism: "PLAIN", path }],

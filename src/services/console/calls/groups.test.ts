@@ -42,7 +42,7 @@ async function commit(client: Pick<ClientCore, "admin">, group: string, offsets:
 const describe = (c: ConsoleCaller) => c.call("groups.describe", { group: "g" })
 const titles = async (c: ConsoleCaller) => (await describe(c)).findings.map(({ title }) => title)
 const join = async (client: ClientCore, groupProtocol: "classic" | "consumer" = "classic", topics = ["t"]) => {
-  const consumer = client.consumer({ group: "g", topics, autoCommit: false, groupProtocol })
+  const consumer = client.consumer({ group: "g", topics, autoCommit: false, groupProtocol, from: "latest" })
   await consumer.poll({ timeout: 1000 })
   return consumer
 }
@@ -124,7 +124,7 @@ test("a rebalance names the member that has not joined again", () =>
   inWorld(async (c, client) => {
     await join(client)
     const [first] = (await describe(c)).members!
-    void client.consumer({ group: "g", topics: ["t"] }).poll({ timeout: 100 })
+    void client.consumer({ group: "g", topics: ["t"], from: "latest" }).poll({ timeout: 100 })
     await c.g.t.passTime(200)
     assert.match((await describe(c)).findings[0]!.text, new RegExp(`It waits for ${first!.id} at [\\d.]+ \\(has not`))
   }))

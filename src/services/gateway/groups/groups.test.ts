@@ -97,7 +97,7 @@ test("a consumer uses the classic protocol if the cluster or the members of the 
   await inWorld(async (g) => {
     await g.t.createTopic("t", 2)
     const client = new ClientCore(g.t.clients.env, { bootstrap: `${g.t.node.address}:9092` })
-    const member = client.consumer({ group: "g", topics: ["t"] })
+    const member = client.consumer({ group: "g", topics: ["t"], from: "latest" })
     await member.poll({ timeout: 1000 })
     await subscribe(g)
     await poll(g, "timeout_ms=0")

@@ -22,6 +22,7 @@ import { joinWaitMsMax } from "../groups/group-sessions.js"
 import { answerBytesMax } from "../limits.js"
 import type { Receipt } from "./receipt-token.js"
 import { untraced } from "../../../client/options/options.js"
+import { resetSetting } from "../../../client/queue/new-queue.js"
 
 /** Requests with the same values share a member. */
 export interface QueueChoice {
@@ -107,6 +108,7 @@ export class QueueMember {
     const { admin, lookup } = this.parts
     const { group, topics, deadLetterTopic } = this.choice
     const { signal } = this.#closed
+    if (resetSetting in settings) this.#queue.definer.keepStart()
     if (Object.keys(settings).length > 0)
       await this.#once(JSON.stringify(settings), () =>
         ensureGroupSettings(lookup.cluster, admin, group, settings, signal),

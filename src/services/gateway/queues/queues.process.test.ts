@@ -275,13 +275,14 @@ for (const isolation of [undefined, "read_committed", "read_uncommitted"])
     ])
   })
 
-story("a new queue that skips existing records says so until it has a job", async (g) => {
-  await send(g, "a", "b")
-  const ask = async () => (await g.post("/queues/q/receive", asked({ from: undefined }))).json.warnings
-  for (const _repeat of [1, 2]) assert.match(String(await ask()), /skips its existing records \(up to 2\)/)
-  await send(g, "c")
-  assert.equal(await ask(), undefined)
-})
+for (const [from, count] of [
+  [undefined, 2],
+  ["latest", 0],
+] as const)
+  story(`a new queue with from ${from} gets ${count} of the 2 existing records`, async (g) => {
+    await send(g, "a", "b")
+    assert.equal((await g.post("/queues/q/receive", asked({ from }))).json.messages.length, count)
+  })
 
 for (const limit of [{ records: 2 }, { bytes: 2 }])
   story(

@@ -45,7 +45,7 @@ test("a group that has moved here is neither changed while it has members, nor m
     await mirrors.start("m")
     await interval()
     await interval()
-    const consumer = copy.client.consumer({ group: "g", topics: ["orders"] })
+    const consumer = copy.client.consumer({ group: "g", topics: ["orders"], from: "latest" })
     assert.equal((await consumer.poll({ timeout: 10_000 }))[0]!.offset, 3n)
     await consumer.commit()
     await copy.commit("assigned", "orders", 8)
@@ -116,7 +116,7 @@ test("a copy that ends at a gap is promoted, and uses none of the source's offse
         [],
       )
       await copy.send("orders", 1)
-      const consumer = copy.client.consumer({ group: "g", topics: ["orders"] })
+      const consumer = copy.client.consumer({ group: "g", topics: ["orders"], from: "latest" })
       assert.deepEqual(
         (await consumer.poll({ timeout: 10_000 })).map(({ offset }) => offset),
         [16n],

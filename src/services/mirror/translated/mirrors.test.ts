@@ -118,7 +118,7 @@ test("a take-over waits for MirrorMaker 2, continues at its offsets, and reports
     const sync = offsetSyncRecord({ topic: "t", partition: 0, upstream: 0, downstream: 0 })
     await a.producer.send({ topic: "mm2-offset-syncs.b.internal", ...sync })
     await a.commit("g", "t", 2)
-    const worker = b.client.consumer({ group: "a-mm2", topics: ["t"] })
+    const worker = b.client.consumer({ group: "a-mm2", topics: ["t"], from: "latest" })
     await worker.poll({ timeout: 2000 })
     const { started } = await b.mirror("a", a, { "mirror.takeover": "wait", "mirror.target.alias": "b" })
     assert.match(started.skipped[0]!.reason, /MirrorMaker 2 is running/)

@@ -26,8 +26,8 @@ const formatNames: readonly (readonly [RecordFormat, string])[] = [
 ]
 
 const isolationNames = [
-  ["", "All records"],
-  ["read_committed", "Only committed"],
+  ["", "Only committed"],
+  ["read_uncommitted", "All records"],
 ] as const
 
 const examples = [
@@ -103,7 +103,7 @@ export function Controls({ view: { from, query }, partitions, onRepeat }: Contro
       <Select
         label="Transactions"
         options={isolationNames}
-        value={query.isCommitted ? "read_committed" : ""}
+        value={query.isCommitted ? "" : "read_uncommitted"}
         onChange={(isolation) => apply({ isolation })}
       />
       <TextField label="Columns" placeholder="status, lines.0.sku" {...columns} />
@@ -111,7 +111,7 @@ export function Controls({ view: { from, query }, partitions, onRepeat }: Contro
   )
   const expression = <TextField label="Expression" placeholder={examples[0][0]} {...where} />
   const isAutomatic = query.keyFormat === "auto" && query.valueFormat === "auto"
-  const hasOptions = query.partition !== null || (isNarrow && query.where !== "") || query.isCommitted || !isAutomatic
+  const hasOptions = query.partition !== null || (isNarrow && query.where !== "") || !query.isCommitted || !isAutomatic
   const [isOpen = hasOptions, setOpen] = useState<boolean>()
   return (
     <form class="stack tight record-controls" onSubmit={onSubmit}>

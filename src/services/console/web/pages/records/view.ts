@@ -28,7 +28,7 @@ export function viewOf(topic: string, params: URLSearchParams, time: number | un
   const query = {
     topic,
     partition: wholeOf(params.get("partition")) ?? null,
-    isCommitted: params.get("isolation") === "read_committed",
+    isCommitted: params.get("isolation") !== "read_uncommitted",
     contains: params.get("contains") ?? "",
     where: params.get("where") ?? "",
     columns: [

@@ -1,0 +1,29 @@
+/**
+ * Remembers the topics that were deleted while the client used them, so that it does not create them again.
+ *
+ * They would get the broker's defaults, before their owner can create them with their partitions and settings.
+ */
+
+/** The oldest deletion is forgotten first. */
+const topicsMax = 1_000
+
+type ClusterId = string | null | undefined
+
+export class DeletedTopics {
+  readonly #clusterIds = new Map<string, ClusterId>()
+
+  add(name: string, clusterId: ClusterId): void {
+    this.#clusterIds.set(name, clusterId)
+    if (this.#clusterIds.size > topicsMax) this.#clusterIds.delete(this.#clusterIds.keys().next().value!)
+  }
+
+  /** The topic exists again. */
+  remove(name: string): void {
+    this.#clusterIds.delete(name)
+  }
+
+  /** Nobody has deleted the topic in another cluster, such as a temporary broker after its restart. */
+  has(name: string, clusterId: ClusterId): boolean {
+    return this.#clusterIds.has(name) && this.#clusterIds.get(name) === clusterId
+  }
+}
