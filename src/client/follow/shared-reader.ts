@@ -19,7 +19,7 @@ import { Subscriptions } from "./subscriptions.js"
 export type ReaderRole = "live" | "gaps"
 
 export interface SharingRules {
-  /** Subscriptions fail with a PositionError where a consumer would skip records or go back. */
+  /** Subscriptions also fail at a hole that compaction has left, and when their topic is in another cluster. */
   readonly isStrict: boolean
   /** The live consumer jumps to a subscription that is ahead by more offsets than this, so that it need not wait. */
   readonly leadMax: number
@@ -49,6 +49,17 @@ export class TopicReplaced extends PositionError {
     readonly successor: TopicIds & { readonly partitions: number },
   ) {
     super("recreated", topic)
+  }
+}
+
+/** Ends the subscriptions for which a consumer would skip records or go back. */
+export class Jumped extends PositionError {
+  constructor(
+    topic: string,
+    /** @internal */
+    readonly jump: Jump,
+  ) {
+    super(jump.why, topic)
   }
 }
 
@@ -129,7 +140,7 @@ export class SharedReader implements SubscriptionOwner {
       inBackground(this.env, "following a change of a topic", Promise.resolve().then(react))
     consumer.watcher = {
       passed: (partition, offset) => role === "live" && later(() => this.#moveTo(partition, offset)),
-      jumped: (jump) => (isStrict || jump.why === "lost") && later(() => this.#jumped(jump, role)),
+      jumped: (jump) => (isStrict || jump.why !== "compacted") && later(() => this.#jumped(jump, role)),
       moved: () => isStrict && later(() => this.#failAll(new PositionError("recreated", topic))),
       recreated: (partitions) => {
         const error = new TopicReplaced(topic, { ...consumer.lives.of(topic), partitions })
@@ -280,21 +291,16 @@ export class SharedReader implements SubscriptionOwner {
     return this.#attached().filter(({ searched }) => (searched[partition] ?? 0) < endOffset)
   }
 
-  #jumped({ partition, from, to, why }: Jump, role: ReaderRole): void {
-    const { topic, isStrict } = this.options
+  #jumped(jump: Jump, role: ReaderRole): void {
+    const { partition, from, to, why } = jump
+    const { topic } = this.options
     if (this.#isClosed) return
     if (why !== "lost") {
       const failed = role === "live" ? this.#needing(partition, to) : this.#gaps.needing(partition, from, to)
-      if (failed.length > 0) this.#fail(failed, new PositionError(why, topic))
+      if (failed.length > 0) this.#fail(failed, new Jumped(topic, jump))
       // The jump is reported only once. A subscription that joins later must meet the hole in its gap.
       if (role === "live") this.#moveTo(partition, to)
-    } else if (isStrict) this.#failAll(new PositionError(why, topic))
-    else
-      this.#moveLive(() => {
-        for (const { searched } of this.#subscriptions.all())
-          searched[partition] = Math.min(searched[partition] ?? 0, to)
-        this.#seek(partition, Math.min(this.offsets[partition] ?? 0, to))
-      })
+    } else this.#failAll(new Jumped(topic, jump))
   }
 
   #failAll(error: unknown): void {

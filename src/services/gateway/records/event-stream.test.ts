@@ -29,9 +29,10 @@ async function open(g: GatewayWorld, query: string, headers: Record<string, stri
   const response = await g.request("GET", `/topics/t/stream?value=text&${query}`, undefined, { headers })
   assert.equal(response.status, 200)
   const reader = response.body!.getReader()
-  return async (count: number): Promise<{ events: Dispatched[] }> => {
+  return async (until: number | ((events: Dispatched[]) => boolean)): Promise<{ events: Dispatched[] }> => {
     let text = ""
-    while (dispatched(text).length < count) text += Buffer.from((await reader.read()).value!).toString()
+    const isEnough = typeof until === "number" ? (events: Dispatched[]) => events.length >= until : until
+    while (!isEnough(dispatched(text))) text += Buffer.from((await reader.read()).value!).toString()
     await reader.cancel()
     return { events: dispatched(text) }
   }
@@ -156,3 +157,21 @@ test("the id of an event of another cluster keeps its offsets, and gets the mark
     assert.equal(events[1]!.data.valueText, "copy 0 2")
     assert.match(events[1]!.id, /^0:3,\d{10}:\d{1,15}$/)
   }))
+
+for (const hasCompany of [false, true])
+  test(`an open stream tells of records that were deleted before it has read them, ${hasCompany ? "behind another" : "alone"}`, () =>
+    inGatewayWorld(async (g) => {
+      await g.t.createTopic()
+      await g.t.produce("first")
+      const slow = await open(g, "from=earliest")
+      const fast = hasCompany ? (await open(g, "from=earliest"))(23) : undefined
+      for (let count = 0; count < 20; count++) await g.t.produce("x".repeat(200_000))
+      await g.t.produce("last")
+      await fast
+      await trim(g, 21n)
+      const { events } = await slow((all) => all.at(-1)?.data.valueText === "last")
+      assert.deepEqual(
+        events.slice(-3).map(({ type, data }) => data.reason ?? type),
+        ["deleted", "position", "record"],
+      )
+    }))

@@ -6,7 +6,8 @@ import { Buffer } from "node:buffer"
 import type { TopicIds } from "../../../client/consumer/topic-lives.js"
 import { heartbeatMsDefault, positionEvent, reloadEvent } from "../../../client/follow/events.js"
 import type { PositionReason } from "../../../client/follow/position-error.js"
-import { SharedReader, type SharingRules, TopicReplaced } from "../../../client/follow/shared-reader.js"
+import type { Jump } from "../../../client/consumer/position.js"
+import { Jumped, SharedReader, type SharingRules, TopicReplaced } from "../../../client/follow/shared-reader.js"
 import type { Run, Subscription } from "../../../client/follow/subscription.js"
 import { problemOf } from "../../../client/http-problems.js"
 import { BodyWriter } from "../../../core/http/body-bytes.js"
@@ -126,8 +127,9 @@ export class StreamFeeds {
         yield* this.#chunks(stream)
         return
       } catch (error) {
-        if (!(error instanceof TopicReplaced)) return yield Buffer.from(errorText(error, asLines))
-        beginAgain(stream, error.successor)
+        if (error instanceof TopicReplaced) beginAgain(stream, error.successor)
+        else if (error instanceof Jumped) follow(stream, error.jump)
+        else return yield Buffer.from(errorText(error, asLines))
       }
     }
   }
@@ -226,6 +228,15 @@ function chunkOf({ kind, position }: Stream, texts: readonly RecordText[], ids: 
     }
   })
   return { from: position, to: cursorText(cursor), bytes }
+}
+
+/** Moves the stream past deleted records, or back to the end of a log that has lost some. */
+function follow(stream: Stream, { partition, to, why }: Jump): void {
+  const cursor = cursorOf(stream.position)
+  const offset = cursor.get(partition) ?? 0
+  const isAffected = why === "lost" ? to < offset : to > offset
+  if (isAffected) stream.position = cursorText(cursor.set(partition, to))
+  stream.reload = isAffected ? why : undefined
 }
 
 /**
