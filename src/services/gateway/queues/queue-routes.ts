@@ -47,7 +47,7 @@ const receiveSchema = strictObject({
   timeout_ms: v.optional(wholeNumber("timeout_ms", 0, pollTimeoutMsMax), timeoutMsDefault),
   from: described(
     v.optional(v.picklist(["earliest", "latest"], "from: write earliest or latest")),
-    "Where the group starts in a partition that it has never read. Sets share.auto.offset.reset of the group, which is latest at first.",
+    "Where the group starts in a partition that it has never read. Sets share.auto.offset.reset of the group. A new queue starts at its first job.",
   ),
   isolation: described(
     v.optional(v.picklist(isolations, `isolation: write ${isolations.join(" or ")}`)),
@@ -147,7 +147,7 @@ export function queueRoutes(services: Services): Route[] {
             messages: v.array(receivedSchema),
             warnings: described(
               v.optional(v.array(v.string())),
-              "The queue is new and has skipped existing records, or it has unique jobs or a limit",
+              "The queue has unique jobs or a limit",
             ),
           }),
         },
