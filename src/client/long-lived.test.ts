@@ -46,7 +46,7 @@ async function tookMs(t: BrokerWorld, work: Promise<unknown>): Promise<number> {
   return t.world.nowMs - beganMs
 }
 
-test("only a present use creates a deleted topic again, and nothing else asks for it repeatedly", () =>
+test("a client does not create a deleted topic again, and does not ask for it repeatedly", () =>
   withClient(async (t, client) => {
     const producer = client.producer()
     await producer.send(record)
@@ -56,10 +56,13 @@ test("only a present use creates a deleted topic again, and nothing else asks fo
     const { views } = client.cluster
     await t.passTime(10_000)
     assert.deepEqual([await exists(t), client.cluster.views], [false, views])
-    for (const _ of ["the client knows of the deletion", "it does not"]) {
-      await producer.send(record)
-      assert.equal(await t.deleteTopic("t"), Errors.NONE)
-    }
+    await assert.rejects(producer.send(record), { code: "TIMED_OUT", stored: "no" })
+    await t.createTopic()
+    await producer.send(record)
+    // This time, the client learns of the deletion from the response to its record.
+    assert.equal(await t.deleteTopic("t"), Errors.NONE)
+    await assert.rejects(producer.send(record), { code: "TIMED_OUT" })
+    assert.equal(await exists(t), false)
   }))
 
 test("interest in a topic ends with its last user, and after an idle time", () =>

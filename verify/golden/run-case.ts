@@ -52,6 +52,8 @@ function driverOf({ config = {} }: GoldenCase, { topology }: CaseTopology): stre
   })
 }
 
+const bytesOf = (text: unknown): unknown => (typeof text === "string" ? Buffer.from(text) : text)
+
 async function outputsOf(
   golden: GoldenCase,
   built: CaseTopology,
@@ -70,11 +72,11 @@ async function outputsOf(
         ? Buffer.from(valueHex, "hex")
         : typeof value === "number"
           ? await streams.long.encode(value)
-          : value
+          : bytesOf(value)
     const raw = streams.topic(topic, { key: streams.bytes, value: streams.bytes }) as AnyTopic
     const sent =
       advance === undefined
-        ? driver.send(raw, { key, value: bytes, timestamp: timestamp!, headers })
+        ? driver.send(raw, { key: bytesOf(key), value: bytes, timestamp: timestamp!, headers })
         : driver.advance(advance)
     const error = await sent.then(
       () => undefined,

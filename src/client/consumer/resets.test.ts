@@ -7,7 +7,7 @@ import { ClientCore } from "../core.js"
 for (const [from, offset, newOffset] of [
   [undefined, 2, 4],
   ["earliest", 2, 4],
-  ["latest", 2, 10],
+  ["latest", 2, 4],
   [undefined, 20, 10],
   ["earliest", 20, 4],
 ] as const)

@@ -272,7 +272,7 @@ export function durationOption(
   return limitOption(name, optionMs(name, value ?? fallbackMs), fallbackMs, minMs, maxMs)
 }
 
-/** Refuses a time in seconds or microseconds, with which a reader would get all records or none. Errors: ConfigError. */
+/** Refuses seconds and microseconds, with which a reader would get all records or none. Errors: ConfigError. */
 export function checkedTime<T extends Reset>(name: string, place: T): T {
   const problem = typeof place === "object" ? problemOfTimeUnit(name, Number(place.timestamp)) : undefined
   if (problem !== undefined) throw new ConfigError(problem)

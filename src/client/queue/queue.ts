@@ -257,7 +257,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
     const level = features.find(({ name }) => name === "share.version")?.level ?? 0
     if (level < 1) throw noShareGroups(group, null)
     if (setsRules(settings)) await checkRules(this.cluster, this.#admin, this.options, signal)
-    if (Object.keys(settings).length > 0) await ensureGroupSettings(this.cluster, this.#admin, group, settings, signal)
+    await this.#writeSettings()
     if (this.isPlainMember) return
     const names = this.options.topics.map((topic) => retryTopicOf(group, topic))
     const retryTopics = await permitted(this.cluster, names, mayRead)
@@ -272,17 +272,22 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
     this.warnings = await warnOfStoredRules(this.cluster, this.#admin, this.options, signal)
   }
 
+  async #writeSettings(): Promise<void> {
+    const { group, settings } = this.options
+    const { signal } = this.#ended
+    if (Object.keys(settings).length > 0) await ensureGroupSettings(this.cluster, this.#admin, group, settings, signal)
+  }
+
   /**
-   * Writes the group's settings and its definition again. If a topic has a new id, the brokers may have lost all their data, and the first
-   * fetch would then skip the existing records.
+   * Writes the group's settings and its definition again. If a topic has a new id, the brokers may have lost all
+   * their data, and the first fetch would then skip the existing records.
    */
   async #restoreSettings(): Promise<void> {
-    const { group, settings, maxBlockMs } = this.options
+    const { group, maxBlockMs } = this.options
     const { signal } = this.#ended
     try {
       await patiently(this.cluster, maxBlockMs, signal, async () => {
-        if (Object.keys(settings).length > 0)
-          await ensureGroupSettings(this.cluster, this.#admin, group, settings, signal)
+        await this.#writeSettings()
         if (!this.isPlainMember) await this.definer.restore()
       })
     } catch (error) {

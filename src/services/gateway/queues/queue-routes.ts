@@ -145,10 +145,7 @@ export function queueRoutes(services: Services): Route[] {
           description: "The records, in the forms of other reads; an empty list if there were none in time.",
           schema: v.strictObject({
             messages: v.array(receivedSchema),
-            warnings: described(
-              v.optional(v.array(v.string())),
-              "The queue has unique jobs or a limit",
-            ),
+            warnings: described(v.optional(v.array(v.string())), "The queue has unique jobs or a limit"),
           }),
         },
       },
