@@ -36,6 +36,6 @@ test("every page that contains a program is tested", () => {
 test("the client's page describes every option", () => {
   const declared = readFileSync("src/client/options/options.ts", "utf8").split("const defaultPort")[0]!
   const text = page("reference/client")
-  for (const [, name] of declared.matchAll(/(?<!@deprecated.*\n)^ {2}readonly (\w+)\??:/gm))
+  for (const [, name] of declared.matchAll(/^ {2}readonly (\w+)\??:/gm))
     assert.ok(text.includes(`\`${name}`), `${name} is missing in docs/reference/client.md`)
 })

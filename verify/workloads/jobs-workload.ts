@@ -166,7 +166,7 @@ class JobsRun {
     if (!machine.alive) machine.restart()
     const env = { ...machine.env, network: this.#cluster.networkFor(machine.env.network) }
     const client = new ClientCore(env, { bootstrap: this.#cluster.bootstrap, requestTimeout: 3000 })
-    const queue = client.queue({ group, topics: [topic], from: "earliest", ...(!isCanary && { unique, limit }) })
+    const queue = client.queue({ group, topics: [topic], ...(!isCanary && { unique, limit }) })
     if (isCanary) this.#canaryQueue = queue
     const working = queue.run(
       async ({ value, headers }) => {

@@ -92,8 +92,9 @@ class QueueRun {
       const { error } = (await client.admin().incrementalAlterConfigs([{ type: "group", name: group, changes }]))[0]!
       if (error !== undefined) throw error
     }
-    const first = client.queue({ group, topics: [topic], from: "earliest" })
-    await first.ready()
+    const first = client.queue({ group, topics: [topic] })
+    // The queue is defined but has not fetched, so its first jobs are older than its first worker.
+    if ((await first.definer.define()) === undefined) throw new Error("the queue is not defined")
     await first.close()
     const workers = Array.from({ length: options.workers }, (_, index) => {
       // A worker whose clock is behind gets delayed records too early, as from Apache Kafka.

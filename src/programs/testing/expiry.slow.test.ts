@@ -55,3 +55,24 @@ for (const days of [2, 8, 40]) {
     assert.equal(seen.worker.join(), days < 14 ? "a,waiting,b" : "a,b")
   })
 }
+
+test("beyond the bound of groups without members, the longest unused ones lose their offsets after a week", async () => {
+  // Each partition keeps 200 groups. "Aa" and "BB" have the same hash, so these groups share a partition.
+  const settings = { "offsets.topic.num.partitions": 250, "offsets.retention.check.interval.ms": 86_400_000 }
+  const groups = Array.from({ length: 203 }, (_, index) =>
+    index.toString(2).padStart(8, "0").replaceAll("0", "Aa").replaceAll("1", "BB"),
+  )
+  await using broker = await createBroker({ topics, settings })
+  const admin = broker.client({ logger: {} }).admin()
+  const commit = (group: string) => admin.alterGroupOffsets(group, [{ topic: "orders", partition: 0, offset: 0n }])
+  const expired = async (days: number): Promise<string[]> => {
+    for (let day = 0; day < days; day++) await broker.clock.advance("1 day")
+    const offsets = await Promise.all(groups.map((group) => admin.listGroupOffsets(group)))
+    return groups.filter((_, index) => offsets[index]!.length === 0)
+  }
+  for (const group of groups.slice(0, 3)) await commit(group)
+  await broker.clock.advance("1h")
+  await Promise.all(groups.slice(3).map(commit))
+  assert.deepEqual(await expired(6), [])
+  assert.deepEqual(await expired(4), groups.slice(0, 3))
+})

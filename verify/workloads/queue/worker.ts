@@ -34,7 +34,7 @@ export class Worker {
     let running = 0
     this.#client = client
     client
-      .queue({ group, topics: [topic], from: "earliest" })
+      .queue({ group, topics: [topic] })
       .run(
         async ({ value }, { attempt }) => {
           const job = judge.started(Number(String(value)), attempt, ++running, env.clock.wallMs())
