@@ -57,9 +57,13 @@ test("a command that changes something refuses a number after the end that is al
     "group reset a --execute --to",
     "streams reset a --topic a --yes --to",
   ])
-    for (const position of [nowMs, 20241231, `@${nowMs}000`]) {
+    for (const [position, advice] of [
+      [nowMs, /@20\d\d-.*latest/],
+      [20241231, /@20\d\d-.*latest/],
+      [`@${nowMs}000`, /looks like microseconds/],
+    ] as const) {
       const { code, err } = await ottla(`${command} ${position}`)
-      assert.deepEqual([code, /@20\d\d-.*latest/.test(err)], [2, true], `${command} ${position}: ${err}`)
+      assert.deepEqual([code, advice.test(err)], [2, true], `${command} ${position}: ${err}`)
     }
   assert.deepEqual(await stateOf("a"), [0n, 4n])
 })

@@ -18,9 +18,9 @@ async function killedAfter(line: string, expected: RegExp, bootstrap = broker.bo
   return command.stderr
 }
 
-test("a new group that skips records names the flag of its command", async () => {
-  assert.match(await killedAfter("consume t -g new", /skips/), /\(up to 2\).* with --offset earliest\. /)
-  assert.match(await killedAfter("queue work q --topic t -- cat", /skips/), /\(up to 2\).* with --from earliest\. /)
+test("a new group and a new queue start at the first record", async () => {
+  assert.deepEqual(await broker.run("consume t -g new --end".split(" ")), { code: 0, out: "a\nb\n", err: "" })
+  assert.match((await broker.shell("ottla queue work q --topic t --idle 1s -- cat")).out, /^(ab|ba)$/)
 })
 
 test("consume gives no warning without a group, or with a chosen start", async () => {

@@ -44,7 +44,7 @@ export const commandEnv = (io: Io): Env => createNodeEnv({ ...logOptions(io), na
 type OwnFlags = readonly (readonly [option: string, flag: string])[]
 
 /** Returns a log line of the client with flags in place of options. */
-export const withFlags = (line: string, own: OwnFlags = []): string =>
+const withFlags = (line: string, own: OwnFlags = []): string =>
   own.reduce((text, [option, flag]) => text.replace(option, flag), line)
 
 export function commandLogger(io: Io, own?: OwnFlags): ClientLogger {

@@ -31,7 +31,7 @@ const work = defineCommand({
       from: {
         kind: "enum",
         values: ["earliest", "latest"],
-        brief: "Where the group starts in a partition that it has never read; default: its setting, at first latest",
+        brief: "Where the group starts in a partition that it has never read; default: its setting, or else earliest",
         optional: true,
       },
       isolation: {

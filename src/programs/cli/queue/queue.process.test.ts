@@ -66,7 +66,7 @@ test("a program is killed at its time limit, and an idle worker ends", async () 
 })
 
 test("a worker reports a failure, and is not idle before the next attempt or busy with a program's child", async () => {
-  await ok("ottla topic create later -p 1 && printf '\\377' | ottla produce later")
+  await ok("ottla topic create later -p 1 && printf '\\377' | ottla produce later --file /dev/stdin")
   const program = "echo $OTTLA_ATTEMPT; [ $OTTLA_ATTEMPT = 1 ] || { sleep 600 >/dev/null & echo $! >&2; }; exit 1"
   const work = "ottla queue work l -t later --from earliest --attempts 2 --delay 1200ms --idle 1s"
   const { out, err } = await broker.shell(`${work} -- sh -c '${program}'`)

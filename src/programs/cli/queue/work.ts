@@ -4,7 +4,7 @@ import { outliveReaders } from "../../command/broken-pipe.js"
 import { CommandError, UsageError } from "../../command/errors.js"
 import type { Io } from "../../command/io.js"
 import { whenAskedToStop } from "../../command/run-until-stopped.js"
-import { commandLogger, runSession, say, type SessionFlags, withFlags } from "../../command/session.js"
+import { commandLogger, runSession, say, type SessionFlags } from "../../command/session.js"
 import { isProgram, Programs } from "./programs.js"
 
 export interface WorkFlags extends SessionFlags {
@@ -112,6 +112,5 @@ function warn(io: Io, line: string, fields: object = {}): void {
   const place = offset === undefined ? subject : `: ${topic}-${partition}@${offset}`
   const why = error ?? reason
   const cause = why === undefined ? "" : `: ${String(why).split("\n")[0]}`
-  const text = withFlags(line, [['from: "earliest"', "--from earliest"]])
-  say(io, `${text}${place}${attempt === undefined ? "" : `, attempt ${attempt}`}${cause}`)
+  say(io, `${line}${place}${attempt === undefined ? "" : `, attempt ${attempt}`}${cause}`)
 }

@@ -275,13 +275,13 @@ for (const isolation of [undefined, "read_committed", "read_uncommitted"])
     ])
   })
 
-for (const [from, count] of [
-  [undefined, 2],
-  ["latest", 0],
+for (const [from, jobs] of [
+  [undefined, ["a1", "b1"]],
+  ["latest", []],
 ] as const)
-  story(`a new queue with from ${from} gets ${count} of the 2 existing records`, async (g) => {
+  story(`a new queue with from ${from} gets ${jobs.length} of the 2 existing records`, async (g) => {
     await send(g, "a", "b")
-    assert.equal((await g.post("/queues/q/receive", asked({ from }))).json.messages.length, count)
+    assert.deepEqual(seen([...(await receive(g, { from })), ...(await receive(g, { from }))]), jobs)
   })
 
 for (const limit of [{ records: 2 }, { bytes: 2 }])
