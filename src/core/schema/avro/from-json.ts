@@ -51,6 +51,7 @@ export function defaultOf(field: Field): () => unknown {
 const isPlainMismatch = (error: unknown): error is Mismatch =>
   error instanceof Mismatch && !error.isLimit && !(error instanceof Ambiguity)
 
+/** The methods that recur have no `for…of`: with its larger frames, the deepest value overflows the stack. */
 class Conversion {
   constructor(
     private stepsLeft: number,
@@ -64,12 +65,9 @@ class Conversion {
     if (depth > typeDepthMax) throw tooDeep()
     if (type.kind === "union") return this.union(type, json, depth, isDefault)
     if (type.kind === "record" && json instanceof Map) return this.record(type, json, depth, isDefault)
-    if (type.kind === "array" && Array.isArray(json))
-      return json.map((each, index) => this.inner(index, type.element, each, depth, isDefault))
-    if (type.kind !== "map" || !(json instanceof Map)) return isDefault ? scalar(type, json) : this.given(type, json)
-    const map: Entries = {}
-    for (const [key, each] of json) setEntry(map, key, this.inner(key, type.element, each, depth, isDefault))
-    return map
+    if (type.kind === "array" && Array.isArray(json)) return this.items(type.element, json, depth, isDefault)
+    if (type.kind === "map" && json instanceof Map) return this.entries(type.element, json, depth, isDefault)
+    return isDefault ? scalar(type, json) : this.given(type, json)
   }
 
   absent(field: Field, depth: number): unknown {
@@ -102,14 +100,35 @@ class Conversion {
     }
   }
 
+  private items(type: AvroType, json: readonly JsonValue[], depth: number, isDefault: boolean): unknown[] {
+    const items: unknown[] = []
+    for (let at = 0; at < json.length; at++) items[at] = this.inner(at, type, json[at]!, depth, isDefault)
+    return items
+  }
+
+  private entries(type: AvroType, json: JsonObject, depth: number, isDefault: boolean): Entries {
+    const entries: Entries = {}
+    const keys = Array.from(json.keys())
+    for (let at = 0; at < keys.length; at++) {
+      const key = keys[at]!
+      const value = this.inner(key, type, json.get(key)!, depth, isDefault)
+      setEntry(entries, key, value)
+    }
+    return entries
+  }
+
+  private refuseUnknownFields(type: RecordType, json: JsonObject): void {
+    for (const key of json.keys()) {
+      this.stepsLeft--
+      if (!type.fieldsByName.has(key)) throw unknownField(type, key)
+    }
+  }
+
   private record(type: RecordType, json: JsonObject, depth: number, isDefault: boolean): Entries {
-    if (!isDefault)
-      for (const key of json.keys()) {
-        this.stepsLeft--
-        if (!type.fieldsByName.has(key)) throw unknownField(type, key)
-      }
+    if (!isDefault) this.refuseUnknownFields(type, json)
     const record: Entries = {}
-    for (const field of type.fields)
+    for (let at = 0; at < type.fields.length; at++) {
+      const field = type.fields[at]!
       try {
         const given = json.get(field.name)
         const value =
@@ -118,6 +137,7 @@ class Conversion {
       } catch (error) {
         throw within(error, field.name)
       }
+    }
     return record
   }
 

@@ -13,18 +13,51 @@ export function jsonOfValue(type: AvroType, value: unknown, depth: number, logic
   if (depth > typeDepthMax) throw tooDeep()
   const typed = logicalTypes ? logicalTypeOf(type)?.toTyped(value) : undefined
   if (typed !== undefined) return typed instanceof Decimal ? String(typed) : JSON.stringify(typed)
+  if (type.kind === "union") return union(type, value, depth, logicalTypes)
+  const parts = partsOf(type, value)
+  return parts === undefined ? scalar(type, value) : joined(parts, type.kind === "array", depth, logicalTypes)
+}
+
+interface Part {
+  readonly key: string | number
+  readonly type: AvroType
+  readonly value: unknown
+}
+
+/** Undefined: the value is no record, map or array of this type. */
+function partsOf(type: AvroType, value: unknown): Part[] | undefined {
+  if (type.kind === "record" && isObject(value))
+    return type.fields.map((field) => ({ key: field.name, type: field.type, value: fieldOf(value, field.name) }))
+  if (type.kind === "map" && isPlainObject(value))
+    return Object.keys(value).map((key) => ({ key, type: type.element, value: value[key] }))
+  if (type.kind === "array" && Array.isArray(value))
+    return Array.from(value, (each, key) => ({ key, type: type.element, value: each }))
+  return undefined
+}
+
+/** Has no callback and no `for…of`: with their frames, the deepest value overflows the stack. */
+function joined(parts: readonly Part[], isArray: boolean, depth: number, logicalTypes: boolean): string {
+  let text = ""
+  for (let at = 0; at < parts.length; at++) {
+    const part = parts[at]!
+    if (at > 0) text += ","
+    if (!isArray) text += `${JSON.stringify(part.key)}:`
+    try {
+      text += jsonOfValue(part.type, part.value, depth + 1, logicalTypes)
+    } catch (error) {
+      throw within(error, part.key)
+    }
+  }
+  return isArray ? `[${text}]` : `{${text}}`
+}
+
+function scalar(type: AvroType, value: unknown): string {
   switch (type.kind) {
     case "union":
-      return union(type, value, depth, logicalTypes)
     case "record":
-      if (!isObject(value)) break
-      return `{${type.fields.map((field) => member(field.name, field.type, fieldOf(value, field.name), depth, logicalTypes)).join()}}`
     case "map":
-      if (!isPlainObject(value)) break
-      return `{${Object.keys(value).map((key) => member(key, type.element, value[key], depth, logicalTypes))}}`
     case "array":
-      if (!Array.isArray(value)) break
-      return `[${Array.from(value, (each, index) => inner(index, type.element, each, depth, logicalTypes)).join()}]`
+      break
     case "bytes":
     case "fixed":
       if (!(value instanceof Uint8Array)) break
@@ -49,22 +82,12 @@ const bytesText = (type: AvroType, text: string): string =>
     ? `"${text.replace(/./g, (character) => `\\u00${character.charCodeAt(0).toString(16)}`)}"`
     : JSON.stringify(text)
 
-function inner(key: string | number, type: AvroType, value: unknown, depth: number, logicalTypes: boolean): string {
-  try {
-    return jsonOfValue(type, value, depth + 1, logicalTypes)
-  } catch (error) {
-    throw within(error, key)
-  }
-}
-
-const member = (key: string, type: AvroType, value: unknown, depth: number, logicalTypes: boolean): string =>
-  `${JSON.stringify(key)}:${inner(key, type, value, depth, logicalTypes)}`
-
 function union(type: UnionType, value: unknown, depth: number, logicalTypes: boolean): string {
   const layout = layoutOf(type)
   const branch = type.branches[layout.indexOf(value)]!
   const key = layout.keyOf(branch)
-  if (key !== undefined) return `{${member(key, branch, (value as Entries)[key], depth, logicalTypes)}}`
+  if (key !== undefined)
+    return joined([{ key, type: branch, value: (value as Entries)[key] }], false, depth, logicalTypes)
   const json = jsonOfValue(branch, value, depth, logicalTypes)
   const isNamed = isMisread(type, branch, value, json) || (logicalTypes && hasLogicalRival(type, branch, json))
   return isNamed ? `{${JSON.stringify(branchName(branch))}:${json}}` : json
