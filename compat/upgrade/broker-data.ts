@@ -6,7 +6,7 @@ import { parseAddress, withClient } from "../../verify/harness/wire-client.js"
 import { lastRelease } from "../../verify/promises/releases.js"
 import { expect, expectEqual } from "../work.js"
 import { optionsFor } from "./option-names.js"
-import { type DataKind, numbered, type Stage, succeeded, valuesOf, waitFor } from "./stage.js"
+import { type DataKind, numbered, type Stage, succeeded, waitFor } from "./stage.js"
 
 /** The times of the records are so far apart that each one starts a segment. */
 async function sendSegments(
@@ -71,7 +71,9 @@ const transactions: DataKind = async (old) => {
   await begin("abandoned", 4n)
   await old.send(topic, ["last"])
   return async (now) => {
-    expectEqual(valuesOf(await now.read(topic)), ["committed"], "records before the open transaction")
+    // Two records and their markers come before the open transaction.
+    const [stable] = succeeded(await now.admin.listOffsets([{ topic, partition: 0 }], { readCommitted: true }))
+    assert.equal(stable!.offset, 4n, "the first offset of the open transaction")
     await (old.root.endsWith(lastRelease) ? open.commit() : commitWithoutProducer(now, "open"))
     succeeded(await now.admin.fenceProducers(["abandoned"]))
     await now.expectValues(topic, ["committed", "open", "last"])
