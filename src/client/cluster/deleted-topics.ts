@@ -22,7 +22,7 @@ export class DeletedTopics {
     this.#clusterIds.delete(name)
   }
 
-  /** Nobody has deleted the topic in another cluster, such as a temporary broker after its restart. */
+  /** A deletion counts only in its own cluster. A temporary broker is a new cluster after each restart. */
   has(name: string, clusterId: ClusterId): boolean {
     return this.#clusterIds.has(name) && this.#clusterIds.get(name) === clusterId
   }
