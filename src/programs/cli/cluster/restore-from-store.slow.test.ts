@@ -92,7 +92,7 @@ story(
   },
 )
 
-for (const order of ["before", "after"])
+for (const order of everyNth(2, ["before", "after"]))
   story(`segments after a backup in a folder are recovered, with its logs restored ${order} recover`, async (t) => {
     const site = await t.filled(tieredTopic, noBackups)
     await site.create("local")
@@ -152,13 +152,14 @@ story("a restored cluster changes nothing in the store until the operator allows
   assert.deepEqual(await values(await t.restored()), numbers(20, 60))
 })
 
-story("an original that still runs keeps its backups, and warns of the restored cluster", async (t) => {
-  const original = await t.filled()
-  await (await t.restored()).set("ottla.remote.delete.enable", "true")
-  await original.passTime(90_000)
-  assert.match(conditions(original), /a restored copy of this cluster/)
-  assert.equal(t.keys("/packs/0000000000-").length, 1)
-})
+if (isLong)
+  story("an original that still runs keeps its backups, and warns of the restored cluster", async (t) => {
+    const original = await t.filled()
+    await (await t.restored()).set("ottla.remote.delete.enable", "true")
+    await original.passTime(90_000)
+    assert.match(conditions(original), /a restored copy of this cluster/)
+    assert.equal(t.keys("/packs/0000000000-").length, 1)
+  })
 
 story("a new cluster with the id of a lost one does not replace its backups", async (t) => {
   const first = await t.filled()
@@ -322,22 +323,23 @@ story("a cluster that has lost its store and a log continues with an empty store
   assert.deepEqual(await values(site), [])
 })
 
-story("one node can restore a cluster of three, and then accepts transactions", async (t) => {
-  const first = await t.filled({}, {}, [1, 2, 3])
-  await first.admin.createTopics([{ name: "single", assignments: [[3]] }])
-  const transact = ({ client }: StoreSite, value: string) =>
-    client.producer({ transactionalId: "writer" }).transaction((each) => each.send({ topic: "single", value }))
-  await transact(first, "0")
-  await first.passTime(backupIntervalMs)
-  const trial = t.site()
-  await trial.restore()
-  await trial.admin.alterPartitionReassignments([{ topic: "single", partition: 0, replicas: [1] }])
-  await trial.recover({ acceptMissing: true })
-  await transact(trial, "1")
-  await trial.passTime(1000)
-  assert.deepEqual([await values(trial), await values(trial, "single")], [numbers(0, 30), [0, 1]])
-  assert.deepEqual(await trial.admin.listPartitionReassignments(), [])
-})
+if (isLong)
+  story("one node can restore a cluster of three, and then accepts transactions", async (t) => {
+    const first = await t.filled({}, {}, [1, 2, 3])
+    await first.admin.createTopics([{ name: "single", assignments: [[3]] }])
+    const transact = ({ client }: StoreSite, value: string) =>
+      client.producer({ transactionalId: "writer" }).transaction((each) => each.send({ topic: "single", value }))
+    await transact(first, "0")
+    await first.passTime(backupIntervalMs)
+    const trial = t.site()
+    await trial.restore()
+    await trial.admin.alterPartitionReassignments([{ topic: "single", partition: 0, replicas: [1] }])
+    await trial.recover({ acceptMissing: true })
+    await transact(trial, "1")
+    await trial.passTime(1000)
+    assert.deepEqual([await values(trial), await values(trial, "single")], [numbers(0, 30), [0, 1]])
+    assert.deepEqual(await trial.admin.listPartitionReassignments(), [])
+  })
 
 if (isLong)
   story("an unclean election does not replace the records in the store by an empty replica", async (t) => {
@@ -357,30 +359,31 @@ if (isLong)
     }
   })
 
-story("recover elects no other replica if the chosen one fails before its election", async (t) => {
-  const ids = [1, 2, 3]
-  const first = await t.site({}, ids).up()
-  await first.admin.createTopics([{ name: "t", assignments: [[3, 2]] }])
-  await send(first, 0, 30)
-  await first.passTime(2 * backupIntervalMs)
-  const site = t.site({}, ids)
-  await site.restore()
-  await site.passTime(1000)
-  const { electLeaders } = site.admin
-  const afterCrash: typeof electLeaders = async (...args) => {
-    Object.assign(site.admin, { electLeaders })
-    site.crash(3, "power")
-    await site.passTime(15_000)
-    return electLeaders(...args)
-  }
-  Object.assign(site.admin, { electLeaders: afterCrash })
-  const { isDone, output } = await site.recoverOnce()
-  await site.start(3, site.settings)
-  await site.recover()
-  assert.deepEqual(await values(site), numbers(0, 30))
-  assert.match(output, /must wait for broker 3, which may have more records/)
-  assert.equal(isDone, false)
-})
+if (isLong)
+  story("recover elects no other replica if the chosen one fails before its election", async (t) => {
+    const ids = [1, 2, 3]
+    const first = await t.site({}, ids).up()
+    await first.admin.createTopics([{ name: "t", assignments: [[3, 2]] }])
+    await send(first, 0, 30)
+    await first.passTime(2 * backupIntervalMs)
+    const site = t.site({}, ids)
+    await site.restore()
+    await site.passTime(1000)
+    const { electLeaders } = site.admin
+    const afterCrash: typeof electLeaders = async (...args) => {
+      Object.assign(site.admin, { electLeaders })
+      site.crash(3, "power")
+      await site.passTime(15_000)
+      return electLeaders(...args)
+    }
+    Object.assign(site.admin, { electLeaders: afterCrash })
+    const { isDone, output } = await site.recoverOnce()
+    await site.start(3, site.settings)
+    await site.recover()
+    assert.deepEqual(await values(site), numbers(0, 30))
+    assert.match(output, /must wait for broker 3, which may have more records/)
+    assert.equal(isDone, false)
+  })
 
 story("a partition that was added after the backup is restored from its segments", async (t) => {
   const first = await t.filled(tieredTopic)
@@ -406,7 +409,7 @@ story("segments after the backup need --latest if the cluster has schemas, whose
   assert.deepEqual(await values(await t.restored()), numbers(0, 30))
 })
 
-for (const settings of [{}, noBackups])
+for (const settings of everyNth(2, [{}, noBackups]))
   story(`recover waits for the first objects of a log: ${JSON.stringify(settings)}`, async (t) => {
     const site = await t.filled(tieredTopic, settings)
     const [key] = t.keys(".seg")
@@ -440,23 +443,24 @@ story("backups continue if all manifests are damaged", async (t) => {
   assert.deepEqual(await values(await t.restored()), numbers(0, 30))
 })
 
-story("a copy that takes over the store neither deletes nor hides later backups of the original", async (t) => {
-  const original = await t.filled()
-  const copy = await t.restored()
-  await send(original, 30, 40)
-  await original.passTime(backupIntervalMs)
-  original.destroy()
-  await copy.set("ottla.remote.delete.enable", "true")
-  await copy.passTime(90_000)
-  const site = t.site()
-  const [, backup] = /--backup.*?(0000000000-\d+)/s.exec(await site.restore({ dryRun: true }))!
-  await site.restore({ backup: backup! })
-  await site.recover()
-  assert.deepEqual(await values(site), numbers(0, 40))
-  copy.destroy()
-  await (await original.up()).passTime(2 * backupIntervalMs)
-  await assert.rejects(t.site().restore(), /Choose one with --backup/)
-})
+if (isLong)
+  story("a copy that takes over the store neither deletes nor hides later backups of the original", async (t) => {
+    const original = await t.filled()
+    const copy = await t.restored()
+    await send(original, 30, 40)
+    await original.passTime(backupIntervalMs)
+    original.destroy()
+    await copy.set("ottla.remote.delete.enable", "true")
+    await copy.passTime(90_000)
+    const site = t.site()
+    const [, backup] = /--backup.*?(0000000000-\d+)/s.exec(await site.restore({ dryRun: true }))!
+    await site.restore({ backup: backup! })
+    await site.recover()
+    assert.deepEqual(await values(site), numbers(0, 40))
+    copy.destroy()
+    await (await original.up()).passTime(2 * backupIntervalMs)
+    await assert.rejects(t.site().restore(), /Choose one with --backup/)
+  })
 
 if (isLong)
   story("a partition that a restored cluster adds gets no records from that of the original", async (t) => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { byTier, everyNth } from "../../../../verify/harness/series.js"
+import { byTier, everyNth, isLong } from "../../../../verify/harness/series.js"
 import {
   type BalancedNodes,
   commitOf,
@@ -33,7 +33,7 @@ for (const how of everyNth(2, ["kill", "stop"] as const)) {
       assert.equal((await pollAll(nodes)).length, 2)
     }))
 
-  for (const namesId of [false, true])
+  for (const namesId of everyNth(2, [false, true]))
     test(`a single worker ${namesId ? "with" : "without"} its id commits and continues after a ${how} of the group's node`, () =>
       withBalancedNodes(async (nodes) => {
         await nodes.store(1)
@@ -49,16 +49,17 @@ for (const how of everyNth(2, ["kill", "stop"] as const)) {
       }))
 }
 
-test("a long lease and an uncommitted seek survive a move of the group", () =>
-  withBalancedNodes(async (nodes) => {
-    await nodes.store(2)
-    const query = `consumer_id=${(await subscribe(nodes, { lease_ms: 100_000, hold: false })).consumer_id}`
-    await pollAll(nodes, query)
-    await nodes.call(`/consumers/g/seek?${query}`, { topic: "t", partition: 0, offset: 1 })
-    await nodes.end(await nodes.coordinator(), "stop")
-    await nodes.t.passTime(60_000)
-    assert.deepEqual(await pollAll(nodes, query), ["0/1"])
-  }))
+if (isLong)
+  test("a long lease and an uncommitted seek survive a move of the group", () =>
+    withBalancedNodes(async (nodes) => {
+      await nodes.store(2)
+      const query = `consumer_id=${(await subscribe(nodes, { lease_ms: 100_000, hold: false })).consumer_id}`
+      await pollAll(nodes, query)
+      await nodes.call(`/consumers/g/seek?${query}`, { topic: "t", partition: 0, offset: 1 })
+      await nodes.end(await nodes.coordinator(), "stop")
+      await nodes.t.passTime(60_000)
+      assert.deepEqual(await pollAll(nodes, query), ["0/1"])
+    }))
 
 test("only one node reads for a consumer with positions", () =>
   withBalancedNodes(async (nodes) => {
@@ -177,7 +178,7 @@ async function runWorkers(nodes: BalancedNodes, hasFaults: boolean): Promise<voi
 
 for (const [rule, hasFaults, seeds] of [
   ["and once", false, byTier(1, 40)],
-  ["through crashes and lost responses", true, byTier(2, 150)],
+  ["through crashes and lost responses", true, byTier(1, 150)],
 ] as const)
   test(`plain workers handle each record in order, ${rule} (${seeds} seeds)`, async () => {
     for (let seed = 1; seed <= seeds; seed++)
