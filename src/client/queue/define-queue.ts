@@ -15,7 +15,7 @@ import { inBackground } from "../background.js"
 import { capabilityQuestion } from "../cluster/capabilities.js"
 import type { Cluster } from "../cluster/cluster.js"
 import { BrokerError, ClientError, ConnectionError } from "../errors.js"
-import { hasOwnStart, startAtFirstJob } from "./new-queue.js"
+import { hasOwn, resetSetting, startAtFirstJob } from "./new-queue.js"
 
 export interface QueueDefinition {
   readonly group: string
@@ -144,7 +144,7 @@ export class QueueDefiner {
   async #send(isRepeated: boolean): Promise<DefinedQueue | undefined> {
     const { cluster, admin, signal } = this
     const { group } = this.#definition
-    if (!this.#hasStart) this.#fromStart = !this.#keepsStart && !(await hasOwnStart(admin, group, signal))
+    if (!this.#hasStart) this.#fromStart = !this.#keepsStart && !(await hasOwn(admin, group, resetSetting, signal))
     const result = await defineQueue(cluster, this.#definition, { fromStart: this.#fromStart, isRepeated }, signal)
     const isStored = !(result instanceof BrokerError)
     if (!isStored && memberErrors.includes(result.errorCode)) return undefined

@@ -241,7 +241,7 @@ story(
   { brokers: 3 },
 )
 
-plainStory("only a new group without its own setting becomes read_committed", async (world) => {
+plainStory("each group without its own setting becomes read_committed", async (world) => {
   await world.create({ "share.isolation.level": "read_uncommitted" })
   const admin = world.client.admin()
   await admin.alterShareGroupOffsets("old", [{ topic: "q", partition: 0, offset: 0n }])
@@ -252,8 +252,14 @@ plainStory("only a new group without its own setting becomes read_committed", as
   )
   assert.deepEqual(
     found.map((each) => each.error ?? each.configs[0]!.value),
-    ["read_uncommitted", "read_uncommitted", "read_committed"],
+    ["read_uncommitted", "read_committed", "read_committed"],
   )
+})
+
+plainStory("a queue does not start if it would get aborted records", async (world, { broker }) => {
+  await world.create({ "share.auto.offset.reset": "earliest" })
+  broker.faults.on({ api: "IncrementalAlterConfigs" }, { error: "GROUP_AUTHORIZATION_FAILED" })
+  await assert.rejects(world.queue().ready(), /share.isolation.level cannot be set.*aborted transactions/)
 })
 
 story("a queue counts as empty only while its brokers say so", async (world, { broker }) => {

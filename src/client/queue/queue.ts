@@ -20,7 +20,7 @@ import type { Producer } from "../producer/producer.js"
 import { QueueDefiner } from "./define-queue.js"
 import type { Delivery } from "./delivery.js"
 import { ensureGroupSettings } from "./group-settings.js"
-import { readCommittedIfNew, resetSetting } from "./new-queue.js"
+import { readCommitted, resetSetting } from "./new-queue.js"
 import type { CheckedQueueConfig, JobHandler, QueueRunOptions, ReceiveOptions } from "./options.js"
 import { patiently } from "./patiently.js"
 import { QueueRun, recordsMax } from "./queue-run.js"
@@ -268,7 +268,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
         `the brokers have not stored the queue ${group}, which unique and limit need. Check its permissions`,
       )
     if (defined === undefined && !("share.isolation.level" in settings))
-      await readCommittedIfNew(this.cluster, this.#admin, group, signal)
+      await readCommitted(this.cluster, this.#admin, group, signal)
     this.warnings = await warnOfStoredRules(this.cluster, this.#admin, this.options, signal)
   }
 
