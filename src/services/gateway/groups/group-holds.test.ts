@@ -171,16 +171,20 @@ rule("the seek of a worker with an id does not wait for its own hold", { workers
   assert.deepEqual(await worker.offsets(`consumer_id=${consumer_id}`), [8, 9])
 })
 
-rule("the newest subscription decides whether polls hold", { workers: 0 }, async (worker) => {
-  await worker.subscribe()
-  assert.deepEqual([await worker.offsets(), await worker.offsets()], [[0, 1, 2, 3], []])
-  await worker.subscribe({ hold: false })
-  assert.deepEqual(await worker.offsets(), [0, 1, 2, 3])
-  await worker.commit(4)
-  assert.deepEqual([await worker.offsets(), await worker.offsets()].flat(), [4, 5, 6, 7, 8, 9])
-  await worker.subscribe()
-  assert.equal((await worker.offsets(`timeout_ms=${2 * leaseMs}`))[0], 4)
-})
+for (const hold of [true, false])
+  rule(
+    `a group with "hold": ${hold} refuses the other kind until its lease ends`,
+    { workers: 0 },
+    async (worker, g) => {
+      await worker.subscribe({ hold })
+      assert.deepEqual(await worker.offsets(), [0, 1, 2, 3])
+      await g.refused(g.post("/consumers/g/subscribe", { topics: ["t"], hold: !hold }), 409, "consumer_id")
+      assert.deepEqual(await worker.offsets(), hold ? [] : [4, 5, 6, 7])
+      await g.t.passTime(2 * leaseMs)
+      await worker.subscribe({ hold: !hold })
+      assert.deepEqual(await worker.offsets(), [0, 1, 2, 3])
+    },
+  )
 
 rule("a worker that gathers but gets holds is told what to send, and gets more after the lease", {}, async (worker) => {
   await worker.call("poll?max_records=2")
@@ -229,7 +233,7 @@ for (const leases of [0, 2])
       await worker.seek(9)
       assert.deepEqual(await worker.offsets(), [9])
       await g.t.passTime(leases * leaseMs)
-      await worker.subscribe()
+      await worker.subscribe({ hold: leases > 0 })
       assert.deepEqual(await worker.offsets(), [0, 1, 2, 3])
     },
   )
@@ -254,13 +258,6 @@ rule("of two services that subscribe before the first poll, only the first gets 
     await g.t.passTime(0.6 * leaseMs)
   }
   assert.deepEqual(await worker.offsets(), [0, 1, 2, 3])
-})
-
-rule("holds return when a subscription without them is deleted", { workers: 0 }, async (worker, g) => {
-  await worker.subscribe()
-  await worker.poll()
-  await g.ask("DELETE", `/consumers/g/${(await worker.subscribe({ hold: false })).consumer_id}`)
-  assert.deepEqual([await worker.offsets(), await worker.offsets()], [[0, 1, 2, 3], []])
 })
 
 rule("a slow worker must subscribe again if other topics have taken over meanwhile", {}, async (worker, g) => {

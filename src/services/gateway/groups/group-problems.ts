@@ -55,9 +55,9 @@ export const whichConsumer = (detail: string, otherWay = ""): Problem =>
 export const otherTopics = (group: string, status: 404 | 409): Problem =>
   (status === 404 ? unknownConsumer(group) : whichConsumer("")).with({
     title: "The workers of the group read other topics",
-    detail: `the subscriptions of ${group} differ in their topics or isolation`,
+    detail: `the subscriptions of ${group} differ in their topics, isolation or hold`,
     remedy:
-      "give each service its own group. After a change of the topics, subscribe again until the old workers and their lease have ended",
+      "give each service its own group. After a change of these, subscribe again until the old workers and their lease have ended",
   })
 
 export const beingPolled = (): Problem =>

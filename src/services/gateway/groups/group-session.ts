@@ -31,8 +31,6 @@ const pollIntervalMarginMs = 30_000
 /** Subscriptions that one member remembers. Older ones still count as workers, but their ids are unknown. */
 const subscriptionsMax = 100
 
-const holdsEndedWarning = 'a subscription with "hold": false has ended the holds. Several workers can now lose records'
-
 export class GroupSession implements Sharing {
   readonly memberId: string
   readonly isAdopted: boolean
@@ -138,9 +136,8 @@ export class GroupSession implements Sharing {
   addSubscription(subscription: Subscription, left?: Promise<unknown>): void {
     this.subscriptions.set(subscription.consumerId, subscription)
     this.leaseMs = subscription.leaseMs
-    if (subscription.gathers && !this.ledger.gathers) this.polls.warn(holdsEndedWarning)
     if (subscription.gathers) void this.turns.endAll()
-    this.ledger.subscribed(subscription.gathers)
+    this.ledger.subscribed()
     this.polls.expire()
     if (left !== undefined) this.#leaving.push(left)
     if (this.subscriptions.size <= subscriptionsMax) return
@@ -151,10 +148,6 @@ export class GroupSession implements Sharing {
   removeSubscription(consumerId: string): void {
     this.subscriptions.delete(consumerId)
     this.ledger.giveBack(consumerId)
-    const newest = [...this.subscriptions.values()].at(-1)
-    if (newest === undefined || newest.gathers === this.ledger.gathers) return
-    this.ledger.subscribed(newest.gathers)
-    this.polls.expire()
   }
 
   /** Resolves when the coordinator has the present mark, and the consumer its partitions. Errors: as `renew`. */

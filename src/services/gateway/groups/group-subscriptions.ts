@@ -20,7 +20,7 @@ export interface GroupRequest extends GroupCall {
 const isShared = ({ use }: GroupSession): boolean => use === "plain"
 
 const readsTheSame = (a: Subscription, b: Subscription): boolean =>
-  a.isolation === b.isolation && [...a.topics].sort().join() === [...b.topics].sort().join()
+  a.isolation === b.isolation && a.gathers === b.gathers && [...a.topics].sort().join() === [...b.topics].sort().join()
 
 /**
  * Returns the isolation for a subscription that names none: that of the workers that it may join, because another one

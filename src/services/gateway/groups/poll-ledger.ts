@@ -82,8 +82,8 @@ export class PollLedger {
     private readonly clock: Clock,
     private readonly host: LedgerHost,
     readonly slow: SlowPolls,
-    /** The newest subscription has `"hold": false`: each poll continues after the last one. */
-    public gathers: boolean,
+    /** The subscriptions have `"hold": false`: each poll continues after the last one. */
+    readonly gathers: boolean,
   ) {}
 
   /** Oldest first. */
@@ -103,12 +103,10 @@ export class PollLedger {
   }
 
   /** A further worker has subscribed. It must not miss records because of another one's seek. */
-  subscribed(gathers: boolean): void {
-    this.gathers = gathers
+  subscribed(): void {
     for (const each of this.#partitions.values()) {
       if ((each.beforeSeek ?? each.from) < each.from) this.#free(each, each.beforeSeek)
-      else if (gathers && each.poll !== undefined) this.#free(each)
-      else if (each.state === "open") this.set(each, "held", each.poll)
+      else if (this.gathers && each.poll !== undefined) this.#free(each)
       each.beforeSeek = undefined
     }
   }
