@@ -8,7 +8,7 @@ import { type HttpAllowed, isAllowedOrigin } from "../config/http-allowed.js"
 /** How long a browser may keep the result of a preflight. */
 const preflightAgeS = 600
 const exposedHeaders =
-  "Allow, Consumer-Position, Consumer-State, Idempotency-Replayed, Idempotency-Scope, Next-Offset, Retry-After, WWW-Authenticate"
+  "Allow, Consumer-Position, Consumer-State, Idempotency-Replayed, Next-Offset, Retry-After, WWW-Authenticate"
 const headerName = /^[\w!#$%&'*+.^`|~-]{1,100}$/
 
 export interface Cors {

@@ -8,7 +8,6 @@ import type { Buffer } from "node:buffer"
 import { type HttpAllowed, nothingAllowed } from "../../core/config/http-allowed.js"
 import { ConsoleMount } from "../console/mount.js"
 import type { ConsoleSettings } from "../console/options.js"
-import { KeyTable } from "../../core/protocol/key-table.js"
 import { KeyLog } from "./keys/key-log.js"
 import type { Env } from "../../core/env/env.js"
 import { resultWithin } from "../../core/env/waiting.js"
@@ -101,7 +100,7 @@ export class Gateway {
     this.#shared = {
       env,
       occupancy,
-      gatewayKeys: { log: new KeyLog(), local: new KeyTable(env.clock), topicUsedUntilMs: Number.POSITIVE_INFINITY },
+      gatewayKeys: { log: new KeyLog(), topicUsedUntilMs: Number.POSITIVE_INFINITY },
       idleProducerIds: [],
       groups,
       groupForwarding: new GroupForwarding(env, groups, this.#nodes),

@@ -45,11 +45,7 @@ export class KeyHistory {
   readonly #ownEntries = new WeakSet<KeyEntry>()
   #known = 0
 
-  constructor(
-    private readonly sync: (request: Omit<KeyRequest, "key">) => Promise<KeyResponse>,
-    /** Only this gateway knows the key. */
-    private readonly isLocal: boolean,
-  ) {}
+  constructor(private readonly sync: (request: Omit<KeyRequest, "key">) => Promise<KeyResponse>) {}
 
   /** Nothing is stored, and nothing can be. The key is free for any body. */
   get isEmpty(): boolean {
@@ -60,10 +56,7 @@ export class KeyHistory {
   get headers(): Readonly<Record<string, string>> {
     const [first] = this.#records.values()
     const isReplay = first !== undefined && !this.#ownEntries.has(first.batch.entry)
-    return {
-      ...(isReplay && { "idempotency-replayed": "true" }),
-      ...(this.isLocal && { "idempotency-scope": "gateway" }),
-    }
+    return isReplay ? { "idempotency-replayed": "true" } : {}
   }
 
   /** Errors: Problem if the key belongs to another body. */

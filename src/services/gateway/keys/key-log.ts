@@ -21,7 +21,7 @@ import { stepMsMax, withRetries } from "./retries.js"
 
 export const keyLogTopic = "__ottla-idempotency-keys"
 /** For the keys of all callers in the memory of a gateway. */
-export const gatewayKeyBytesMax = 256 << 20
+const gatewayKeyBytesMax = 256 << 20
 
 const version = 0
 /** `first`: the CRC-32C of the key's first entry, if `known` is not 0. `wallMs`: the time of the gateway. */

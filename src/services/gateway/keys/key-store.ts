@@ -1,39 +1,46 @@
 /**
  * Brings the entries of a caller's idempotency keys to their coordinators. Apache Kafka has no SyncKey, so
- * there they go to a topic. If the caller may not use that, they stay in the memory of this gateway.
+ * there they go to a topic.
  */
 import { createHash } from "node:crypto"
 import { brokerCapabilities } from "../../../client/cluster/capabilities.js"
 import type { Cluster, Lane } from "../../../client/cluster/cluster.js"
 import { BrokerError } from "../../../client/errors.js"
 import { coordinatorPartition } from "../../../core/base/coordinator-key.js"
-import { keyLifeMs, type KeyRequest, type KeyResponse, type KeyTable } from "../../../core/protocol/key-table.js"
+import { keyLifeMs, type KeyRequest, type KeyResponse } from "../../../core/protocol/key-table.js"
 import { checkKey, tooManyKeys } from "../../../core/http/idempotency.js"
 import { Problem } from "../../../core/http/problem.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { syncKey } from "../../../core/protocol/messages/sync-key.js"
 import { inDoubt, KeyHistory } from "./key-history.js"
-import { gatewayKeyBytesMax, type KeyLog, keyLogTopic } from "./key-log.js"
+import { type KeyLog, keyLogTopic } from "./key-log.js"
 import type { KeyTopic } from "./key-topic.js"
 import { askBroker, stepMsMax, withRetries } from "./retries.js"
 import { askAgainMs, SyncKeySupport } from "./sync-key-support.js"
 
-const localWarning =
-  `the topic ${keyLogTopic} cannot be used, so an idempotency key holds only at this gateway and until its ` +
-  "restart. Send a repeated request to the same gateway"
+/** A key that only one gateway knows would let another one store the repeated request again. */
+const keysRefused = (reason: string): Problem =>
+  new Problem({
+    status: 403,
+    slug: "not-allowed",
+    title: "The topic of idempotency keys cannot be used",
+    field: "header Idempotency-Key",
+    detail: `the topic ${keyLogTopic} cannot be used: ${reason}`,
+    remedy: "create this topic, and allow the caller Read and Write on it",
+    kafka: "TOPIC_AUTHORIZATION_FAILED",
+  })
 
 /** The keys of all callers, for brokers without SyncKey. */
 export interface GatewayKeys {
   readonly log: KeyLog
-  readonly local: KeyTable
   /** The monotonic time until which `log` may have keys. Infinite until the brokers are known to have SyncKey. */
   topicUsedUntilMs: number
 }
 
 type Sync = ConstructorParameters<typeof KeyHistory>[0]
 
-async function historyOf(sync: Sync, isLocal = false): Promise<KeyHistory> {
-  const history = new KeyHistory(sync, isLocal)
+async function historyOf(sync: Sync): Promise<KeyHistory> {
+  const history = new KeyHistory(sync)
   await history.read()
   return history
 }
@@ -42,7 +49,6 @@ export class KeyStore {
   readonly #lane: Lane
   readonly #syncKey: SyncKeySupport
   #leaders: readonly number[] = []
-  #hasWarned = false
 
   constructor(
     private readonly cluster: Cluster,
@@ -69,12 +75,9 @@ export class KeyStore {
   /** Chooses the place of a key, once for a request, and reads its history. A key stays where it has begun. */
   async #open(key: string): Promise<KeyHistory> {
     const { cluster, topic } = this
-    const { local, log } = this.shared
+    const { log } = this.shared
     const ownKey = digestOf(`${this.identity} ${key}`)
-    const here: Sync = (request) => this.#syncHere({ ...request, key: ownKey })
     const inTopic: Sync = (request) => log.sync(topic, { ...request, key: ownKey })
-    for (const record of local.expired()) local.replay(record)
-    if (local.has(ownKey)) return historyOf(here, true)
     if (await withRetries(cluster, () => this.#syncKey.isPresent())) {
       const earlier = (await this.#mayBeInTopic(ownKey)) ? await historyOf(inTopic) : undefined
       if (earlier?.isEmpty === false) return earlier
@@ -82,10 +85,8 @@ export class KeyStore {
     }
     this.shared.topicUsedUntilMs = Number.POSITIVE_INFINITY
     const reason = log.has(ownKey) ? undefined : await withRetries(cluster, () => topic.refusal())
-    if (reason === undefined) return historyOf(inTopic)
-    if (!this.#hasWarned) cluster.env.log.log("warn", localWarning, { reason, caller: this.identity })
-    this.#hasWarned = true
-    return historyOf(here, true)
+    if (reason !== undefined) throw keysRefused(reason)
+    return historyOf(inTopic)
   }
 
   /** After Ottla has taken the place of Apache Kafka, the topic has keys until they expire. */
@@ -96,14 +97,6 @@ export class KeyStore {
     if (nowMs >= shared.topicUsedUntilMs) return false
     if (await withRetries(cluster, () => topic.isReadable())) await shared.log.catchUp(topic.lookup)
     return shared.log.has(key)
-  }
-
-  async #syncHere(request: KeyRequest): Promise<KeyResponse> {
-    const { local } = this.shared
-    const { records, response } = local.decide(request, local.bytes / gatewayKeyBytesMax)
-    if (response.errorCode !== Errors.NONE) throw tooManyKeys("this gateway")
-    for (const record of records) local.replay(record)
-    return response
   }
 
   async #sync(request: KeyRequest): Promise<KeyResponse> {

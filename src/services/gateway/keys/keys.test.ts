@@ -202,7 +202,7 @@ for (const wrong of [
       await g.gateway.close()
     }))
 
-test("a gateway keeps the keys itself and warns if it may not use their topic", () =>
+test("a request with a key is refused if its caller may not use the topic of the keys", () =>
   inGatewayWorld(
     async ({ t }) => {
       await t.createTopic()
@@ -210,10 +210,9 @@ test("a gateway keeps the keys itself and warns if it may not use their topic", 
       const acl = { principal: "User:*", resourceType: "topic", resourceName: keyLogTopic, operation: "write" } as const
       await client.admin().createAcls([acl])
       const g = asWithKafka(t, "a")
-      await Promise.all([1, 2].map(() => statusOf(g, "k")))
-      assert.deepEqual([await statusOf(g, "k"), await t.readAll()], ["ok replayed", ["k"]])
-      assert.equal((await g.post(one, { valueText: "k" }, keyed("k"))).headers.get("idempotency-scope"), "gateway")
-      assert.match(JSON.stringify(t.world.logLines), /holds only at this gateway and until its restart/)
+      const { text } = await g.refused(g.post(one, { valueText: "k" }, keyed("k")), 403, /Key/)
+      assert.match(text, /Read and Write/)
+      assert.deepEqual(await t.readAll(), [])
       await g.gateway.close()
     },
     {

@@ -115,7 +115,7 @@ const headers = {
   "Idempotency-Key": v.pipe(
     idempotencyKeySchema,
     v.description(
-      "Chosen by the client. A request with the same key and body stores its records once and gets the same offsets for ten minutes, at any node and after restarts. If the response has the header Idempotency-Scope: gateway, only this gateway knows the key, until its next start. A repeated response has the header Idempotency-Replayed: true.",
+      "Chosen by the client. A request with the same key and body stores its records once and gets the same offsets for ten minutes, at any node and after restarts. A repeated response has the header Idempotency-Replayed: true.",
     ),
   ),
 }
