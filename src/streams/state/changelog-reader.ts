@@ -25,7 +25,7 @@ export class ChangelogReader {
 
   constructor(
     private readonly env: Env,
-    cluster: Cluster,
+    private readonly cluster: Cluster,
     private readonly buffers: WriteBuffers,
   ) {
     const { requestTimeoutMs, retryBackoffMs } = cluster.options
@@ -52,6 +52,11 @@ export class ChangelogReader {
     this.#readings.set(position, reading)
     this.#checkLater()
     return position
+  }
+
+  /** By the metadata that the client has. */
+  partitionCount(topic: string): number {
+    return this.cluster.topic(topic)?.partitions.length ?? 0
   }
 
   remove(position: Position): void {

@@ -59,3 +59,14 @@ test("the application stops if the topic of a loaded global table is created aga
     await t.passTime(10_000)
     assert.match(w.failures.splice(0).join(), /Start the application again, so that it loads the global table g/)
   }))
+
+test("a loaded global table gets the rows of an added partition", () =>
+  inStateWorld(async (w, t) => {
+    useGlobalTable(w)
+    await w.log({ a: "1" })
+    await (await w.start()).loadGlobalTables()
+    await w.client.admin().createPartitions([{ name: "log", count: 3 }])
+    await w.log({ b: "2" }, 2)
+    await t.passTime(w.client.cluster.options.metadataMaxAgeMs + 5_000)
+    assert.equal(rowsOf(w), "a=1,b=2")
+  }))
