@@ -2,12 +2,14 @@
  * Converts between messages of kafkajs and records of Ottla's client. In kafkajs, offsets and timestamps are strings
  * and headers are an object.
  */
+import { Buffer } from "node:buffer"
 import type { ConsumerRecord } from "../consumer/record.js"
 import type { ProducerRecord } from "../producer/producer.js"
 import { CompressionTypes } from "./constants.js"
 import { isId } from "./arguments.js"
 import { KafkaJSNonRetriableError } from "./errors.js"
 import { anyTime } from "../producer/record-problems.js"
+import { isUnicode } from "../../core/schema/typed/inputs.js"
 
 export interface IHeaders {
   [key: string]: Buffer | string | (Buffer | string)[] | undefined
@@ -39,6 +41,10 @@ export interface KafkaMessage {
   isControlRecord?: boolean
 }
 
+/** kafkajs stores U+FFFD for half of a surrogate pair, which Ottla's producer refuses. */
+const storable = (data: Message["value"]): Message["value"] =>
+  typeof data === "string" && !isUnicode(data) ? Buffer.from(data) : data
+
 /** Errors: KafkaJSNonRetriableError for an invalid message. */
 export function recordOf(topic: string, message: Message, partition = message.partition ?? null): ProducerRecord {
   const { key = null, value, headers, timestamp } = message
@@ -48,7 +54,7 @@ export function recordOf(topic: string, message: Message, partition = message.pa
   if (time !== undefined && !Number.isInteger(time))
     throw new KafkaJSNonRetriableError(`timestamp: "${timestamp}" is not a number of milliseconds since 1970`)
   return {
-    ...{ topic, key, value },
+    ...{ topic, key: storable(key), value: storable(value) },
     ...(partition !== null && { partition: numberOf(partition) }),
     ...(time !== undefined && { timestamp: time, [anyTime]: true }),
     ...(headers !== undefined && {

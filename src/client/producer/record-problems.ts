@@ -7,6 +7,7 @@ import { problemOfTimeUnit } from "../options/time-unit.js"
 import { Base64Value } from "./base64-value.js"
 import { isDelayed, problemOfDelay } from "./delayed-records.js"
 import type { ProducerRecord } from "./producer.js"
+import { isUnicode } from "../../core/schema/typed/inputs.js"
 
 /**
  * The key of a field of records that is not exported from the package. The unit of their times is not checked, because
@@ -26,6 +27,8 @@ export function problemOf(record: AnyTimeRecord): string | undefined {
   if (typeof topic !== "string" || topic === "") return "topic: the name of a topic is missing"
   if (key !== undefined && !isBytes(key)) return `key: ${nameOf(key)} is ${bytesAre}`
   if (!isBytes(value) && !(value instanceof Base64Value)) return `value: ${nameOf(value)} is ${bytesAre}`
+  if (typeof key === "string" && !isUnicode(key)) return `key: ${halfOfPair}`
+  if (typeof value === "string" && !isUnicode(value)) return `value: ${halfOfPair}`
   if (partition !== undefined && !(Number.isInteger(partition) && partition >= 0))
     return `partition: ${String(partition)} is not a partition number. The first partition is 0`
   if (timestamp !== undefined && !(Number.isSafeInteger(timestamp) && timestamp >= 0))
@@ -118,6 +121,7 @@ function problemOfList(headers: readonly unknown[]): string | undefined {
   return undefined
 }
 
+const halfOfPair = "the text has half of a surrogate pair, which UTF-8 cannot store. Call toWellFormed() on it"
 const bytesAre = "neither a string, a Uint8Array nor null"
 
 const isBytes = (value: unknown): boolean => typeof value === "string" || value === null || value instanceof Uint8Array

@@ -50,6 +50,19 @@ test("an unknown field, a missing value and a time in another unit are refused i
   assert.deepEqual(await broker.records("orders"), [])
 })
 
+test("half of a surrogate pair is refused, except by the API of kafkajs", async () => {
+  await using broker = await createBroker({ port: 0, topics: { orders: 1 } })
+  const half = "🍵".slice(1)
+  await using client = broker.client()
+  await assert.rejects(client.producer().send({ topic: "orders", value: half }), /value: .*surrogate pair/)
+  await assert.rejects(client.producer().send({ topic: "orders", key: half, value: "" }), /key: .*surrogate pair/)
+  const producer = new Kafka({ brokers: [broker.bootstrap], logLevel: 0 }).producer()
+  await producer.connect()
+  await producer.send({ topic: "orders", messages: [{ key: half, value: half }] })
+  await producer.disconnect()
+  assert.equal((await broker.records("orders")).length, 1)
+})
+
 test("an unknown field that is undefined counts as absent", async () => {
   await using broker = await createBroker({ topics: { orders: 1 } })
   await broker.produce("orders", { value: "tea", note: undefined } as never)
