@@ -123,6 +123,11 @@ export class Cluster {
     return this.#unreachable.outage ?? this.#awaited.problemOf(topics)
   }
 
+  /** Says that the topic is missing, if it has been so for some time. */
+  missingOf(topic: string): string | undefined {
+    return this.#awaited.problemOf([topic])
+  }
+
   /** The last known metadata of a topic. The topic is part of the metadata requests as long as `interest` has it. */
   topic(name: string): TopicView | undefined {
     const nowMs = this.env.clock.monotonicMs()

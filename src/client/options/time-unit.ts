@@ -4,7 +4,7 @@
  * The ranges are fixed, so that the result does not depend on a clock. As milliseconds they are three months of 1970,
  * and the years after 5138.
  */
-const secondsMin = 1e9
+export const secondsMin = 1e9
 const secondsMax = 1e10
 const millisecondsMax = 1e14
 

@@ -5,7 +5,7 @@
  */
 import { ClientError, copyOf, type SendResult, type Stored } from "../errors.js"
 import type { PartitionQueue } from "./partition-queue.js"
-import type { ProducerRecord, RecordMetadata } from "./producer.js"
+import type { RecordMetadata } from "./producer.js"
 import type { Delivery } from "./producer-batch.js"
 
 /** The results of many records, each at the index of its record. */
@@ -105,21 +105,21 @@ export class SettlingDelivery implements QueuedDelivery {
 
 /** The result of `sendAll`. Errors: the first one of the records, with `stored` and `results` for the whole call. */
 export function allStored(
-  records: readonly ProducerRecord[],
+  topics: readonly string[],
   settled: Settled,
   signal: AbortSignal | undefined,
 ): RecordMetadata[] {
   const { offsets, partitions, timestamps, failed } = settled
-  const placeOf = ({ topic }: ProducerRecord, index: number): RecordMetadata => ({
+  const placeOf = (topic: string, index: number): RecordMetadata => ({
     topic,
     partition: partitions[index]!,
     offset: BigInt(offsets[index]!),
     timestamp: timestamps[index]!,
   })
-  if (failed.size === 0) return records.map(placeOf)
-  const results = records.map((record, index): SendResult => {
+  if (failed.size === 0) return topics.map(placeOf)
+  const results = topics.map((topic, index): SendResult => {
     const stored = settled.stored(index)
-    return stored === "yes" ? { stored, ...placeOf(record, index) } : { stored, error: failed.get(index) }
+    return stored === "yes" ? { stored, ...placeOf(topic, index) } : { stored, error: failed.get(index) }
   })
   const [first] = failed.values()
   throw errorOfCall(first, results, signal)

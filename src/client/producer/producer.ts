@@ -41,6 +41,7 @@ import { topicRefusal } from "../cluster/topic-refusal.js"
 import type { Tracing } from "../tracing/tracing.js"
 import { TracedDelivery } from "../tracing/traced-delivery.js"
 import { refuseUnknownOptions, unknownOptionIn } from "../options/unknown-options.js"
+import { snapshotOfRecord } from "./snapshot.js"
 
 export interface ProducerRecord {
   readonly topic: string
@@ -208,8 +209,9 @@ export class Producer implements AsyncDisposable {
         records.map(() => ({ stored: "no", error })),
         signal,
       )
+    const topics = records.map(({ topic }) => topic)
     const settled = await this.#settle(records, (record, delivery) => this.#take(record, delivery, signal))
-    return allStored(records, settled, signal)
+    return allStored(topics, settled, signal)
   }
 
   /**
@@ -299,7 +301,7 @@ export class Producer implements AsyncDisposable {
     const record = isDelayed(own) ? withNotBefore(own, this.env.clock.wallMs()) : own
     const delivery = signal === undefined ? wanted : this.#aborted.watch(wanted, signal)
     if (!this.#waiting.hasOf(record.topic) && this.#put(record, delivery)) return
-    this.#waiting.add(record, delivery, this.env.clock.monotonicMs())
+    this.#waiting.add(snapshotOfRecord(record), delivery, this.env.clock.monotonicMs())
     this.#watchWaiting()
   }
 

@@ -3,7 +3,7 @@
  *
  * Invariant: a record without a problem can be encoded.
  */
-import { problemOfTimeUnit } from "../options/time-unit.js"
+import { problemOfTimeUnit, secondsMin } from "../options/time-unit.js"
 import { Base64Value } from "./base64-value.js"
 import { isDelayed, problemOfDelay } from "./delayed-records.js"
 import type { ProducerRecord } from "./producer.js"
@@ -37,10 +37,18 @@ export function problemOf(record: AnyTimeRecord): string | undefined {
   return problem ?? (headers === undefined ? undefined : problemOfHeaders(headers))
 }
 
+/** 31 years, and as a time the year 2001. */
+const delayMsMax = 1e12
+/** Smaller numbers stand for the past. */
+const durationMsMin = 100
+
 /** A `Date` is checked too, because `new Date(seconds)` is the same mistake. */
-export function problemOfUnits(record: AnyTimeRecord): string | undefined {
+function problemOfUnits(record: AnyTimeRecord): string | undefined {
   if (record[anyTime]) return undefined
-  const { timestamp, notBefore } = record
+  const { timestamp, notBefore, delay } = record
+  if (typeof delay === "number" && delay >= delayMsMax) return `delay: ${delay} looks like a time. Give it as notBefore`
+  if (typeof notBefore === "number" && notBefore >= durationMsMin && notBefore < secondsMin)
+    return `notBefore: ${notBefore} looks like a duration. Give it as delay`
   const problem = timestamp === undefined ? undefined : problemOfTimeUnit("timestamp", timestamp)
   return problem ?? (notBefore === undefined ? undefined : problemOfTimeUnit("notBefore", Number(notBefore)))
 }
@@ -99,7 +107,7 @@ type Details = Omit<ProducerRecord, "topic" | "key" | "value">
 
 function problemOfHeaders(headers: unknown): string | undefined {
   if (Array.isArray(headers)) return problemOfList(headers)
-  if (typeof headers !== "object" || headers === null || isBytes(headers) || headers instanceof Map)
+  if (typeof headers !== "object" || headers === null || Symbol.iterator in headers)
     return `headers: ${nameOf(headers)} is neither an object nor an array of { key, value }`
   for (const [name, value] of Object.entries(headers)) {
     const values: readonly unknown[] = Array.isArray(value) ? value : [value]

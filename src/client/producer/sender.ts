@@ -642,7 +642,8 @@ export class Sender {
   #expire(queue: PartitionQueue, batch: ProducerBatch, mayBeStored: boolean): void {
     const { topic, partition } = queue
     // Only the first batch of a queue is repeated, so the problem of a later one can be out of date.
-    const reason = batch.problem === undefined ? this.#whyNot(queue) : (queue.problem ?? batch.problem)
+    const own = batch.problem === undefined ? this.#whyNot(queue) : (queue.problem ?? batch.problem)
+    const reason = this.cluster.missingOf(topic) ?? own
     const whether = mayBeStored ? "may have been stored" : "was not stored"
     const limit =
       batch.givenUpCount === batch.count

@@ -15,6 +15,7 @@ import { type RegistryOptions, webTransport } from "./transport.js"
 import type { RecordHeaders } from "./wire-format.js"
 import { SchemaWriter } from "./writer.js"
 import type { Renewable } from "../options/renewable.js"
+import { snapshotOf } from "../producer/snapshot.js"
 
 /** Runs `load` until it has succeeded once. Concurrent calls share a run. */
 class Once<T> {
@@ -85,7 +86,9 @@ class SchemaCodec implements TopicCodec<unknown> {
   encode(value: unknown): Buffer | Promise<Buffer> {
     const writer = this.#writer.value
     const part = this.context?.part ?? "value"
-    return writer?.encode(value, part) ?? this.#writer.get().then((found) => found.encode(value, part))
+    if (writer !== undefined) return writer.encode(value, part)
+    const given = snapshotOf(value)
+    return this.#writer.get().then((found) => found.encode(given, part))
   }
 
   decode(bytes: Buffer, headers?: RecordHeaders): unknown {

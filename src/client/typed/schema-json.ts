@@ -21,6 +21,8 @@ export interface SchemaJson {
 const advice =
   "To store the value as it is sent, and let the schema change it in each reader, use json(schema, { storeInput: true })"
 
+const dateAdvice = "If this is a Date, declare it in the schema, or send its text"
+
 /** For a value that `isPlain`. It is several times as fast as `structuredClone`. */
 function copyOf(value: unknown): unknown {
   if (typeof value !== "object" || value === null) return value
@@ -51,7 +53,8 @@ export async function storedText(json: SchemaJson, value: unknown): Promise<stri
     throw new SchemaValueError("", `the schema would refuse the stored value: ${thrownText(error)}${remedy}`)
   }
   const path = storeInput ? undefined : differenceOf(read, output)
-  if (path !== undefined) throw new SchemaValueError(path, `the output of the schema would be read changed. ${advice}`)
+  if (path !== undefined)
+    throw new SchemaValueError(path, `the output of the schema would be read changed. ${dateAdvice}. ${advice}`)
   return text
 }
 

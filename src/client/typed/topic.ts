@@ -10,6 +10,7 @@ import { detailsOf, problemOfShape } from "../producer/record-problems.js"
 import { SchemaOptionError, SchemaRegistryError } from "../schema/errors.js"
 import { forKeys } from "./codec-origins.js"
 import { refuseUnknownOptions, unknownOptionIn } from "../options/unknown-options.js"
+import { snapshotOf } from "../producer/snapshot.js"
 
 /**
  * `K` and `V` are the types that are read. `SentK` and `SentV` are the types that are sent, if a codec accepts other
@@ -86,7 +87,7 @@ export class Topic<K, V, SentK = K, SentV = V, _Name extends string = string> {
     const problem = problemOfShape(record)
     if (problem !== undefined) throw notStored(new ConfigError(problem))
     const { key, value } = record
-    const rest = detailsOf(record)
+    let rest = detailsOf(record)
     const codedKey = this.#coded(this.#key, "key", key, rest.headers)
     let codedValue: Coded | Promise<Coded>
     try {
@@ -97,9 +98,9 @@ export class Topic<K, V, SentK = K, SentV = V, _Name extends string = string> {
       throw error
     }
     const whole = ([key, value]: readonly [Coded, Coded]): ProducerRecord => ({ ...rest, topic: this.name, key, value })
-    if (codedKey instanceof Promise || codedValue instanceof Promise)
-      return Promise.all([codedKey, codedValue]).then(whole)
-    return whole([codedKey, codedValue])
+    if (!(codedKey instanceof Promise || codedValue instanceof Promise)) return whole([codedKey, codedValue])
+    rest = snapshotOf(rest)
+    return Promise.all([snapshotOf(codedKey), snapshotOf(codedValue)]).then(whole)
   }
 
   #coded<Sent>(
@@ -168,7 +169,7 @@ export class Topic<K, V, SentK = K, SentV = V, _Name extends string = string> {
     }
     const before = this.#coming.get(producer)
     if (before === undefined && !(encoded instanceof Promise)) return encoded
-    const mine = Promise.all([encoded, before])
+    const mine = Promise.all([snapshotOf(encoded), before])
     const over = mine.then(
       () => {},
       () => {},

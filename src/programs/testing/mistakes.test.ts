@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { type Codec, json, string, topic } from "../../client/index.js"
+import { bytes, type Codec, json, type ProducerRecord, schema, string, topic } from "../../client/index.js"
 import { Kafka } from "../../client/kafkajs/index.js"
 import { testTopology, topology } from "../../streams/index.js"
 import { createBroker } from "./index.js"
@@ -33,6 +33,9 @@ test("an unknown field, a missing value and a time in another unit are refused i
   const seconds = Math.floor(nowMs / 1000)
   const mistakes: readonly (readonly [object, RegExp])[] = [
     [{ messages: [{ value: "tea" }] }, /messages: /],
+    [{ value: "tea", headers: new Headers({ a: "1" }) }, /headers: .*Headers is neither/],
+    [{ value: "tea", delay: nowMs + 1000 }, /delay: \d+ looks like a time/],
+    [{ value: "tea", notBefore: 60_000 }, /notBefore: \d+ looks like a duration/],
     [{ value: "tea", delayMs: 60_000 }, /delayMs: a record has no such field. Its fields are .*\bdelay\b/],
     [{ value: "tea", partition: 0, offset: 7n }, /offset: .*pick \{ topic, key, value, headers \}/],
     [Object.assign(new Order(), { value: null }), /id: /],
@@ -48,6 +51,56 @@ test("an unknown field, a missing value and a time in another unit are refused i
     for (const [fields, message] of mistakes)
       await assert.rejects(send({ topic: "orders", ...fields } as never), message)
   assert.deepEqual(await broker.records("orders"), [])
+})
+
+test("a program may reuse its record, headers, buffer and array as soon as a send returns", async () => {
+  await using broker = await createBroker({ registry: true, topics: { raw: 1, typed: 1, avro: 1 } })
+  await using client = broker.client()
+  const producer = client.producer()
+  const typed = topic("typed", {
+    key: bytes,
+    value: json({ "~standard": { version: 1, vendor: "any", validate: (value) => ({ value }) } }),
+  })
+  const fields = [{ name: "n", type: "int" }]
+  const codec = schema<{ n: number }>({
+    registry: broker.registry,
+    avro: JSON.stringify({ type: "record", name: "N", fields }),
+  })
+  const avro = topic("avro", { key: bytes, value: codec })
+  const [key, headers, value, batch] = [Buffer.alloc(1), { n: "" }, { n: 0 }, [] as ProducerRecord[]]
+  const record = { topic: "raw", key, headers, value: "" }
+  const sends = [0, 1, 2].map((n) => {
+    key[0] = value.n = n
+    record.value = headers.n = `${n}`
+    batch.push(record)
+    const all = producer.sendAll(batch)
+    batch.length = 0
+    return Promise.all([
+      all,
+      typed.send(producer, { key, value, headers }),
+      avro.send(producer, { key, value, headers }),
+    ])
+  })
+  assert.deepEqual(
+    (await Promise.all(sends)).map(([all]) => all.length),
+    [1, 1, 1],
+  )
+  for (const [name, read] of [
+    ["raw", undefined],
+    ["typed", typed],
+    ["avro", avro],
+  ] as const) {
+    const found: string[] = []
+    for await (const each of client.consumer({ topics: [name], until: "latest" })) {
+      const n = read ? ((await read.decode(each)).value as { n: number }).n : each.value
+      found.push(`${each.key![0]}${each.headers[0]!.value}${n}`)
+    }
+    assert.deepEqual(found, ["000", "111", "222"], name)
+  }
+})
+
+test("json() refuses an iterator", () => {
+  assert.throws(() => json().encode({ ids: new Map([[1, 2]]).keys() }), /\/ids: JSON has no .*Iterator/)
 })
 
 test("half of a surrogate pair is refused, except by the API of kafkajs", async () => {

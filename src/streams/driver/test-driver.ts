@@ -23,7 +23,7 @@ import type { Plan, Subtopology } from "../plan/plan.js"
 import type { ByteStore } from "../state/byte-store.js"
 import { MemoryStore } from "../state/memory-store.js"
 import { findStore, type Queryable, type ReaderOf, storeReader } from "../stores/queries.js"
-import { problemOfUnits } from "../../client/producer/record-problems.js"
+import { problemOf } from "../../client/producer/record-problems.js"
 
 export interface TestDriverOptions {
   /** Of each topic, or by the name of the topic. With several, a test shows errors of partitioning. Default: 1. */
@@ -256,7 +256,7 @@ export class TestDriver {
       if (!this.#isRead(topic.name)) throw new ConfigError(`the topology does not read the topic ${topic.name}`)
       for (const record of [records].flat() as TypedProducerRecord<SentK, SentV>[]) {
         const encoded = await topic.encode(record)
-        const problem = problemOfUnits(encoded)
+        const problem = problemOf(encoded)
         if (problem !== undefined) throw new ConfigError(problem)
         const { key = null, value, headers = [], partition, timestamp = this.#now } = encoded
         if (partition !== undefined) wholeNumber("partition", partition, 0, this.#partitions(topic.name) - 1)

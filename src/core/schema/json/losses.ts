@@ -53,9 +53,13 @@ function lossInObject(fields: Record<string, unknown>, needsUnicode: boolean, de
     }
     return undefined
   }
-  const isInstance = fields.constructor !== Object && !isPlainObject(fields)
+  // In Node 20, the constructor of an iterator is Object.
+  const isInstance = (fields.constructor !== Object || Symbol.iterator in fields) && !isPlainObject(fields)
   if (isInstance && hidesContent(fields))
-    return ["", `JSON has no ${fields.constructor?.name || tagOf(fields)}: give a plain object or an array`]
+    return [
+      "",
+      `JSON has no ${(fields.constructor !== Object && fields.constructor?.name) || tagOf(fields)}: give a plain object or an array`,
+    ]
   for (const key in fields) {
     const field = fields[key]
     // A function in an instance is one of its methods.
