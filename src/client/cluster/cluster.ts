@@ -85,6 +85,8 @@ export class Cluster {
   /** Missing topics that the broker was asked to create, each with the number of `views` at that time. */
   readonly #created = new Map<string, number>()
   readonly #deleted = new DeletedTopics()
+  /** Of the last metadata response. */
+  #clusterId: string | null | undefined
   readonly #waiting = new Set<() => void>()
   #refreshing = false
   #isWanted = false
@@ -123,6 +125,11 @@ export class Cluster {
     return this.#unreachable.outage ?? this.#awaited.problemOf(topics)
   }
 
+  /** For a topic that is missing: whether this client has seen it before. */
+  wasDeleted(topic: string): boolean {
+    return this.#deleted.has(topic, this.#clusterId)
+  }
+
   /** Says that the topic is missing, if it has been so for some time. */
   missingOf(topic: string): string | undefined {
     return this.#awaited.problemOf([topic])
@@ -146,6 +153,7 @@ export class Cluster {
   /** Removes a topic that is no longer in use from the metadata requests. */
   forget(name: string): void {
     this.interest.forget(name)
+    this.#noteExistence(name)
     this.#topics.delete(name)
     this.#changes++
     this.#created.delete(name)
@@ -274,7 +282,7 @@ export class Cluster {
       const needed = unknown.length === 0 ? undefined : this.interest.needed()
       this.#awaited.update(
         unknown.filter((name) => needed!.has(name)),
-        (name) => this.#deleted.has(name, response.clusterId),
+        (name) => this.wasDeleted(name),
       )
       // A topic without a leader is requested again after a pause, as long as it is in use.
       const unused = this.interest.unusedSince(this.#refreshedMs)
@@ -311,10 +319,7 @@ export class Cluster {
     const first = await ask(names, false)
     const { topics } = first.response
     const unknown = topics.filter(({ errorCode }) => errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION)
-    for (const { name } of unknown) {
-      const before = this.#topics.get(name ?? "")
-      if (before?.errorCode === Errors.NONE) this.#deleted.add(name!, before.clusterId)
-    }
+    for (const { name } of unknown) this.#noteExistence(name ?? "")
     if (unknown.length === 0 || !this.options.allowAutoTopicCreation) return first
     const needed = this.interest.needed()
     const { clusterId } = first.response
@@ -327,6 +332,12 @@ export class Cluster {
     return { ...second, response: { ...second.response, topics: [...topics, ...second.response.topics] } }
   }
 
+  /** Call it before the view of a topic is replaced or dropped. If the topic is missing later, it was deleted. */
+  #noteExistence(name: string): void {
+    const view = this.#topics.get(name)
+    if (view?.errorCode === Errors.NONE) this.#deleted.add(name, view.clusterId)
+  }
+
   #mayCreate(name: string, clusterId: string | null): boolean {
     return (
       this.options.recreatesTopics === true || !this.#deleted.has(name, clusterId) || this.interest.isRecreated(name)
@@ -336,6 +347,7 @@ export class Cluster {
   #take({ brokers, topics, clusterId }: ResponseOf<typeof metadata>, hasReliableEpochs: boolean): void {
     this.#views++
     this.#changes++
+    this.#clusterId = clusterId
     this.#brokers.clear()
     this.learn(brokers)
     for (const { errorCode, name, topicId, partitions } of topics) {

@@ -1,10 +1,10 @@
 /**
- * Remembers the topics that were deleted while the client used them, so that it does not create them again.
+ * Remembers the topics that the client has seen and no longer sees, so that it does not create deleted ones again.
  *
  * They would get the broker's defaults, before their owner can create them with their partitions and settings.
  */
 
-/** The oldest deletion is forgotten first. */
+/** The oldest one is forgotten first. */
 const topicsMax = 1_000
 
 type ClusterId = string | null | undefined

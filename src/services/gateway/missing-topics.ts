@@ -2,7 +2,8 @@
  * Creates a missing topic when a client of the HTTP API sends records to it or subscribes to it in a group.
  *
  * Kafka's clients do the same. Creates nothing if `auto.create.topics.enable` is false in the cluster. The cluster
- * chooses the number of partitions and replicas. Reading without a group never creates a topic.
+ * chooses the number of partitions and replicas. Reading without a group never creates a topic, and neither does a
+ * gateway that has seen it deleted.
  */
 import type { Admin } from "../../client/admin/admin.js"
 import type { TopicView } from "../../client/cluster/cluster.js"
@@ -38,7 +39,7 @@ export class MissingTopics {
       } catch (error) {
         if (!(error instanceof Problem) || error.status !== 404) throw error
         if (deadlineMs === undefined) {
-          if (!(await this.#isEnabled())) throw error
+          if (this.lookup.cluster.wasDeleted(topic) || !(await this.#isEnabled())) throw error
           deadlineMs = env.clock.monotonicMs() + creationMsMax
           await this.#create(topic)
         } else if (env.clock.monotonicMs() > deadlineMs) throw error
