@@ -42,7 +42,11 @@ export const growChart = (): Promise<string> =>
         return Object.fromEntries([...topics].map(([, name, replicas, minimum]) => [name, `${replicas}/${minimum}`]))
       }
       try {
-        const settings = { "offsets.topic.num.partitions": 2, "transaction.state.log.num.partitions": 2 }
+        const settings = {
+          "offsets.topic.num.partitions": 2,
+          "transaction.state.log.num.partitions": 2,
+          "ottla.balancer.delay.ms": 1000,
+        }
         await deploy({ replicas: 1, racks: { nodeLabel: "" }, settings })
         await shell(`ottla topic create old ${config}`)
         await write()
@@ -50,20 +54,10 @@ export const growChart = (): Promise<string> =>
         await deploy({ replicas: 3, controllers: 1 })
         await shell(`ottla topic create new ${config}`)
         await write()
-        assert.deepEqual(await copies(), {
-          old: "1/1",
-          new: "3/1",
-          __consumer_offsets: "1/1",
-          __transaction_state: "1/2",
-        })
-        // Out of the manual's order: topics with one replica stay writable.
-        await shell(`ottla config set broker min.insync.replicas=2 ${config}`)
-        await write()
-        await shell(`for topic in $(ottla topic list --internal -o name ${config}); do
-          ottla cluster reassign --topic $topic --replication-factor 3 ${config}
-        done`)
+        assert.equal((await copies()).new, "3/2")
+        const hasGrown = async () => assert.deepEqual([...new Set(Object.values(await copies()))], ["3/2"])
+        await eventually("the older topics have three replicas", hasGrown)
         const grown = await copies()
-        assert.deepEqual([...new Set(Object.values(grown))], ["3/2"])
         await shell(`ottla cluster health ${config}`)
         await nodes[2]!.stop()
         await write()

@@ -33,14 +33,8 @@ export const installChart = (): Promise<string> =>
     const own = { security: { adminSecret: "own-admin", tlsSecret: "own-tls" }, env: [{ name: "A", value: "b" }] }
     assert.match(JSON.stringify(await install(server, own)), /own-tls.*own-admin/)
     await server.helm("uninstall", "ottla", "-n", namespace)
-    for (const [replicas, minimum] of [
-      [1, 1],
-      [3, 2],
-    ]) {
-      await install(server, { replicas, controllers: 1 })
-      const copies = new RegExp(`(.*replication.factor=${replicas}\n){5}min.insync.replicas=${minimum}\n`)
-      assert.match(await settingsOf(server), copies, "the number of replicas follows the brokers")
-    }
+    await install(server, { replicas: 1, controllers: 1 })
+    assert.doesNotMatch(await settingsOf(server), /replication.factor|min.insync/, "the topics can grow with the pods")
     await checkBalancer(server)
     await checkUnknownValues(server)
     await checkSubchart(server)

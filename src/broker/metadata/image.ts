@@ -63,6 +63,8 @@ export interface PartitionImage {
   readonly directories: readonly Uuid[]
   readonly elr: readonly BrokerId[]
   readonly lastKnownElr: readonly BrokerId[]
+  /** One of `replicaChoices`. */
+  readonly replicaChoice: number
 }
 
 /** Marks a replica whose log is lost (KIP-858). Its broker reports this before the replica starts again. */

@@ -19,6 +19,7 @@ import {
 } from "./image.js"
 import { isMirrorRecord, replayMirrorRecord, withoutTopic } from "./mirrors.js"
 import type { MetadataRecord, ValueOf } from "./records.js"
+import { choiceAfter } from "./replica-choice.js"
 
 /**
  * The image after all records of a batch, which begins at `baseOffset`.
@@ -215,6 +216,7 @@ function partition(value: ValueOf<"PartitionRecord">): PartitionImage {
     directories: value.directories,
     elr: value.eligibleLeaderReplicas ?? [],
     lastKnownElr: value.lastKnownElr ?? [],
+    replicaChoice: value.replicaChoice,
   }
 }
 
@@ -224,11 +226,13 @@ function partition(value: ValueOf<"PartitionRecord">): PartitionImage {
  */
 export function changedPartition(before: PartitionImage, value: ValueOf<"PartitionChangeRecord">): PartitionImage {
   const leaderChanged = value.leader !== -2
+  const replicas = value.replicas ?? before.replicas
+  const addingReplicas = value.addingReplicas ?? before.addingReplicas
   return {
-    replicas: value.replicas ?? before.replicas,
+    replicas,
     isr: value.isr ?? before.isr,
     removingReplicas: value.removingReplicas ?? before.removingReplicas,
-    addingReplicas: value.addingReplicas ?? before.addingReplicas,
+    addingReplicas,
     leader: leaderChanged ? value.leader : before.leader,
     leaderRecoveryState: value.leaderRecoveryState === -1 ? before.leaderRecoveryState : value.leaderRecoveryState,
     leaderEpoch: leaderChanged ? before.leaderEpoch + 1 : before.leaderEpoch,
@@ -236,6 +240,7 @@ export function changedPartition(before: PartitionImage, value: ValueOf<"Partiti
     directories: value.directories ?? before.directories,
     elr: value.eligibleLeaderReplicas ?? before.elr,
     lastKnownElr: value.lastKnownElr ?? before.lastKnownElr,
+    replicaChoice: choiceAfter(before, { replicas, addingReplicas }),
   }
 }
 

@@ -31,6 +31,7 @@ test("restored partitions have no leader, and none of their numbers is used agai
   const topicId = "AAAAAAAAAAAAAAAAAAAAAQ"
   const partition = {
     ...{ topicId, partitionId: 0, replicas: [1, 2, 3], isr: [1], eligibleLeaderReplicas: [2], lastKnownElr: [3] },
+    replicaChoice: 0,
     ...{ leader: 1, leaderEpoch: 4, partitionEpoch: 9, leaderRecoveryState: 0 },
     ...{ addingReplicas: [], removingReplicas: [], directories: [] },
   }

@@ -64,6 +64,7 @@ export function partitionRecord(topicId: Uuid, partitionId: number, partition: P
       directories: [...partition.directories],
       eligibleLeaderReplicas: partition.elr.length === 0 ? null : [...partition.elr],
       lastKnownElr: partition.lastKnownElr.length === 0 ? null : [...partition.lastKnownElr],
+      replicaChoice: partition.replicaChoice,
     },
   }
 }

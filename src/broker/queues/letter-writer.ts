@@ -98,6 +98,7 @@ export class RoutingLetterWriter implements LetterWriter {
       name,
       numPartitions: -1,
       replicationFactor: Math.min(replicas, machinesIn(image()).count),
+      mayGrow: true,
       assignments: [],
       configs: Object.entries(settings).map(([setting, value]) => ({ name: setting, value })),
     }

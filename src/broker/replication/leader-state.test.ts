@@ -16,6 +16,7 @@ const image: PartitionImage = {
   directories: [zeroUuid, zeroUuid, zeroUuid],
   elr: [],
   lastKnownElr: [],
+  replicaChoice: 0,
 }
 
 class LeaderTest implements ReplicaBrokers {

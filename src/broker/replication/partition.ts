@@ -34,6 +34,7 @@ import { PartitionTransactions } from "./partition-transactions.js"
 import { laterEpochRemedy } from "./refused-leaderships.js"
 import type { Repairs } from "./repairs.js"
 import { replicatedOffsetOf } from "./replicated-offset.js"
+import { minIsrFor, settledReplicas } from "../../core/base/min-isr.js"
 
 /** What the partitions of a broker share. */
 export interface PartitionHome extends ReplicaBrokers {
@@ -372,10 +373,11 @@ export class Partition implements LogListener {
       return refusedAppend(options, Errors.NOT_LEADER_OR_FOLLOWER, `${this.name} is moving to another directory`)
     const { minInsyncReplicas } = this.#log.config
     if (options.requiredAcks === -1 && this.#leader.isUnderMinIsr(minInsyncReplicas)) {
+      const needed = minIsrFor(minInsyncReplicas, settledReplicas(this.#state))
       return refusedAppend(
         options,
         Errors.NOT_ENOUGH_REPLICAS,
-        `The size of the current ISR [${this.#state.isr.join(", ")}] is insufficient to satisfy the min.isr requirement of ${minInsyncReplicas} for partition ${this.name}`,
+        `The size of the current ISR [${this.#state.isr.join(", ")}] is insufficient to satisfy the min.isr requirement of ${needed} for partition ${this.name}`,
       )
     }
     if (options.requiredAcks === -1 && this.#leader.blockedAt === this.highWatermark)

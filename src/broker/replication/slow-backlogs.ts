@@ -7,6 +7,7 @@
 import type { BrokerId, Offset } from "../../core/base/ids.js"
 import type { Clock } from "../../core/env/env.js"
 import type { Follower, LeaderState } from "./leader-state.js"
+import { minIsrFor, type ReplicaSet, settledReplicas } from "../../core/base/min-isr.js"
 
 /** The rate is measured over this time, from samples with at least this distance. */
 const rateSpanMs = 5000
@@ -25,7 +26,7 @@ export interface Backlog {
 /** The parts of a partition that are measured. */
 export interface ShortPartition {
   readonly leadership: LeaderState | undefined
-  readonly state: { readonly isr: readonly BrokerId[]; readonly addingReplicas: readonly BrokerId[] }
+  readonly state: ReplicaSet & { readonly isr: readonly BrokerId[] }
   readonly log: { readonly highWatermark: Offset; readonly config: { readonly minInsyncReplicas: number } }
 }
 
@@ -74,7 +75,7 @@ export class SlowBacklogs {
         const [records, sent] = [Math.max(0, log.highWatermark - safeOffset), copying.byReplica.get(follower)]
         sum.records += records
         if (sent !== undefined) sum.bytes += Math.round((records * sent.bytes) / Math.max(1, sent.records))
-        sum.isNeeded ||= state.isr.length <= log.config.minInsyncReplicas
+        sum.isNeeded ||= state.isr.length <= minIsrFor(log.config.minInsyncReplicas, settledReplicas(state))
         found.set(brokerId, sum)
       }
     return [...found].map(([brokerId, sum]) => ({ brokerId, ...sum, bytesPerSecond: this.#rateOf(brokerId) }))

@@ -24,6 +24,7 @@ import {
   describeMirrorName,
   describeTopic,
   keepsJobs,
+  withDefault,
 } from "../../core/config/describe.js"
 import { groupOverrideProblem, groupOverridesConflict } from "../../core/config/group-limits.js"
 import { kafkaLetterNameProblem } from "../../core/config/kafka-letters.js"
@@ -42,11 +43,22 @@ import { activeMirrorOf } from "../metadata/mirrors.js"
 import { queuesByTopic } from "../metadata/queues.js"
 import { Errors, type ErrorCode } from "../../core/protocol/errors.js"
 import { restoreOf } from "../metadata/restored.js"
+import {
+  type GivenSetting,
+  givenSettings,
+  hasAutomaticMinimum,
+  minInsyncReplicas,
+  remember,
+  rememberedValues,
+} from "../metadata/remembered-settings.js"
+import { automaticMinIsr, minIsrFor, settledReplicas, usualReplicas } from "../../core/base/min-isr.js"
+import { automaticReplicas } from "../controller/rules/topic-assignment.js"
 
 /** Topics whose effective settings are cached. */
 export const rememberedLogConfigsMax = 1000
 /** Key for all topics without their own settings. */
 const noTopic = ""
+const defaultReplicas = "default.replication.factor"
 
 /** Only the coordinator of remote segments knows which of its records are not needed any more. */
 const keepingAll = Object.entries({ "cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1" })
@@ -54,19 +66,52 @@ const keepingAll = Object.entries({ "cleanup.policy": "delete", "retention.ms": 
 export class ConfigView {
   readonly #logConfigs = new Map<string, LogConfig>()
   #logConfigsOf: MetadataImage["configs"] | undefined
+  readonly #given: readonly GivenSetting[]
+  /** By the settings of the cluster. */
+  readonly #withRemembered = new WeakMap<ConfigValues, ConfigValues>()
 
   constructor(
     private readonly nodeId: BrokerId,
     private readonly staticValues: ConfigValues,
     private readonly image: () => MetadataImage,
-  ) {}
+  ) {
+    this.#given = givenSettings(staticValues)
+  }
+
+  /** Remembered values rank as lines of the file. */
+  #fileValues(image: MetadataImage, ofCluster: ConfigValues): ConfigValues {
+    let values = this.#withRemembered.get(ofCluster)
+    if (values === undefined) {
+      values = new Map([...this.staticValues, ...rememberedValues(image, this.staticValues)])
+      this.#withRemembered.set(ofCluster, values)
+    }
+    return values
+  }
+
+  /** The settings that this node takes from other brokers, or from an earlier start. */
+  remembered(): ConfigValues {
+    return rememberedValues(this.image(), this.staticValues)
+  }
+
+  /** The settings of the file that the cluster must still remember. */
+  unremembered(): GivenSetting[] {
+    return this.#given.filter((each) => remember(this.image(), this.nodeId, [each]).length > 0)
+  }
 
   #layers(image = this.image()): BrokerLayers {
+    const ofCluster = configOverrides(image, resourceTypes.broker, "")
     return {
       dynamicBroker: configOverrides(image, resourceTypes.broker, String(this.nodeId)),
-      dynamicDefaultBroker: configOverrides(image, resourceTypes.broker, ""),
-      static: this.staticValues,
+      dynamicDefaultBroker: ofCluster,
+      static: this.#fileValues(image, ofCluster),
     }
+  }
+
+  /** As `#layers`, but a `min.insync.replicas` that nobody has set has the value `minIsr`. */
+  #layersWith(minIsr: number, image = this.image()): BrokerLayers {
+    const layers = this.#layers(image)
+    if (!hasAutomaticMinimum(image)) return layers
+    return { ...layers, dynamicDefaultBroker: new Map(layers.dynamicDefaultBroker).set(minInsyncReplicas, `${minIsr}`) }
   }
 
   /** Returns the same object for equal settings, because thousands of partitions share it. */
@@ -80,7 +125,8 @@ export class ConfigView {
     const overrides = topic === "__remote_log_metadata" ? new Map([...own, ...keepingAll]) : own
     const key = overrides.size === 0 ? noTopic : topic
     let config = this.#logConfigs.get(key)
-    if (config === undefined) this.#logConfigs.set(key, (config = logConfigOf(this.#layers(), overrides)))
+    if (config === undefined)
+      this.#logConfigs.set(key, (config = logConfigOf(this.#layersWith(automaticMinIsr), overrides)))
     return config
   }
 
@@ -89,7 +135,10 @@ export class ConfigView {
     const layers = this.#layers(image)
     const overrides = configOverrides(image, resourceTypes.topic, topic)
     return {
-      minInsyncReplicas: Number(topicConfigText(layers, overrides, "min.insync.replicas")),
+      minInsyncReplicas:
+        hasAutomaticMinimum(image) && !overrides.has(minInsyncReplicas)
+          ? automaticMinIsr
+          : Number(topicConfigText(layers, overrides, minInsyncReplicas)),
       uncleanLeaderElectionEnable: topicConfigText(layers, overrides, "unclean.leader.election.enable") === "true",
       survivesCrash: topicConfigText(layers, overrides, "ottla.flush.policy") === "flush",
       hasOtherCopy:
@@ -106,7 +155,9 @@ export class ConfigView {
 
   /** Settings of the node's file that have no effect. */
   overruled(): string[] {
-    return overruledSettings(this.#layers()).map((each) => overruledText(each, this.nodeId))
+    return overruledSettings({ ...this.#layers(), static: this.staticValues }).map((each) =>
+      overruledText(each, this.nodeId),
+    )
   }
 
   brokerText(name: string): string | null | undefined {
@@ -122,25 +173,33 @@ export class ConfigView {
     return Number(brokerConfigText(this.#layers(image), name))
   }
 
-  /** The value of a broker setting that is set, or else the lower one of its default and `max`. */
-  givenOrAtMost(name: string, max: number): number {
+  /** Undefined: the broker setting has its default. */
+  givenNumber(name: string): number | undefined {
     const isGiven = Object.values(this.#layers()).some((values: ConfigValues) => values.has(name))
-    return Math.min(this.brokerNumber(name), isGiven ? Infinity : max)
+    return isGiven ? this.brokerNumber(name) : undefined
   }
 
-  /** The settings of a resource. `topicOverrides` replaces the settings of a topic that is being created. */
+  /** The value of a broker setting that is set, or else the lower one of its default and `max`. */
+  givenOrAtMost(name: string, max: number): number {
+    return this.givenNumber(name) ?? Math.min(this.brokerNumber(name), max)
+  }
+
+  /** The settings of a resource. The options describe a topic that is being created. */
   describe(
     resourceType: number,
     resourceName: string,
-    options: { topicOverrides?: ConfigValues } = {},
+    options: { topicOverrides?: ConfigValues; replicas?: number } = {},
   ): DescribedConfig[] {
-    const layers = this.#layers()
+    const replicas = options.replicas ?? this.#replicasOf(resourceType, resourceName)
+    const layers = this.#layersWith(minIsrFor(automaticMinIsr, replicas))
     const overrides = options.topicOverrides ?? configOverrides(this.image(), resourceType, resourceName)
     switch (resourceType) {
       case resourceTypes.topic:
         return [...describeTopic(layers, overrides), ...this.#statesOf(resourceName)]
       case resourceTypes.broker:
-        return resourceName === "" ? describeClusterDefault(layers) : describeBroker(layers)
+        return resourceName === ""
+          ? describeClusterDefault(layers)
+          : withDefault(describeBroker(layers), defaultReplicas, `${replicas}`)
       case resourceTypes.group: {
         const copied = copiedTopicsOf(this.image(), resourceName)
         const states = copied === undefined ? [] : [describeCopiedTopics(copiedTopicsSetting, copied)]
@@ -151,6 +210,13 @@ export class ConfigView {
       default:
         return []
     }
+  }
+
+  /** The fewest replicas of a topic's partitions. For other resources, those of a new topic. */
+  #replicasOf(resourceType: number, name: string): number {
+    const topic = resourceType === resourceTypes.topic ? this.image().topics.get(name) : undefined
+    if (topic === undefined) return this.givenNumber(defaultReplicas) ?? automaticReplicas(this.image())
+    return topic.partitions.reduce((fewest, each) => Math.min(fewest, settledReplicas(each)), usualReplicas)
   }
 
   #statesOf(name: string): DescribedConfig[] {

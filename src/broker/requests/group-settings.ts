@@ -31,11 +31,15 @@ export function groupSettings(config: ServerConfig, configs: ConfigView, image: 
     maxSessionTimeoutMs: config.int("group.max.session.timeout.ms"),
     initialRebalanceDelayMs: config.int("group.initial.rebalance.delay.ms"),
     offsetMetadataMaxBytes: config.int("offset.metadata.max.bytes"),
-    offsetsRetentionMs: config.int("offsets.retention.minutes") * minuteMs,
+    get offsetsRetentionMs() {
+      return configs.brokerNumber("offsets.retention.minutes") * minuteMs
+    },
     // A retention that an operator has set holds for all groups.
-    emptyGroupsMax: config.values.has("offsets.retention.minutes")
-      ? Number.POSITIVE_INFINITY
-      : Math.ceil(emptyGroupsMax / config.int("offsets.topic.num.partitions")),
+    get emptyGroupsMax() {
+      return configs.givenNumber("offsets.retention.minutes") !== undefined
+        ? Number.POSITIVE_INFINITY
+        : Math.ceil(emptyGroupsMax / config.int("offsets.topic.num.partitions"))
+    },
     writeTimeoutMs: config.int("offsets.commit.timeout.ms"),
     consumerMaxSize: config.int("group.consumer.max.size"),
     consumerAssignors: config.list("group.consumer.assignors"),

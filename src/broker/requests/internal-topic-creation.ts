@@ -14,6 +14,7 @@ import type { Env } from "../../core/env/env.js"
 import type { MetadataImage } from "../metadata/image.js"
 import type { TopicCreation, TopicToCreate } from "./topic-creation.js"
 import { errorName } from "../../core/protocol/errors.js"
+import { hasAutomaticMinimum, minInsyncReplicas } from "../metadata/remembered-settings.js"
 
 export interface InternalTopicSettings {
   readonly numPartitions: number
@@ -21,6 +22,8 @@ export interface InternalTopicSettings {
   /** The factor is not set explicitly, so fewer replicas are better than no coordinator. */
   readonly replicationFactorIsDefault: boolean
   readonly configs: Readonly<Record<string, string>>
+  /** Nobody has set the `min.insync.replicas` in `configs`, so a minimum that follows the replicas replaces it. */
+  readonly minimumIsDefault?: boolean
 }
 
 export interface InternalTopicCreationOptions {
@@ -99,12 +102,16 @@ export class InternalTopicCreation {
 
   async #create(name: string, settings: InternalTopicSettings, replicationFactor: number): Promise<void> {
     const { numPartitions, configs } = settings
+    const inheritsMinimum = settings.minimumIsDefault === true && hasAutomaticMinimum(this.options.image())
     const topic: TopicToCreate = {
       name,
       numPartitions,
       replicationFactor,
+      mayGrow: settings.replicationFactorIsDefault,
       assignments: [],
-      configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
+      configs: Object.entries(configs)
+        .filter(([key]) => key !== minInsyncReplicas || !inheritsMinimum)
+        .map(([key, value]) => ({ name: key, value })),
     }
     const failure = (await this.options.topics.create([topic])).get(name)
     if (failure === undefined) return

@@ -23,11 +23,21 @@ export interface NewTopic {
   readonly name: string
   /** Default: the controller's `num.partitions`. */
   readonly partitions?: number | undefined
-  /** Default: the controller's `default.replication.factor`. */
+  /** Default: the controller's `default.replication.factor`, or with Ottla one on each machine, up to three. */
   readonly replicationFactor?: number | undefined
   /** Brokers of each partition, with the preferred leader first. Replaces `partitions` and `replicationFactor`. */
   readonly assignments?: readonly (readonly number[])[]
   readonly configs?: Readonly<Record<string, string>>
+}
+
+/**
+ * The key of a field of new topics that is not exported from the package. Nobody has chosen their number of replicas,
+ * so Ottla's brokers may give them more, now or later.
+ */
+export const mayGrow: unique symbol = Symbol.for("ottla.mayGrow")
+
+export interface GrowingTopic extends NewTopic {
+  readonly [mayGrow]?: boolean
 }
 
 export interface CreatedTopic {
@@ -94,7 +104,7 @@ const ignoredFields: readonly (keyof ListedTopic | "codecs")[] = [
 
 export async function createTopics(
   routing: Routing,
-  topics: readonly NewTopic[],
+  topics: readonly GrowingTopic[],
   { validateOnly = false, ...options }: ValidateOptions = {},
 ): Promise<Result<{ readonly name: string }, CreatedTopic>[]> {
   for (const topic of topics) refuseUnknownOptions("a new topic", topic, optionNames.newTopic, ignoredFields)
@@ -106,13 +116,19 @@ export async function createTopics(
       createTopicsApi,
       {
         requestId,
-        topics: batch.map(({ name, partitions, replicationFactor, assignments = [], configs = {} }) => ({
-          name,
-          numPartitions: assignments.length > 0 ? -1 : (partitions ?? -1),
-          replicationFactor: assignments.length > 0 ? -1 : (replicationFactor ?? -1),
-          assignments: assignments.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds: [...brokerIds] })),
-          configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
-        })),
+        topics: batch.map(
+          ({ name, partitions, replicationFactor, assignments = [], configs = {}, [mayGrow]: grows = false }) => ({
+            name,
+            numPartitions: assignments.length > 0 ? -1 : (partitions ?? -1),
+            replicationFactor: assignments.length > 0 ? -1 : (replicationFactor ?? -1),
+            assignments: assignments.map((brokerIds, partitionIndex) => ({
+              partitionIndex,
+              brokerIds: [...brokerIds],
+            })),
+            configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
+            mayGrow: grows,
+          }),
+        ),
         timeoutMs: routing.leftMs(call),
         validateOnly,
       },

@@ -2,7 +2,7 @@
 import { letterTopicFor, type TopicDurability, weaknesses } from "../../core/config/letter-topics.js"
 import type { Env } from "../../core/env/env.js"
 import type { Admin } from "../admin/admin.js"
-import type { NewTopic } from "../admin/topics.js"
+import { type GrowingTopic, mayGrow, type NewTopic } from "../admin/topics.js"
 import { aboutOption, ClientError } from "../errors.js"
 
 /**
@@ -38,7 +38,8 @@ export async function createTopicFor(
   const replicationFactor = replicas > 0 ? replicas : undefined
   const configs = { ...settings, ...topic.configs }
   // Hosted clusters allow only some settings, and a source has more replicas while it moves.
-  const choices: NewTopic[] = [{ ...topic, replicationFactor, configs }, { ...topic, replicationFactor }, topic]
+  const replicated: GrowingTopic = { ...topic, replicationFactor, [mayGrow]: true }
+  const choices: NewTopic[] = [{ ...replicated, configs }, replicated, topic]
   let error: ClientError | undefined
   for (const choice of choices) {
     error = (await admin.createTopics([choice], { signal }))[0]!.error

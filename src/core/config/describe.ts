@@ -135,6 +135,14 @@ export function describeBroker(layers: BrokerLayers, names: readonly string[] | 
     )
 }
 
+/** Replaces the default of a setting by a value that depends on the cluster. */
+export const withDefault = (entries: readonly DescribedConfig[], name: string, value: string): DescribedConfig[] =>
+  entries.map((each) =>
+    each.name === name && each.source === configSources.default
+      ? { ...each, value, synonyms: [{ name, value, source: each.source }] }
+      : each,
+  )
+
 /** The cluster-wide values that are set, which Kafka returns for BROKER with an empty name. */
 export function describeClusterDefault(
   layers: BrokerLayers,

@@ -61,6 +61,8 @@ export function letterTopicFor(sources: readonly TopicDurability[]): TopicDurabi
   const { replicas, settings: found } = strongest(sources)
   // The letters of many partitions come together in few, so a limit of bytes would delete them early.
   const settings: Record<string, string> = { ...found, "cleanup.policy": "delete", "retention.bytes": "-1" }
+  // Without a value of its own, the topic gets a higher minimum when it gets more replicas.
+  if (found["min.insync.replicas"] === "1") delete settings["min.insync.replicas"]
   if (limit(found["retention.ms"] ?? "-1") < letterRetentionMsMin)
     settings["retention.ms"] = String(letterRetentionMsMin)
   if (sizeSetting in found)

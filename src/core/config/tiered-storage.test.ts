@@ -45,7 +45,13 @@ test("the settings of Aiven's plugin select the bucket", () => {
     cacheBytes: 2 ** 30,
     cachePath: "/cache",
     deleteDelayMs: 600_000,
-    metadataTopic: { partitions: 50, replicationFactor: 1, replicationFactorIsDefault: false, minIsr: 2 },
+    metadataTopic: {
+      partitions: 50,
+      replicationFactor: 1,
+      replicationFactorIsDefault: false,
+      minIsr: 2,
+      minIsrIsDefault: true,
+    },
   })
 })
 

@@ -18,6 +18,7 @@ export interface TieredStorageConfig {
     readonly partitions: number
     readonly replicationFactor: number
     readonly replicationFactorIsDefault: boolean
+    readonly minIsrIsDefault: boolean
     readonly minIsr: number
   }
 }
@@ -69,6 +70,7 @@ export function resolveTieredStorage(
         replicationFactor: config.int(`${metadataTopic}replication.factor`),
         replicationFactorIsDefault: !config.values.has(`${metadataTopic}replication.factor`),
         minIsr: config.int(`${metadataTopic}min.isr`),
+        minIsrIsDefault: !config.values.has(`${metadataTopic}min.isr`),
       },
     }
   )

@@ -21,6 +21,7 @@ export const conditionKinds = [
   "clocks",
   "leaderships",
   "balancer",
+  "few-replicas",
   "backup",
   "queue-retention",
   "compaction",

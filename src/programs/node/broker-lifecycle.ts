@@ -15,6 +15,7 @@ import { brokerHeartbeat } from "../../core/protocol/messages/broker-heartbeat.j
 import { brokerRegistration } from "../../core/protocol/messages/broker-registration.js"
 import type { ControllerChannel } from "../../broker/requests/controller-channel.js"
 import type { BrokerFaults } from "./broker-faults.js"
+import { type GivenSetting } from "../../broker/metadata/remembered-settings.js"
 
 /** The controller refuses this broker, and repeating the request would not help. */
 export class RegistrationRefused extends Error {
@@ -37,6 +38,8 @@ export interface BrokerLifecycleOptions {
   readonly offlineDirectories: () => readonly Uuid[]
   /** Null: the controller does not support them, or the metadata does not show that yet. */
   readonly cordonedDirectories: () => readonly Uuid[] | null
+  /** Settings of the file that the cluster must remember. Empty: it does already. */
+  readonly givenSettings?: () => GivenSetting[]
   readonly faults: BrokerFaults
   /** The controller has registered this process. The broker epoch is not used before this resolves. */
   readonly onRegistered: (brokerEpoch: number) => Promise<void>
@@ -314,6 +317,7 @@ export class BrokerLifecycle {
       wantShutDown: this.#wantsShutDown,
       offlineLogDirs: [...offlineDirectories()],
       cordonedLogDirs: cordoned && [...cordoned],
+      givenSettings: this.options.givenSettings?.() ?? [],
       ...report,
       commitWaits,
       unreachableBrokers,

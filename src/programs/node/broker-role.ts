@@ -203,6 +203,7 @@ export class BrokerRole {
       skippedMs: options.skippedMs,
       metadataOffset: () => this.#metadata.image.offset,
       offlineDirectories: () => logs.failedDirectoryIds(),
+      givenSettings: () => configs.unremembered(),
       cordonedDirectories: () =>
         supportsCordons(node.image()) ? logs.cordonedDirectories().map(({ directoryId }) => directoryId) : null,
       faults: this.faults,

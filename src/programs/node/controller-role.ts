@@ -25,6 +25,7 @@ import { type RequestDispatch, requestDispatch } from "../../broker/requests/req
 import type { ControllerServices, NodeServices, RequestConnection } from "../../broker/requests/services.js"
 import { anonymous, type Identity } from "../../core/security/identity.js"
 import { handOverStallMs } from "./broker-faults.js"
+import { clusterSetting, isMinimumGiven, minInsyncReplicas } from "../../broker/metadata/remembered-settings.js"
 
 export interface ControllerRoleOptions {
   readonly config: ServerConfig
@@ -101,7 +102,7 @@ export class ControllerRole {
       ownIncarnationId: options.incarnationId,
       topicDefaults: () => ({
         numPartitions: node.configs.brokerNumber("num.partitions"),
-        replicationFactor: node.configs.brokerNumber("default.replication.factor"),
+        replicationFactor: node.configs.givenNumber("default.replication.factor"),
         configProblem: (name, value) => configProblem(resourceTypes.topic, name, value ?? ""),
         configConflict: (configs) => node.configs.rules.conflict(resourceTypes.topic, configs, new Map()),
         ignoresCase: options.ignoresCase,
@@ -158,15 +159,8 @@ export class ControllerRole {
         bootstrapFeatures.map((value): MetadataRecord => ({ type: "FeatureLevelRecord", value: { ...value } }))),
       ...this.options.initialUsers,
       // Set for the whole cluster from the start, as in Kafka with eligible leader replicas (KIP-966).
-      {
-        type: "ConfigRecord",
-        value: {
-          resourceType: resourceTypes.broker,
-          resourceName: "",
-          name: "min.insync.replicas",
-          value: config.values.get("min.insync.replicas") ?? "1",
-        },
-      },
+      clusterSetting(minInsyncReplicas, config.values.get(minInsyncReplicas) ?? "1"),
+      clusterSetting(isMinimumGiven, String(config.values.has(minInsyncReplicas))),
     ]
   }
 }

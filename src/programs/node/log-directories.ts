@@ -60,8 +60,8 @@ export async function openDirectories(
 }
 
 /** `keyBytesMax` lowers only the default. */
-export const cleanerSettingsOf = (config: ServerConfig, configs: ConfigView, keyBytesMax: number): CleanerSettings => ({
-  isEnabled: config.bool("log.cleaner.enable"),
+export const cleanerSettingsOf = (configs: ConfigView, keyBytesMax: number): CleanerSettings => ({
+  isEnabled: configs.brokerText("log.cleaner.enable")?.trim().toLowerCase() === "true",
   backoffMs: configs.brokerNumber("log.cleaner.backoff.ms"),
   keyBytesMax: configs.givenOrAtMost("log.cleaner.dedupe.buffer.size", keyBytesMax),
   keyLoadFactor: configs.brokerNumber("log.cleaner.io.buffer.load.factor"),

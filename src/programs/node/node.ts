@@ -342,7 +342,7 @@ export class Node {
         queuesOf: (topic) => keepingQueues(node!.#known.head).get(topic) ?? letterOwners(node!.#known.head, topic),
         topicNameOf: (topicId) => topicById(node!.#known.head, topicId)?.name,
         topicOf: (name) => knownTopic(node!.#known.head, name),
-        cleanerSettings: () => cleanerSettingsOf(config, node!.#configs, sizes.cleanerBytes),
+        cleanerSettings: () => cleanerSettingsOf(node!.#configs, sizes.cleanerBytes),
         producerIdExpirationMs: () => node!.#configs.brokerNumber("producer.id.expiration.ms"),
         // The logs are opened before the quorum reports what is committed.
         recoveriesPerDirectory: () =>
@@ -576,6 +576,8 @@ export class Node {
     if (this.#hasLoggedSettings || !this.#isReady || this.#machine.committed.offset < 0) return
     this.#hasLoggedSettings = true
     for (const text of this.#configs.overruled()) this.env.log.log("warn", text)
+    for (const [name, value] of this.#configs.remembered())
+      this.env.log.log("info", `${name}=${value} is not in this node's settings, but the cluster remembers it`)
   }
 
   /**

@@ -161,7 +161,7 @@ export class TestCluster {
     if (!isAlone) listeners.push(`CONTROLLER://${machine.address}:${controllerPort}`)
     return {
       ...testSettings,
-      ...(isAlone ? aloneSettings : { "controller.quorum.voters": voters, "default.replication.factor": "3" }),
+      ...(isAlone ? aloneSettings : { "controller.quorum.voters": voters }),
       "node.id": String(id),
       listeners: listeners.join(","),
       "advertised.listeners": [`${name}://${host}:${clientPort}`, ...internal].join(","),

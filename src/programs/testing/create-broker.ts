@@ -31,6 +31,7 @@ import { ignoredSettings, type TestSettings, textsOf } from "./settings.js"
 import { putObjects } from "./stored-objects.js"
 import { type PortTls, TcpPort } from "./tcp-port.js"
 import { type OptionNames, refuseUnknownOptions } from "../../client/options/unknown-options.js"
+import { loadBalancer } from "../node/parts/balancer.js"
 
 export interface BrokerOptions extends SecurityOptions {
   /**
@@ -84,6 +85,8 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
     }),
     onRefused: (reason) => cluster.observer.env.log.log("warn", "a TLS handshake has failed", { reason }),
   }
+  // An import would complete outside the simulated time.
+  if ((options.brokers ?? 1) > 1) await loadBalancer()
   const openRegistry = options.registry ? await (await import("./registry.js")).loadRegistry() : undefined
   const hasRealWork = storage !== "memory" || port !== false || hasHttp
   const wallMs = state?.wallMs ?? options.now?.getTime() ?? real.wallMs()

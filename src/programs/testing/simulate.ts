@@ -27,6 +27,7 @@ import { type Misfortune, WorldFaults } from "./world-faults.js"
 import { worldGlobals } from "./world-globals.js"
 import type { Renewable } from "../../client/options/renewable.js"
 import { refuseUnknownOptions } from "../../client/options/unknown-options.js"
+import { loadBalancer } from "../node/parts/balancer.js"
 
 export interface SimulateOptions {
   /** Number of seeds, beginning with 1 or `seed`. Default: 100; with `minutes`, as many as there is time for. */
@@ -115,6 +116,8 @@ export async function simulate(
     throw new ConfigError(
       "simulate: this runtime is not supported, because its promises cannot be run in turns; use a current version of Node.js",
     )
+  // An import would complete outside the simulated time.
+  if (uses.brokers > 1) await loadBalancer()
   const openRegistry = options.registry ? await (await import("./registry.js")).loadRegistry() : undefined
   let done = 0
   for (; done < count && (done === 0 || real.monotonicMs() < endMs); done++) {

@@ -18,7 +18,7 @@ test("copies get the number of replicas that the brokers set, also if their cont
     }
   }))
 
-test("a copy gets one replica on each machine, if there are too few for the number of its original", () =>
+test("a copy is left to Ottla's default if its original has no more replicas than that can give", () =>
   inClusterWorld([1, 2], async (t) => {
     const starts = [1, 2].flatMap((id) => {
       const settings = { "controller.quorum.voters": t.voters([1, 2]), "ottla.machine.id": `machine-${id}` }
@@ -27,5 +27,5 @@ test("a copy gets one replica on each machine, if there are too few for the numb
     await Promise.all(starts)
     await using client = new ClientCore(t.clients.env, { bootstrap: `${t.addressOf(1)}:${clientPort}` })
     const originals = [2, 3, 5].map((replicationFactor) => ({ name: `of-${replicationFactor}`, replicationFactor }))
-    assert.deepEqual([...(await replicaCounts(client.admin(), originals, undefined)).values()], [2, 2, 2])
+    assert.deepEqual([...(await replicaCounts(client.admin(), originals, undefined)).values()], [])
   }))

@@ -11,7 +11,7 @@ export interface Original {
 
 /**
  * Returns the numbers by name. A topic without one gets the destination's default. If neither the mirror nor the
- * destination sets a number, a copy gets as many replicas as its original, or one on each machine.
+ * destination sets a number, a copy gets at least as many replicas as its original, or one on each machine.
  * `given`: the value of `mirror.replication.factor`.
  */
 export async function replicaCounts(
@@ -29,13 +29,12 @@ export async function replicaCounts(
   if (setting === undefined) return new Map()
   // Without a number, CreateTopics takes the controller's setting, and a separate controller may have another one.
   if (!setting.isDefault) return new Map(originals.map(({ name }) => [name, Number(setting.value ?? -1)]))
-  return mostAccepted(
-    destination,
-    originals.map(({ name, replicationFactor }) => ({
-      name,
-      replicationFactor: Math.min(replicationFactor, brokers.length),
-    })),
-  )
+  const wanted = originals.map(({ name, replicationFactor }) => ({
+    name,
+    replicationFactor: Math.min(replicationFactor, brokers.length),
+  }))
+  // With Ottla's default, a copy also gets more replicas when machines join.
+  return new Map([...(await mostAccepted(destination, wanted))].filter(([, count]) => count > Number(setting.value)))
 }
 
 /**

@@ -4,6 +4,7 @@ import { ClientError } from "../../client/errors.js"
 import type { Lookup } from "../../client/cluster/lookup.js"
 import type { Env } from "../../core/env/env.js"
 import { errors } from "./errors.js"
+import { type GrowingTopic, mayGrow } from "../../client/admin/topics.js"
 
 export const defaultTopic = "_schemas"
 /** The group in which Confluent's registry and Karapace elect their writer, by default. */
@@ -51,7 +52,8 @@ export async function prepareTopic(
 async function create(admin: Admin, name: string): Promise<void> {
   for (const replicationFactor of replicationFactors) {
     const configs = { "cleanup.policy": "compact" }
-    const [created] = await admin.createTopics([{ name, partitions: 1, replicationFactor, configs }])
+    const topic: GrowingTopic = { name, partitions: 1, replicationFactor, configs, [mayGrow]: true }
+    const [created] = await admin.createTopics([topic])
     const error = created?.error
     if (error === undefined || error.code === "TOPIC_ALREADY_EXISTS") return
     if (error.code !== "INVALID_REPLICATION_FACTOR" || replicationFactor === 1) throw error

@@ -4,8 +4,6 @@
 {{- range until (include "ottla.controllers" . | int) }}
 {{- $voters = append $voters (printf "%d@%s-%d.%s:9093" . $name . $domain) }}
 {{- end }}
-{{- /* A pod has at most one replica of a partition. With no pods the cluster is only stopped. */}}
-{{- $replicas := min 3 (.Values.replicas | default (len $voters)) }}
 {{- $protocols := dict "CLIENT" "PLAINTEXT" "BROKER" "PLAINTEXT" "CONTROLLER" "PLAINTEXT" }}
 {{- if .Values.security.enabled }}
 {{- $protocols = dict "CLIENT" "SASL_SSL" "BROKER" "SSL" "CONTROLLER" "SSL" }}
@@ -38,12 +36,6 @@ data:
     {{- if ne (include "ottla.brokersPerPod" .) "1" }}
     ottla.node.brokers={{ include "ottla.brokersPerPod" . }}
     {{- end }}
-    default.replication.factor={{ $replicas }}
-    offsets.topic.replication.factor={{ $replicas }}
-    transaction.state.log.replication.factor={{ $replicas }}
-    share.coordinator.state.topic.replication.factor={{ $replicas }}
-    rlmm.config.remote.log.metadata.topic.replication.factor={{ $replicas }}
-    min.insync.replicas={{ max 1 (sub $replicas 1) }}
     {{- if and $balances (not (hasKey $settings "ottla.balancer.enable")) }}
     ottla.balancer.enable=true
     {{- end }}

@@ -17,6 +17,7 @@ import { settingsStoreProblem } from "./object-store.js"
 import { type Failure, failure, type Outcome } from "./outcome.js"
 import { stateTopicProblem, type StateTopicRules } from "./state-topics.js"
 import { invalidTopicName } from "./topics.js"
+import { isMinimumGiven, minInsyncReplicas, rememberedPrefix } from "../../metadata/remembered-settings.js"
 
 export interface ConfigResource {
   readonly resourceType: number
@@ -168,8 +169,9 @@ export function alterConfigs(
         changes.set(name, value)
       }
       for (const name of configOverrides(image, resource.resourceType, resource.resourceName).keys()) {
-        // A tool that does not know queues must not end one.
-        if (!changes.has(name) && !name.startsWith(queueSettingPrefix)) changes.set(name, null)
+        // A tool that does not know queues must not end one, and no tool sees what the cluster remembers.
+        if (!changes.has(name) && !name.startsWith(queueSettingPrefix) && !name.startsWith(rememberedPrefix))
+          changes.set(name, null)
       }
       return { ok: changes }
     },
@@ -219,14 +221,12 @@ function brokerChangeFailure(
       )
 }
 
-export const minInsyncReplicas = "min.insync.replicas"
-
 /** The ELR records that follow from changes of the minimum. */
-function elrRecords(image: MetadataImage, records: readonly MetadataRecord[]): MetadataRecord[] {
+export function elrRecords(image: MetadataImage, records: readonly MetadataRecord[]): MetadataRecord[] {
   if ((image.features.get(elrFeature) ?? 0) < 1) return []
   const topics = new Set<string>()
   for (const record of records) {
-    if (record.type !== "ConfigRecord" || record.value.name !== minInsyncReplicas) continue
+    if (record.type !== "ConfigRecord" || ![minInsyncReplicas, isMinimumGiven].includes(record.value.name)) continue
     if (record.value.resourceType === resourceTypes.broker) return clearElr(image, "all")
     if (record.value.resourceType === resourceTypes.topic) topics.add(record.value.resourceName)
   }
@@ -273,6 +273,8 @@ function each<Resource extends ConfigResource>(
       stateTopicProblem(image, resource, values, rules) ??
       settingsStoreProblem(image, resource.resourceType, values, overrides)
     if (conflict !== undefined) return failure(Errors.INVALID_CONFIG, conflict)
+    const isCluster = resource.resourceType === resourceTypes.broker && resource.resourceName === ""
+    if (isCluster && changes.ok.has(minInsyncReplicas)) changes.ok.set(isMinimumGiven, "true")
     for (const [name, value] of changes.ok) {
       if ((overrides.get(name) ?? null) === value) continue
       const { resourceType, resourceName } = resource

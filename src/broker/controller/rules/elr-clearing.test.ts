@@ -35,7 +35,7 @@ test("another minimum of a topic clears its eligible leaders, and another minimu
   assert.deepEqual([one.state("a"), one.state("b")], ["1@0 isr 1", "1@0 isr 1 elr 2"])
   assert.equal(one.partition("a").partitionEpoch, epoch + 1)
   const all = cluster()
-  assert.deepEqual(setMinimum(all, 4, ""), ["ConfigRecord", "ClearElrRecord"])
+  assert.deepEqual(setMinimum(all, 4, ""), ["ConfigRecord", "ConfigRecord", "ClearElrRecord"])
   assert.deepEqual([all.state("a"), all.state("b")], ["1@0 isr 1", "1@0 isr 1"])
   // No eligible leaders are left to clear.
   assert.deepEqual(setMinimum(all, 4, "", "2"), ["ConfigRecord"])
@@ -52,6 +52,6 @@ test("a partition without a leader keeps them, because no other broker can lead 
   t.start([3])
   t.topic("d", [[3, 1]], { minInsyncReplicas: 2 })
   const before = t.state("a")
-  assert.deepEqual(setMinimum(t, 4, ""), ["ConfigRecord"])
+  assert.deepEqual(setMinimum(t, 4, ""), ["ConfigRecord", "ConfigRecord"])
   assert.equal(t.state("a"), before)
 })

@@ -8,7 +8,7 @@ import { configOverrides, type MetadataImage, resourceTypes } from "../../metada
 import type { MetadataRecord } from "../../metadata/records.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { elrFeature } from "./controller-view.js"
-import { minInsyncReplicas } from "./configs.js"
+import { minInsyncReplicas } from "../../metadata/remembered-settings.js"
 import { type Failure, failure } from "./outcome.js"
 
 export interface SupportedFeature {

@@ -19,6 +19,8 @@ import {
   unfenceBroker,
 } from "./broker-changes.js"
 import type { ControllerView } from "./controller-view.js"
+import { remember } from "../../metadata/remembered-settings.js"
+import { elrRecords } from "./configs.js"
 
 export type HeartbeatRequest = RequestOf<typeof brokerHeartbeat>
 
@@ -80,6 +82,10 @@ export function onHeartbeat(
   }
   const state = nextState(current, wishes, view.index.leads(brokerId).size > 0, context)
   const result = { state, isCaughtUp }
+  const remembered = remember(view.image, brokerId, request.givenSettings)
+  // A broker that starts leads nothing before the cluster has its minimum. It is unfenced by its next heartbeat.
+  if (remembered.length > 0 && !wishes.wantShutDown && !wishes.wantFence)
+    return { records: [...remembered, ...elrRecords(view.image, remembered)], result: { state: current, isCaughtUp } }
   const cordons = request.cordonedLogDirs === null ? [] : cordonDirectories(view, brokerId, request.cordonedLogDirs)
   if (state === "unfenced" && state !== current)
     return { records: [...cordons, ...unfenceBroker(view, brokerId)], result }

@@ -17,6 +17,8 @@ import { failure, type Outcome } from "./outcome.js"
 import type { ReplicaLoad } from "./replica-load.js"
 import { placeReplicas } from "./replica-placer.js"
 import type { CreatableTopic, TopicDefaults } from "./topics.js"
+import { usualReplicas } from "../../../core/base/min-isr.js"
+import { replicaChoices } from "../../metadata/replica-choice.js"
 
 /** Partitions that one request may create (Kafka's MAX_PARTITIONS_PER_BATCH). */
 export const partitionsPerRequestMax = 10_000
@@ -100,12 +102,44 @@ export function automaticAssignment(
     return failure(Errors.INVALID_PARTITIONS, "Number of partitions was set to an invalid non-positive value.")
   }
   const numPartitions = topic.numPartitions === -1 ? defaults.numPartitions : topic.numPartitions
-  const replicationFactor = topic.replicationFactor === -1 ? defaults.replicationFactor : topic.replicationFactor
   // Checked before placing: a request may ask for two billion partitions.
   if (numPartitions > partitionsPerRequestMax) {
     return failure(Errors.POLICY_VIOLATION, "Excessively large number of partitions per request.")
   }
-  return place(image, 0, numPartitions, replicationFactor, defaults, load)
+  if (!isLeftToCluster(topic, defaults)) {
+    const factor = topic.replicationFactor === -1 ? defaults.replicationFactor! : topic.replicationFactor
+    return place(image, 0, numPartitions, factor, defaults, load)
+  }
+  const whole = withStoppedBrokers(image)
+  return place(whole, 0, numPartitions, Math.max(topic.replicationFactor, automaticReplicas(image)), defaults, load)
+}
+
+const isLeftToCluster = ({ replicationFactor, mayGrow }: CreatableTopic, defaults: TopicDefaults): boolean =>
+  defaults.replicationFactor === undefined && (replicationFactor === -1 || mayGrow === true)
+
+/** Returns the number of replicas of a topic for which nobody has chosen one. */
+export const automaticReplicas = (image: MetadataImage): number =>
+  Math.min(usualReplicas, Math.max(1, usableOf(withStoppedBrokers(image)).machines))
+
+/** A broker that is stopping counts as stopped, so that a topic that is created during a restart gets all replicas. */
+function withStoppedBrokers(image: MetadataImage): MetadataImage {
+  if (![...image.brokers.values()].some(isLeaving)) return image
+  const brokers = [...image.brokers].map(
+    ([id, each]) => [id, isLeaving(each) ? { ...each, fenced: true } : each] as const,
+  )
+  return { ...image, brokers: new Map(brokers) }
+}
+
+/** Returns why a new topic has only `count` replicas. */
+export function replicaChoiceOf(
+  image: MetadataImage,
+  topic: CreatableTopic,
+  defaults: TopicDefaults,
+  count: number,
+): number {
+  if (count >= usualReplicas) return replicaChoices.unknown
+  const mayGrow = topic.assignments.length === 0 && (topic.mayGrow === true || isLeftToCluster(topic, defaults))
+  return mayGrow && count >= automaticReplicas(image) ? replicaChoices.grows : replicaChoices.given
 }
 
 /** The brokers that can get new replicas. */
@@ -174,6 +208,7 @@ export function newPartition(
   topicId: Uuid,
   partitionId: number,
   replicas: readonly BrokerId[],
+  replicaChoice: number,
 ): MetadataRecord {
   const isr = replicas.filter((id) => isActive(image, id))
   return {
@@ -192,6 +227,7 @@ export function newPartition(
       directories: replicas.map((id) => (image.brokers.has(id) ? directoryFor(image, id) : zeroUuid)),
       eligibleLeaderReplicas: null,
       lastKnownElr: null,
+      replicaChoice,
     },
   }
 }

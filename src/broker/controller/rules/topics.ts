@@ -33,6 +33,7 @@ import {
   noLeaderProblem,
   partitionsPerRequestMax,
   place,
+  replicaChoiceOf,
 } from "./topic-assignment.js"
 import { restoreOf } from "../../metadata/restored.js"
 
@@ -44,7 +45,8 @@ const throttled = failure(Errors.THROTTLING_QUOTA_EXCEEDED, "The throttling quot
 /** What decisions about topics need besides the image. */
 export interface TopicDefaults {
   readonly numPartitions: number
-  readonly replicationFactor: number
+  /** Undefined: one replica on each machine, up to the usual number. */
+  readonly replicationFactor: number | undefined
   /** Undefined: the value is valid. Otherwise the reason why it is not. */
   readonly configProblem: (name: string, value: string | null) => string | undefined
   /** The same for all settings of a topic together. */
@@ -91,6 +93,8 @@ export interface CreatableTopic {
   readonly replicationFactor: number
   readonly assignments: readonly { readonly partitionIndex: number; readonly brokerIds: readonly BrokerId[] }[]
   readonly configs: readonly { readonly name: string; readonly value: string | null }[]
+  /** Nobody has chosen `replicationFactor`, so the topic may get more replicas, now or later. */
+  readonly mayGrow?: boolean
 }
 
 export interface CreatedTopic {
@@ -215,6 +219,7 @@ function createTopic(
   const assignment =
     topic.assignments.length > 0 ? manualAssignment(image, topic) : automaticAssignment(image, topic, defaults, load)
   if ("failure" in assignment) return assignment
+  const choice = replicaChoiceOf(image, topic, defaults, assignment.ok[0]!.length)
   return {
     ok: {
       records: [
@@ -225,7 +230,7 @@ function createTopic(
             value: { resourceType: resourceTypes.topic, resourceName: name, name: config.name, value: config.value },
           }),
         ),
-        ...assignment.ok.map((replicas, partitionId) => newPartition(image, topicId, partitionId, replicas)),
+        ...assignment.ok.map((replicas, partitionId) => newPartition(image, topicId, partitionId, replicas, choice)),
       ],
       assignment: assignment.ok,
       result: { topicId, numPartitions: assignment.ok.length, replicationFactor: assignment.ok[0]!.length },
@@ -337,7 +342,10 @@ export function createPartitions(
     if ("failure" in placed) return placed
     if (defaults.admitPartitions?.(additional) === false) return throttled
     for (const replicas of placed.ok) load.count(replicas)
-    const added = placed.ok.map((replicas, index) => newPartition(image, topic.topicId, present + index, replicas))
+    const { replicaChoice } = topic.partitions[0]!
+    const added = placed.ok.map((replicas, index) =>
+      newPartition(image, topic.topicId, present + index, replicas, replicaChoice),
+    )
     // The former source may add the same partitions. A fail-back recognises its other records by their epochs.
     const stopEpoch = isForMirror ? -1 : (partitionMirror(image, topic.topicId, 0)?.stopEpoch ?? -1)
     // The same holds for the original of a restored cluster, and its objects in the store.

@@ -50,17 +50,17 @@ export const createTopicsHandler = controllerHandler(createTopics, async (servic
   )
   // Topics of a request often have the same settings, and describing them takes longer than the rest of the response.
   const described = new Map<string, TopicAnswer["configs"]>()
-  const configsOf = (requested: readonly RequestedConfig[]) => {
-    const key = JSON.stringify(requested.map(({ name, value }) => [name, value]))
+  const configsOf = (requested: readonly RequestedConfig[], replicas: number) => {
+    const key = JSON.stringify([replicas, ...requested.map(({ name, value }) => [name, value])])
     let configs = described.get(key)
-    if (configs === undefined) described.set(key, (configs = describe(services, requested)))
+    if (configs === undefined) described.set(key, (configs = describe(services, requested, replicas)))
     return configs
   }
   // A repeated name has one result, because the name is the key of the response.
   const answers = new Map(
     request.topics.map(({ name, configs }, index) => [
       name,
-      answer(access, name, () => configsOf(configs), results[index]!),
+      answer(access, name, (replicas) => configsOf(configs, replicas), results[index]!),
     ]),
   )
   return { topics: [...answers.values()] }
@@ -74,7 +74,7 @@ interface RequestedConfig {
 function answer(
   access: Access,
   name: string,
-  configs: () => TopicAnswer["configs"],
+  configs: (replicas: number) => TopicAnswer["configs"],
   result: Outcome<CreatedTopic>,
 ): TopicAnswer {
   if ("failure" in result) {
@@ -93,7 +93,7 @@ function answer(
     ...created,
     numPartitions: result.ok.numPartitions,
     replicationFactor: result.ok.replicationFactor,
-    configs: configs(),
+    configs: configs(result.ok.replicationFactor),
   }
 }
 
@@ -101,9 +101,13 @@ const visibleMessage = (access: Access, message: string | null): string | null =
   message && withoutHiddenTopic(message, (name) => access.allows("describe", "topic", name))
 
 /** The effective settings of the new topic. */
-function describe(services: ControllerServices, requested: readonly RequestedConfig[]): TopicAnswer["configs"] {
+function describe(
+  services: ControllerServices,
+  requested: readonly RequestedConfig[],
+  replicas: number,
+): TopicAnswer["configs"] {
   const topicOverrides = new Map(requested.flatMap(({ name, value }) => (value === null ? [] : [[name, value]])))
-  return services.configs.describe(resourceTypes.topic, "", { topicOverrides }).map((entry) => ({
+  return services.configs.describe(resourceTypes.topic, "", { topicOverrides, replicas }).map((entry) => ({
     name: entry.name,
     value: entry.isSensitive ? null : entry.value,
     readOnly: entry.readOnly,

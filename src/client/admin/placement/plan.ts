@@ -1,5 +1,5 @@
 /**
- * Plans the moves of replicas that balance a cluster, drain a broker, replace lost ones, or change a topic.
+ * Plans the moves of replicas that balance a cluster, drain a broker, replace lost ones, or change topics.
  *
  * It is a pure function; the caller starts the moves. A plan first does what its goal demands, and keeps every replica
  * that may stay. Then it relieves full disks, spreads replicas over racks, evens each topic, the loads of the brokers,
@@ -37,6 +37,11 @@ export type Goal =
   | { readonly kind: "drain"; readonly broker: BrokerId; readonly further?: readonly BrokerId[] }
   /** Replaces the replicas of these brokers wherever that is possible, and moves no others. */
   | { readonly kind: "repair"; readonly lost: readonly BrokerId[] }
+  /**
+   * Gives each partition that has fewer replicas `factor` of them, and moves no others. With `only`, these partitions
+   * get as many as are possible.
+   */
+  | { readonly kind: "raise"; readonly factor: number; readonly only?: ReadonlySet<string> }
   /** Without `to`, the topic can use all brokers. Without `factor`, each partition keeps its number of replicas. */
   | {
       readonly kind: "topic"
@@ -71,7 +76,11 @@ export function planMoves(state: ClusterState, usage: Usage, goal: Goal): Plan {
   for (const partition of partitions) {
     const count = (goal.kind === "topic" ? goal.factor : undefined) ?? partition.replicas.length
     if (goal.kind === "repair") replaceLost(partition, brokers, mayHold)
-    else if (!fit(partition, count, brokers, mayHold))
+    else if (goal.kind === "raise") {
+      if (count >= goal.factor || goal.only?.has(nameOf(partition.state)) === false) continue
+      if (!fit(partition, goal.factor, brokers, mayHold) && goal.only === undefined)
+        return { impossible: shortageOf(partition, goal.factor, brokers, goal) }
+    } else if (!fit(partition, count, brokers, mayHold))
       return { impossible: shortageOf(partition, count, brokers, goal) }
   }
   for (let round = 0, hasChanged = true; hasChanged && round < roundsMax; round++) {
@@ -88,12 +97,12 @@ export function planMoves(state: ClusterState, usage: Usage, goal: Goal): Plan {
   evenLeaders(brokers, topics, (partition) => movesOthers || replaced.has(partition))
   const { fitting, refusal: noRoom } = fitMoves(state, usage, partitions.filter(isChanged).map(moveOf))
   // A part of a balance or of a repair is useful too.
-  const needsAll = goal.kind === "drain" || goal.kind === "topic"
+  const needsAll = goal.kind === "drain" || goal.kind === "topic" || (goal.kind === "raise" && goal.only === undefined)
   return needsAll && noRoom !== undefined ? { impossible: noRoom } : { moves: fitting }
 }
 
 function refusalOf({ brokers, topics }: Layout, goal: Goal): string | undefined {
-  if (goal.kind === "balance" || goal.kind === "repair") return undefined
+  if (goal.kind !== "drain" && goal.kind !== "topic") return undefined
   if (goal.kind === "topic" && !topics.has(goal.topic)) return `there is no topic ${goal.topic}`
   const named = goal.kind === "drain" ? [goal.broker] : (goal.to ?? [])
   const unknown = named.filter((id) => !brokers.some((broker) => broker.id === id))

@@ -29,7 +29,7 @@ export const nodeSettings = [
     text: "Moves leaderships to other brokers before the broker stops.",
   }),
   restart("default.replication.factor", "int", "1", {
-    text: "Number of replicas of a topic that is created without one.",
+    text: "Number of replicas of a topic that is created without one. If it is not set, a topic gets one on each machine, up to three.",
   }),
   restart("delete.topic.enable", "boolean", "true", { text: "Allows deleting topics." }),
   restart("initial.broker.registration.timeout.ms", "int", "60000", {

@@ -115,7 +115,7 @@ export const perTopicSettings = [
     serverDefault: "log.cleaner.min.compaction.lag.ms",
   }),
   live("min.insync.replicas", "int", "1", {
-    text: "Number of in-sync replicas that a record with `acks=all` needs.",
+    text: "Number of in-sync replicas that a record with `acks=all` needs. If nobody has set it, it is 2 for three or more replicas.",
     valid: "[1,...]",
     serverDefault: "min.insync.replicas",
   }),

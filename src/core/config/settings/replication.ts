@@ -28,7 +28,7 @@ export const replicationSettings = [
     dynamicOnly: true,
   }),
   live("min.insync.replicas", "int", "1", {
-    text: "Number of in-sync replicas that a record with `acks=all` needs.",
+    text: "Number of in-sync replicas that a record with `acks=all` needs. If nobody has set it, it is 2 for three or more replicas.",
     valid: "[1,...]",
   }),
   live("mirror.replication.throttled.rate", "long", "9223372036854775807", {
@@ -51,11 +51,15 @@ export const replicationSettings = [
     text: "The balancer starts moves only if no broker has started or stopped, and nobody has reassigned replicas, for this time.",
     valid: "[1000,...]",
   }),
-  live("ottla.balancer.enable", "boolean", "false", {
-    text: "The cluster moves replicas by itself: to a new broker, away from a disk that is nearly full, and in place of a lost broker.",
+  live("ottla.balancer.enable", "boolean", null, {
+    text: "Without a value, the cluster only makes missing copies: for a lost broker, and for topics that had too few machines. `true`: it also moves replicas to a new broker and away from a disk that is nearly full. `false`: it moves nothing.",
+  }),
+  live("ottla.balancer.replaced.brokers", "list", "", {
+    text: "The balancer notes here which lost brokers get a share of the replicas when they return.",
+    dynamicOnly: true,
   }),
   live("ottla.balancer.throttle.bytes.per.second", "long", "50000000", {
-    text: "While the balancer is on, each node sends and receives at most this rate for new replicas. It also limits reassignments of operators that have no throttle.",
+    text: "Unless the balancer is off, each node sends and receives at most this rate for new replicas. It also limits reassignments of operators that have no throttle.",
     valid: "[1,...]",
   }),
   none("replica.alter.log.dirs.io.max.bytes.per.second", "long", "9223372036854775807", {

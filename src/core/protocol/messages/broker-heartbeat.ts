@@ -5,7 +5,7 @@
  * New in v1: failed directories (KIP-858); v2: directories that get no new replicas (KIP-1066). Tags from 10000 on are
  * not in Kafka.
  */
-import { array, bool, int16, int32, int64, uuid } from "../field.js"
+import { array, bool, int16, int32, int64, string, uuid } from "../field.js"
 import { api } from "../message.js"
 
 export const brokerHeartbeat = api({
@@ -54,6 +54,8 @@ export const brokerHeartbeat = api({
       { brokerId: int32(), records: int64(), bytes: int64(), bytesPerSecond: int64(), isNeeded: bool() },
       { taggedVersions: "0+", tag: 10_009 },
     ),
+    // settings of the broker's file, until the cluster remembers them
+    givenSettings: array({ name: string(), value: string() }, { taggedVersions: "0+", tag: 10_010 }),
   },
   response: {
     throttleTimeMs: int32(),

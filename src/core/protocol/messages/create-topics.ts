@@ -28,6 +28,8 @@ export const createTopics = api({
         name: string({ mapKey: true }),
         value: string({ nullableVersions: "2+" }),
       }),
+      // Ottla's own: nobody has chosen replicationFactor, so the topic may get more replicas, now or later
+      mayGrow: bool({ taggedVersions: "5+", tag: 10_000, default: false, ignorable: true }),
     }),
     timeoutMs: int32({ default: 60000 }),
     validateOnly: bool({ default: false }),

@@ -91,6 +91,8 @@ export const partitionRecord = record({
     directories: array(uuid(), { versions: "1+" }),
     eligibleLeaderReplicas: array(int32(), { taggedVersions: "2+", tag: 1, nullableVersions: "2+", default: null }),
     lastKnownElr: array(int32(), { taggedVersions: "2+", tag: 2, nullableVersions: "2+", default: null }),
+    // Ottla's own: why there are fewer than three replicas. 0: not known; 1: it was chosen; 2: for lack of machines
+    replicaChoice: int8({ taggedVersions: "0+", tag: 10_000, default: 0 }),
   },
 })
 

@@ -19,6 +19,7 @@ import { type Goal, type Move, planMoves } from "../../../client/admin/placement
 import { readUsage } from "../../../client/admin/placement/usage.js"
 import type { Session, CommandResult } from "./session.js"
 import { fitMoves } from "../../../client/admin/placement/room.js"
+import { usualReplicas } from "../../../core/base/min-isr.js"
 
 export async function balance(
   session: Session,
@@ -92,12 +93,18 @@ export interface ReassignFlags extends MoveFlags {
   readonly topic?: string
   readonly to?: readonly number[]
   readonly replicationFactor?: number
+  readonly all?: boolean
   readonly cancel: boolean
   readonly list: boolean
 }
 
 export async function reassign(session: Session, flags: ReassignFlags): Promise<CommandResult> {
   const ways = [flags.plan !== undefined, flags.to !== undefined, flags.cancel, flags.list].filter(Boolean).length
+  if (flags.all) {
+    if (ways > 0 || flags.topic !== undefined || flags.replicationFactor === undefined)
+      throw new UsageError("--all needs --replication-factor, and no --topic, --to, --plan, --list or --cancel")
+    return raiseAll(session, flags, flags.replicationFactor)
+  }
   const setsOnlyFactor = ways === 0 && flags.topic !== undefined && flags.replicationFactor !== undefined
   if (ways !== 1 && !setsOnlyFactor)
     throw new UsageError(
@@ -126,6 +133,28 @@ export async function reassign(session: Session, flags: ReassignFlags): Promise<
     session.say("warning: the balancer is on, and undoes an uneven placement (ottla.balancer.enable)")
   const moved = await carryOut(session, state, moves, flags, isNamed)
   return { data: { moved }, text: [`${some(moved, "partition")} moved`] }
+}
+
+/** The minimum comes last, because it would stop the writes to a topic with two replicas during a restart. */
+async function raiseAll(session: Session, flags: MoveFlags, factor: number): Promise<CommandResult> {
+  const state = await readState(session.admin)
+  const moves = await movesFor(session, state, { kind: "raise", factor })
+  if (flags.dryRun) return { data: { dryRun: true, moves }, text: planText(moves) }
+  const moved = await carryOut(session, state, moves, flags, () => true)
+  const raised = factor >= usualReplicas && (await raiseMinimum(session))
+  const text = [`${some(moved, "partition")} moved`, ...(raised ? ["min.insync.replicas is now 2"] : [])]
+  return { data: { moved }, text }
+}
+
+/** Returns whether the minimum of the cluster was 1. A topic keeps its own. */
+async function raiseMinimum({ admin }: Session): Promise<boolean> {
+  const [name, cluster] = ["min.insync.replicas", { type: "broker", name: "" } as const]
+  const described = (await admin.describeConfigs([{ ...cluster, keys: [name] }]))[0]!
+  if (described.error !== undefined) throw described.error
+  if (described.configs[0]?.value !== "1") return false
+  const { error } = (await admin.incrementalAlterConfigs([{ ...cluster, changes: [{ name, value: "2" }] }]))[0]!
+  if (error !== undefined) throw error
+  return true
 }
 
 async function hasBalancer({ admin }: Session, { brokers }: ClusterState): Promise<boolean> {

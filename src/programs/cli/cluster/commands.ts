@@ -172,7 +172,7 @@ const reassign = defineCommand({
   docs: {
     brief: "Move partitions to other brokers, and list or cancel such moves",
     fullDescription:
-      "Examples:\n  ottla cluster reassign --plan moves.json       (the format of kafka-reassign-partitions.sh)\n  ottla cluster reassign --topic orders --replication-factor 3\n  ottla cluster reassign --topic orders --to 1,2,3\n  ottla cluster reassign --list\n  ottla cluster reassign --cancel --topic orders",
+      "Examples:\n  ottla cluster reassign --plan moves.json       (the format of kafka-reassign-partitions.sh)\n  ottla cluster reassign --topic orders --replication-factor 3\n  ottla cluster reassign --all --replication-factor 3\n  ottla cluster reassign --topic orders --to 1,2,3\n  ottla cluster reassign --list\n  ottla cluster reassign --cancel --topic orders",
   },
   parameters: {
     flags: {
@@ -189,9 +189,14 @@ const reassign = defineCommand({
       replicationFactor: {
         kind: "parsed",
         parse: wholeNumber("--replication-factor", 1, 1000),
-        brief: "With --topic: number of replicas; default: unchanged",
+        brief: "With --topic or --all: number of replicas; default: unchanged",
         optional: true,
         placeholder: "count",
+      },
+      all: {
+        kind: "boolean",
+        brief: "Raise all topics that have fewer replicas; from 3 on, also a min.insync.replicas of 1 to 2",
+        optional: true,
       },
       list: { kind: "boolean", brief: "List moves in progress", default: false },
       cancel: { kind: "boolean", brief: "Cancel moves in progress", default: false },

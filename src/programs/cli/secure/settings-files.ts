@@ -10,7 +10,6 @@ import { addressesOf, addressOf, boundAddressOf, type ListenerName, type Planned
 /** All nodes have this name in their certificates, so a further node needs no change of `super.users`. */
 export const nodeName = "ottla-node"
 const adminName = "admin"
-const replicasMax = 3
 
 /** Returns the value of `ottla.initial.users`, which does not contain the password itself. */
 export const initialUsers = (password: string): string =>
@@ -24,15 +23,12 @@ export const initialUsers = (password: string): string =>
 
 export function serverProperties(node: PlannedNode, { nodes, tokenKey }: Cluster, users: string | undefined): string {
   const names: ListenerName[] = node.isController ? ["CLIENT", "BROKER", "CONTROLLER"] : ["CLIENT", "BROKER"]
-  const replicas = Math.min(nodes.filter(({ isController }) => isController).length, replicasMax)
   const firstStart = `\n# Used only when the cluster starts for the first time.\nottla.initial.users=${users}\n`
   return `# The paths are relative, so start the node in this folder: ottla server start --config server.properties
 node.id=${node.id}
 process.roles=${node.isController ? "broker,controller" : "broker"}
 controller.quorum.voters=${votersOf(nodes)}
 log.dirs=data
-default.replication.factor=${replicas}
-min.insync.replicas=${Math.max(1, replicas - 1)}
 # A broker uses one core. Each further one adds 10 to the ports, which clients and nodes must reach too.
 #ottla.node.brokers=auto
 

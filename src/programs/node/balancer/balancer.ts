@@ -1,8 +1,9 @@
 /**
- * Moves replicas without an operator: to a new broker, away from a full disk, and in place of a lost broker.
+ * Moves replicas without an operator. By default it only makes missing copies: in place of a lost broker, and on new
+ * machines for topics that had too few. If it is turned on, it also moves them to a new broker and off a full disk.
  *
  * The running broker with the lowest id does the work, as a client with the planner and the mover of the commands. It
- * stores nothing: the cluster completes the moves that have begun, and the next plan starts from the metadata. A wrong
+ * stores no plan: the cluster completes the moves that have begun, and the next plan starts from the metadata. A wrong
  * or late plan loses no record, because the controller removes a replica only when all others are in sync.
  */
 import type { MetadataImage } from "../../../broker/metadata/image.js"
@@ -22,9 +23,10 @@ import type { InternalErrors } from "../../../core/observe/internal-errors.js"
 import type { PeerAddress } from "../../../core/net/peer.js"
 import type { ConnectionSecurity } from "../../../core/security/connection-security.js"
 import { Changes, type OwnMoves } from "./changes.js"
-import { isRunning, stateOf } from "./image-state.js"
-import { type Obstacle, obstacleOf, type Status, UnknownDisksError, workOf } from "./rules.js"
+import { brokerInCharge, isRunning, stateOf } from "./image-state.js"
+import { absentBrokers, type Obstacle, obstacleOf, type Status, UnknownDisksError, workOf } from "./rules.js"
 import type { BalancerSettings } from "./settings.js"
+import { growthOf, hasRoomForCopies, replacedBrokers, replacedSetting } from "./missing-copies.js"
 
 const lookIntervalMs = 1000
 /** While nothing changes, the disks are read and a plan is made once in this many delays. */
@@ -56,6 +58,8 @@ export interface BalancerOptions {
   /** Whether the metadata of this broker may be outdated. */
   readonly isCutOff: () => boolean
   readonly internalErrors: InternalErrors
+  /** Monotonic times, of the brokers that are known to be absent at the start. */
+  readonly absentSinceMs: ReadonlyMap<BrokerId, number>
 }
 
 export class Balancer {
@@ -78,7 +82,7 @@ export class Balancer {
 
   constructor(private readonly options: BalancerOptions) {
     const { env, image } = options
-    this.#changes = new Changes(env.clock, image())
+    this.#changes = new Changes(env.clock, image(), options.absentSinceMs)
     this.#pauses = new Pauses(env.timers)
     this.#disturbance = { text: "it has just started", atMs: env.clock.monotonicMs() }
     void this.#run()
@@ -117,8 +121,7 @@ export class Balancer {
 
   #isInCharge(): boolean {
     const { image, nodeId, isCutOff } = this.options
-    const running = [...image().brokers.values()].filter(isRunning)
-    return Math.min(...running.map(({ brokerId }) => brokerId)) === nodeId && !isCutOff()
+    return brokerInCharge(image()) === nodeId && !isCutOff()
   }
 
   async #run(): Promise<void> {
@@ -129,9 +132,14 @@ export class Balancer {
     }
   }
 
-  async #look({ absenceMs, delayMs }: BalancerSettings): Promise<void> {
+  async #look({ evensLoad, absenceMs, delayMs }: BalancerSettings): Promise<void> {
     const nowMs = this.options.env.clock.monotonicMs()
     if (nowMs - this.#plannedMs < delayMs * delaysBetweenPlans) return
+    if (!evensLoad && !this.#lacksCopies()) {
+      this.#plannedMs = nowMs
+      this.#status = undefined
+      return
+    }
     const obstacle = obstacleOf({ state: this.#state(), unchangedMs: (id) => this.#changes.unchangedMs(id), absenceMs })
     if (obstacle?.awaited !== undefined) return this.#withAdmin((admin, signal) => this.#await(admin, obstacle, signal))
     if (obstacle?.isActivity) this.#disturb("replicas were catching up")
@@ -139,11 +147,15 @@ export class Balancer {
     if (this.#awaitsSpace && nowMs < this.#freedMs)
       return this.#report({ text: "waits until the files of moved replicas are deleted" })
     const leftMs = this.#disturbance.atMs + delayMs - nowMs
-    if (leftMs <= 0) return this.#withAdmin((admin, signal) => this.#plan(admin, signal))
+    if (leftMs <= 0) return this.#withAdmin((admin, signal) => this.#plan(admin, evensLoad, signal))
     // The warning stays while the attempts fail.
     if (this.#failures >= failuresBeforeWarning) return
     const figures = `it plans in ${durationText(Math.ceil(leftMs / 1000) * 1000)}`
     this.#report({ text: `waits for a calm cluster, because ${this.#disturbance.text}`, figures })
+  }
+
+  #lacksCopies(): boolean {
+    return absentBrokers(this.#state()).length > 0 || hasRoomForCopies(this.options.image())
   }
 
   #state(): ClusterState {
@@ -174,17 +186,27 @@ export class Balancer {
   }
 
   /** Makes one plan and carries it out. */
-  async #plan(admin: Admin, signal: AbortSignal): Promise<void> {
+  async #plan(admin: Admin, evensLoad: boolean, signal: AbortSignal): Promise<void> {
     const { env } = this.options
     const usage = await readUsage(admin)
     if (signal.aborted) return
     const state = this.#state()
-    const work = workOf(state, usage)
+    const image = this.options.image()
+    const replaced = replacedBrokers(image)
+    const returned = replaced.filter((id) => isRunning(image.brokers.get(id)!))
+    const work = workOf(state, usage, { evensLoad, growing: growingPartitions(image), returned })
     if (!("moves" in work)) {
+      if (returned.length > 0)
+        await noteReplaced(
+          admin,
+          replaced.filter((id) => !returned.includes(id)),
+        )
       this.#plannedMs = env.clock.monotonicMs()
       return this.#report(work)
     }
-    const { moves, reason, freesSpace = false } = work
+    const { moves, reason, freesSpace = false, lost = [] } = work
+    const unnoted = evensLoad ? [] : lost.filter((id) => image.brokers.has(id) && !replaced.includes(id))
+    if (unnoted.length > 0) await noteReplaced(admin, [...replaced, ...unnoted])
     this.#awaitsSpace = freesSpace
     if (freesSpace && env.clock.monotonicMs() < this.#freedMs) return
     this.#own = new Map(moves.map((move) => [nameOf(move), move.replicas]))
@@ -253,4 +275,23 @@ export class Balancer {
       })
     this.#status = status
   }
+}
+
+function growingPartitions(image: MetadataImage): Set<string> {
+  const grows = growthOf(image)
+  const topics = [...image.topics.values()]
+  return new Set(
+    topics.flatMap(({ name, partitions }) =>
+      partitions.flatMap((each, partition) => (grows(each) ? nameOf({ topic: name, partition }) : [])),
+    ),
+  )
+}
+
+/** Errors: ClientError. */
+async function noteReplaced(admin: Admin, ids: readonly BrokerId[]): Promise<void> {
+  const changes = [
+    { name: replacedSetting, operation: ids.length === 0 ? "delete" : "set", value: ids.join() },
+  ] as const
+  const { error } = (await admin.incrementalAlterConfigs([{ type: "broker", name: "", changes }]))[0]!
+  if (error !== undefined) throw error
 }

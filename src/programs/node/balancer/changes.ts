@@ -22,13 +22,15 @@ const targetOf = ({ replicas, removingReplicas }: PartitionImage): string =>
 
 export class Changes {
   readonly #beganMs: number
-  readonly #changedMs = new Map<BrokerId, number>()
+  readonly #changedMs: Map<BrokerId, number>
   #image: MetadataImage
 
   constructor(
     private readonly clock: Clock,
     image: MetadataImage,
+    absentSinceMs: ReadonlyMap<BrokerId, number> = new Map(),
   ) {
+    this.#changedMs = new Map(absentSinceMs)
     this.#beganMs = clock.monotonicMs()
     this.#image = image
   }

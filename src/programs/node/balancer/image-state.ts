@@ -6,6 +6,10 @@ import type { ClusterState, PartitionState } from "../../../client/admin/cluster
 export const isRunning = ({ fenced, inControlledShutdown }: BrokerRegistration): boolean =>
   !fenced && !inControlledShutdown
 
+/** The running broker with the lowest id. */
+export const brokerInCharge = ({ brokers }: MetadataImage): number =>
+  Math.min(...[...brokers.values()].filter(isRunning).map(({ brokerId }) => brokerId))
+
 /** A broker that is stopping counts as fenced. The planner reads neither addresses, minimums nor the quorum. */
 export function stateOf(image: MetadataImage): ClusterState {
   const brokers = [...image.brokers.values()].map((each) => ({

@@ -9,11 +9,13 @@ const GiB = 2 ** 30
 const brokersWithout = (...absent: number[]) => [1, 2, 3, 4].map((id) => broker(id, { fenced: absent.includes(id) }))
 const obstacle = (state: ClusterState, ms: number) => obstacleOf({ state, unchangedMs: () => ms, absenceMs })?.text
 
+const duties = { evensLoad: true, growing: new Set<string>(), returned: [] }
+
 function work(state: ClusterState, freeGiB: Record<number, number> = {}) {
   const replicas = new Map(state.partitions.map((each) => [`t-${each.partition}`, 10 * GiB]))
   const disk = (id: number) => ({ replicas, totalBytes: 100 * GiB, usableBytes: (freeGiB[id] ?? 70) * GiB })
   const running = state.brokers.filter(({ fenced }) => !fenced)
-  const result = workOf(state, new Map(running.map(({ id }) => [id, { ...disk(id), isCordoned: false }])))
+  const result = workOf(state, new Map(running.map(({ id }) => [id, { ...disk(id), isCordoned: false }])), duties)
   return "moves" in result
     ? `${result.moves.map(({ replicas }) => replicas.toSorted())}: ${result.reason}`
     : result.text
@@ -69,7 +71,7 @@ function copies(partitions: PartitionState[], bytesOf: (each: PartitionState) =>
   const replicas = new Map(partitions.map((each) => [`${each.topic}-${each.partition}`, bytesOf(each)]))
   const disk = { replicas, totalBytes: Infinity, usableBytes: Infinity, isCordoned: false }
   const state = cluster({ brokers: [broker(1), broker(2)], partitions })
-  const result = workOf(state, new Map([1, 2].map((id) => [id, disk])))
+  const result = workOf(state, new Map([1, 2].map((id) => [id, disk])), duties)
   return "moves" in result ? result.moves.length : 0
 }
 

@@ -8,6 +8,7 @@ import type { Usage } from "../../../client/admin/placement/usage.js"
 import { durationText } from "../../../core/base/format.js"
 import type { BrokerId } from "../../../core/base/ids.js"
 import { brokersOfNode } from "../../../client/admin/placement/nodes.js"
+import { usualReplicas } from "../../../core/base/min-isr.js"
 
 /** Wider than that of `ottla cluster balance`, so that segments that come and go cause no moves. */
 const loadTolerance = 0.25
@@ -37,11 +38,23 @@ export interface Facts {
   readonly absenceMs: number
 }
 
+/** What the metadata says about the work of the balancer. */
+export interface Duties {
+  /** False: it only makes missing copies. */
+  readonly evensLoad: boolean
+  /** Names of the partitions that had too few machines, and can get more replicas now. */
+  readonly growing: ReadonlySet<string>
+  /** Running brokers whose replicas were replaced. */
+  readonly returned: readonly BrokerId[]
+}
+
 export interface Work {
   readonly moves: readonly Move[]
   readonly reason: string
   /** The moves are meant to free disk space. */
   readonly freesSpace?: boolean
+  /** The moves replace these brokers. */
+  readonly lost?: readonly BrokerId[]
 }
 
 const brokersText = (ids: readonly BrokerId[]): string => `broker${ids.length === 1 ? "" : "s"} ${ids.join(", ")}`
@@ -50,7 +63,7 @@ const sorted = (ids: Iterable<BrokerId>): BrokerId[] => [...new Set(ids)].sort((
 const isMoving = ({ adding, removing }: PartitionState): boolean => adding.length + removing.length > 0
 
 /** The brokers that should have replicas and do not run. One that was drained or replaced does not count. */
-function absentBrokers({ brokers, partitions }: ClusterState): BrokerId[] {
+export function absentBrokers({ brokers, partitions }: ClusterState): BrokerId[] {
   const running = new Set(brokers.filter(({ fenced }) => !fenced).map(({ id }) => id))
   return sorted(partitions.flatMap((each) => target(each).filter((id) => !running.has(id))))
 }
@@ -83,21 +96,34 @@ export function obstacleOf({ state, unchangedMs, absenceMs }: Facts): Obstacle |
   return running.length > 0 ? { text: `waits until ${isAre(running)} in sync`, isActivity: true } : undefined
 }
 
-/** Returns the moves to make, or why there are none. Replacing lost replicas comes first. */
-export function workOf(state: ClusterState, usage: Usage): Work | Status {
+/** Returns the moves to make, or why there are none. Missing copies come first. */
+export function workOf(state: ClusterState, usage: Usage, { evensLoad, growing, returned }: Duties): Work | Status {
   const silent = state.brokers.filter(({ id, fenced }) => !fenced && !usage.has(id)).map(({ id }) => id)
   if (silent.length > 0) throw new UnknownDisksError(`the disks of ${brokersText(silent)} cannot be read`)
   const lost = absentBrokers(state)
   const repairs = lost.length === 0 ? [] : movesFor(state, usage, { kind: "repair", lost })
-  if (repairs.length > 0) return { moves: repairs, reason: `${isAre(lost)} absent` }
-  const moves = movesFor(state, usage, { kind: "balance", tolerance: loadTolerance, noiseBytes })
+  if (repairs.length > 0) return { moves: repairs, reason: `${isAre(lost)} absent`, lost }
+  const added =
+    growing.size === 0 ? [] : movesFor(state, usage, { kind: "raise", factor: usualReplicas, only: growing })
+  if (added.length > 0) return { moves: added, reason: "they have too few replicas" }
+  const isWanted = ({ replicas, before }: Move): boolean => {
+    const gaining = replicas.filter((id) => !before.includes(id))
+    return evensLoad || (gaining.length > 0 && gaining.every((id) => returned.includes(id)))
+  }
+  const goal: Goal = { kind: "balance", tolerance: loadTolerance, noiseBytes }
+  const moves = evensLoad || returned.length > 0 ? movesFor(state, usage, goal).filter(isWanted) : []
   const full = sorted(usage.keys()).filter((id) => !keepsFree(usage.get(id)!, freeShares.nearlyFull))
   if (moves.length > 0) return { moves, ...reasonOf(moves, usage) }
   if (lost.length > 0) return unrepaired(state, lost)
+  if (growing.size > 0)
+    return {
+      text: `cannot add replicas to ${some(growing.size, "partition")} with fewer than ${usualReplicas}`,
+      remedy: "start all brokers, and give those without these partitions enough disk space",
+    }
   const gone = sorted(state.brokers.filter(({ fenced }) => fenced).map(({ id }) => id))
   const notes = [
     ...new Set(gone.map((id) => removalAdvice(state, id))),
-    ...(full.length > 0
+    ...(evensLoad && full.length > 0
       ? [`The disk of ${brokersText(full)} is nearly full, but no other broker can take its replicas`]
       : []),
   ]

@@ -2,6 +2,8 @@
 import type { ConfigView } from "../../../broker/requests/config-view.js"
 
 export interface BalancerSettings {
+  /** False: it only makes missing copies. */
+  readonly evensLoad: boolean
   /** A broker that has been absent for this time counts as lost. */
   readonly absenceMs: number
   /** Moves begin only if the cluster has been calm for this time. */
@@ -13,8 +15,10 @@ export interface BalancerSettings {
 
 /** Undefined: the balancer is off. */
 export function balancerSettings(configs: ConfigView): BalancerSettings | undefined {
-  if (configs.brokerText("ottla.balancer.enable")?.trim().toLowerCase() !== "true") return undefined
+  const choice = configs.brokerText("ottla.balancer.enable")?.trim().toLowerCase()
+  if (choice === "false") return undefined
   return {
+    evensLoad: choice === "true",
     absenceMs: configs.brokerNumber("ottla.balancer.broker.absence.ms"),
     delayMs: configs.brokerNumber("ottla.balancer.delay.ms"),
     bytesPerSecond: configs.brokerNumber("ottla.balancer.throttle.bytes.per.second"),

@@ -55,6 +55,7 @@ export const shareStateTopicSettings = (config: ServerConfig): InternalTopicSett
   numPartitions: config.int("share.coordinator.state.topic.num.partitions"),
   replicationFactor: config.int("share.coordinator.state.topic.replication.factor"),
   replicationFactorIsDefault: !config.values.has("share.coordinator.state.topic.replication.factor"),
+  minimumIsDefault: !config.values.has("share.coordinator.state.topic.min.isr"),
   configs: {
     "cleanup.policy": "delete",
     "compression.type": "producer",

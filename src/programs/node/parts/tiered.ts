@@ -41,6 +41,7 @@ export const remoteMetadataTopicSettings = ({ metadataTopic }: TieredStorageConf
   numPartitions: metadataTopic.partitions,
   replicationFactor: metadataTopic.replicationFactor,
   replicationFactorIsDefault: metadataTopic.replicationFactorIsDefault,
+  minimumIsDefault: metadataTopic.minIsrIsDefault,
   configs: {
     "cleanup.policy": "delete",
     "retention.ms": "-1",

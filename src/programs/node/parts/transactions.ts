@@ -64,6 +64,7 @@ export const transactionTopicSettings = (config: ServerConfig): InternalTopicSet
   numPartitions: config.int("transaction.state.log.num.partitions"),
   replicationFactor: config.int("transaction.state.log.replication.factor"),
   replicationFactorIsDefault: !config.values.has("transaction.state.log.replication.factor"),
+  minimumIsDefault: !config.values.has("transaction.state.log.min.isr"),
   configs: {
     "unclean.leader.election.enable": "false",
     "compression.type": "uncompressed",

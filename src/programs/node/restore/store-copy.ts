@@ -25,6 +25,7 @@ import { confirmingDamage, isAboutObject } from "../../../broker/replication/tie
 import { describeObject, listedSegment } from "../../../broker/storage/tiered/object-description.js"
 import { CopyError, type MetadataCopy } from "./metadata-copy.js"
 import { partitionRecord } from "../../../broker/metadata/snapshot.js"
+import { replicaChoices } from "../../../broker/metadata/replica-choice.js"
 
 export interface StoreSource {
   readonly store: ObjectStore
@@ -248,7 +249,9 @@ function topicRecords(
   const resource = { resourceType: resourceTypes.topic, resourceName: name }
   return [
     { type: "TopicRecord", value: { name, topicId } },
-    ...Array.from({ length: partitions }, (_, partition) => partitionRecord(topicId, partition, state)),
+    ...Array.from({ length: partitions }, (_, partition) =>
+      partitionRecord(topicId, partition, { ...state, replicaChoice: replicaChoices.grows }),
+    ),
     ...Object.entries(settings).map(
       ([setting, value]): MetadataRecord => ({ type: "ConfigRecord", value: { ...resource, name: setting, value } }),
     ),

@@ -16,6 +16,7 @@ import { requestTimeoutMs, type StoredQuery } from "./options.js"
 import { seenTopics } from "./rights.js"
 import { TopicCopy } from "./topic-copy.js"
 import { queriesTopic } from "./topic-name.js"
+import { type GrowingTopic, mayGrow } from "../../../client/admin/topics.js"
 
 const entryBytesMax = 512 << 10
 const topicBytesMax = 64 << 20
@@ -121,7 +122,8 @@ export class StoredQueries {
   async #createTopic(replicationFactor: number): Promise<void> {
     const configs = { "cleanup.policy": "compact" }
     try {
-      await createTopic(this.own, { name: queriesTopic, partitions: 1, replicationFactor, configs })
+      const topic: GrowingTopic = { name: queriesTopic, partitions: 1, replicationFactor, configs, [mayGrow]: true }
+      await createTopic(this.own, topic)
     } catch (error) {
       const isTooMany = error instanceof BrokerError && error.code === "INVALID_REPLICATION_FACTOR"
       if (!isTooMany || replicationFactor <= 1) throw error
