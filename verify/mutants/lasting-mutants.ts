@@ -51,4 +51,19 @@ export const lastingMutants: readonly Mutant[] = [
     "healing",
   ),
   one("each broker counts as a machine", "broker/metadata/machines", "machineId ?? ", "null ?? ", "healing"),
+  one(
+    "a minimum that nobody has set is 1",
+    "core/base/min-isr",
+    "usualReplicas ? 2 : 1",
+    "usualReplicas ? 1 : 1",
+    "copies",
+  ),
+  one(
+    "a line of a file is forgotten",
+    "broker/metadata/remembered-settings",
+    "found.set(name, value)",
+    "void 0",
+    "copies",
+  ),
+  one("topics do not grow", "programs/node/balancer/missing-copies", "replicas.length < count", "false", "copies"),
 ]

@@ -43,6 +43,7 @@ export interface Mutant {
     | "lasting"
     | "slow"
     | "healing"
+    | "copies"
     | "groups"
     | "reading"
     | "cluster"

@@ -32,6 +32,7 @@ const shares: Readonly<Record<string, number>> = {
   lasting: 1,
   slow: 1,
   healing: 1,
+  copies: 1,
   balancer: 2,
   mirror: 1,
   "fail-back": 1,

@@ -10,6 +10,7 @@ import { batchesWorkload } from "../workloads/batches-workload.js"
 import { cleanupWorkload } from "../workloads/cleanup-workload.js"
 import { balancerWorkload, clusterWorkload, lastingWorkload, slowWorkload } from "../workloads/cluster-workload.js"
 import { groupWorkload } from "../workloads/group-workload.js"
+import { copiesWorkload } from "../workloads/copies-workload.js"
 import { healingWorkload } from "../workloads/healing-workload.js"
 import { jobsWorkload } from "../workloads/jobs-workload.js"
 import { journalWorkload } from "../workloads/journal-workload.js"
@@ -75,6 +76,7 @@ export const workloads: readonly Workload[] = [
   cleanupWorkload(tools),
   batchesWorkload,
   healingWorkload(tools),
+  copiesWorkload(tools),
 ]
 
 const logLinesShown = 40
