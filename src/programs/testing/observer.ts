@@ -199,7 +199,8 @@ export class Observer {
     const untilMs = clock.monotonicMs() + leaderMsMax
     for (;;) {
       const [state] = await this.topics(topic)
-      const leaderless = state!.partitions.filter(({ startOffset }) => startOffset < 0n)
+      // A new leader knows its end only when enough replicas are in sync.
+      const leaderless = state!.partitions.filter(({ startOffset, endOffset }) => startOffset < 0n || endOffset < 0n)
       if (leaderless.length === 0) return state!
       const lost = leaderless.find(({ replicas }) => !replicas.some((id) => this.cluster.member(id).node !== undefined))
       if (lost !== undefined || clock.monotonicMs() >= untilMs) {
