@@ -90,9 +90,7 @@ const faults: readonly (readonly [string, boolean, number, (t: ClusterWorld, id:
     "a firewall forgets the connections of the clients",
     false,
     2000,
-    (t) => {
-      for (const name of ["clients", "worker"]) t.world.network.forgetConnections(name)
-    },
+    (t) => t.world.network.forgetConnections("clients"),
   ],
   // Jobs in a lost response return when the worker has not claimed them for three seconds.
   ["a firewall forgets the connections of a worker", false, 5000, (t) => t.world.network.forgetConnections("worker")],
