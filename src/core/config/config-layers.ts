@@ -47,6 +47,12 @@ const families: readonly (readonly string[])[] = [
 export const brokerConfigFamily = (name: string): readonly string[] =>
   families.find((family) => family.includes(name)) ?? [name]
 
+/** Whether `values` has the same setting under a name with priority, so that `name` has no effect. */
+export function isOutranked(values: ConfigValues, name: string): boolean {
+  const family = name === "log.dir" ? ["log.dirs", name] : brokerConfigFamily(name)
+  return family.slice(0, family.indexOf(name)).some((member) => values.has(member))
+}
+
 /** The value of a broker setting under this name only. Null: not set, and no default. */
 export const brokerConfigText = (layers: BrokerLayers, name: string): string | null =>
   layers.dynamicBroker.get(name) ??

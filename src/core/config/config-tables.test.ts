@@ -6,6 +6,7 @@ import type { Setting } from "./config-entry.js"
 import { brokerConfigFamily } from "./config-layers.js"
 import { type ConfigScope, configEntry, configTables } from "./config-tables.js"
 import { parseConfig } from "./parse.js"
+import { loadServerConfig } from "./server-config.js"
 
 /** Kafka 4.4.0's settings, read from its ConfigDef objects. */
 const kafka = JSON.parse(
@@ -90,4 +91,10 @@ test("references between settings are valid", () => {
     names.filter((name) => configEntry("broker", name) === undefined),
     [],
   )
+})
+
+test("a setting of Apache Kafka that Ottla lacks does not count as misspelt", () => {
+  const unknown = kafka.filter(({ scope, name }) => scope === "broker" && configEntry(scope, name) === undefined)
+  assert.ok(unknown.length > 0)
+  assert.deepEqual(loadServerConfig({ properties: unknown.map(({ name }) => `${name}=1`).join("\n") }).errors, [])
 })

@@ -24,25 +24,20 @@ test("settings for ZooKeeper are refused, unless the node has the addresses of c
 })
 
 test("variables of Bitnami's image are refused if they describe a node that nothing else describes", () => {
-  for (const name of ["process.roles", "zookeeper.connect", "listeners", "sasl.enabled.mechanisms", "log.dirs"]) {
+  for (const name of ["process.roles", "zookeeper.connect", "listeners", "sasl.enabled.mechanisms"]) {
     assert.match(errorsOf(`cfg.${name}=x`), new RegExp(`^cfg\\.${name}: .*KAFKA_ in place of KAFKA_CFG_`))
     for (const complete of [roles, voters]) assert.match(warningsOf(`cfg.${name}=x`, complete), /ignored: /)
   }
   warningsOf("cfg.num.partitions=3", "cfg.listeners=PLAINTEXT://:1", "listeners=PLAINTEXT://:1")
 })
 
-test("other controllers under a wrong name are refused, unless the right name is set too", () => {
-  for (const name of [
-    "controller.quorum.voter",
-    "cfg.controller.quorum.voters",
-    "controller.quorum.bootstrap.server",
-  ]) {
-    const line = `${name}=1@a:9093,2@b:9093`
-    assert.match(errorsOf(roles, line), new RegExp(`^${name}: .*write controller\\.quorum\\.\\S+s$`))
-    warningsOf(roles, line, voters)
-    warningsOf(roles, `${name}=1@a:9093`)
-    assert.match(errorsOf("node.id=2", `${name}=1@a:9093`), new RegExp(`^${name}: `))
-  }
+test("other controllers in a variable of Bitnami's image are refused, unless the right name is set too", () => {
+  const name = "cfg.controller.quorum.voters"
+  const line = `${name}=1@a:9093,2@b:9093`
+  assert.match(errorsOf(roles, line), new RegExp(`^${name}: .*write controller\\.quorum\\.voters$`))
+  warningsOf(roles, line, voters)
+  warningsOf(roles, `${name}=1@a:9093`)
+  assert.match(errorsOf("node.id=2", `${name}=1@a:9093`), new RegExp(`^${name}: `))
 })
 
 test("a policy class is refused on a controller, where Kafka would run it", () => {

@@ -55,7 +55,8 @@ function separateCluster(given: ConfigValues): string | undefined {
   const ownId = (given.get("node.id") ?? given.get("broker.id") ?? "1").trim()
   for (const [name, value] of given) {
     const namesOthers = value.includes(",") || (value.includes("@") && !value.trim().startsWith(`${ownId}@`))
-    const meant = namesOthers ? closestName(withoutBitnami(name), quorumSettings) : undefined
+    if (!namesOthers || !name.startsWith(bitnamiPrefix)) continue
+    const meant = closestName(withoutBitnami(name), quorumSettings)
     if (meant !== undefined)
       return `${name}: the setting is unknown, so each controller would form its own cluster; write ${meant}`
   }

@@ -102,14 +102,30 @@ test("settings of plugins, scripts and older releases in a file are warnings", (
     "my.plugin.setting=1",
     "zookeeper.session.timeout.ms=18000",
     "inter.broker.protocol.version=3.9",
-    "num.partition=3",
+    "log.message.timestamp.difference.max.ms=1000",
+    "confluent.transaction.abort.timed.out.transaction.cleanup.interval.ms=1",
+    "max.message.bytes=1000",
     "constructor=3",
     "leader.replication.throttled.rate=5",
   ]
   const { config, warnings } = loadServerConfig({ properties: properties.join("\n"), overrides: {} })
   assert.equal(config?.int("num.partitions"), 1)
   assert.equal(warnings.length, properties.length)
-  assert.ok(warnings.includes("ignored: the setting num.partition is unknown; did you mean num.partitions?"))
+})
+
+test("a misspelt name in a file is refused, unless the right name has the same value", () => {
+  for (const [name, meant] of [
+    ["log.retention.hour", "log.retention.hours"],
+    ["log.retention.seconds", "log.retention.ms"],
+    ["KAFKA_LOG_RETENTION_HOURS", "log.retention.hours"],
+    ["cfg.log.retention.hours", "log.retention.hours"],
+    ["retention.ms", "log.retention.ms"],
+    ["num.partition", "num.partitions"],
+  ]) {
+    for (const other of ["", `${meant}=168`])
+      assert.match(errorsOf(`${other}\n${name}=720`).join(), new RegExp(`${name} is .* ${meant}\\??$`))
+    assert.deepEqual(errorsOf(`${meant}=720\n${name}=720`), [])
+  }
 })
 
 test("a misspelt controller listener does not open the controller's port to clients", () => {
@@ -232,9 +248,10 @@ test("an unreachable broker keeps its session if the times of sessions are set, 
   assert.equal(valueWith(`broker.session.timeout.ms=9000\n${name}=1500`), 1500)
 })
 
-test("0 and -1 give a warning where Apache Kafka refuses them", () => {
-  const warningsOf = (properties: string) => loadServerConfig({ properties }).warnings.join()
-  assert.match(warningsOf("log.retention.hours=0"), /deletes records at once/)
-  assert.match(warningsOf("log.roll.ms=-1"), /does not start/)
-  assert.equal(warningsOf("log.retention.ms=-1\nlog.roll.jitter.ms=0"), "")
+test("a value with which Apache Kafka does not start is refused, unless another name has priority", () => {
+  assert.match(errorsOf("log.retention.hours=0").join(), /^log.retention.hours=0 .*deletes records at once; -1 keeps/)
+  for (const line of ["log.roll.ms=-1", "connections.max.idle.ms=0", "max.connections.per.ip=0"])
+    assert.match(errorsOf(line).join(), /as in Apache Kafka/, line)
+  assert.deepEqual(errorsOf("log.retention.ms=-1\nlog.retention.hours=0\nlog.roll.jitter.ms=0"), [])
+  assert.deepEqual(errorsOf("max.connections.per.ip=0\nmax.connections.per.ip.overrides=127.0.0.1:5"), [])
 })

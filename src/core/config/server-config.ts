@@ -5,7 +5,6 @@
  * The caller reads the file. Unknown names, invalid values and settings without effect are returned as warnings or
  * errors.
  */
-import { closestName } from "../base/closest-name.js"
 import type { ConfigValues } from "./config-layers.js"
 import { configEntry, configTables, type FixedName, isSupported } from "./config-tables.js"
 import { groupLimitErrors } from "./group-limits.js"
@@ -14,9 +13,11 @@ import { type HttpListener, resolveHttpListeners } from "./http-listeners.js"
 import { cordonProblem, cordonSetting } from "./cordoned-directories.js"
 import { checkIgnoredSettings } from "./ignored-settings.js"
 import { type Listeners, resolveListeners } from "./listeners.js"
+import { meantSetting } from "./meant-settings.js"
 import { parseConfig } from "./parse.js"
 import { parseProperties } from "./properties.js"
 import { type QuorumConfig, resolveQuorum } from "./quorum.js"
+import { refusedValues } from "./refused-values.js"
 import { resolveTieredStorage } from "./tiered-storage.js"
 import { timingErrors, unreachableTimeout } from "./timing-checks.js"
 import { resolveSecurity, type SecurityConfig } from "./security.js"
@@ -63,19 +64,12 @@ export interface LoadedConfig {
 /** Settings of plugins, which are not in the tables. */
 const openPrefixes = ["listener.name.", "rsm.config.", "rlmm.config.", "config.providers."]
 
-/** These are only warnings, because earlier releases of Ottla started with them. */
-const refusedByKafka: readonly (readonly [setting: RegExp, effect: string])[] = [
-  [/^log\.retention\.(ms|minutes|hours)=0$/, "it deletes records at once; -1 keeps them"],
-  [/^connections\.max\.idle\.ms=0$/, "use a positive time, or -1 for no limit"],
-  [/^(log\.roll\.ms|log\.cleaner\.dedupe\.buffer\.size)=[-0]|^log\.roll\.jitter\.ms=-/, "use a positive value"],
-]
-
 /**
  * Loads the text of `server.properties` and the settings of the command line, `overrides`, which have priority.
  *
- * Errors: invalid values, contradicting settings, unknown names in `overrides`, and those of `ignored-settings.ts`.
- *         Each is a sentence with the setting and a remedy. Other unknown names in the file are warnings, as in Apache
- *         Kafka, because plugins, scripts and older releases use such files too.
+ * Errors: invalid values, contradicting settings, misspelt names, unknown names in `overrides`, and those of
+ *         `ignored-settings.ts`. Each is a sentence with the setting and a remedy. Other unknown names in the file are
+ *         warnings, as in Apache Kafka, because plugins, scripts and older releases use such files too.
  */
 export function loadServerConfig(input: {
   readonly properties?: string
@@ -101,7 +95,7 @@ export function loadServerConfig(input: {
     if (/^config\.providers\.[^.]+\.(class|param\.allowed\.paths|param\.allowlist\.pattern)$/.test(name)) continue
     if (entry === undefined) {
       if (openPrefixes.some((prefix) => name.startsWith(prefix))) warnings.push(notYet(name))
-      else if (isOverride(name)) errors.push(unknown(name))
+      else if (isOverride(name) || isMisspelt(given, name)) errors.push(unknown(name))
       // A line of a password or key that lacks its backslash looks like a name.
       else
         warnings.push(
@@ -116,8 +110,6 @@ export function loadServerConfig(input: {
       if (!parsed.ok) errors.push(parsed.message)
       else {
         if (!isSupported(name)) warnings.push(notYet(name))
-        const effect = refusedByKafka.find(([pattern]) => pattern.test(`${name}=${parsed.text}`))?.[1]
-        if (effect !== undefined) warnings.push(`Apache Kafka does not start with ${name}=${parsed.text}: ${effect}`)
         values.set(name, parsed.text ?? "")
       }
     }
@@ -125,7 +117,7 @@ export function loadServerConfig(input: {
 
   const config = new Values(values)
   errors.push(...groupLimitErrors({ int: (name) => Number(config.initial(name)), list: (name) => config.list(name) }))
-  errors.push(...timingErrors(config))
+  errors.push(...refusedValues(values), ...timingErrors(config))
   if (errors.length === 0) resolveTieredStorage(config, errors, warnings)
   const nodeId = resolveNodeId(values, config, errors)
   const brokers = config.string(brokersSetting) ?? ""
@@ -260,14 +252,15 @@ class Values {
   }
 }
 
+/** Whether the value under an unknown name is meant for a setting that does not have it. */
+function isMisspelt(given: ConfigValues, name: string): boolean {
+  const meant = meantSetting(name)
+  return meant !== undefined && given.get(meant)?.trim() !== given.get(name)!.trim()
+}
+
 function unknown(name: string): string {
-  const near = closestName(
-    name,
-    configTables.broker.map((entry) => entry.name),
-  )
-  const topic = configEntry("topic", name)
-  if (topic?.serverDefault !== undefined) {
-    return `${name} is a topic setting; to set it for all topics use ${topic.serverDefault}`
-  }
-  return `the setting ${name} is unknown${near === undefined ? "" : `; did you mean ${near}?`}`
+  const forAll = configEntry("topic", name)?.serverDefault
+  if (forAll !== undefined) return `${name} is a topic setting; to set it for all topics use ${forAll}`
+  const meant = meantSetting(name)
+  return `the setting ${name} is unknown${meant === undefined ? "" : `; did you mean ${meant}?`}`
 }

@@ -29,11 +29,6 @@ const outcomes: Readonly<Record<string, string>> = {
   "replica.fetch.response.max.bytes=0": "no pause",
   "replica.fetch.wait.max.ms=0": "no pause",
   "replica.fetch.wait.max.ms=-1": "no pause",
-  // Kafka refuses to start with the following values. Released versions of Ottla accept them.
-  "log.retention.hours=0": "deleted",
-  "log.retention.minutes=0": "deleted",
-  "log.retention.ms=0": "deleted",
-  "max.connections.per.ip=0": "no response",
 }
 
 /** An idle cluster has far fewer in 200 ms. */

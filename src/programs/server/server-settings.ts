@@ -1,11 +1,12 @@
 /** Reads the settings of a node from `--config` and `--set`, which has priority. Errors: UsageError. */
 import { existsSync, readFileSync } from "node:fs"
-import { dirname, isAbsolute, resolve } from "node:path"
+import { dirname, resolve } from "node:path"
+import { metaPropertiesFile } from "../../broker/storage/files/checkpoint-files.js"
 import { decodeText } from "../../core/base/text-encoding.js"
 import { parseProperties } from "../../core/config/properties.js"
 import { loadServerConfig, type ServerConfig } from "../../core/config/server-config.js"
 import { UsageError } from "../command/errors.js"
-import { isSupported } from "../../core/config/config-tables.js"
+import { configEntry, isSupported } from "../../core/config/config-tables.js"
 import { providedSettings } from "../command/config-providers.js"
 import type { Io } from "../command/io.js"
 
@@ -15,7 +16,7 @@ export interface SettingsFlags {
 }
 
 export interface SettingsSource extends SettingsFlags {
-  /** The text of a settings file, in place of `config`. */
+  /** The text of a settings file, in place of that of `config`. */
   readonly configText?: string
 }
 
@@ -39,7 +40,7 @@ export function readSettings(io: Io, { config, configText, set }: SettingsSource
   const overrides = parseOverrides(set)
   let properties = configText ?? ""
   try {
-    if (config !== undefined) properties = decodeText(readFileSync(config))
+    if (config !== undefined && configText === undefined) properties = decodeText(readFileSync(config))
   } catch (error) {
     throw new UsageError(`--config ${config} cannot be read: ${(error as Error).message}`)
   }
@@ -52,15 +53,22 @@ export function readSettings(io: Io, { config, configText, set }: SettingsSource
   }
 }
 
-/** In another folder, a node with relative paths would find neither its key nor its data. */
+/** In another folder, a node with relative paths would not find its key, and would start without its data. */
 function checkWorkingDirectory(config: string, settings: ReadonlyMap<string, string>): void {
-  const keyStore = settings.get("ssl.keystore.location")?.trim()
-  const logDirs = settings.get("log.dirs")
-  if (!keyStore || !logDirs || isAbsolute(logDirs) || existsSync(keyStore)) return
-  if (existsSync(resolve(dirname(config), keyStore)))
-    throw new UsageError(
-      `${config} has relative paths, such as ${keyStore}, which start at the working directory: run the command in ${dirname(config)}, or make the paths absolute`,
-    )
+  const logDirs =
+    settings.get("log.dirs") ?? settings.get("log.dir") ?? configEntry("broker", "log.dirs")!.ottlaDefault!
+  // Each path, with the file that shows that it is the node's.
+  const paths = [
+    [settings.get("ssl.keystore.location"), ""],
+    ...[...logDirs.split(","), settings.get("metadata.log.dir")].map((path) => [path, metaPropertiesFile]),
+  ]
+  for (const [given, file] of paths) {
+    const path = given?.trim()
+    if (path && !existsSync(resolve(path, file!)) && existsSync(resolve(dirname(config), path, file!)))
+      throw new UsageError(
+        `${config} has relative paths, such as ${path}, which start at the working directory: run the command in ${dirname(config)}, or make the paths absolute`,
+      )
+  }
 }
 
 /** Only the owner can read the files that a secured node creates. They contain records and the keys of users. */

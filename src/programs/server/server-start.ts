@@ -23,6 +23,7 @@ import { exitCodes, UsageError } from "../command/errors.js"
 import { adjustHeapGrowth, hasRoomForGrowth } from "./heap-growth.js"
 import { type HttpGateway, HttpStartError } from "./http-gateway.js"
 import type { ChangedSettings, ServerFacts } from "./http-thread/thread.js"
+import { refuseIgnoredVariables } from "./ignored-variables.js"
 import { brokersOfMachine, brokersToRun } from "./machine-config.js"
 import { NodeRecordThreads } from "./record-threads/record-threads.js"
 import { runUntilStopped } from "../command/run-until-stopped.js"
@@ -62,6 +63,8 @@ export async function startServer(options: StartOptions, onConsole?: (url: strin
   try {
     const brokers = options.brokers === undefined ? [] : [`${brokersSetting}=${options.brokers}`]
     input = readSettings(process, { ...options, set: [...(options.set ?? []), ...brokers] })
+    // The text of a container already has its variables.
+    if (options.configText === undefined) refuseIgnoredVariables(process.env, input)
   } catch (error) {
     if (!(error instanceof UsageError)) throw error
     failed(error.message)

@@ -22,7 +22,7 @@ function read(path: string, source: string): string {
 
 function isWritable(path: string): boolean {
   try {
-    accessSync(path, constants.W_OK)
+    accessSync(path, constants.R_OK | constants.W_OK | constants.X_OK)
     return true
   } catch {
     return false
@@ -30,7 +30,8 @@ function isWritable(path: string): boolean {
 }
 
 /** Errors: UsageError. */
-export async function startContainer({ config, ...options }: StartOptions): Promise<number> {
+export async function startContainer(options: StartOptions): Promise<number> {
+  const { config } = options
   const mounted = config !== undefined || existsSync(mountedFile) ? read(config ?? mountedFile, "the settings") : ""
   const { settings, logLevel, warnings } = imageSettings({
     variables: process.env,

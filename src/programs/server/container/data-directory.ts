@@ -18,7 +18,7 @@ export const imageVolume = "/var/lib/kafka/data"
 /** The image apache/kafka uses the first with settings, and the second without. */
 const kafkaFolders = ["/tmp/kafka-logs", "/tmp/kraft-combined-logs"] as const
 
-/** `isBare`: the settings have neither roles nor listeners. Errors: UsageError if two folders compete. */
+/** `isBare`: the settings have neither roles nor listeners. Errors: UsageError. */
 export function dataDirectory(folders: Folders, isBare: boolean, metadataDirectory: string | undefined): string {
   const [own, other] = isBare ? [kafkaFolders[1], kafkaFolders[0]] : kafkaFolders
   const hasData = (path: string): boolean => folders.exists(`${path}/${metaPropertiesFile}`)
@@ -31,7 +31,13 @@ export function dataDirectory(folders: Folders, isBare: boolean, metadataDirecto
       )
   }
   if (used !== undefined) return used
-  if (folders.exists(own)) return own
-  // Outside the image, or with a read-only root, the volume may be unusable.
-  return [other, imageVolume].find((path) => folders.isWritable(path)) ?? own
+  const present = [own, other, imageVolume].filter((path) => folders.exists(path))
+  // It may have data that this user cannot see, and any other folder may be lost with the container.
+  const closed = present.find((path) => !folders.isWritable(path))
+  if (closed !== undefined)
+    throw new UsageError(
+      `the user ${process.getuid?.()} cannot write to ${closed}: make it the owner of that volume (chown, or fsGroup in Kubernetes), or set KAFKA_LOG_DIRS to another one`,
+    )
+  // Outside the image there is no volume.
+  return present[0] ?? own
 }

@@ -73,8 +73,16 @@ test("data is found in the volume and in both folders of Kafka's image, whatever
 
 test("an empty folder of Kafka's image is a mount, and gets the new data", () => {
   for (const path of [withRoles, withoutRoles]) assert.equal(directoryOf(roles, { [path]: "empty" }), path)
-  assert.equal(directoryOf(roles, { [withRoles]: "read-only" }), withRoles)
-  assert.equal(directoryOf(roles, { [withoutRoles]: "read-only" }), volume)
+})
+
+test("a volume or a mount that the node may not write to is refused, unless the data is in another folder", () => {
+  for (const path of [volume, withRoles, withoutRoles]) {
+    const refusal = new RegExp(`cannot write to ${path}: .*KAFKA_LOG_DIRS`)
+    for (const variables of [{}, roles])
+      assert.throws(() => directoryOf(variables, { [withRoles]: "empty", [path]: "read-only" }), refusal)
+    assert.equal(directoryOf({ KAFKA_LOG_DIRS: "/a" }, { [path]: "read-only" }), undefined)
+  }
+  assert.equal(directoryOf(roles, { [volume]: "read-only", [withRoles]: "data" }), withRoles)
 })
 
 test("data in the volume and in /tmp is refused, and between the folders in /tmp the roles decide", () => {
@@ -90,9 +98,8 @@ test("a volume that is metadata.log.dir does not compete with the partitions in 
   assert.equal(directoryOf(variables, { [volume]: "data" }), volume)
 })
 
-test("without a writable volume the data is where Kafka's image has it, and only a folder in /tmp gives a warning", () => {
+test("without a volume the data is where Kafka's image has it, and only a folder in /tmp gives a warning", () => {
   assert.deepEqual(configOf({}).logDirs, [withoutRoles])
-  assert.equal(directoryOf(roles, { [volume]: "read-only" }), withRoles)
   assert.match(image({}).warnings.join(), /kraft-combined-logs/)
   assert.deepEqual([...image({}, "", { [volume]: "" }).warnings, ...image({ KAFKA_LOG_DIR: "/a" }).warnings], [])
 })
