@@ -9,6 +9,7 @@ import { UsageError } from "../command/errors.js"
 import { configEntry, isSupported } from "../../core/config/config-tables.js"
 import { providedSettings } from "../command/config-providers.js"
 import type { Io } from "../command/io.js"
+import { keepNewFilesPrivate } from "./private-files.js"
 
 export interface SettingsFlags {
   readonly config?: string
@@ -71,15 +72,10 @@ function checkWorkingDirectory(config: string, settings: ReadonlyMap<string, str
   }
 }
 
-/** Only the owner can read the files that a secured node creates. They contain records and the keys of users. */
-export function keepFilesPrivate({ security }: ServerConfig): void {
-  if (security.isSecured) process.umask(0o077)
-}
-
 /** For commands that use the disk of a stopped node. */
 export function readServerConfig(io: Io, flags: SettingsFlags): ServerConfig {
   const { config, errors } = loadServerConfig(readSettings(io, flags))
   if (config === undefined || errors.length > 0) throw new UsageError(errors.join("\n"))
-  keepFilesPrivate(config)
+  keepNewFilesPrivate()
   return config
 }

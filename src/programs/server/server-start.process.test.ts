@@ -1,6 +1,16 @@
 import assert from "node:assert/strict"
 import { once } from "node:events"
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs"
 import { join } from "node:path"
 import { after, test } from "node:test"
 import { readyLine, startOttla } from "../../../verify/harness/broker-process.js"
@@ -95,6 +105,47 @@ test("an invalid setting is refused by name before any file changes", async () =
     assert.match(broker.stderr, message)
   }
   assert.ok(!existsSync(join(directory, "never")))
+})
+
+test("a variable for directories, retention or replicas is refused if the node would ignore it", async () => {
+  const [file, data] = [join(directory, "variables.properties"), join(directory, "variables")]
+  writeFileSync(file, `log.dirs=${data}\nlog.retention.hours=168\nottla.http.listeners=`)
+  const startWith = (variables: Record<string, string>, ...options: string[]): RunningTool =>
+    startOttla(["server", "start", "--config", file, ...onFreePort, ...options], {
+      env: { ...process.env, ...variables },
+    })
+  const ignored = {
+    KAFKA_LOG_DIRS: "/volume",
+    KAFKA_LOG_RETENTION_HOURS: "-1",
+    KAFKA_CFG_LOG_CLEANUP_POLICY: "compact",
+    KAFKA_DEFAULT_REPLICATION_FACTOR: "3",
+  }
+  const refused = startWith(ignored)
+  assert.equal(await Promise.race([refused.ended(), ready(refused).catch(() => 2)]), 2)
+  for (const name in ignored) assert.match(refused.stderr, new RegExp(`${name} .*ottla server container`))
+  assert.ok(!existsSync(data))
+  const harmless = { KAFKA_LOG_DIRS: data, KAFKA_LOG_DIR: "/logs", KAFKA_LOG_RETENTION_MS: "1", KAFKA_BROKERS: "a:1" }
+  const broker = startWith({ ...harmless, KAFKA_NUM_PARTITIONS: "3" }, "--set", "log.retention.ms=-1")
+  await ready(broker)
+  await broker.kill()
+})
+
+test("the files of a node are private to its user, also those that an earlier start has left open", async () => {
+  const data = join(directory, "private")
+  const openToOthers = (): string[] => readdirSync(data).filter((name) => statSync(join(data, name)).mode & 0o077)
+  process.umask(0o022)
+  const run = async (): Promise<void> => {
+    const broker = start(...onFreePort, "--set", `log.dirs=${data}`)
+    await ready(broker)
+    await broker.kill()
+  }
+  await run()
+  assert.deepEqual(openToOthers(), [])
+  writeFileSync(join(data, "audit-1-changes.jsonl"), "")
+  chmodSync(join(data, "__cluster_metadata-0"), 0o755)
+  mkdirSync(join(data, "lost+found"))
+  await run()
+  assert.deepEqual(openToOthers(), ["lost+found"])
 })
 
 test("a listener that other machines can reach needs --insecure", async () => {

@@ -28,7 +28,8 @@ import { brokersOfMachine, brokersToRun } from "./machine-config.js"
 import { NodeRecordThreads } from "./record-threads/record-threads.js"
 import { runUntilStopped } from "../command/run-until-stopped.js"
 import type { ReadyBroker, WorkerTask } from "./server-machine.js"
-import { keepFilesPrivate, readSettings, type SettingsInput, type SettingsSource } from "./server-settings.js"
+import { keepNewFilesPrivate, makeStoredFilesPrivate } from "./private-files.js"
+import { readSettings, type SettingsInput, type SettingsSource } from "./server-settings.js"
 import { type OwnAddress, ownAddressesOf, reachingOwn } from "./own-addresses.js"
 import { openServerSockets } from "./server-sockets.js"
 import { ServerState } from "./server-state.js"
@@ -75,7 +76,7 @@ export async function startServer(options: StartOptions, onConsole?: (url: strin
     for (const error of errors) failed(error)
     return exitCodes.usage
   }
-  keepFilesPrivate(config)
+  keepNewFilesPrivate()
   // Keeps the process alive while the node waits for other nodes.
   setInterval(() => {}, 2 ** 30)
   const log = { json: options.log === "json", level: levelMemory(options.logLevel ?? "info") }
@@ -138,6 +139,7 @@ async function startNode(
   http: HttpGateway,
   state: ServerState,
 ): Promise<Running> {
+  makeStoredFilesPrivate(config)
   const ownAddresses = ownAddressesOf(config)
   const recordThreads = new NodeRecordThreads(env.log, threads - 1)
   const node = await Node.start({ ...reachingOwn(env, ownAddresses), recordThreads }, config, {
@@ -176,6 +178,7 @@ async function startMachine(
   const ownAddresses = all.flatMap((overrides) => {
     const loaded = loadServerConfig({ ...input, overrides })
     if (loaded.config === undefined) throw new StartError(`${brokersSetting} (--brokers): ${loaded.errors.join("\n")}`)
+    makeStoredFilesPrivate(loaded.config)
     return ownAddressesOf(loaded.config)
   })
   const { Machine } = await import("./server-machine.js")

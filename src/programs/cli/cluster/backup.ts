@@ -19,6 +19,7 @@ import { DirectoryError } from "../../../broker/storage/directory/directory-iden
 import { CommandError, UsageError } from "../../command/errors.js"
 import type { Io } from "../../command/io.js"
 import { furtherBrokers } from "../../server/machine-config.js"
+import { keepNewFilesPrivate } from "../../server/private-files.js"
 import { readServerConfig, type SettingsFlags } from "../../server/server-settings.js"
 import { logOptions, runToExitCode } from "../../command/session.js"
 import { some } from "../../../client/admin/diagnosis/health.js"
@@ -36,7 +37,7 @@ export async function backup(
   folder: string,
 ): Promise<CommandResult> {
   // A backup contains records or the keys of users.
-  process.umask(0o077)
+  keepNewFilesPrivate()
   if (flags.logs) {
     const config = readServerConfig(io, flags)
     const { logs, bytes } = await forUser(backUpLogs(env, config, folder))
