@@ -1,6 +1,6 @@
 /** Reads the settings of a node from `--config` and `--set`, which has priority. Errors: UsageError. */
 import { existsSync, readFileSync } from "node:fs"
-import { dirname, resolve } from "node:path"
+import { dirname, isAbsolute, join, resolve } from "node:path"
 import { metaPropertiesFile } from "../../broker/storage/files/checkpoint-files.js"
 import { decodeText } from "../../core/base/text-encoding.js"
 import { parseProperties } from "../../core/config/properties.js"
@@ -58,18 +58,19 @@ export function readSettings(io: Io, { config, configText, set }: SettingsSource
 function checkWorkingDirectory(config: string, settings: ReadonlyMap<string, string>): void {
   const logDirs =
     settings.get("log.dirs") ?? settings.get("log.dir") ?? configEntry("broker", "log.dirs")!.ottlaDefault!
-  // Each path, with the file that shows that it is the node's.
-  const paths = [
-    [settings.get("ssl.keystore.location"), ""],
-    ...[...logDirs.split(","), settings.get("metadata.log.dir")].map((path) => [path, metaPropertiesFile]),
-  ]
-  for (const [given, file] of paths) {
-    const path = given?.trim()
-    if (path && !existsSync(resolve(path, file!)) && existsSync(resolve(dirname(config), path, file!)))
-      throw new UsageError(
-        `${config} has relative paths, such as ${path}, which start at the working directory: run the command in ${dirname(config)}, or make the paths absolute`,
-      )
-  }
+  const directories = [...logDirs.split(","), settings.get("metadata.log.dir") ?? ""].map((path) => path.trim())
+  const relative = directories.filter((path) => path !== "" && !isAbsolute(path))
+  if (relative.length === 0) return
+  const isOnlyBeside = (path: string): boolean => !existsSync(path) && existsSync(resolve(dirname(config), path))
+  const keyStore = settings.get("ssl.keystore.location")?.trim()
+  const missing =
+    keyStore && isOnlyBeside(keyStore)
+      ? keyStore
+      : relative.find((path) => isOnlyBeside(join(path, metaPropertiesFile)))
+  if (missing !== undefined)
+    throw new UsageError(
+      `${config} has relative paths, such as ${missing}, which start at the working directory: run the command in ${dirname(config)}, or make the paths absolute`,
+    )
 }
 
 /** For commands that use the disk of a stopped node. */
