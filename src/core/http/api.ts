@@ -12,7 +12,7 @@ import type { Env } from "../env/env.js"
 import { docsPage, docsPolicy, docsStyle } from "./docs-page.js"
 import { corsOf } from "./cors.js"
 import { RouteCounts, type RouteUsage } from "./counts.js"
-import type { Admission, Gate, Sender } from "./gate.js"
+import { type Admission, type Gate, type Sender, senderAt } from "./gate.js"
 import { type Mount, type MountedAnswer, type MountedRequest, targetOf } from "./mount.js"
 import type { Occupancy } from "./occupancy.js"
 import { openApiDocument } from "./openapi.js"
@@ -141,7 +141,7 @@ export class HttpApi {
     readBody: (taken: Taken) => Promise<Buffer>,
   ): Promise<MountedAnswer> {
     const address = socket?.remoteAddress ?? ""
-    const sender = () => ({ address, authorization: header("authorization"), host: header("host") })
+    const sender = () => senderAt(address, header)
     return this.#counted<MountedAnswer>(
       mount,
       mount === this.options.openMount ? undefined : sender,
@@ -180,12 +180,7 @@ export class HttpApi {
       this.#app.on(each.method, [path, `/v1${path}`], (context) =>
         this.#routed(
           each,
-          () => ({
-            address: context.env.socket?.remoteAddress ?? "",
-            authorization: context.req.header("authorization"),
-            host: context.req.header("host"),
-            isForwarded: context.env.isForwarded,
-          }),
+          () => senderIn(context),
           async (own, taken) => {
             if (each.isAnswerTaken === true && context.req.method === "HEAD")
               throw wrongMethod("HEAD", each.path, [each.method])
@@ -207,13 +202,26 @@ export class HttpApi {
       "x-content-type-options": "nosniff",
       "referrer-policy": "no-referrer",
     }
+    const guarded = (answer: (context: Context) => Response) => (context: Context) =>
+      gate?.guardsAllPaths === true
+        ? this.#counted(
+            undefined,
+            () => senderIn(context),
+            async () => answer(context),
+            (problem) => problemAnswer(problem),
+          )
+        : answer(context)
     this.#app.on(
       "GET",
       ["/openapi.json", "/v1/openapi.json"],
-      () => new Response(documentText, { headers: { "content-type": "application/json" } }),
+      guarded(() => new Response(documentText, { headers: { "content-type": "application/json" } })),
     )
-    this.#app.on("GET", ["/docs", "/v1/docs"], () => new Response(page, { headers: pageHeaders }))
-    this.#app.notFound((context) => problemAnswer(this.#whyNotFound(context)))
+    this.#app.on(
+      "GET",
+      ["/docs", "/v1/docs"],
+      guarded(() => new Response(page, { headers: pageHeaders })),
+    )
+    this.#app.notFound(guarded((context) => problemAnswer(this.#whyNotFound(context))))
     this.#app.onError((error) => problemAnswer(this.#problemOf(error)))
   }
 
@@ -299,6 +307,11 @@ export class HttpApi {
 /** Reports bytes before they are stored. Errors: Problem 429. */
 type Taken = (bytes: number) => void
 const itself = (answer: SimpleAnswer): SimpleAnswer => answer
+
+const senderIn = ({ env, req }: Context<{ Bindings: Bindings }>): Sender => ({
+  ...senderAt(env.socket?.remoteAddress, (name) => req.header(name)),
+  isForwarded: env.isForwarded,
+})
 
 const wrongMethod = (method: string, path: string, allowed: readonly string[]): Problem =>
   new Problem({

@@ -9,9 +9,19 @@ export interface Sender {
   /** The headers with these names. */
   readonly authorization: string | undefined
   readonly host: string | undefined
+  /** The header X-Forwarded-For. Anybody can write it, so it gives no rights. */
+  readonly forwardedFor?: string | undefined
   /** Another node has admitted the request, and has passed it on. */
   readonly isForwarded?: boolean | undefined
 }
+
+/** `header` gets names in lower case. */
+export const senderAt = (address: string | undefined, header: (name: string) => string | undefined): Sender => ({
+  address: address ?? "",
+  authorization: header("authorization"),
+  host: header("host"),
+  forwardedFor: header("x-forwarded-for"),
+})
 
 export interface Admission {
   /** In the order of the API's routes. */
@@ -24,6 +34,8 @@ export interface Admission {
 }
 
 export interface Gate {
+  /** The OpenAPI document, its page and unknown paths need credentials too. */
+  readonly guardsAllPaths?: boolean
   /** Errors: Problem 401, 429; ConnectionError. */
   admit(sender: Sender): Promise<Admission>
 }

@@ -7,7 +7,7 @@
  */
 import type { Buffer } from "node:buffer"
 import { isValidTopicName } from "../base/ids.js"
-import type { Sender } from "./gate.js"
+import { type Sender, senderAt } from "./gate.js"
 import { acceptsHost, type OriginRules } from "./origin.js"
 import type { Route } from "./route.js"
 
@@ -29,11 +29,8 @@ export function headerOf({ rawHeaders }: SimpleRequest, name: string): string | 
   return found
 }
 
-export const senderOf = (request: SimpleRequest): Sender => ({
-  address: request.socket?.remoteAddress ?? "",
-  authorization: headerOf(request, "authorization"),
-  host: headerOf(request, "host"),
-})
+export const senderOf = (request: SimpleRequest): Sender =>
+  senderAt(request.socket?.remoteAddress, (name) => headerOf(request, name))
 
 export interface SimpleAnswer {
   readonly status: number

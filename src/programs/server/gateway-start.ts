@@ -89,7 +89,9 @@ export async function startGateway(options: GatewayStartOptions, service: Servic
     const { bootstrap, access } = await gatewayAccess(env, options, isRegistry || service.kind === "queries")
     parseBootstrap(bootstrap)
     const console = service.kind === "console" ? await consoleSettings(env, options, service) : undefined
-    const hasLogin = Boolean(access?.methods.length) || console?.password !== undefined
+    const text = process.env.OTTLA_CONSOLE_PASSWORD
+    const password = console !== undefined && text ? { text, isReadOnly: console.isReadOnly } : undefined
+    const hasLogin = Boolean(access?.methods.length) || password !== undefined
     if (console !== undefined && !hasLogin && !isOnLoopback)
       throw new UsageError(
         `--listen ${options.listen} can be reached from other machines, so the console needs a login; set OTTLA_CONSOLE_PASSWORD, or name a cluster with SASL in --command-config`,
@@ -115,6 +117,7 @@ export async function startGateway(options: GatewayStartOptions, service: Servic
         schemasTopic,
         isRegistry,
         console: console && { ...console, recordsFromStart: true },
+        password,
         access,
         queries,
         resumesQueries: true,
@@ -152,7 +155,6 @@ async function consoleSettings(
   return {
     isAlone: true,
     isReadOnly: readOnly,
-    password: process.env.OTTLA_CONSOLE_PASSWORD || undefined,
     registry:
       chosenRegistry(process, flags).url === undefined
         ? undefined

@@ -48,16 +48,41 @@ test("a node that waits for other voters is alive, has metrics, says why it is n
   assert.equal(await server.end("SIGTERM"), 0)
 })
 
-test("during the start of a secured node, only the monitoring listener has metrics and details", async () => {
-  const port = await freePortRange(6)
-  const secured = {
+const guards = {
+  security: {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:ANONYMOUS",
+  },
+  "a password": { "ottla.console.password": "open" },
+}
+for (const [name, guard] of Object.entries(guards))
+  test(`during the start of a node with ${name}, only the monitoring listener has metrics and details`, async () => {
+    const port = await freePortRange(6)
+    const server = startOttla(wordsOf(port, { ...voter(port, 4, 5), ...guard }))
+    await untilWaiting(server, port)
+    assert.match(await get(port + 2, "/metrics"), /^503/)
+    assert.doesNotMatch(await get(port + 2, "/readyz"), /waiting/)
+    await server.kill()
+  })
+
+test("commands and scrapers send the password of a node, and probes and the monitoring listener need none", async () => {
+  const port = await freePortRange(6)
+  const server = startOttla(wordsOf(port, guards["a password"]))
+  await server.printed(readyLine)
+  for (const path of ["/metrics", "/topics"]) assert.match(await get(port + 2, path), /^401/)
+  for (const answer of [get(port + 2, "/readyz"), get(port + 3, "/metrics")]) assert.match(await answer, /^200/)
+  const headers = { authorization: `Basic ${btoa("prometheus:open")}` }
+  assert.match(await (await fetch(`http://127.0.0.1:${port + 2}/metrics`, { headers })).text(), /^ottla_/m)
+  const [bare, withPassword] = ["", "any:open@"].map((login) => `http://${login}127.0.0.1:${port + 2}`)
+  for (const words of [
+    ["schema", "list", "--registry"],
+    ["query", "SHOW TOPICS;", "-b", `127.0.0.1:${port}`, "--server"],
+  ]) {
+    const refused = startOttla([...words, bare!])
+    assert.notEqual(await refused.ended(), 0)
+    assert.match(refused.stderr, /any:PASSWORD@/)
+    assert.equal(await startOttla([...words, withPassword!]).ended(), 0)
   }
-  const server = startOttla(wordsOf(port, { ...voter(port, 4, 5), ...secured }))
-  await untilWaiting(server, port)
-  assert.match(await get(port + 2, "/metrics"), /^503/)
-  assert.doesNotMatch(await get(port + 2, "/readyz"), /waiting/)
   await server.kill()
 })
 

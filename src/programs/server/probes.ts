@@ -10,7 +10,7 @@ import { exposition, expositionType, type Series } from "../../core/observe/expo
 import { type Check, readinessAnswer, withoutDetails } from "../../core/observe/health.js"
 
 export interface ProbeRules extends OriginRules {
-  /** Metrics and the details of checks need a login, which only a running broker can check. */
+  /** Metrics and the details of checks need a login or the password, which only a running broker can check. */
   readonly isSecret: boolean
 }
 
@@ -43,7 +43,7 @@ async function answerOf(
 /** `others` gets all other requests. Without it they get status 404. */
 export function probeListener(probed: Probed, rules: ProbeRules, others?: HttpListenerFunction): HttpListenerFunction {
   const served = rules.isSecret
-    ? "/healthz and /readyz; for /metrics of a secured controller, set ottla.monitoring.listeners"
+    ? "/healthz and /readyz; for /metrics of a controller with security or a password, set ottla.monitoring.listeners"
     : "/healthz, /readyz and /metrics"
   return (incoming, outgoing) =>
     answerOf(probed, rules, incoming).then(

@@ -43,7 +43,9 @@ export async function openServerSockets(
     probes(monitoringListeners, false),
   )
   const isSecret =
-    security.policy.isConfigured || [...security.listeners.values()].some(({ protocol }) => protocol !== "PLAINTEXT")
+    Boolean(config.string("ottla.console.password")) ||
+    security.policy.isConfigured ||
+    [...security.listeners.values()].some(({ protocol }) => protocol !== "PLAINTEXT")
   if (config.isBroker) {
     const first = probes(httpListeners, isSecret, refuseForNow(config.httpAllowed))
     return { monitoring, api: await HttpGateway.listen(env, settings, first) }

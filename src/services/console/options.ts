@@ -4,14 +4,13 @@ import type { Sender } from "../../core/http/gate.js"
 import type { ConnectionSecurity } from "../../core/security/connection-security.js"
 import type { UserClients } from "./handler.js"
 import type { HistoryState } from "./load/history.js"
+import type { Password } from "./password.js"
 import type { LoginMethod } from "./shared/session.js"
 
 export interface ConsoleSettings {
   /** The addresses in the commands that pages show. Default: those that the console uses. */
   readonly bootstrap?: readonly string[]
   readonly isReadOnly: boolean
-  /** A login with it has the rights of a request without credentials. */
-  readonly password?: string | undefined
   /** There is no other API on the port. */
   readonly isAlone?: boolean | undefined
   /** Default: the registry of the same server. */
@@ -37,8 +36,8 @@ export interface ConsoleOptions extends ConsoleSettings {
   readonly own: { readonly bootstrap: readonly string[]; readonly security: ConnectionSecurity | undefined } | undefined
   /** The credentials that the brokers accept. */
   readonly methods: readonly LoginMethod[]
-  /** Undefined without security. */
-  readonly audit: { loginRefused(address: string, reason: string): Promise<void> } | undefined
+  /** A login with it has the rights of a request without credentials. */
+  readonly password: Password | undefined
   /** The console has already decided that a sender without credentials may come from its address. See `Gate`. */
   admit(sender: Sender): Promise<AdmittedUser>
 }

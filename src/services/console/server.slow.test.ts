@@ -5,12 +5,13 @@ import { isLong } from "../../../verify/harness/series.js"
 import { GatewayWorld } from "../gateway/fixtures/gateway-world.js"
 import { ConsoleCaller, inConsoleWorld } from "./fixtures/console-world.js"
 import { handlers } from "./handlers.js"
-import { guessesPerAddressMax, guessPeriodMs } from "./password.js"
+import { guessesPerAddressMax, guessIntervalMs } from "./password.js"
 import { sessionIdleMs, sessionMsMax } from "./sessions.js"
 import { pollHeader } from "./shared/calls.js"
 
 const browser = { accept: "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8" }
 const password = { method: "password", password: "open" } as const
+const gateway = { password: { text: "open", isReadOnly: false } }
 const names = Object.keys(handlers)
 
 const from = ({ g }: ConsoleCaller, remoteAddress: string, headers: Record<string, string> = {}) =>
@@ -112,7 +113,7 @@ test("a password is needed on this machine too; a login replaces the session, an
       const { headers } = await from(c, "10.0.0.9", { origin: "https://localhost" }).send("session.login", password)
       assert.match(headers.get("set-cookie")!, /^[\w-]+=[\w-]{43}; HttpOnly; SameSite=Strict; Secure$/)
     },
-    { console: password },
+    { gateway },
   ))
 
 if (isLong)
@@ -130,21 +131,23 @@ if (isLong)
           )
         }
       },
-      { console: password, virtualMsMax: 2 * sessionMsMax },
+      { gateway, virtualMsMax: 2 * sessionMsMax },
     ))
 
-test("an address that guesses the password waits, and other addresses do not", () =>
+test("an address gets one guess of the password per second, whatever it calls itself, and others do not wait", () =>
   inConsoleWorld(
     async (c) => {
-      const guesser = from(c, "10.0.0.9")
-      for (let guess = 0; guess < guessesPerAddressMax; guess++)
-        assert.equal((await guesser.send("session.login", { ...password, password: `${guess}` })).status, 401)
-      assert.equal((await guesser.send("session.login", password)).status, 429)
+      const guess = (text: string) =>
+        from(c, "10.0.0.9", { "x-forwarded-for": text }).send("session.login", { ...password, password: text })
+      let answered = 0
+      for (let at = 0; at < guessesPerAddressMax; at++) void guess(`${at}`).then(() => answered++)
+      await c.g.t.passTime(guessIntervalMs / 2)
+      assert.equal((await guess("open")).status, 429)
       assert.equal((await c.send("session.login", password)).status, 200)
-      await c.g.t.passTime(guessPeriodMs + 1)
-      assert.equal((await guesser.send("session.login", password)).status, 200)
+      await c.g.t.passTime(3 * guessIntervalMs)
+      assert.deepEqual([answered, (await guess("open")).status], [3, 200])
     },
-    { console: password },
+    { gateway },
   ))
 
 test("a read-only console refuses every change, and alone it serves no API that could make one", () =>

@@ -8,11 +8,11 @@ import { Buffer } from "node:buffer"
 import * as v from "valibot"
 import { isLoopbackHost } from "../../core/config/http-listeners.js"
 import type { Env } from "../../core/env/env.js"
+import { senderAt } from "../../core/http/gate.js"
 import type { MountedRequest } from "../../core/http/mount.js"
 import { isNameOfThisMachine } from "../../core/http/origin.js"
 import { Problem } from "../../core/http/problem.js"
 import type { AdmittedUser, ConsoleOptions } from "./options.js"
-import { Password } from "./password.js"
 import { Sessions } from "./sessions.js"
 import { pollHeader } from "./shared/calls.js"
 import type { LoginInput, LoginMethod, Session } from "./shared/session.js"
@@ -60,22 +60,20 @@ const isFromThisMachine = (request: MountedRequest): boolean =>
 
 export class Users {
   readonly #sessions: Sessions
-  readonly #password: Password | undefined
   readonly #methods: readonly LoginMethod[]
 
   constructor(
-    private readonly env: Env,
+    env: Env,
     private readonly options: ConsoleOptions,
   ) {
     this.#sessions = new Sessions(env)
-    this.#password = options.password === undefined ? undefined : new Password(env.clock, options.password)
-    this.#methods = this.#password === undefined ? options.methods : [...options.methods, "password"]
+    this.#methods = options.password === undefined ? options.methods : [...options.methods, "password"]
   }
 
   /** Errors: Problem 401, and those of `Gate`. */
   async admit(request: MountedRequest): Promise<AdmittedUser> {
     const session = this.#sessions.find(request, request.header(pollHeader) === undefined)
-    if (session === undefined && (this.#password !== undefined || !isFromThisMachine(request)))
+    if (session === undefined && (this.options.password !== undefined || !isFromThisMachine(request)))
       throw unauthenticated("a login is needed")
     const user = await this.#admit(request, session?.authorization)
     if (session === undefined) return user
@@ -103,11 +101,8 @@ export class Users {
   async logIn(request: MountedRequest, login: LoginInput): Promise<string> {
     const refused = unauthenticated(`the ${login.method === "user" ? "user or the password" : login.method} is wrong`)
     if (!this.#methods.includes(login.method)) throw refused
-    if (login.method === "password" && !this.#password!.matches(login.password, request.address)) {
-      this.env.log.log("warn", "a login to the console has a wrong password", { address: request.address })
-      await this.options.audit?.loginRefused(request.address, "the password of the console is wrong")
-      throw refused
-    }
+    const sender = senderAt(request.address, request.header)
+    if (login.method === "password" && !(await this.options.password!.matches(login.password, sender))) throw refused
     const authorization = authorizationOf(login)
     try {
       ;(await this.#admit(request, authorization)).release()

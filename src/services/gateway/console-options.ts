@@ -3,6 +3,7 @@ import { RegistryClient } from "../../client/schema/registry-client.js"
 import { renewed, serdeMsMax } from "../../client/schema/renewed.js"
 import type { UserClients } from "../console/handler.js"
 import type { ConsoleOptions, ConsoleSettings } from "../console/options.js"
+import type { Password } from "../console/password.js"
 import { clientOf } from "../registry/in-process.js"
 import { ownAccess } from "./callers/access.js"
 import { Caller } from "./callers/caller.js"
@@ -15,6 +16,7 @@ export function consoleOptions(
   settings: ConsoleSettings,
   { version, access, ...options }: GatewayOptions,
   callers: Callers | Caller,
+  password: Password | undefined,
 ): ConsoleOptions {
   const bootstrap = [options.bootstrap].flat()
   const known = new WeakMap<Caller, UserClients>()
@@ -29,7 +31,7 @@ export function consoleOptions(
     bootstrap: settings.bootstrap ?? bootstrap,
     own: ownAccess(access, bootstrap),
     methods: [...new Set(methods)],
-    audit: callers instanceof Caller ? undefined : callers.audit,
+    password,
     async admit(sender) {
       if (callers instanceof Caller) return { clients: clientsOf(callers), name: undefined, release: callers.hold() }
       const { caller, user, release } = await callers.hold(sender, true)

@@ -4,18 +4,18 @@ import type { ServerConfig } from "../../core/config/server-config.js"
 import type { GatewayOptions } from "./gateway.js"
 
 export type GatewaySettings = Required<
-  Pick<GatewayOptions, "isOnLoopback" | "allowed" | "bodyBytesMax" | "schemasTopic" | "console">
+  Pick<GatewayOptions, "isOnLoopback" | "allowed" | "bodyBytesMax" | "schemasTopic" | "console" | "password">
 >
 
-export const gatewaySettings = (config: ServerConfig): GatewaySettings => ({
-  isOnLoopback: config.httpListeners.every(({ host }) => isLoopbackHost(host)),
-  allowed: config.httpAllowed,
-  bodyBytesMax: config.int("ottla.http.body.bytes.max"),
-  schemasTopic: config.string("ottla.registry.topic") ?? undefined,
-  console: config.bool("ottla.console.enable")
-    ? {
-        isReadOnly: config.bool("ottla.console.read.only"),
-        password: config.string("ottla.console.password") || undefined,
-      }
-    : undefined,
-})
+export function gatewaySettings(config: ServerConfig): GatewaySettings {
+  const isReadOnly = config.bool("ottla.console.read.only")
+  const text = config.string("ottla.console.password")
+  return {
+    isOnLoopback: config.httpListeners.every(({ host }) => isLoopbackHost(host)),
+    allowed: config.httpAllowed,
+    bodyBytesMax: config.int("ottla.http.body.bytes.max"),
+    schemasTopic: config.string("ottla.registry.topic") ?? undefined,
+    console: config.bool("ottla.console.enable") ? { isReadOnly } : undefined,
+    password: text ? { text, isReadOnly } : undefined,
+  }
+}

@@ -8,6 +8,7 @@ import type { Buffer } from "node:buffer"
 import { type HttpAllowed, nothingAllowed } from "../../core/config/http-allowed.js"
 import { ConsoleMount } from "../console/mount.js"
 import type { ConsoleSettings } from "../console/options.js"
+import { Password } from "../console/password.js"
 import { KeyLog } from "./keys/key-log.js"
 import type { Env } from "../../core/env/env.js"
 import { resultWithin } from "../../core/env/waiting.js"
@@ -26,6 +27,7 @@ import { LazyStore } from "../registry/mount.js"
 import { type GatewayAccess, ownAccess } from "./callers/access.js"
 import { Caller, type CallerOptions } from "./callers/caller.js"
 import { Callers } from "./callers/callers.js"
+import { PasswordGate } from "./callers/password-gate.js"
 import { consoleOptions } from "./console-options.js"
 import type { AnswerForwarded } from "../../core/protocol/messages/forward-http.js"
 import { GroupForwarding } from "./groups/group-forwarding.js"
@@ -58,6 +60,8 @@ export interface GatewayOptions {
   readonly isRegistry?: boolean | undefined
   /** Undefined: there is no console. */
   readonly console?: ConsoleSettings | undefined
+  /** The password of the console, which guards all paths except the probes. `isReadOnly`: it allows no changes. */
+  readonly password?: { readonly text: string; readonly isReadOnly: boolean } | undefined
   /** Undefined: there is no query service. */
   readonly queries?: ServiceOptions | undefined
   /** The query service starts before its first use. */
@@ -124,8 +128,11 @@ export class Gateway {
     const open = (caller: CallerOptions): Caller => new Caller(this.#shared, caller)
     this.#common = open({ bootstrap })
     this.#callers = access && new Callers(env, access, open)
+    const callers = this.#callers ?? this.#common
+    const password = options.password && new Password(env, options.password.text, this.#callers?.audit)
+    const [isReadOnly, hasUsers] = [options.password?.isReadOnly === true, Boolean(access?.methods.length)]
     this.#console =
-      options.console && new ConsoleMount(env, consoleOptions(options.console, options, this.#callers ?? this.#common))
+      options.console && new ConsoleMount(env, consoleOptions(options.console, options, callers, password))
     this.#api = new HttpApi(env, this.#common.routes, {
       version,
       errors: clientErrors,
@@ -135,7 +142,7 @@ export class Gateway {
       occupancy,
       mount: isConsole ? undefined : this.#common.services.registry,
       openMount: this.#console,
-      gate: this.#callers,
+      gate: password === undefined ? this.#callers : new PasswordGate({ password, isReadOnly, callers, hasUsers }),
     })
     if (options.resumesQueries) this.resumeQueries()
   }
@@ -164,7 +171,7 @@ export class Gateway {
     const ofNode = (await this.options.probes?.readiness?.()) ?? []
     const brokers = this.#callers?.logins.reach().then(() => 1) ?? this.#common.services.lookup.brokers()
     const checks = [...ofNode, await reachable(this.env, brokers)]
-    return this.#callers === undefined ? checks : withoutDetails(checks)
+    return (this.#callers ?? this.options.password) === undefined ? checks : withoutDetails(checks)
   }
 
   async #samples(): Promise<readonly Series[]> {

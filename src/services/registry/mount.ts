@@ -15,6 +15,12 @@ import type { CallerAudit } from "../../core/security/audit.js"
 
 const ownPaths = /^\/(?:$|\/?(?:schemas|subjects|compatibility|config|mode|contexts|associations|v1\/metadata)(?:\/|$))/
 const probePaths = /^(?:\/v1)?\/(?:healthz|readyz|metrics)$/
+/** Looks up a schema, or tests its compatibility. */
+const questionPaths = /^(?:\/contexts\/[^/]+)?\/(?:subjects\/[^/]+\/?$|compatibility\/)/
+
+/** Whether a request cannot change the registry. */
+export const onlyReads = ({ method, path }: MountedRequest): boolean =>
+  method === "GET" || method === "HEAD" || (method === "POST" && questionPaths.test(path))
 
 let code: typeof import("./api.js") | undefined
 

@@ -6,10 +6,10 @@ export const httpSettings = [
     text: "Serves the web console on the listeners of the HTTP API.",
   }),
   restart("ottla.console.password", "password", null, {
-    text: "Password of the console, for a cluster without SASL. If it is set, the console needs a login on this machine too.",
+    text: "Password for a cluster without SASL. It guards the console, the HTTP API, the schema registry and `/metrics` on their port, also on this machine.",
   }),
   restart("ottla.console.read.only", "boolean", "false", {
-    text: "The console refuses all changes. The HTTP API still accepts them.",
+    text: "The console refuses all changes. So do the HTTP API and the schema registry for callers with `ottla.console.password`.",
   }),
   restart("ottla.http.allowed.hosts", "list", "", {
     text: "Host names of the HTTP API besides `localhost`, such as those that a proxy forwards: `kafka.example.com` or `*.example.com`.",

@@ -10,7 +10,7 @@ import { numberOfJson } from "../../../streams/sql/numbers.js"
 import { parseScript } from "../../../streams/sql/script.js"
 import type { Fields } from "../../../streams/sql/values.js"
 import { CommandError, exitCodes, UsageError } from "../../command/errors.js"
-import { chosenRegistry, securityOf } from "../../command/connection/registry.js"
+import { chosenRegistry, passwordAdvice, securityOf } from "../../command/connection/registry.js"
 import type { Session } from "../../command/session.js"
 import type { Runner } from "./event-printer.js"
 import type { QueryFlags } from "./query.js"
@@ -49,7 +49,8 @@ function eventOf(line: string): QueryEvent {
 
 async function refusalOf(response: IncomingMessage): Promise<Error> {
   const status = response.statusCode!
-  if (status === 401) return new Error("it needs a login. Give --server together with --profile or --command-config")
+  if (status === 401)
+    return new Error(`it needs a login. Give --server together with --profile or --command-config. ${passwordAdvice}`)
   if (response.headers["content-type"] !== "application/problem+json") return new Error(`status ${status}`)
   const { detail } = JSON.parse((await linesOf(response).next()).value) as { detail: string }
   return new CommandError(detail, exitCodeByStatus[status])

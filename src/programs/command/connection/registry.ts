@@ -62,7 +62,8 @@ export async function securityOf(env: Env, properties: ClientProperties): Promis
   return { ...trust, username: user.slice(0, colon), password: user.slice(colon + 1) }
 }
 
-const loginAdvice = `Credentials are sent only to the ${registryProperty} of a profile or of --command-config, or to --registry together with --profile or --command-config`
+export const passwordAdvice = "For the password of a console, write the address as http://any:PASSWORD@host:8082"
+const loginAdvice = `Credentials are sent only to the ${registryProperty} of a profile or of --command-config, or to --registry together with --profile or --command-config. ${passwordAdvice}`
 
 type Limits = Pick<RegistryOptions, "timeout" | "retries">
 

@@ -24,7 +24,11 @@ function entrances(t: BrokerWorld, ownUser = "admin") {
     own: { bootstrap, security: connectionSecurity(env, { sasl: plain(ownUser) }) },
     isInsecure: false,
   }
-  const page = consoleOn(env, t.node.address, { access, console: { isReadOnly: true, password: "a long password" } })
+  const page = consoleOn(env, t.node.address, {
+    access,
+    console: { isReadOnly: true },
+    password: { text: "a long password", isReadOnly: true },
+  })
   const as = (user: string, authorization = `Basic ${btoa(`${user}:${user}-secret`)}`): GatewayWorld =>
     new GatewayWorld(t, page.g.gateway, { remoteAddress: address, headers: { authorization } })
   return { page, as }

@@ -51,7 +51,7 @@ const invalidSql = (code: string, detail: string): Problem =>
     remedy: "remove the cause, and send the statement again",
   })
 
-export const sqlRoutes = (runs: SqlRuns): Route[] => [
+export const sqlRoutes = (runs: SqlRuns, isReadOnly = false): Route[] => [
   route({
     name: "runSql",
     method: "POST",
@@ -76,7 +76,7 @@ export const sqlRoutes = (runs: SqlRuns): Route[] => [
           "SQL has no such keys, so a repeated INSERT would store its record again",
           "omit the header, or send the records to /topics/{topic}/messages",
         )
-      const run = await runs.start({ sql, settings: settings as Record<string, string> })
+      const run = await runs.start({ sql, settings: settings as Record<string, string>, isReadOnly })
       const stop = (): void => run.stop()
       if (signal().aborted) stop()
       signal().addEventListener("abort", stop, { once: true })
