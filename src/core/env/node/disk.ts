@@ -19,6 +19,7 @@ import {
 } from "../env.js"
 import { syncFolder } from "../windows/folder-sync.js"
 import { allocate } from "./allocation.js"
+import { BlockSizes } from "./block-size.js"
 import { directWriteFlags } from "./direct-writes.js"
 import { call, diskError, NodeFile } from "./file.js"
 import { lockDirectory } from "./lock.js"
@@ -45,6 +46,7 @@ const shrinkingFileSystems = new Set([0xef53, 0x58465342])
 const shrinkingPageBytes = 4096
 
 export class NodeDisk implements Disk {
+  readonly #blockSizes = new BlockSizes()
   /** Memory for direct reads with the offset at which it is aligned. It has the largest size that was needed so far. */
   readonly #directTargets: { readonly memory: Buffer; offset: number }[] = []
 
@@ -251,6 +253,7 @@ export class NodeDisk implements Disk {
   async freeBytes(path: string): Promise<{ free: number; total: number }> {
     const existing = (await this.stat(path)) === undefined ? dirname(path) : path
     const stat = await call<fs.StatsFs>("freeBytes", path, (done) => fs.statfs(existing, done))
-    return { free: stat.bavail * stat.bsize, total: stat.blocks * stat.bsize }
+    const unitBytes = await this.#blockSizes.unitBytes(existing, stat)
+    return { free: stat.bavail * unitBytes, total: stat.blocks * unitBytes }
   }
 }
