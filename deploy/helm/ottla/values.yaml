@@ -25,7 +25,7 @@ security:
   tlsSecret: ""
   # The subject of that certificate.
   nodeSubject: CN=ottla-node
-  certificateDays: 1825
+  certificateDays: 825
   # More host names for a certificate that the chart creates, such as "*.kafka.example.com".
   certificateHosts: []
 

@@ -10,8 +10,8 @@ export const diskFreeShareMin = 0.2
 /** A move of a replica must leave this part of its target disk free. */
 export const moveFreeShareMin = 0.1
 
-/** Warnings start this long before a certificate expires, but not before the last fifth of its validity. */
-export const certificateWarningMs = (validityMs: number): number => Math.min(30 * 86_400_000, validityMs / 5)
+/** Warnings start this long before a certificate expires: in the last fifth of its validity. */
+export const certificateWarningMs = (validityMs: number): number => validityMs / 5
 
 /** A mirrored partition may have a problem for this long, for example while its source restarts. */
 export const mirrorStallMsMax = 60_000

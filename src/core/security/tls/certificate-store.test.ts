@@ -6,7 +6,7 @@ import { type TestContext, test } from "node:test"
 import type { Env } from "../../env/env.js"
 import { createNodeEnv } from "../../env/node/index.js"
 import { CertificateStore } from "./certificate-store.js"
-import { createAuthority, dayMs, issueCertificate } from "./issue-certificates.js"
+import { createAuthority, dayMs, expiryMs, issueCertificate } from "./issue-certificates.js"
 
 const request = { name: "node", hosts: ["a", "b"], nowMs: Date.UTC(2030, 0), days: 365 }
 const authority = await createAuthority({ ...request, name: "ca" })
@@ -60,7 +60,7 @@ test("changed files and settings are used without a call", async (t) => {
   assert.equal(await check(), "")
   writeFileSync(path, await pem({ days: 400, hosts: ["a", "b", "c"] }))
   await check()
-  assert.equal(store.expiresMs, request.nowMs + 400 * dayMs)
+  assert.equal(store.expiresMs, expiryMs(request.nowMs, 400))
   settings["ssl.truststore.certificates"] = authority.cert
   await check()
   assert.deepEqual([store.material.ca, changed.mock.callCount()], [[authority.cert], 2])
@@ -95,12 +95,12 @@ test("a certificate for the future is used when it becomes valid", async (t) => 
   assert.match(await check(1), /^info/)
 })
 
-test("the log warns daily in the last 30 days of a certificate", async (t) => {
+test("the log warns daily in the last fifth of a certificate", async (t) => {
   const { check } = await open(t)
-  assert.equal(await check(334), "")
+  assert.equal(await check(291), "")
   assert.match(await check(2), /^warn .*expires soon/)
   assert.equal(await check(0.5), "")
-  assert.match(await check(30), /^error .*has expired/)
+  assert.match(await check(73), /^error .*has expired/)
 })
 
 test("a listener without a key does not start", async () => {

@@ -21,6 +21,9 @@ export const dayMs = 86_400_000
 /** A certificate is valid this long before it is issued, because the clocks of machines differ. */
 const clockToleranceMs = 3_600_000
 
+/** The days include the tolerance, because clients limit the whole validity. */
+export const expiryMs = (nowMs: number, days: number): number => nowMs - clockToleranceMs + days * dayMs
+
 const oids = {
   commonName: "2.5.4.3",
   ecdsaWithSha256: "1.2.840.10045.4.3.2",
@@ -92,7 +95,7 @@ function create(
     serialNumber,
     algorithm,
     authority === undefined ? subject : subjectOf(new X509Certificate(authority.cert).raw).bytes,
-    sequence(time(nowMs - clockToleranceMs), time(nowMs + days * dayMs)),
+    sequence(time(nowMs - clockToleranceMs), time(expiryMs(nowMs, days))),
     subject,
     publicKey,
     encode(tags.explicit + 3, sequence(...extensions, extension("subjectKeyIdentifier", encode(tags.octetString, id)))),

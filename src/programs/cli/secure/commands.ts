@@ -7,7 +7,8 @@ const days = {
   kind: "parsed",
   parse: wholeNumber("--days", 1, 3650),
   brief: "Days until a new certificate expires",
-  default: "365",
+  // The longest validity that Apple's systems accept from a private authority, as for the console in a browser.
+  default: "825",
   placeholder: "count",
 } as const
 

@@ -126,6 +126,11 @@ test("a renewal changes the key, keeps names and permissions, and needs no folde
   assert.deepEqual(readdirSync(join(folder, "node-2")), ["node.pem"])
 })
 
+test("a certificate is valid for 825 days and no longer, which is the limit of Apple's systems", () => {
+  const { validFrom, validTo } = new X509Certificate(read("node-1/node.pem"))
+  assert.equal((Date.parse(validTo) - Date.parse(validFrom)) / 86_400_000, 825)
+})
+
 test("a wrong argument creates nothing", async () => {
   const out = join(root, "other")
   assert.equal((await security("init", "--hosts", "a,b\nsuper.users=x", "--out", out)).code, 2)

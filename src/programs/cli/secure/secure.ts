@@ -6,7 +6,7 @@ import { isLoopbackHost } from "../../../core/config/http-listeners.js"
 import { SecuritySettingError } from "../../../core/security/settings.js"
 import {
   createAuthority,
-  dayMs,
+  expiryMs,
   issueCertificate,
   type KeyAndCertificate,
 } from "../../../core/security/tls/issue-certificates.js"
@@ -246,7 +246,7 @@ const folderOf = ({ id }: PlannedNode): string => `node-${id}`
 
 const settingsPath = (dir: string, node: PlannedNode): string => join(dir, folderOf(node), "server.properties")
 
-const expiryDate = (days: number): string => new Date(Date.now() + days * dayMs).toISOString().slice(0, 10)
+const expiryDate = (days: number): string => new Date(expiryMs(Date.now(), days)).toISOString().slice(0, 10)
 
 const connection = (addresses: string, file: string): string =>
   `--bootstrap-server ${shellWord(addresses)} --command-config ${shellWord(file)}`
@@ -269,7 +269,7 @@ function issue(
 ): Promise<KeyAndCertificate> {
   const nowMs = Date.now()
   const { validTo } = new X509Certificate(authority.cert)
-  if (nowMs + days * dayMs > Date.parse(validTo))
+  if (expiryMs(nowMs, days) > Date.parse(validTo))
     throw new UsageError(`--days ${days}: the CA is valid only until ${validTo}`)
   return issueCertificate(authority, { name, hosts, nowMs, days })
 }

@@ -21,10 +21,10 @@ async function conditionsAfter(days: number, authorityDays: number): Promise<(la
       .join("\n")
 }
 
-test("a certificate is a warning in its last 30 days or its last fifth, and a problem after its end", async () => {
+test("a certificate is a warning in its last fifth, and a problem after its end", async () => {
   const [year, short] = [await conditionsAfter(365, 3650), await conditionsAfter(10, 3650)]
-  assert.equal(year(334) + short(7), "")
-  assert.match(year(336), /^near: the certificate of listeners SSL, HTTP expires at 2031-01-01\S+$/)
+  assert.equal(year(291) + short(7), "")
+  assert.match(year(293), /^near: the certificate of listeners SSL, HTTP expires at 2030-12-31\S+$/)
   assert.match(short(9), /^near: /)
   assert.match(year(366), /^reached: the certificate of listeners SSL, HTTP has expired at \S+$/)
 })
