@@ -1,4 +1,4 @@
-/** Checks how the Helm chart reads its values: unknown ones, those of a parent chart, and allowed hosts. */
+/** Checks how the Helm chart reads its values: unknown ones, those of a parent chart, Secrets and allowed hosts. */
 import assert from "node:assert/strict"
 import { cpSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -8,15 +8,33 @@ import type { ApiServer } from "./api-server.js"
 import { namespace } from "./pods.js"
 import { chart, releasedChart } from "./release.js"
 
+const security = { adminSecret: "own-admin", tlsSecret: "own-tls" }
+
 const render = (server: ApiServer, values: object, ...flags: string[]): Promise<string> =>
-  server.helm("template", "ottla", chart, "--set-json", JSON.stringify({ image: "ottla", ...values }), ...flags)
+  server.helm(
+    "template",
+    "ottla",
+    chart,
+    "--set-json",
+    JSON.stringify({ image: "ottla", security, ...values }),
+    ...flags,
+  )
+
+/** The chart generates no Secrets where it cannot see the present ones. */
+export async function checkUnseenSecrets(server: ApiServer): Promise<void> {
+  for (const some of [{}, { adminSecret: "own-admin" }, { tlsSecret: "own-tls" }])
+    await assert.rejects(render(server, { security: some }), /cannot read the cluster.* security.adminSecret/)
+  for (const values of [{}, { security: { enabled: false } }])
+    assert.doesNotMatch(await render(server, values), /kind: Secret/)
+  assert.match(await render(server, { security: {} }, "--dry-run=server", "-n", "not-yet-created"), /kind: Secret/)
+}
 
 export async function checkUnknownValues(server: ApiServer): Promise<void> {
   const released = join(await releasedChart(lastRelease), "values.yaml")
   const free = { podAnnotations: { a: "b" }, settings: { "num.partitions": 2 } }
   assert.doesNotMatch(await render(server, free, "-f", released), /unknown-values/)
   const values = "image=ottla,replicaCount=5,persistence.size=500Gi,storage.class=fast"
-  const output = await server.helm("install", "other", chart, "--dry-run=client", "--set", values)
+  const output = await server.helm("install", "other", chart, "--dry-run=server", "--set", values)
   assert.equal(output.match(/WARNING: .* no effect: (.*?)\. /)?.[1], "persistence, replicaCount, storage.class")
 }
 

@@ -1,7 +1,7 @@
 /** Installs and upgrades the Helm chart on a real API server, and runs the pods that it has stored. */
 import assert from "node:assert/strict"
 import type { ApiServer } from "./api-server.js"
-import { checkAllowedHosts, checkSubchart, checkUnknownValues } from "./chart-values.js"
+import { checkAllowedHosts, checkSubchart, checkUnknownValues, checkUnseenSecrets } from "./chart-values.js"
 import { withHosts } from "./hosts.js"
 import { namespace, objects, preparePod, secretOf } from "./pods.js"
 import { chart, install, settingsOf, withNamespace } from "./release.js"
@@ -11,6 +11,7 @@ export const installChart = (): Promise<string> =>
   withNamespace(async (server) => {
     const secrets = () => Promise.all(["admin", "ca", "tls"].map((name) => secretOf(server, `ottla-${name}`)))
     await server.helm("lint", "--strict", chart, "--set", "image=ottla,metrics.podMonitor=true")
+    await checkUnseenSecrets(server)
     const { template } = await install(server, {})
     const first = await secrets()
     assert.deepEqual((await install(server, { replicas: 5 })).template, template, "more brokers restart no pod")
@@ -39,7 +40,7 @@ export const installChart = (): Promise<string> =>
     await checkUnknownValues(server)
     await checkSubchart(server)
     await checkAllowedHosts(server)
-    return "accepted with restricted pod security; 3 secrets equal after 2 upgrades and a reinstall; the balancer is on only for a new release; unknown values are named, also in a subchart; allowed hosts are added"
+    return "accepted with restricted pod security; 3 secrets equal after 2 upgrades and a reinstall, and none from helm template; the balancer is on only for a new release; unknown values are named, also in a subchart; allowed hosts are added"
   })
 
 /** Expects a release with three brokers and one controller. */

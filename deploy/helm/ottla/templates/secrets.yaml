@@ -1,5 +1,11 @@
 {{- /* A Secret that exists keeps its content. Like the volumes, it also remains after an uninstall. */}}
 {{- if .Values.security.enabled }}
+{{- /* Without access to the cluster a lookup finds nothing. With access, even an empty list has fields. */}}
+{{- if not (and .Values.security.adminSecret .Values.security.tlsSecret) }}
+  {{- if not (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "") }}
+    {{- fail "the chart cannot read the cluster, so new Secrets could replace the present password and certificates. With `helm template` or Argo CD, name your own in security.adminSecret and security.tlsSecret. For a trial, use --dry-run=server" }}
+  {{- end }}
+{{- end }}
 {{- $secrets := dict }}
 {{- if not .Values.security.adminSecret }}
   {{- $name := include "ottla.adminSecret" . }}
