@@ -65,7 +65,7 @@ ottla server start --config server.properties          # the same command of the
 | stored, restart | With these commands or in the file. The next start uses the value. |
 | restart | In the file or on the command line of the node, with a restart. If Kafka can change the setting while it runs, the commands store a value, but Ottla never uses it. |
 
-\`ottla config set\` says when a change has no effect or needs a restart. 0 and -1 mean what they mean in Kafka: \`connections.max.idle.ms=-1\` keeps idle connections, and an interval of 0 disables regular checkpoints or snapshots. Some values that Kafka refuses, such as \`log.retention.ms=0\`, give a warning at the start.
+\`ottla config set\` says when a change has no effect or needs a restart. 0 and -1 mean what they mean in Kafka: \`connections.max.idle.ms=-1\` keeps idle connections, and an interval of 0 disables regular checkpoints or snapshots. A node does not start with a value that Kafka refuses, such as \`log.retention.ms=0\`.
 
 ${generated("src/core/config/settings")}
 
@@ -114,7 +114,7 @@ For liveness and readiness probes and for metrics, each broker serves these path
 |---|---|
 | \`/healthz\` | Status 200 if the process runs. |
 | \`/readyz\` | Status 200 if requests can be served. Otherwise status 503 with the checks that fail. |
-| \`/metrics\` | Metrics in Prometheus' text format. A secured node [requires a login](#prometheus). |
+| \`/metrics\` | Metrics in Prometheus' text format. A node with security or a password [requires a login](#prometheus). |
 
 ## Prometheus
 
@@ -142,6 +142,8 @@ scrape_configs:
 \`\`\`
 
 Without security, use the addresses of \`ottla.http.listeners\`, and leave out \`scheme\`, \`tls_config\` and \`basic_auth\`. On a node that is only a controller, you must set \`ottla.http.listeners\`, which has no default there.
+
+With \`ottla.console.password\`, keep \`basic_auth\` with that password. A node that is only a controller checks no passwords, so scrape it at \`ottla.monitoring.listeners\`.
 
 Check that \`up\` is 1 for each node. If Prometheus has never reached a node, for example because of a wrong password, no alert fires.
 
@@ -191,7 +193,7 @@ The kinds of conditions are ${conditionKinds.map(code).join(", ")}. These warn e
 | kind | from when |
 |---|---|
 | \`disk-space\` | Less than 20 % of a disk is free. |
-| \`certificate\` | A node's certificate or its authority is in the last fifth of its life, for at most 30 days. An expired certificate is not healthy. |
+| \`certificate\` | A node's certificate or its authority is in the last fifth of its life. An expired certificate is not healthy. |
 | \`mirror\` | A mirrored partition has failed, or a problem has kept it from copying for a minute. |
 | \`quorum\` | The cluster has three or more machines, but fewer than three voters. |
 | \`slow-broker\` | A broker is [on probation](clusters.md#slow-nodes), because commits have waited for it. The active controller reports it. |
