@@ -51,7 +51,7 @@ export class Password {
   /** Errors: Problem 429. */
   async matches(given: string, { address, forwardedFor }: Pick<Sender, "address" | "forwardedFor">): Promise<boolean> {
     // A proxy appends its caller. A forged name gains nothing, because the limit of the address holds too.
-    const guess: Guess = { digest: digestOf(given), caller: forwardedFor?.split(",").at(-1)!.trim() }
+    const guess: Guess = { digest: digestOf(given), caller: forwardedFor?.split(",").at(-1)?.trim() }
     const waiting = [...(this.#guesses.get(address) ?? [])]
     const own = waiting.filter(({ caller }) => caller !== undefined && caller === guess.caller)
     checkRoom(own.length, guessesPerCallerMax)

@@ -117,3 +117,16 @@ test("wrong passwords do not lock out other callers behind the same proxy", () =
     },
     { gateway: settingsWith() },
   ))
+
+test("a request that another node has admitted needs no password, so nodes can get one after the other", () =>
+  inGatewayWorld(
+    async (g) => {
+      await g.t.createTopic("t")
+      const headers = { "content-type": "application/json" }
+      const head = Buffer.from(JSON.stringify({ method: "POST", path: "/consumers/g/subscribe", query: "", headers }))
+      const body = Buffer.from('{"topics":["t"],"from":"earliest"}')
+      const answer = await g.gateway.answerForwarded({ id: "", lost: [], clientAddress: "10.0.0.9", head, body })
+      assert.ok(answer.status < 300, String(answer.body))
+    },
+    { gateway: settingsWith("ottla.console.read.only=true") },
+  ))
