@@ -256,7 +256,8 @@ export class TestDriver {
       if (!this.#isRead(topic.name)) throw new ConfigError(`the topology does not read the topic ${topic.name}`)
       for (const record of [records].flat() as TypedProducerRecord<SentK, SentV>[]) {
         const encoded = await topic.encode(record)
-        const problem = problemOf(encoded)
+        // Other clients can write a negative time, so a test may send one.
+        const problem = problemOf((encoded.timestamp ?? 0) < 0 ? { ...encoded, timestamp: 0 } : encoded)
         if (problem !== undefined) throw new ConfigError(problem)
         const { key = null, value, headers = [], partition, timestamp = this.#now } = encoded
         if (partition !== undefined) wholeNumber("partition", partition, 0, this.#partitions(topic.name) - 1)
