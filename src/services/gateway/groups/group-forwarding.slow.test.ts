@@ -88,30 +88,32 @@ test("the records of a response that any node could not write come again", () =>
     assert.equal(new Set(await pollAll(nodes)).size, 2 * partitionCount)
   }))
 
-test("without holds, a response that a hanging node has not passed on comes again", () =>
-  withBalancedNodes(async (nodes) => {
-    await subscribe(nodes, { hold: false })
-    const home = await nodes.coordinator()
-    const entry = (home % 3) + 1
-    void nodes.running.get(entry)!.g.get("/consumers/g/poll?timeout_ms=30000")
-    await nodes.t.passTime(1000)
-    nodes.t.of(entry).machine.pause(60_000)
-    nodes.running.delete(entry)
-    await nodes.store(1)
-    await nodes.t.passTime(1000)
-    assert.equal(new Set(await pollAll(nodes)).size, partitionCount)
-  }))
+if (isLong)
+  test("without holds, a response that a hanging node has not passed on comes again", () =>
+    withBalancedNodes(async (nodes) => {
+      await subscribe(nodes, { hold: false })
+      const home = await nodes.coordinator()
+      const entry = (home % 3) + 1
+      void nodes.running.get(entry)!.g.get("/consumers/g/poll?timeout_ms=30000")
+      await nodes.t.passTime(1000)
+      nodes.t.of(entry).machine.pause(60_000)
+      nodes.running.delete(entry)
+      await nodes.store(1)
+      await nodes.t.passTime(1000)
+      assert.equal(new Set(await pollAll(nodes)).size, partitionCount)
+    }))
 
-test("a subscription without holds stays so after the loss of the group's node", () =>
-  withBalancedNodes(async (nodes) => {
-    await nodes.call("/topics/t/messages/batch", { messages: new Array(9).fill({ partition: 0, value: "" }) })
-    await subscribe(nodes, { hold: false })
-    const poll = async () => placesOf((await nodes.call("/consumers/g/poll?max_records=1&timeout_ms=5000")).messages)
-    await poll()
-    await nodes.call("/consumers/g/offsets", {})
-    await nodes.end(await nodes.coordinator(), "kill")
-    assert.deepEqual([await poll(), await poll()], [["0/1"], ["0/2"]])
-  }))
+if (isLong)
+  test("a subscription without holds stays so after the loss of the group's node", () =>
+    withBalancedNodes(async (nodes) => {
+      await nodes.call("/topics/t/messages/batch", { messages: new Array(9).fill({ partition: 0, value: "" }) })
+      await subscribe(nodes, { hold: false })
+      const poll = async () => placesOf((await nodes.call("/consumers/g/poll?max_records=1&timeout_ms=5000")).messages)
+      await poll()
+      await nodes.call("/consumers/g/offsets", {})
+      await nodes.end(await nodes.coordinator(), "kill")
+      assert.deepEqual([await poll(), await poll()], [["0/1"], ["0/2"]])
+    }))
 
 const recordsEach = 40
 
