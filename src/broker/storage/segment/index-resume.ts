@@ -8,7 +8,11 @@ import {
 } from "../../../core/protocol/batch-header.js"
 import { readAhead } from "../files/resource-errors.js"
 import type { Boundary } from "./batch-run.js"
+import { hasLostTimes } from "./lost-times.js"
 import type { Indexes, Segment } from "./segment.js"
+
+/** Bytes that are read behind the last entry of the time index. With more, a start would follow the segments' size. */
+const checkedTimesBytesMax = 1024 * 1024
 
 /**
  * Gives the empty `segment` the entries below `offset`, and returns where the batch of the last one begins. If the
@@ -31,8 +35,9 @@ export async function resumeFromIndexes(
     (await readAhead(file, header, batchHeaderBytes, at, 0)) === batchHeaderBytes
   if (!(await readsHeader(position))) return start
   if (batchLastOffset(header) !== offsetIndex.lastOffset || batchBaseOffset(header) < segment.baseOffset) return start
-  // The time index has lost entries if it ends before this batch's timestamp.
+  // The time index has lost entries if it ends before the timestamp of this batch or an earlier one.
   if (batchMaxTimestamp(header) > (timeIndex.last?.timestamp ?? 0)) return start
+  if (await hasLostTimes(file, { offsetIndex, timeIndex }, position, checkedTimesBytesMax)) return start
   const nextOffset = batchBaseOffset(header)
   if (await readsHeader(0)) segment.rollTimestamp = batchMaxTimestamp(header)
   segment.offsetIndex = offsetIndex

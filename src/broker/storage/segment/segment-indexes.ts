@@ -10,7 +10,8 @@ import { unlessUnreadable } from "../files/resource-errors.js"
 import type { LogCommon } from "../log/log-common.js"
 import type { IndexFile } from "./index-entries.js"
 import { indexFile } from "./index-file.js"
-import { OffsetIndex } from "./offset-index.js"
+import { hasLostTimes } from "./lost-times.js"
+import { OffsetIndex, offsetIndexEntryBytes } from "./offset-index.js"
 import { type Indexes, Segment, segmentSuffixes } from "./segment.js"
 import { persistIndexes } from "./segment-files.js"
 import { TimeIndex, timeIndexEntryBytes } from "./time-index.js"
@@ -37,32 +38,54 @@ export class SegmentIndexes {
     return (await this.load(segment, file)).offsetIndex
   }
 
-  /** Both indexes of the segment. Afterwards its size and its largest timestamp are known. */
+  /** Both indexes of the segment. Afterwards its size is known. */
   async load(segment: Segment, file: File): Promise<Indexes> {
     while (this.inMemory(segment) === undefined) await this.#read(segment, file)
     return { offsetIndex: segment.offsetIndex!, timeIndex: segment.timeIndex! }
   }
 
-  /** Finds the size and the largest timestamp of a segment, usually in the last entry of its time index. */
+  /**
+   * Finds the size and the largest timestamp of a segment. That is the last entry of its time index, unless a batch
+   * behind the entry is later. Then the indexes are built again.
+   */
   async loadTimestamp(segment: Segment): Promise<void> {
     if (segment.timestampKnown) return
-    const { disk } = this.#common.home.env
-    const { log, offsetIndex, timeIndex } = segmentSuffixes
+    const ends = await this.#readEnds(segment)
+    await this.#common.withFile(segment, async (file) => {
+      const indexes = ends ?? (await this.load(segment, file))
+      if (segment.timestampKnown) return
+      if (await hasLostTimes(file, indexes, segment.writtenBytes)) await this.#replaceInvalid(segment, file)
+      takeTimestamp(segment, indexes.timeIndex)
+    })
+  }
+
+  /** The last entries of both indexes. Undefined: they are invalid, or do not have the place of the largest time. */
+  async #readEnds(segment: Segment): Promise<Indexes | undefined> {
+    const { env, indexCache } = this.#common.home
+    const suffixes = [segmentSuffixes.log, segmentSuffixes.offsetIndex, segmentSuffixes.timeIndex]
     const [records, offsets, times] = await Promise.all(
-      [log, offsetIndex, timeIndex].map((each) => disk.stat(this.#pathOf(segment, each))),
+      suffixes.map((suffix) => env.disk.stat(this.#pathOf(segment, suffix))),
     )
-    // The entry before it shows whether damage has made it too old.
-    const length = Math.min(times?.size ?? 0, 2 * timeIndexEntryBytes)
     // Without the offset index, a crash may have interrupted a rebuild.
-    const isWhole = offsets !== undefined && length > 0 && times!.size % timeIndexEntryBytes === 0
-    const bytes = isWhole ? await this.#fileOf(segment, timeIndex).read(times!.size - length, length) : undefined
-    const end = bytes && TimeIndex.parse(segment.baseOffset, bytes, this.#endOffsetOf(segment))
-    if (records === undefined || records.size === 0 || end?.entries.bytes !== length)
-      await this.#common.withFile(segment, (file) => this.load(segment, file))
-    else {
-      if (segment.size < 0) segment.size = segment.writtenBytes = records.size
-      takeTimestamp(segment, end)
+    if (!records?.size || offsets === undefined || !times?.size) return undefined
+    const lastEntries = async (suffix: string, size: number, entryBytes: number, count: number) => {
+      const length = Math.min(size, count * entryBytes)
+      return size % entryBytes === 0 ? this.#fileOf(segment, suffix).read(size - length, length) : undefined
     }
+    const [offsetBytes, timeBytes] = await Promise.all([
+      lastEntries(segmentSuffixes.offsetIndex, offsets.size, offsetIndexEntryBytes, indexCache.pageEntries),
+      // The entry before the last one shows whether damage has made that too old.
+      lastEntries(segmentSuffixes.timeIndex, times.size, timeIndexEntryBytes, 2),
+    ])
+    if (offsetBytes === undefined || timeBytes === undefined) return undefined
+    const offsetIndex = OffsetIndex.parse(segment.baseOffset, offsetBytes, records.size)
+    const timeIndex = TimeIndex.parse(segment.baseOffset, timeBytes, this.#endOffsetOf(segment))
+    if (offsetIndex === undefined || timeIndex?.last === undefined) return undefined
+    if (timeIndex.entries.bytes < timeBytes.length) return undefined
+    if (offsetBytes.length < offsets.size && (await offsetIndex.positionFor(timeIndex.last.offset)) === 0)
+      return undefined
+    if (segment.size < 0) segment.size = segment.writtenBytes = records.size
+    return { offsetIndex, timeIndex }
   }
 
   /** Frees the memory of the entries that are in their files, and counts the rest in the budget. */
@@ -105,27 +128,26 @@ export class SegmentIndexes {
     const hasNoTimes = timeIndex?.entries.count === 0
     if (hasNoTimes) await this.readRollTimestamp(segment, file)
     if (segment.offsetIndex !== undefined) return
-    const hasLostTimes = hasNoTimes && segment.rollTimestamp > 0
+    const lacksTimes = hasNoTimes && segment.rollTimestamp > 0
     const offsetIndex = offsets && OffsetIndex.parse(segment.baseOffset, offsets, segment.size)
     if (
       offsetIndex === undefined ||
       timeIndex === undefined ||
-      hasLostTimes ||
+      lacksTimes ||
       offsetIndex.lastOffset >= Math.max(endOffset, segment.baseOffset + 1)
-    ) {
-      this.#common.home.env.log.log("info", "rebuilding the indexes of a segment", {
-        log: this.#common.name,
-        segment: segment.baseOffset,
-      })
-      await this.rebuild(segment, file)
-      return
-    }
+    )
+      return this.#replaceInvalid(segment, file)
     segment.offsetIndex = offsetIndex
     segment.timeIndex = timeIndex
     segment.persistedOffsetEntries = offsetIndex.entries.count
     segment.persistedTimeEntries = timeIndex.entries.count
-    takeTimestamp(segment, timeIndex)
     this.#releasePages(segment)
+  }
+
+  #replaceInvalid(segment: Segment, file: File): Promise<void> {
+    const { home, name } = this.#common
+    home.env.log.log("info", "rebuilding the indexes of a segment", { log: name, segment: segment.baseOffset })
+    return this.rebuild(segment, file)
   }
 
   async #readFile(segment: Segment, suffix: string): Promise<Buffer | undefined> {

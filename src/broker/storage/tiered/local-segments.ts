@@ -90,6 +90,7 @@ export class LocalSegments {
       const later = common.epochs.entries.filter(({ startOffset }) => startOffset > offset && startOffset < endOffset)
       const epoch = common.epochs.epochAt(offset)
       const position = await this.#positionOf(segment, offset)
+      await this.parts.indexes.loadTimestamp(segment)
       return {
         startOffset: offset,
         endOffset,
