@@ -142,13 +142,15 @@ test("a start and readers need neither the first block of the active segment nor
     assert.deepEqual(t.manager.failedDirectoryIds(), [])
   }, options))
 
-test("a start builds unreadable leader epochs and producer snapshots again", () =>
+test("a start needs no readable leader epochs, producer snapshots or topic id", () =>
   inLogWorld(async (t) => {
     const written = await fill(t)
     const epoch = t.log.latestEpoch
     await t.manager.close()
-    const paths = t.disk.paths().filter((path) => /(\.snapshot|leader-epoch-checkpoint)$/.test(path))
-    assert.ok(paths.length >= 2)
+    const paths = t.disk
+      .paths()
+      .filter((path) => /(\.snapshot|leader-epoch-checkpoint|partition\.metadata)$/.test(path))
+    assert.ok(paths.length >= 3)
     for (const path of paths) t.disk.makeUnreadable(path, 0)
     await t.open()
     assert.deepEqual([t.log.offlineReason, t.log.latestEpoch, await t.readAll()], [undefined, epoch, written])

@@ -1,8 +1,8 @@
 /**
  * Copies the logs of a log directory, even while a broker writes them.
  *
- * Of each log it copies the segments, oldest first, the producer snapshots, the aborted transactions and the topic's
- * id. The log start offsets are copied before all logs, so records that are deleted meanwhile may exist in the copy
+ * Of each log it copies the segments, oldest first, the producer snapshots, the aborted transactions, the topic's
+ * id, and the entries of `kept-entries.ts`. The log start offsets are copied before all logs, so records that are deleted meanwhile may exist in the copy
  * again, but none are missing. Without indexes, leader epochs and recovery points, the broker that gets the copy checks
  * every batch, creates these files again, and removes an incomplete batch at the end. If retention deletes files during
  * the copy, they are left out, or the log is copied again. Rejects with DiskError.
@@ -139,7 +139,8 @@ export async function copyLog(disk: Disk, from: string, to: string): Promise<num
       await disk.makeDirectory(to)
       let bytes = 0
       for (const name of await disk.list(from))
-        if (copiedFile.test(name)) bytes += await copyFile(disk, `${from}/${name}`, `${to}/${name}`)
+        if (copiedFile.test(name) || isJournalFile(name))
+          bytes += await copyFile(disk, `${from}/${name}`, `${to}/${name}`)
       await disk.syncDirectory(to)
       return bytes
     } catch (error) {

@@ -25,6 +25,7 @@ export const allSegments = -1
 export const firstRoundNumber = 2 ** 48
 
 export const journalFileName = (id: Buffer): string => `${id.toString("hex")}.journal`
+export const fileIdOf = (name: string): Buffer => Buffer.from(name.slice(0, 2 * fileIdBytes), "hex")
 export const isJournalFile = (name: string): boolean => /^[0-9a-f]{16}\.journal$/.test(name)
 
 const inBlocks = (bytes: number): number => Math.ceil(bytes / mediumBlockBytes) * mediumBlockBytes

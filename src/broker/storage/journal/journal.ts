@@ -2,7 +2,7 @@
  * Writes the small appends of all logs of a log directory to the disk together, in rounds of one synced write.
  *
  * One round is written at a time, and the next one collects the appends that arrive meanwhile.
- * `docs/internals/architecture.md` has the design and the invariants J1 to J8.
+ * `docs/internals/architecture.md` has the design and the invariants J1 to J9.
  */
 import { invariant } from "../../../core/base/assert.js"
 import { DiskError } from "../../../core/env/env.js"

@@ -93,24 +93,6 @@ test("a folder that is lost for good is given up once, and the other logs keep t
     assert.equal(t.disk.peek("/a/accept-missing-folders"), undefined)
   }))
 
-test("a replay that cannot write to an unreadable block fails its directory, until that folder is given up", () =>
-  withJournaledRecords(async (t) => {
-    const { directoryId } = t.manager.directories[0]!
-    await acknowledged(t, 3, await t.manager.create("u", 0, { topicId, config: t.config, directoryId }))
-    await t.log.flush()
-    const file = `/a/t-0/${"0".repeat(20)}.log`
-    t.disk.makeUnreadable(file, t.disk.peek(file)!.length - 1)
-    for (let starts = 0; starts < 2; starts++) {
-      await t.crash("kill")
-      assert.deepEqual(t.manager.failedDirectoryIds(), [directoryId])
-    }
-    await killed(t).rename("/a/t-0", "/kept")
-    await replaceFile(killed(t), "/a", "accept-missing-folders", Buffer.alloc(0))
-    await t.crash("kill")
-    assert.equal(t.manager.get("u", 0)!.logEndOffset, 3)
-    assert.deepEqual(t.manager.directories[0]!.writtenLifeRecord.lost, [{ topic: "t", partition: 0 }])
-  }))
-
 test("a start keeps a journal with records although meta.properties has version 1", () =>
   withJournaledRecords(async (t) => {
     const text = t.disk.peek("/a/meta.properties")!.toString()

@@ -9,6 +9,7 @@ import { metaPropertiesFile } from "../files/checkpoint-files.js"
 import { DirectoryError } from "../directory/directory-identity.js"
 import { isShortage } from "../files/resource-errors.js"
 import { removeFileCount, storedFileCount } from "./file-count.js"
+import { hasKeptEntries, keepEntries } from "./kept-entries.js"
 import { acceptMissingFile, refuseMissingFolders } from "./missing-folders.js"
 import { hasJournal, markJournal, removeFile, removeJournal, shortenFile } from "./presence.js"
 import { SegmentWriter } from "./segment-writer.js"
@@ -18,7 +19,8 @@ import { StoredJournal } from "./stored-journal.js"
 export type RememberLoss = (partitions?: readonly TopicPartition[]) => Promise<boolean>
 
 /**
- * Replays and removes the journal that a crash has left (invariants J5 and J8). The caller has locked the directory.
+ * Replays and removes the journal that a crash has left (invariants J5, J8 and J9). The caller has locked the
+ * directory.
  *
  * Errors: DiskError; DirectoryError, before anything is changed, if records of the journal would be lost.
  */
@@ -75,8 +77,16 @@ async function replayFiles(
   if (present.size > 0) env.log.log("info", "replaying the journal", { path, logs: present.size })
   // A full disk has only the journal's space for the segments. The unused part is free at once.
   for (const { name, end } of files) await shortenFile(disk, `${path}/${name}`, end)
-  const writer = new SegmentWriter(env, path, reportLoss)
+  const writer = new SegmentWriter(env, path, async (folder) => {
+    // An interrupted replay may have left the earlier entries in the folder, and removed their file of the journal.
+    if (!hasKeptEntries(await disk.list(`${path}/${folder}`))) await reportLoss()
+    return true
+  })
   let removed = 0
+  const settleUpTo = async (count: number): Promise<void> => {
+    await writer.sync()
+    await keepEntries(disk, path, journal, files.slice(removed, count), new Set(writer.unreadable.keys()))
+  }
   for (let written = 0; written < files.length; ) {
     try {
       await writer.write(await journal.entriesOf(files[written]!, present))
@@ -84,12 +94,12 @@ async function replayFiles(
     } catch (error) {
       // The files that are written give their space to the next one, which is then written again.
       if (!isShortage(error) || removed === written) throw error
-      await writer.sync()
+      await settleUpTo(written)
       await removeFileCount(disk, path)
       while (removed < written) await removeFile(disk, path, files[removed++]!.name)
     }
   }
-  await writer.sync()
+  await settleUpTo(files.length)
   await removeJournal(
     env,
     path,
@@ -123,4 +133,5 @@ export async function replayFolder(env: Env, path: string, name: string): Promis
   const writer = new SegmentWriter(env, path, async () => true)
   for (const file of journal.files) await writer.write(await journal.entriesOf(file, new Set([name])))
   await writer.sync()
+  await keepEntries(env.disk, path, journal, journal.files, new Set(writer.unreadable.keys()))
 }

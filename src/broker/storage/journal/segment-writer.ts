@@ -2,10 +2,12 @@
  * Writes entries of a journal to their segments, and makes sure that the disk has them (invariant J5).
  *
  * A segment has entries in many files of the journal, and is synced once for all of them. It is closed in between, so
- * the system may forget a failed write. A checksum of the written bytes shows this. Rejects with DiskError.
+ * the system may forget a failed write. A checksum of the written bytes shows this. Rejects with DiskError, but
+ * a block that the disk cannot read only ends the work in its folder.
  */
 import { crc32c } from "../../../core/base/crc32c.js"
-import { type Disk, DiskError, type Env, type File } from "../../../core/env/env.js"
+import { type Disk, DiskError, type Env, type File, mediumBlockBytes } from "../../../core/env/env.js"
+import { isFailedRead } from "../files/resource-errors.js"
 import { segmentName, segmentSuffixes } from "../segment/segment.js"
 import { copyToNewFile, durableUpTo, syncEarlierWrites, writeAgain } from "../recovery/tail.js"
 import type { JournalEntry } from "./format.js"
@@ -29,32 +31,45 @@ interface WrittenSegment extends SegmentName {
 }
 
 export class SegmentWriter {
+  /** The folders that may lack entries because of an unreadable block, each with the error of the read. */
+  readonly unreadable = new Map<string, DiskError>()
   readonly #unsynced = new Map<string, WrittenSegment>()
 
   constructor(
     private readonly env: Env,
     private readonly path: string,
-    /** Called if a file ends before one of its entries, which invariant J1 excludes. */
-    private readonly onHole: () => Promise<boolean>,
+    /** Called if a file ends before one of its entries, which invariant J1 excludes. False: they are not written. */
+    private readonly onHole: (folder: string) => Promise<boolean>,
   ) {}
 
   /** After an error, `sync` must come before the same entries are written again. */
   write(segments: readonly SegmentEntries[]): Promise<void> {
-    return inLanes(segments, (segment) => this.#write(segment))
+    return inLanes(segments, (segment) => this.#whileReadable(segment, () => this.#write(segment)))
   }
 
-  /** Resolves when the disk has all entries that were written, and the names of their segments. */
+  /** Resolves when the disk has all written entries and the names of their segments, except in `unreadable`. */
   async sync(): Promise<void> {
-    await inLanes([...this.#unsynced.values()], (segment) => this.#sync(segment))
+    await inLanes([...this.#unsynced.values()], (segment) => this.#whileReadable(segment, () => this.#sync(segment)))
     this.#unsynced.clear()
+  }
+
+  async #whileReadable({ folder }: SegmentName, task: () => Promise<void>): Promise<void> {
+    try {
+      if (!this.unreadable.has(folder)) await task()
+    } catch (error) {
+      if (!isFailedRead(error)) throw error
+      this.unreadable.set(folder, error)
+    }
   }
 
   async #write({ folder, baseOffset, read }: SegmentEntries): Promise<void> {
     const runs = runsOf(read())
-    await withSegmentOf(this.env.disk, this.path, { folder, baseOffset }, async (file) => {
-      if ((await file.size()) < runs.at(-1)!.position) await this.onHole()
-      for (const { buffers, position } of runs) await file.write(buffers, position)
+    const isWritten = await withSegmentOf(this.env.disk, this.path, { folder, baseOffset }, async (file) => {
+      if ((await file.size()) < runs.at(-1)!.position && !(await this.onHole(folder))) return false
+      for (const run of runs) await writeRun(file, run)
+      return true
     })
+    if (!isWritten) return
     const key = `${folder}/${baseOffset}`
     if (!this.#unsynced.has(key)) this.#unsynced.set(key, { folder, baseOffset, ranges: [] })
     const { ranges } = this.#unsynced.get(key)!
@@ -86,6 +101,17 @@ async function inLanes<T>(items: readonly T[], task: (item: T) => Promise<void>)
   }
   for (const result of await Promise.allSettled(Array.from({ length: segmentsAtOnceMax }, lane)))
     if (result.status === "rejected") throw result.reason
+}
+
+/** To write a part of a block, the system reads the rest. If that is why the write fails, this rejects as the read. */
+async function writeRun(file: File, { buffers, position, end }: EntryRun): Promise<void> {
+  try {
+    await file.write(buffers, position)
+  } catch (error) {
+    if (error instanceof DiskError && error.code === "EIO")
+      for (const at of [position, end]) await file.read(Buffer.alloc(1), 0, 1, at - (at % mediumBlockBytes))
+    throw error
+  }
 }
 
 /** The page cache may show bytes that the disk has refused, and writing them again may not help: see `tail.ts`. */

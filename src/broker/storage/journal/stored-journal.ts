@@ -19,6 +19,8 @@ import {
 
 export interface StoredFile {
   readonly name: string
+  /** The number of its first round, if it has one. */
+  readonly firstRound: number
   /** The end of its last round. 0: it has none. */
   readonly end: number
   /** The sum of `end` over all older files. With a position in this file, it orders all entries of the journal. */
@@ -69,7 +71,7 @@ export class StoredJournal {
     }
     let bytesBefore = 0
     let nextNumber: number | undefined
-    for (const { name } of ordered.sort((a, b) => a.first - b.first)) {
+    for (const { name, first: firstRound } of ordered.sort((a, b) => a.first - b.first)) {
       const content = await this.#read(name)
       let end = 0
       for (const round of placesIn(name, content)) {
@@ -82,8 +84,8 @@ export class StoredJournal {
           else this.#add(folder, baseOffset, bytesBefore + from)
         })
       }
-      if (end === 0) this.files.unshift({ name, end, bytesBefore: 0 })
-      else this.files.push({ name, end, bytesBefore })
+      if (end === 0) this.files.unshift({ name, firstRound, end, bytesBefore: 0 })
+      else this.files.push({ name, firstRound, end, bytesBefore })
       bytesBefore += end
     }
   }

@@ -23,7 +23,7 @@ import type { LogDirectory } from "../directory/log-directory.js"
 import type { LogTable } from "../log-table.js"
 import { openLog } from "./open-log.js"
 import { RecoveryProgress } from "./recovery-progress.js"
-import { isShortage } from "../files/resource-errors.js"
+import { isShortage, unlessUnreadable } from "../files/resource-errors.js"
 
 interface LogFolder {
   readonly name: string
@@ -285,7 +285,7 @@ export class LogLoading {
     const { env, topicNameOf } = this.options
     const { name, partition, kind } = folder
     const file = `${path}/${name}/${partitionMetadataFile}`
-    const metadata = (await env.disk.stat(file)) && (await readSmallFile(env.disk, file))
+    const metadata = (await env.disk.stat(file)) && (await unlessUnreadable(() => readSmallFile(env.disk, file)))
     const topic = metadata && topicNameOf?.(decodePartitionMetadata(metadata) ?? zeroUuid)
     if (topic === undefined || holders.key(topic) !== holders.key(partition.topic)) return folder
     return { name: topic + name.slice(topic.length), partition: { topic, partition: partition.partition }, kind }
@@ -313,7 +313,8 @@ export class LogLoading {
 
   async #topicIdIn(directory: LogDirectory, path: string, names: readonly string[], isMade: boolean): Promise<Uuid> {
     if (!names.includes(partitionMetadataFile)) return zeroUuid
-    const metadata = await readSmallFile(this.options.env.disk, `${path}/${partitionMetadataFile}`)
+    const { disk } = this.options.env
+    const metadata = await unlessUnreadable(() => readSmallFile(disk, `${path}/${partitionMetadataFile}`))
     if (metadata === undefined) return zeroUuid
     // This must happen before the first append: without its topic id, the log would look like an interrupted creation.
     if (!isMade) await directory.settleFolder(path, metadata)

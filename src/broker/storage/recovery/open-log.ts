@@ -25,6 +25,7 @@ import { SegmentFile } from "../damage/segment-file.js"
 import { ComparedReads } from "./compared-reads.js"
 import { damagedHeaders } from "./damaged-headers.js"
 import type { Journal } from "../journal/journal.js"
+import { hasKeptEntries, replayKeptEntries } from "../journal/kept-entries.js"
 import { LeaderEpochCache } from "../log/leader-epoch-cache.js"
 import { Log, type LogHome, type UnsyncedSegment } from "../log/log.js"
 import {
@@ -158,7 +159,7 @@ class LogOpening {
   async open(): Promise<Log> {
     const { path } = this.options
     const { disk } = this.home.env
-    const listed = this.options.names ?? (await disk.list(path))
+    const listed = await this.#replayKept(this.options.names ?? (await disk.list(path)))
     const found = await finishReplacement(disk, path, listed, (problem) => new Unrecoverable(problem))
     const stored = await storedLocalStart(this.home.env, this.options, found)
     const missing = missingSegment(this.options, found, Math.max(this.options.logStartOffset, stored?.offset ?? 0))
@@ -240,6 +241,14 @@ class LogOpening {
     log.isCutBelowCommit = this.#isCutBelowCommit
     log.damage.passedOffset = this.#passedOffset
     return log
+  }
+
+  /** Completes the replay of the journal for this log. Returns the names in the folder. */
+  async #replayKept(names: readonly string[]): Promise<readonly string[]> {
+    if (!hasKeptEntries(names)) return names
+    const problem = await replayKeptEntries(this.home.env, this.options.path, names)
+    if (problem !== undefined) throw new Unrecoverable(problem)
+    return this.home.env.disk.list(this.options.path)
   }
 
   /** Checks the batches that the producers' state is built from. A repair of their bytes would not correct it. */
