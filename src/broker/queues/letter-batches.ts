@@ -16,6 +16,8 @@ export type LetterForm = "whole" | "key-and-value" | "nothing"
 const headerPrefix = "__dlq.errors."
 const noContent: JobContent = { key: null, value: null, headers: [] }
 const unreadable: JobContent = { ...noContent, headers: [{ key: "ottla-unreadable", value: null }] }
+/** With a value, the header tells a redrive to read the job at its offset. */
+const omitted: JobContent = { ...noContent, headers: [{ key: "ottla-unreadable", value: Buffer.alloc(0) }] }
 const tooLarge = "This dead letter has no content, because the record is too large for max.message.bytes of this topic"
 /** Upper limits for the lengths and numbers of a record and of a header. */
 const recordExtraBytes = 32
@@ -45,6 +47,7 @@ const bytesOf = ({ key, value, headers }: JobContent): number =>
 
 /** Kafka's letters never have the headers of their job. */
 function contentOf({ content }: DeadJob, form: LetterForm): JobContent {
+  if (content?.isOutline) return form === "whole" ? omitted : noContent
   if (form === "whole") return content ?? unreadable
   return form === "key-and-value" && content !== undefined
     ? { key: content.key, value: content.value, headers: [] }

@@ -13,9 +13,9 @@ import { DecompressError } from "../../core/protocol/compression/compression.js"
 import { notBeforeHeader, parseNotBefore } from "../../core/protocol/not-before.js"
 import {
   batchesIn,
+  boundedRecordsOf,
   hasValidChecksum,
   type RecordView,
-  recordsOf,
   recordsPayload,
   wholePayloadBytesMax,
 } from "../../core/protocol/record-batch.js"
@@ -125,7 +125,10 @@ export class Chunk {
     return pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces)
   }
 
-  /** The records that a program would get. In a damaged batch, each offset comes without a record. */
+  /**
+   * The records that a program would get, or their outlines if they are beyond the budget. In a damaged batch, each
+   * offset comes without a record.
+   */
   *recordsFrom(from: Offset): Generator<{ offset: Offset; record: RecordView | undefined }> {
     const { bytes } = this
     for (const { first, last, start, end, isAborted } of this.batches.slice(this.indexAt(from))) {
@@ -133,7 +136,7 @@ export class Chunk {
       let next = Math.max(first, from)
       try {
         if (!hasValidChecksum(bytes, start, end)) throw new MalformedError(`wrong checksum at offset ${first}`)
-        for (const record of recordsOf(bytes, start)) {
+        for (const record of boundedRecordsOf(bytes, start)) {
           if (record.offset < next) continue
           next = record.offset + 1
           yield { offset: record.offset, record }
@@ -157,7 +160,7 @@ export class Chunk {
     if (payload instanceof DecompressError)
       return payload.kind === "too-large" ? undefined : { delays, decompressedBytes: wholePayloadBytesMax }
     try {
-      for (const record of payload.includes(headerName) ? recordsOf(bytes, start) : []) {
+      for (const record of payload.includes(headerName) ? boundedRecordsOf(bytes, start) : []) {
         const notBeforeMs = notBeforeOf(record)
         if (notBeforeMs !== undefined) delays.push({ offset: record.offset, notBeforeMs })
       }

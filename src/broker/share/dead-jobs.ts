@@ -9,6 +9,7 @@ import { kafkaLetterReasons, kafkaLetterSettings } from "../../core/config/kafka
 import type { Timer } from "../../core/env/env.js"
 import { backoffMs } from "../../core/env/waiting.js"
 import { errorByCode } from "../../core/protocol/errors.js"
+import { contentBytesOf } from "../../core/protocol/record-outline.js"
 import { Chunk, notBeforeOf } from "./chunk.js"
 import { type DeadJob, type LetterKind, type LetterWriter, OversizedLetters } from "./letter-contract.js"
 import type { LoadedPartition } from "./loaded-partition.js"
@@ -161,7 +162,7 @@ export class DeadJobs {
       }
       if (choice === undefined) continue
       jobs.push({ ...choice, offset, content: record })
-      bytes += (record?.key?.length ?? 0) + (record?.value?.length ?? 0)
+      bytes += record === undefined ? 0 : contentBytesOf(record)
     }
     const failure = jobs.length === 0 ? undefined : await this.letters.write(this.kind, groupId, partition, jobs)
     if (failure instanceof OversizedLetters) {

@@ -9,7 +9,7 @@ export interface DeadJob {
   readonly reason: string
   /** Retention does not wait for it any longer. Its letter may lack content that is too large. */
   readonly isExpired: boolean
-  /** Undefined: the record is damaged, or too large to be read. */
+  /** Undefined: the record is damaged. */
   readonly content: JobContent | undefined
 }
 
@@ -17,6 +17,8 @@ export interface JobContent {
   readonly key: Uint8Array | null
   readonly value: Uint8Array | null
   readonly headers: readonly { readonly key: string; readonly value: Uint8Array | null }[]
+  /** The record is beyond the budget of the broker, and this is only a part of it. */
+  readonly isOutline?: true
 }
 
 /** The letters of these jobs are too large for their topic. All others are committed. */

@@ -10,6 +10,7 @@ import { denialOf } from "../connections/denial.js"
 import { Position } from "../consumer/position.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import type { Env } from "../../core/env/env.js"
+import { contentBytesOf } from "../../core/protocol/record-outline.js"
 import { PeerError } from "../../core/net/peer.js"
 import { Errors, errorByCode } from "../../core/protocol/errors.js"
 import type { Api, RequestInputOf, ResponseOf } from "../../core/protocol/message.js"
@@ -280,6 +281,7 @@ export class Lookup {
     const position = new Position(topic, partition, {
       isReadCommitted: isolation === "read_committed",
       checkCrcs: true,
+      recordBytesMax: this.env.recordBytesMax,
     })
     position.seek(offset, lastFetchedEpoch)
     position.highWatermark = Number(found?.highWatermark ?? -1)
@@ -429,7 +431,7 @@ function decode(
       const record = position.next()
       if (record === undefined) break
       records.push(record)
-      decodedBytes += record.value?.length ?? 0
+      decodedBytes += contentBytesOf(record)
     }
   } catch (error) {
     if (records.length === 0) throw error

@@ -153,7 +153,8 @@ export class Fetcher {
     this.#turns = new PartitionTurns(this.#openBatches)
     const opened = this.#openBatches.changed
     const changed = (position: Position): void => this.#resting.wake(position)
-    this.#rules = { isReadCommitted, checkCrcs, opened, changed, jumped: (jump) => events.jumped?.(jump) }
+    const jumped: ReadingRules["jumped"] = (jump) => events.jumped?.(jump)
+    this.#rules = { isReadCommitted, checkCrcs, recordBytesMax: env.recordBytesMax, opened, changed, jumped }
     cluster.interest.add(this.#neededTopics)
   }
 

@@ -7,6 +7,7 @@
 import { type AbortedTransaction, AbortedTransactions } from "../../core/protocol/aborted-transactions.js"
 import { DecompressError } from "../../core/protocol/compression/compression.js"
 import { batchEnd, hasValidChecksum, recordsOf } from "../../core/protocol/record-batch.js"
+import { beyondBudgetText } from "../../core/protocol/record-outline.js"
 import {
   attributeBits,
   batchAttributes,
@@ -38,6 +39,8 @@ export interface ReadingRules {
   /** Returns only records of committed transactions. The broker returns no records of open transactions then. */
   readonly isReadCommitted: boolean
   readonly checkCrcs: boolean
+  /** `Env.recordBytesMax`. A record beyond it is unreadable. */
+  readonly recordBytesMax?: number | undefined
   /** Called when the program seeks in a partition, or stops or continues to read it. */
   readonly changed?: (position: Position) => void
   /** Called when `openBytes` has changed by this amount. */
@@ -70,6 +73,16 @@ export interface FinishedRecords {
   readonly ranges: readonly OffsetRange[]
   /** None of them has a higher leader epoch. A record with a higher one replaces a record that the log has lost. */
   readonly leaderEpoch: number
+}
+
+/** Only this record is unreadable, and not the rest of its batch. */
+class OversizedRecord extends Error {
+  constructor(
+    readonly offset: number,
+    bytesMax: number,
+  ) {
+    super(beyondBudgetText(bytesMax))
+  }
 }
 
 export class Position {
@@ -428,7 +441,7 @@ export class Position {
 
   *#records(buffered: Buffered): Generator<ConsumerRecord> {
     const { topic, partition } = this
-    const { isReadCommitted, checkCrcs } = this.rules
+    const { isReadCommitted, checkCrcs, recordBytesMax } = this.rules
     const { records: bytes, aborted } = buffered
     const transactions = isReadCommitted ? new AbortedTransactions(aborted) : undefined
     const decompressed = (size: number): void => this.#setOpen(size)
@@ -451,13 +464,15 @@ export class Position {
       const hasAppendTime = (batchAttributes(bytes, at) & attributeBits.logAppendTime) !== 0
       const hasRecords = !isAborted && !isControlBatch(bytes, at)
       if (hasRecords)
-        for (const { offset, timestamp, key, value, headers } of recordsOf(bytes, at, undefined, decompressed)) {
+        for (const view of recordsOf(bytes, at, undefined, decompressed, recordBytesMax)) {
+          const { offset, timestamp, key, value, headers } = view
           if (offset < this.offset) continue
           if (offset >= this.endOffset) {
             this.offset = Math.max(this.offset, this.endOffset)
             return
           }
           if (this.#finished !== undefined && this.#isFinished(offset, this.#finished)) continue
+          if (view.isOutline) throw new OversizedRecord(offset, recordBytesMax!)
           if (offset > this.offset) this.#compactedUpTo(offset)
           this.offsetEpoch = leaderEpoch
           const record = { topic, partition, offset: BigInt(offset), timestamp, key, value, headers }
@@ -499,7 +514,7 @@ export class Position {
   #unreadable(error: unknown): UnreadableError {
     const cause = error instanceof Error ? error.cause : undefined
     const isMissing = cause instanceof DecompressError && cause.kind === "unavailable"
-    const nextOffset = this.#offsetAfterUnreadable()
+    const nextOffset = error instanceof OversizedRecord ? error.offset + 1 : this.#offsetAfterUnreadable()
     const code = isMissing ? "UNSUPPORTED_COMPRESSION_TYPE" : "CORRUPT_MESSAGE"
     const why = error instanceof Error ? error.message : String(error)
     return new UnreadableError(code, this, BigInt(this.offset), BigInt(nextOffset), why, error)

@@ -6,6 +6,7 @@
  * where a restart continues. After `close` no records are returned and no call waits.
  */
 import type { Env, Timer } from "../../core/env/env.js"
+import { contentBytesOf } from "../../core/protocol/record-outline.js"
 import type { Cluster } from "../cluster/cluster.js"
 import { type ClientError, ClosedError, ConfigError } from "../errors.js"
 import type { BatchEvent, Observed } from "../tracing/observer.js"
@@ -327,7 +328,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
           const record = position.next()
           if (record === undefined) break
           records.push(record)
-          if (record.value !== null) bytes += record.value.length
+          bytes += contentBytesOf(record)
         }
       } catch (error) {
         // The records before the error are returned first. The next call throws the same error.

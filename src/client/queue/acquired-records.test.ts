@@ -12,7 +12,7 @@ function batch(baseOffset: number, ...values: string[]): Buffer {
 function read(batches: readonly Buffer[], ...ranges: [first: number, last: number][]): string {
   const found: string[] = []
   const acquired = ranges.map(([firstOffset, lastOffset], index) => ({ firstOffset, lastOffset, deliveryCount: index }))
-  readAcquired({ topic: "t", index: 0 }, Buffer.concat(batches), acquired, {
+  readAcquired({ topic: "t", index: 0 }, Buffer.concat(batches), acquired, undefined, {
     record: ({ value }, offset, { deliveryCount: count }, error) =>
       void found.push(`${error?.code ?? value}@${offset}#${count}`),
     gap: (first, last) => void found.push(`gap ${first}-${last}`),

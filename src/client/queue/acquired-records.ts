@@ -7,6 +7,7 @@
 import { attributeBits, batchAttributes, batchLastOffset, isControlBatch } from "../../core/protocol/batch-header.js"
 import { DecompressError } from "../../core/protocol/compression/compression.js"
 import { batchEnd, hasValidChecksum, recordsOf } from "../../core/protocol/record-batch.js"
+import { beyondBudgetText } from "../../core/protocol/record-outline.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import { ClientError } from "../errors.js"
 
@@ -28,10 +29,12 @@ export interface AcquiredSink {
 /** Brokers lock at most this number of records of a partition. Further unreadable offsets are not reported. */
 const unreadableMax = 10_000
 
+/** `recordBytesMax`: see `Env`. */
 export function readAcquired(
   { topic, index: partition }: { readonly topic: string; readonly index: number },
   bytes: Buffer,
   ranges: readonly AcquiredRange[],
+  recordBytesMax: number | undefined,
   sink: AcquiredSink,
 ): void {
   let rangeIndex = 0
@@ -44,6 +47,9 @@ export function readAcquired(
     next = offset + 1
     if (next > ranges[rangeIndex]!.lastOffset) next = ranges[++rangeIndex]?.firstOffset ?? Number.POSITIVE_INFINITY
   }
+  const emptyAt = (offset: number): ConsumerRecord => {
+    return { topic, partition, offset: BigInt(offset), timestamp: -1, key: null, value: null, headers: [] }
+  }
   const skipTo = (endOffset: number) => {
     while (next < endOffset) {
       const range = ranges[rangeIndex]!
@@ -51,7 +57,7 @@ export function readAcquired(
       if (damage === undefined) sink.gap(next, last)
       else
         for (let offset = next; offset <= last && unreadable++ < unreadableMax; offset++) {
-          const empty = { topic, partition, offset: BigInt(offset), timestamp: -1, key: null, value: null, headers: [] }
+          const empty = emptyAt(offset)
           sink.record(empty, offset, range, unreadableError(empty, damage))
         }
       passed(last)
@@ -69,13 +75,15 @@ export function readAcquired(
       const hasAppendTime = (batchAttributes(bytes, at) & attributeBits.logAppendTime) !== 0
       const isControl = isControlBatch(bytes, at)
       if (lastOffset >= next)
-        for (const { offset, timestamp, key, value, headers } of recordsOf(bytes, at)) {
+        for (const view of recordsOf(bytes, at, undefined, undefined, recordBytesMax)) {
+          const { offset, timestamp, key, value, headers } = view
           skipTo(offset)
           damage = undefined
           if (offset === next && !isControl) {
             const record = { topic, partition, offset: BigInt(offset), timestamp, key, value, headers }
             const range = ranges[rangeIndex]!
-            sink.record(hasAppendTime ? { ...record, timestampType: "LogAppendTime" } : record, offset, range)
+            if (view.isOutline) sink.record(emptyAt(offset), offset, range, oversizedError(record, recordBytesMax!))
+            else sink.record(hasAppendTime ? { ...record, timestampType: "LogAppendTime" } : record, offset, range)
             passed(offset)
           }
           if (next > lastOffset) break
@@ -95,4 +103,9 @@ function unreadableError({ topic, partition, offset }: ConsumerRecord, damage: u
   const why = damage instanceof Error ? damage.message : String(damage)
   const message = `${topic}-${partition} cannot be read at offset ${offset}: ${why}`
   return new ClientError(isMissing ? "UNSUPPORTED_COMPRESSION_TYPE" : "CORRUPT_MESSAGE", message, false, damage)
+}
+
+function oversizedError({ topic, partition, offset }: ConsumerRecord, bytesMax: number): ClientError {
+  const message = `${topic}-${partition} cannot be read at offset ${offset}: ${beyondBudgetText(bytesMax)}`
+  return new ClientError("MESSAGE_TOO_LARGE", message, false)
 }

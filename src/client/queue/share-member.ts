@@ -8,6 +8,7 @@
 import type { Env, Timer } from "../../core/env/env.js"
 import { type Deferred, deferred, within } from "../../core/env/waiting.js"
 import { notBeforeHeader, parseNotBefore } from "../../core/protocol/not-before.js"
+import { contentBytesOf } from "../../core/protocol/record-outline.js"
 import type { Cluster } from "../cluster/cluster.js"
 import { goodbyeMs } from "../consumer/group/commits.js"
 import type { ConsumerRecord } from "../consumer/record.js"
@@ -241,7 +242,9 @@ export class ShareMember implements SessionHost, KeeperHost {
     const { env, keeper, group: groupId } = this
     const isRetryTopic = this.retryTopics.has(partition.topic)
     let records = 0
-    readAcquired(partition, bytes, ranges, {
+    // A node holds only so much of what a small response expands to. In a queue, the rest loses no attempt.
+    let roomBytes = bytes.length + (env.recordBytesMax ?? Number.POSITIVE_INFINITY)
+    readAcquired(partition, bytes, ranges, env.recordBytesMax, {
       gap: (first, last) => partition.acquire(first, last, endMs).acknowledge(Ack.gap),
       record: (stored, offset, range, error) => {
         const lock = partition.acquire(offset, offset, endMs, range.deliveryCount)
@@ -251,7 +254,9 @@ export class ShareMember implements SessionHost, KeeperHost {
         if (record === undefined) return lock.acknowledge(Ack.accept)
         records++
         const dueMs = parseNotBefore(record.headers.findLast(isNotBefore)?.value)
-        if (this.#isClosing) lock.acknowledge(Ack.giveBack)
+        const isBeyondRoom = roomBytes < 0 && partition.isQueue
+        if (env.recordBytesMax !== undefined) roomBytes -= contentBytesOf(record)
+        if (this.#isClosing || isBeyondRoom) lock.acknowledge(Ack.giveBack)
         else if (dueMs !== undefined && dueMs > env.clock.wallMs()) this.#holdUntil(dueMs, lock, record, deliveryCount)
         else this.#offer(lock, record, deliveryCount, error)
       },

@@ -36,6 +36,11 @@ export interface Env {
   readonly objects?: Objects
   /** Undefined in environments that run no broker, and where nothing is limited. */
   readonly resources?: Resources
+  /**
+   * What a reader may decode for one record: see `record-outline.ts`. Undefined in a user's program, which has no limit.
+   * @internal
+   */
+  readonly recordBytesMax?: number
   /** Undefined in the simulator. */
   readonly tls?: Tls
   /** Undefined in the simulator. */

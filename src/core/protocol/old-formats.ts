@@ -23,6 +23,7 @@ import {
 import { decompressPieces } from "./compression/compression.js"
 import { PieceReader } from "./piece-reader.js"
 import type { RecordView } from "./record-batch.js"
+import { beyondBudgetText } from "./record-outline.js"
 
 /** The checksum of an entry includes everything from the magic on. */
 export const oldChecksummedFrom = 16
@@ -56,7 +57,7 @@ function readMessage(bytes: Buffer, at: number, end: number): Message {
 }
 
 /** The messages in a wrapper as entries with their stored offsets. */
-function* wrappedEntries(bytes: Buffer, at: number, value: Buffer): Generator<Buffer> {
+function* wrappedEntries(bytes: Buffer, at: number, value: Buffer, bytesMax: number): Generator<Buffer> {
   const type = compressionTypes[batchCompression(bytes, at)]
   if (type === undefined || type === "zstd")
     throw new MalformedError(
@@ -69,12 +70,16 @@ function* wrappedEntries(bytes: Buffer, at: number, value: Buffer): Generator<Bu
     const overhead = reader.take(batchLogOverheadBytes)
     const size = batchBytes(overhead)
     if (size < oldEntryBytesMin) throw new MalformedError(`a message of ${size} bytes`)
+    if (size > bytesMax) throw new MalformedError(beyondBudgetText(bytesMax))
     yield Buffer.concat([overhead, reader.take(size - batchLogOverheadBytes)], size)
   }
 }
 
-/** Returns the records of the entry at `[at, end)`, like `recordsOf`. Throws `MalformedError`, `DecompressError`. */
-export function* oldRecordsOf(bytes: Buffer, at: number, end: number): Generator<RecordView> {
+/**
+ * Returns the records of the entry at `[at, end)`, like `recordsOf`. Throws `DecompressError`, and `MalformedError` also
+ * for a compressed message above `bytesMax`.
+ */
+export function* oldRecordsOf(bytes: Buffer, at: number, end: number, bytesMax: number): Generator<RecordView> {
   const { key, value } = readMessage(bytes, at, end)
   const lastOffset = batchLastOffset(bytes, at)
   if (batchCompression(bytes, at) === 0) {
@@ -82,9 +87,9 @@ export function* oldRecordsOf(bytes: Buffer, at: number, end: number): Generator
     return
   }
   if (value === null) throw new MalformedError("compressed messages without a value")
-  const shift = batchMagic(bytes, at) === 0 ? 0 : offsetShift(bytes, at, value, lastOffset)
+  const shift = batchMagic(bytes, at) === 0 ? 0 : offsetShift(bytes, at, value, lastOffset, bytesMax)
   const hasAppendTime = (batchAttributes(bytes, at) & attributeBits.logAppendTime) !== 0
-  for (const entry of wrappedEntries(bytes, at, value)) {
+  for (const entry of wrappedEntries(bytes, at, value, bytesMax)) {
     if (batchMagic(entry) > 1 || batchCompression(entry) !== 0)
       throw new MalformedError("compressed messages inside compressed messages")
     if (!hasValidOldChecksum(entry, 0, entry.length))
@@ -103,11 +108,11 @@ export function* oldRecordsOf(bytes: Buffer, at: number, end: number): Generator
  * In format 1, the messages are numbered from 0 on, and the wrapper has the offset of the last one. So the last message
  * must be read first.
  */
-function offsetShift(bytes: Buffer, at: number, value: Buffer, lastOffset: number): number {
+function offsetShift(bytes: Buffer, at: number, value: Buffer, lastOffset: number, bytesMax: number): number {
   // As some versions of librdkafka wrote it.
   if (lastOffset === 0) return 0
   let lastInner = -1
-  for (const entry of wrappedEntries(bytes, at, value)) lastInner = batchLastOffset(entry)
+  for (const entry of wrappedEntries(bytes, at, value, bytesMax)) lastInner = batchLastOffset(entry)
   if (lastInner < 0 || lastInner > lastOffset)
     throw new MalformedError(`the last of the compressed messages has offset ${lastInner}, all together ${lastOffset}`)
   return lastOffset - lastInner

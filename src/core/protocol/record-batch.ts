@@ -42,6 +42,7 @@ import {
 import { hasValidOldChecksum, oldRecordsOf } from "./old-formats.js"
 import { PieceReader } from "./piece-reader.js"
 import { RecordOffsets } from "./record-offsets.js"
+import { headerOverheadBytes, nodeRecordBytesMax, outlineOf } from "./record-outline.js"
 
 export interface RecordHeader {
   readonly key: string
@@ -57,6 +58,8 @@ export interface RecordView {
   readonly key: Buffer | null
   readonly value: Buffer | null
   readonly headers: readonly RecordHeader[]
+  /** The record is beyond the reader's budget, and this has only a part of it: see `outlineOf`. */
+  readonly isOutline?: true
 }
 
 export interface RecordInput {
@@ -252,6 +255,7 @@ export function withRecordsPayload<Result>(
  * Shape: offsets are absolute. The batch must be complete, and the caller verifies its checksum.
  * Units: records of more than `wholeBytesMax` are decompressed in pieces, so they may have any size. One record and a
  * few megabytes are in memory. `decompressed` gets the size of compressed records, up to `wholeBytesMax`.
+ * A record that needs more than `recordBytesMax` for its decompression or its headers is returned as an outline.
  * Errors: throws `MalformedError` at the first damaged record, or immediately if the records cannot be decompressed.
  * Bytes after the last record count as its damage, so a reader has not left the batch when it gets the error.
  */
@@ -260,29 +264,30 @@ export function* recordsOf(
   at = 0,
   wholeBytesMax: number = wholePayloadBytesMax,
   decompressed?: (bytes: number) => void,
+  recordBytesMax: number = Number.POSITIVE_INFINITY,
 ): Generator<RecordView> {
   const end = batchEnd(bytes, at)
   if (typeof end === "string") throw new MalformedError(`record batch at ${at}: ${end}`)
   if (isOldFormat(bytes, at)) {
-    yield* withMalformed(oldRecordsOf(bytes, at, end))
+    yield* withMalformed(oldRecordsOf(bytes, at, end, recordBytesMax))
     return
   }
   const payload = recordsPayload(bytes, at, end, wholeBytesMax)
   if (payload instanceof DecompressError) {
     if (payload.kind !== "too-large") throw new MalformedError(payload.message, { cause: payload })
     decompressed?.(wholeBytesMax)
-    yield* withMalformed(largeRecordsOf(bytes, at, end))
+    yield* withMalformed(largeRecordsOf(bytes, at, end, recordBytesMax))
     return
   }
   if (batchCompression(bytes, at) !== 0) decompressed?.(payload.length)
   const reader = new Reader(payload)
   const count = batchRecordCount(bytes, at)
-  const shared = new SharedFields(bytes, at)
+  const shared = new SharedFields(bytes, at, recordBytesMax)
   for (let index = 0; index < count; index++) {
     const length = reader.varint()
     const recordEnd = reader.take(length) + length
     reader.position = recordEnd - length
-    const record = readRecord(reader, shared)
+    const record = readRecord(reader, recordEnd, shared)
     if (reader.position !== recordEnd) throw new MalformedError(`record ${index} is not as long as it says`)
     if (index === count - 1 && reader.remaining !== 0) break
     yield record
@@ -290,18 +295,23 @@ export function* recordsOf(
   if (reader.remaining !== 0) throw new MalformedError(`${reader.remaining} bytes after the last record`)
 }
 
+/** `recordsOf` within the budget of a node. */
+export const boundedRecordsOf = (bytes: Buffer, at = 0): Generator<RecordView> =>
+  recordsOf(bytes, at, undefined, undefined, nodeRecordBytesMax)
+
 /** Returns the decompressed records of a batch at `[at, end)` in pieces. Throws `DecompressError`. */
 export const payloadPieces = (bytes: Buffer, at: number, end: number, rules?: ReadRules): Generator<Buffer> =>
   decompressPieces(compressionTypes[batchCompression(bytes, at)]!, bytes.subarray(at + batchHeaderBytes, end), rules)
 
-function* largeRecordsOf(bytes: Buffer, at: number, end: number): Generator<RecordView> {
+function* largeRecordsOf(bytes: Buffer, at: number, end: number, recordBytesMax: number): Generator<RecordView> {
   const pieces = new PieceReader(payloadPieces(bytes, at, end))
   const count = batchRecordCount(bytes, at)
-  const shared = new SharedFields(bytes, at)
+  const shared = new SharedFields(bytes, at, recordBytesMax)
   for (let index = 0; index < count; index++) {
-    const reader = new Reader(pieces.take(pieces.varint()))
-    const record = readRecord(reader, shared)
-    if (reader.remaining !== 0) throw new MalformedError(`record ${index} is not as long as it says`)
+    const length = pieces.varint()
+    const reader = length > recordBytesMax ? undefined : new Reader(pieces.take(length))
+    const record = reader ? readRecord(reader, length, shared) : readOutline(pieces, length, shared)
+    if (reader && reader.remaining !== 0) throw new MalformedError(`record ${index} is not as long as it says`)
     if (index === count - 1 && !pieces.isAtEnd) break
     yield record
   }
@@ -333,7 +343,7 @@ export interface RecordTimestamp {
  */
 export function* timestampsOf(batch: Buffer): Generator<RecordTimestamp | undefined> {
   if (isOldFormat(batch)) {
-    yield* recordsOf(batch)
+    yield* boundedRecordsOf(batch)
     return
   }
   yield* withMalformed(newTimestampsOf(batch))
@@ -365,7 +375,11 @@ class SharedFields {
   readonly appendTimestamp: number | undefined
   readonly offsets: RecordOffsets
 
-  constructor(bytes: Buffer, at: number) {
+  constructor(
+    bytes: Buffer,
+    at: number,
+    readonly recordBytesMax: number = Number.POSITIVE_INFINITY,
+  ) {
     this.offsets = new RecordOffsets(bytes, at)
     this.baseOffset = batchBaseOffset(bytes, at)
     this.baseTimestamp = batchBaseTimestamp(bytes, at)
@@ -374,21 +388,42 @@ class SharedFields {
   }
 }
 
-/** Reads a record after its length. */
-function readRecord(reader: Reader, { baseOffset, baseTimestamp, appendTimestamp, offsets }: SharedFields): RecordView {
+/** Reads a record after its length. It should end at the position `end`. */
+function readRecord(reader: Reader, end: number, shared: SharedFields): RecordView {
+  const start = reader.position
   reader.int8()
-  const timestamp = baseTimestamp + reader.varlong()
-  const offsetDelta = offsets.next(reader.varint())
+  const timestamp = shared.baseTimestamp + reader.varlong()
+  const delta = reader.varint()
   const key = readNullable(reader)
   const value = readNullable(reader)
-  const headers = readHeaders(reader)
+  const headers = readHeaders(reader, shared.recordBytesMax)
+  if (headers === undefined) {
+    reader.position = start
+    return readOutline(new PieceReader([reader.view(end - start)].values()), end - start, shared)
+  }
+  const offsetDelta = shared.offsets.next(delta)
   return {
-    offset: baseOffset + offsetDelta,
+    offset: shared.baseOffset + offsetDelta,
     offsetDelta,
-    timestamp: appendTimestamp ?? timestamp,
+    timestamp: shared.appendTimestamp ?? timestamp,
     key,
     value,
     headers,
+  }
+}
+
+/** Like `readRecord`, for a record of `length` bytes that is beyond the budget. */
+function readOutline(reader: PieceReader, length: number, shared: SharedFields): RecordView {
+  const end = reader.position + length
+  reader.byte()
+  const timestamp = shared.baseTimestamp + reader.varlong()
+  const offsetDelta = shared.offsets.next(reader.varint())
+  return {
+    offset: shared.baseOffset + offsetDelta,
+    offsetDelta,
+    timestamp: shared.appendTimestamp ?? timestamp,
+    ...outlineOf(reader, end, shared.recordBytesMax),
+    isOutline: true,
   }
 }
 
@@ -402,11 +437,13 @@ function readNullable(reader: Reader): Buffer | null {
   return length < 0 ? null : reader.view(length)
 }
 
-function readHeaders(reader: Reader): readonly RecordHeader[] {
+/** Undefined: they are too many for `bytesMax`. */
+function readHeaders(reader: Reader, bytesMax: number): readonly RecordHeader[] | undefined {
   const count = reader.varint()
   if (count === 0) return noHeaders
   // A header has at least two bytes, so a larger count is wrong.
   if (count < 0 || count > reader.remaining / 2) throw new MalformedError(`${count} record headers`)
+  if (count * headerOverheadBytes > bytesMax) return undefined
   const headers: RecordHeader[] = []
   for (let i = 0; i < count; i++) headers.push({ key: reader.utf8(reader.varint()), value: readNullable(reader) })
   return headers

@@ -14,6 +14,7 @@ import { type BudgetSizes, budgetSizes } from "../../core/config/budget-sizes.js
 import type { ListenerEndpoint } from "../../core/config/listeners.js"
 import type { ServerConfig } from "../../core/config/server-config.js"
 import { DiskError, type Env, type Timer } from "../../core/env/env.js"
+import { nodeRecordBytesMax } from "../../core/protocol/record-outline.js"
 import { resultWithin } from "../../core/env/waiting.js"
 import { emptyImage, type Endpoint, type MetadataImage, topicById } from "../../broker/metadata/image.js"
 import { letterOwners } from "../../broker/queues/letter-owners.js"
@@ -294,7 +295,7 @@ export class Node {
     let node: Node | undefined
     const sizes = budgetSizes(given.resources, config)
     const files = new FilePool(sizes.openFiles, sizes.filesInUse)
-    const env = closingIdleFiles(given, files)
+    const env = closingIdleFiles({ ...given, recordBytesMax: nodeRecordBytesMax }, files)
     env.buffers.freeBytesMax = sizes.framePoolBytes
     const shared = new SharedReceiveBuffer()
     const clientId = `node-${config.nodeId}`

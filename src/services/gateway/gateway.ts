@@ -11,6 +11,7 @@ import type { ConsoleSettings } from "../console/options.js"
 import { Password } from "../console/password.js"
 import { KeyLog } from "./keys/key-log.js"
 import type { Env } from "../../core/env/env.js"
+import { nodeRecordBytesMax } from "../../core/protocol/record-outline.js"
 import { resultWithin } from "../../core/env/waiting.js"
 import { clientErrors } from "../../client/http-problems.js"
 import { HttpApi } from "../../core/http/api.js"
@@ -89,11 +90,13 @@ export class Gateway {
   readonly #console: ConsoleMount | undefined
   readonly #nodes: GroupNodes | undefined
   #isClosed = false
+  private readonly env: Env
 
   constructor(
-    private readonly env: Env,
+    given: Env,
     private readonly options: GatewayOptions,
   ) {
+    const env = (this.env = { ...given, recordBytesMax: nodeRecordBytesMax })
     const { bootstrap, version, isOnLoopback, access, bodyBytesMax = bodyBytesMaxDefault } = options
     const occupancy = new Occupancy(options.streamsMax, options.bodyBytesInAllMax)
     const own = ownAccess(access, [bootstrap].flat())

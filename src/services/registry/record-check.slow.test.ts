@@ -41,6 +41,15 @@ test("a topic with validation stores only batches whose values have a schema of 
     assert.equal((await send(r, good)).errorCode, Errors.NONE)
   }))
 
+test("a record that is too large to be checked is refused", () =>
+  inRegistryWorld(async (r) => {
+    await r.g.t.createTopic("t", 1, validated)
+    const value = framed(await r.register("t-value", avro("A")), 17 << 20)
+    const { errorCode, errorMessage } = await send(r, [{ value }], { compression: "zstd" })
+    assert.equal(errorCode, Errors.INVALID_RECORD)
+    assert.match(`${errorMessage}`, /too large to be checked/)
+  }))
+
 test("keys are checked with their own setting and strategy", () =>
   inRegistryWorld(async (r) => {
     await r.g.t.createTopic("t", 1, {

@@ -9,7 +9,8 @@ import type { SchemaRule } from "../../core/config/log-config.js"
 import type { Env } from "../../core/env/env.js"
 import type { RefusedBatch } from "../../core/protocol/batch-validator.js"
 import { Errors } from "../../core/protocol/errors.js"
-import { recordsOf } from "../../core/protocol/record-batch.js"
+import { boundedRecordsOf } from "../../core/protocol/record-batch.js"
+import { nodeRecordBytesMax } from "../../core/protocol/record-outline.js"
 import { RegistryError } from "./errors.js"
 import { parsedVersion } from "./parsing.js"
 import type { RegistryState, Version } from "./state.js"
@@ -61,7 +62,13 @@ function* faultOf(
   const passed = rules.map(() => new Set<number | string>())
   let index = 0
   let bytes = 0
-  for (const record of recordsOf(batch)) {
+  for (const record of boundedRecordsOf(batch)) {
+    if (record.isOutline)
+      return {
+        index,
+        isUnknown: false,
+        message: `It is too large to be checked: the limit is ${nodeRecordBytesMax} bytes.`,
+      }
     for (const [at, rule] of rules.entries()) {
       const { part, strategy } = rule
       const payload = record[part]

@@ -9,6 +9,7 @@ import type { Position } from "../../client/consumer/position.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { TopicLife } from "../../client/consumer/topic-lives.js"
 import { UnreadableError, withoutAdvice } from "../../client/errors.js"
+import { contentBytesOf } from "../../core/protocol/record-outline.js"
 import { idRenewalMs } from "../../client/producer/id-renewal.js"
 import type { Env } from "../../core/env/env.js"
 import { firstPartitionsIn, hasWritten, withFirstPartitions, withWritten } from "../engine/commit-metadata.js"
@@ -373,7 +374,7 @@ function decode(position: Position): ConsumerRecord[] {
       const record = position.next()
       if (record === undefined) break
       records.push(record)
-      if (record.value !== null) bytes += record.value.length
+      bytes += contentBytesOf(record)
     }
   } catch (error) {
     if (records.length > 0) return records

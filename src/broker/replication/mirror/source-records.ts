@@ -10,6 +10,7 @@ import {
 } from "../../../core/protocol/batch-header.js"
 import { oldRecordsOf } from "../../../core/protocol/old-formats.js"
 import { batchesIn, buildBatch, type RecordView } from "../../../core/protocol/record-batch.js"
+import { nodeRecordBytesMax } from "../../../core/protocol/record-outline.js"
 import { checkFetchedRecords } from "../fetched-records.js"
 import { Setback } from "./setback.js"
 
@@ -49,7 +50,7 @@ function converted(bytes: Buffer, fetchOffset: Offset, lastEpoch: LeaderEpoch): 
     }
     const hasAppendTime = (batchAttributes(bytes, start) & attributeBits.logAppendTime) !== 0
     try {
-      for (const records of inParts(oldRecordsOf(bytes, start, end), fetchOffset)) {
+      for (const records of inParts(oldRecordsOf(bytes, start, end, nodeRecordBytesMax), fetchOffset)) {
         const baseOffset = records[0]!.offset
         batches.push(
           buildBatch({

@@ -100,7 +100,8 @@ async function read(clients: Inquirer, leader: number, searches: readonly Search
       search.hasFailed = errorCode === Errors.TOPIC_AUTHORIZATION_FAILED
       const batches = (records as Buffer | null) ?? Buffer.alloc(0)
       if (typeof batchEnd(batches, 0) !== "number") continue
-      const position = new Position(topic, partitionIndex, { isReadCommitted: true, checkCrcs: false })
+      const rules = { isReadCommitted: true, checkCrcs: false, recordBytesMax: clients.env.recordBytesMax }
+      const position = new Position(topic, partitionIndex, rules)
       position.seek(from)
       position.add(batches, abortedTransactions ?? [])
       try {

@@ -34,15 +34,17 @@ export function contentDigestOf({ key, value }: Pick<ConsumerRecord, "key" | "va
   return digestOf("", [key, value])
 }
 
+/** Undefined: the job was damaged. Empty: it was beyond what its broker decodes. */
+const storedDigest = ({ record }: DeadLetter): string | undefined =>
+  record.headers.find(({ key }) => key === unreadableHeader)?.value?.toString()
+
 /** Undefined: the letter does not tell the content of its job. */
-function expectedDigest({ record, isUnreadable }: DeadLetter): string | undefined {
-  if (!isUnreadable) return contentDigestOf(record)
-  return record.headers.find(({ key }) => key === unreadableHeader)?.value?.toString()
-}
+const expectedDigest = (letter: DeadLetter): string | undefined =>
+  letter.isUnreadable ? storedDigest(letter) || undefined : contentDigestOf(letter.record)
 
 /** Whether a redrive looks for its job at `origin`. */
 export const needsOrigin = (letter: DeadLetter): boolean =>
-  isKafkaLetter(letter.record) || (letter.isUnreadable && expectedDigest(letter) !== undefined)
+  isKafkaLetter(letter.record) || (letter.isUnreadable && storedDigest(letter) !== undefined)
 
 function isJobOf(letter: DeadLetter, found: ConsumerRecord): boolean {
   const digest = expectedDigest(letter)

@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { type TestContext, test } from "node:test"
 import { loadLanguages } from "../../../client/schema/languages.js"
 import { SchemaReader } from "../../../client/schema/reader.js"
+import { buildBatch } from "../../../core/protocol/record-batch.js"
 import { decoding, inRecordsWorld, oldest, query, type RecordsWorld } from "./fixtures/records-world.js"
 
 await loadLanguages()
@@ -67,10 +68,11 @@ test("a schema decodes 1 MB, but no larger value, and no value whose JSON is too
 test("a record with too many headers or bytes is listed, but not opened or exported", () =>
   inRecordsWorld(1, async (w) => {
     const headers = Array.from({ length: 10_001 }, () => ({ key: "h", value: null }))
-    await store(w, [
-      { value: "a", headers },
-      { value: "b", headers: [{ key: "h", value: "x".repeat(17 << 20) }] },
-    ])
+    await store(w, [{ value: "a", headers }])
+    // With compression, the node would not decode it at all.
+    await w.c.g.t.alterTopic("t", { "max.message.bytes": "30000000" })
+    const large = { value: Buffer.from("b"), headers: [{ key: "h", value: Buffer.alloc(17 << 20, "x") }] }
+    await w.c.g.t.produce(buildBatch({ records: [large], timestamp: w.c.g.t.node.env.clock.wallMs() }))
     assert.deepEqual(await w.values(oldest), ["a", "b"])
     const searched = await w.pages({ ...oldest, where: '"h" in headers' })
     assert.equal(

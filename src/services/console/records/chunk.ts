@@ -6,6 +6,7 @@ import type { FetchedPartition } from "../../../client/cluster/lookup.js"
 import { batchBaseOffset, batchLastOffset } from "../../../core/protocol/batch-header.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { batchEnd } from "../../../core/protocol/record-batch.js"
+import { contentBytesOf, nodeRecordBytesMax } from "../../../core/protocol/record-outline.js"
 import type { LongWork } from "../../../core/env/long-work.js"
 
 /** Offsets from `start` up to, but not including, `end`. */
@@ -65,7 +66,8 @@ export function extentOf(fetched: FetchedPartition, wanted: Range): (Range & { r
 /** `range` is within the extent of the batches. */
 export async function chunkOf(fetched: FetchedPartition, range: Range, rules: ChunkRules): Promise<Chunk> {
   const { topic, isCommitted, isBackward, recordsMax, longWork } = rules
-  const position = new Position(topic, fetched.partitionIndex, { isReadCommitted: isCommitted, checkCrcs: true })
+  const reading = { isReadCommitted: isCommitted, checkCrcs: true, recordBytesMax: nodeRecordBytesMax }
+  const position = new Position(topic, fetched.partitionIndex, reading)
   position.endOffset = range.end
   const readFrom = (offset: number) => {
     position.seek(offset)
@@ -87,11 +89,11 @@ export async function chunkOf(fetched: FetchedPartition, range: Range, rules: Ch
       readFrom(unreadable.at(-1)!.end)
     } else {
       records.push(record)
-      bytes += bytesOf(record)
+      bytes += contentBytesOf(record)
     }
     if (!isBackward && (records.length >= recordsMax || bytes >= chunkBytesMax)) end = Math.min(end, position.offset)
     while (isBackward && first < records.length - 1 && (records.length - first > recordsMax || bytes > chunkBytesMax)) {
-      bytes -= bytesOf(records[first]!)
+      bytes -= contentBytesOf(records[first]!)
       start = Number(records[first]!.offset) + 1
       records[first++] = undefined
     }

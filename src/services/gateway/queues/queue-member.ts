@@ -169,7 +169,11 @@ export class QueueMember {
   async dispose(delivery: LockedRecord): Promise<void> {
     const { env } = this.parts
     const { error, deliveryCount, record } = delivery
-    const mayBeReadLater = error !== undefined && error.code !== "DELAY_TOO_LONG" && deliveryCount < this.attempts
+    // Other workers may be able to read it. If none does, the broker writes a letter from which it can be sent back.
+    const isBeyondBudget = error?.code === "MESSAGE_TOO_LARGE" && delivery.lock.partition.isQueue
+    if (isBeyondBudget) this.#failures.warn("a job is too large for workers over HTTP", record, error, {})
+    const hasAttempts = error !== undefined && error.code !== "DELAY_TOO_LONG" && deliveryCount < this.attempts
+    const mayBeReadLater = isBeyondBudget || hasAttempts
     delivery.lock.isKept = true
     while (!mayBeReadLater && !this.#closed.signal.aborted)
       try {

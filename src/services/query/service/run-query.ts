@@ -8,6 +8,7 @@ import { Serde } from "../../../client/schema/serde.js"
 import { thrownText } from "../../../client/thrown-text.js"
 import { inputTopicsOf } from "../../../core/assignment/streams-topology.js"
 import type { Env } from "../../../core/env/env.js"
+import { nodeRecordBytesMax } from "../../../core/protocol/record-outline.js"
 import { pause } from "../../../core/env/waiting.js"
 import { clientOf } from "../../registry/in-process.js"
 import { LazyStore, RegistryMount } from "../../registry/mount.js"
@@ -97,7 +98,8 @@ function errorPolicy(
 }
 
 /** Resolves after the signal. Errors: whatever has stopped the query. */
-export async function runQuery(env: Env, { query, author }: StoredQuery, options: RunOptions): Promise<void> {
+export async function runQuery(given: Env, { query, author }: StoredQuery, options: RunOptions): Promise<void> {
+  const env = { ...given, recordBytesMax: nodeRecordBytesMax }
   const { login, streams, signal, onReport } = options
   const { bootstrap, security } = login
   const client = new ClientCore(env, { bootstrap, clientId }, unobserved, security)
