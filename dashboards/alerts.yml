@@ -92,6 +92,14 @@ groups:
           summary: "Node {{ $labels.node }} refuses or delays work: {{ $labels.kind }}."
           remedy: "Follow the remedy that `ottla cluster health` prints."
 
+      - alert: OttlaRecordsInDanger
+        expr: ottla_group_condition >= 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The group {{ $labels.group }} is about to lose records: {{ $labels.kind }}."
+          remedy: "Start the group's consumers, or repair its dead-letter topic. `ottla cluster health` names the partition and the cause."
+
       - alert: OttlaDamagedRecords
         expr: ottla_topic_damaged_offset >= 0
         for: 1m

@@ -157,7 +157,9 @@ ${table(["alert", "remedy"], alerts)}
 
 ## Consumer lag
 
-The rules above report [dead letters](../reference/queues.md#where-dead-letters-show), but not the lag of consumers, queues or [SQL queries](query-service.md#records-that-fail). Add a rule with your own limit:
+\`ottla cluster health\` and the rules above name a group whose unread records have used half of \`retention.ms\` or \`retention.bytes\`, or were deleted. The broker checks this once a minute, in the partitions in which the group has an offset. It is a warning, and blocks no rolling restart. If no member reads the topic and nothing is committed, it ends after one retention period, or after seven days with a limit by size only. Queues are not named, because [retention waits for them](../reference/queues.md#retention).
+
+The rules also report [dead letters](../reference/queues.md#where-dead-letters-show), but no smaller lag of consumers, queues or [SQL queries](query-service.md#records-that-fail). Add a rule with your own limit:
 
 \`\`\`yaml
 - alert: ConsumerLag
@@ -200,6 +202,8 @@ The kinds of conditions are ${conditionKinds.map(code).join(", ")}. These warn e
 | \`leaderships\` | A broker [has had to give up its leaderships](messages.md#in-the-log-of-a-node), and has not got them back, or it is [demoted](../operate/recovery.md#a-node-is-slow-or-unreachable). |
 | \`balancer\` | The [balancer](../operate/balancer.md) cannot go on without a person. |
 | \`compaction\` | Compaction has [kept tombstones or transaction markers](storage.md#tombstones-and-transaction-markers) for a replica that is not in sync. |
+| \`unread-records\` | [A group's unread records](../operate/monitoring.md#consumer-lag) have used half of their retention, or were deleted. |
+| \`dead-letters\` | A broker cannot store the dead letters of a queue or a share group, for example because their topic is missing. |
 
 Each problem and each condition that \`health\` prints has an alert, with the same limits. Only \`health\` warns of settings without effect and of topics with too few replicas. It also warns of translated mirrors that copy nothing. Only the alerts report unclean elections and refused producers.
 

@@ -70,6 +70,16 @@ const faults: readonly Fault[] = [
     },
   },
   {
+    alerts: ["OttlaRecordsInDanger"],
+    health: /warning: .*the group stopped has not read records of unread-0.*\nhealthy/s,
+    async cause({ admin, client }) {
+      await admin.createTopics([{ name: "unread", partitions: 1, configs: { "retention.bytes": "100" } }])
+      await client.producer().send({ topic: "unread", value: "tea" })
+      await admin.alterGroupOffsets("stopped", [{ topic: "unread", partition: 0, offset: 0n }])
+    },
+    end: ({ admin }) => admin.deleteGroups(["stopped"]),
+  },
+  {
     alerts: ["OttlaProducersRefused"],
     cause: ({ admin }) => setTopic(admin, "load", "max.message.bytes", "100"),
     end: ({ admin }) => setTopic(admin, "load", "max.message.bytes", "1000000"),

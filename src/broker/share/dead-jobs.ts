@@ -4,10 +4,13 @@
  * Invariant: a job is archived only after its letter is committed. A fail-over between both steps stores the letter
  * twice.
  */
+import { plural } from "../../core/base/format.js"
 import type { Offset } from "../../core/base/ids.js"
+import { shellWord } from "../../core/base/shell-word.js"
 import { kafkaLetterReasons, kafkaLetterSettings } from "../../core/config/kafka-letters.js"
 import type { Timer } from "../../core/env/env.js"
 import { backoffMs } from "../../core/env/waiting.js"
+import type { Condition } from "../../core/observe/conditions.js"
 import { errorByCode } from "../../core/protocol/errors.js"
 import { contentBytesOf } from "../../core/protocol/record-outline.js"
 import { Chunk, notBeforeOf } from "./chunk.js"
@@ -50,6 +53,20 @@ export class DeadJobs {
     private readonly onBroken: (error: unknown) => void,
   ) {
     this.#state = kind === "queue" ? "dead" : "archiving"
+  }
+
+  /** Undefined: no job waits for a letter that has failed. */
+  get condition(): Condition | undefined {
+    const { groupId, partition, window } = this.loaded
+    const count = window.sizes[this.#state]
+    if (count === 0 || this.failure === undefined) return undefined
+    return {
+      kind: "dead-letters",
+      level: "near",
+      text: `the dead letters for ${plural(count, "record")} of ${partition.log.name} cannot be stored for the group ${groupId}: ${this.failure.message}`,
+      remedy: `remove this cause, and the broker stores them (ottla group explain ${shellWord(groupId)})`,
+      groupId,
+    }
   }
 
   /** Starts to write the letters that jobs wait for, if there are any. */

@@ -8,6 +8,7 @@
 import type { BagEntry } from "../../core/base/bag.js"
 import type { LeaderEpoch, Offset } from "../../core/base/ids.js"
 import type { Env, Timer } from "../../core/env/env.js"
+import type { Condition } from "../../core/observe/conditions.js"
 import { type ErrorCode, Errors } from "../../core/protocol/errors.js"
 import type { Partition } from "../replication/partition.js"
 import type { AdvanceListener } from "../replication/advance-listeners.js"
@@ -121,6 +122,11 @@ export class SharePartition implements AdvanceListener {
 
   get window(): DeliveryWindow | undefined {
     return this.#loaded?.window
+  }
+
+  /** See `DeadJobs.condition`. */
+  get condition(): Condition | undefined {
+    return this.#loaded?.dead.condition ?? this.#loaded?.archiving.condition
   }
 
   get droppedFor(): Refusal | undefined {

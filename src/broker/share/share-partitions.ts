@@ -10,6 +10,7 @@ import type { Env, Timer } from "../../core/env/env.js"
 import { within } from "../../core/env/waiting.js"
 import { topicById } from "../metadata/image.js"
 import { groupOverrides, queueTopics, suitsLimit } from "../metadata/queues.js"
+import { type Condition, namedGroups } from "../../core/observe/conditions.js"
 import type { Samples } from "../../core/observe/exposition.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { Partition } from "../replication/partition.js"
@@ -202,6 +203,12 @@ export class SharePartitions {
         ...(open.get(`${topicId}:${groupId}`) ?? { locked: 0, delayed: 0 }),
         ...counts,
       }))
+  }
+
+  /** Names the groups whose dead letters cannot be stored, each with one partition. */
+  conditions(): Condition[] {
+    const firstOf = (group: Map<string, SharePartition>) => [...group.values()].find(({ condition }) => condition)
+    return namedGroups([...this.#groups.values()].flatMap((group) => firstOf(group)?.condition ?? []))
   }
 
   collect(samples: Samples): void {

@@ -29,6 +29,9 @@ export const lettersSetting = "ottla.queue.dead.letter.topic"
 /** Between the group and the topic in the name of a retry topic. */
 export const retryInfix = ".redriven."
 
+/** Behind the name of a group, for the group with the progress of its redrives. */
+export const redriveSuffix = ".redrive"
+
 export const lettersSuffix = ".dead-letters"
 const topicLengthMax = 249
 /** The name of a retry topic can have a hash after so many characters. */

@@ -1,4 +1,5 @@
 /** Defines what a node reports about a resource that is near its end or has ended. */
+import { plural } from "../base/format.js"
 
 export const conditionKinds = [
   "disk-space",
@@ -26,6 +27,8 @@ export const conditionKinds = [
   "queue-retention",
   "compaction",
   "damaged-data",
+  "unread-records",
+  "dead-letters",
 ] as const
 
 export type ConditionKind = (typeof conditionKinds)[number]
@@ -40,4 +43,17 @@ export interface Condition {
   readonly remedy: string
   /** The broker at fault, if it is not the node that reports. */
   readonly brokerId?: number
+  /** The group whose records are in danger, for its alert. */
+  readonly groupId?: string
+}
+
+/** Groups that a node names for one kind of condition. */
+const namedGroupsMax = 10
+
+/** Keeps the first ones of conditions that are about one group each. The last one counts the others. */
+export function namedGroups(all: readonly Condition[]): Condition[] {
+  const others = all.length - namedGroupsMax
+  if (others <= 0) return [...all]
+  const last = all[namedGroupsMax - 1]!
+  return [...all.slice(0, namedGroupsMax - 1), { ...last, text: `${last.text}; ${plural(others, "more group")}` }]
 }

@@ -356,6 +356,11 @@ export const metrics = {
     ["node", "kind"],
     "State of a resource: 0 good, 1 a warning, 2 the node refuses or delays work. The runner of a translated mirror reports the kind `mirror`, with the label `mirror` instead of `node`. `ottla cluster health` has the details.",
   ),
+  ottla_group_condition: metric(
+    "gauge",
+    ["node", "group", "kind"],
+    "1 for a group that the condition `unread-records` or `dead-letters` names. A node names at most ten for each.",
+  ),
   ottla_heap_used_bytes: metric("gauge", ["node"], "Old generation of the heap of the node's thread, with garbage."),
   ottla_heap_limit_bytes: metric("gauge", ["node"], "Size of the heap at which the process ends."),
   ottla_memory_used_bytes: metric(

@@ -21,6 +21,8 @@ export function collectResources(
     const values = conditions.filter((each) => each.kind === kind).map(({ level }) => levelValues[level])
     samples.add("ottla_condition", Math.max(0, ...values), { kind })
   }
+  for (const { groupId: group, kind, level } of conditions)
+    if (group !== undefined) samples.add("ottla_group_condition", levelValues[level], { group, kind })
   if (resources === undefined) return
   const used = resources.used()
   const add = (name: MetricName, value: number | undefined) => value !== undefined && samples.add(name, value)

@@ -112,7 +112,7 @@ async function addTopic(
 }
 
 /** In the order of the groups. The start offsets of a share group take the place of commits. */
-async function commitsOf(
+export async function commitsOf(
   { env, image, shareState }: Services,
   groups: readonly GroupOffsets[],
   longWork: LongWork,

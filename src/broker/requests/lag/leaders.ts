@@ -15,14 +15,16 @@ export interface Position {
   readonly partition: number
   readonly offset: Offset
   readonly shareGroupId?: string
+  readonly asksBytes?: boolean
 }
 
 export interface DescribedPosition extends LogRange {
   readonly ageMs: number
   readonly delayed: number
+  readonly bytes: number
 }
 
-export const unknownPosition: DescribedPosition = { start: -1, end: -1, ageMs: -1, delayed: 0 }
+export const unknownPosition: DescribedPosition = { start: -1, end: -1, ageMs: -1, delayed: 0, bytes: -1 }
 
 /** A scrape has four steps that wait: groups, share states, ranges and ages. Prometheus gives it 10 s by default. */
 export const lagStepMsMax = 2000

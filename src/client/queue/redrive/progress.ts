@@ -4,6 +4,7 @@
  * A compacted topic of the group has one record for each dead-letter topic. The letters below the offsets of the group
  * `GROUP.redrive` are closed too. Earlier versions have only these offsets, which expire.
  */
+import { redriveSuffix } from "../../../core/config/letter-topics.js"
 import type { NewOffset } from "../../admin/group-offsets.js"
 import { isNotFound } from "../../admin/routing.js"
 import { ClientError } from "../../errors.js"
@@ -27,7 +28,7 @@ const version = 1
 /** Keeps the record below 1 MiB. */
 const rangesMax = 25_000
 
-export const redriveGroupOf = (group: string): string => `${group}.redrive`
+export const redriveGroupOf = (group: string): string => group + redriveSuffix
 export const progressTopicOf = (group: string): string => topicNameFor(`${group}.redrive-progress`)
 
 export class Progress {

@@ -1,7 +1,7 @@
 /**
  * DescribePositions: a group coordinator asks the leader of partitions what it needs for the lag. Only Ottla has it.
  */
-import { array, int16, int32, int64, string } from "../field.js"
+import { array, bool, int16, int32, int64, string } from "../field.js"
 import { api } from "../message.js"
 
 export const describePositions = api({
@@ -19,6 +19,7 @@ export const describePositions = api({
       offset: int64(),
       // not empty: the offset is the start of this share group
       shareGroupId: string({ taggedVersions: "0+", tag: 0 }),
+      asksBytes: bool({ taggedVersions: "0+", tag: 1 }),
     }),
   },
   response: {
@@ -32,6 +33,8 @@ export const describePositions = api({
       ageMs: int64(),
       // the jobs of a share group that wait for their time
       delayed: int64({ taggedVersions: "0+", tag: 0, default: 0 }),
+      // of the log from `offset` on, with `asksBytes`
+      bytes: int64({ taggedVersions: "0+", tag: 1, default: -1 }),
     }),
   },
 })

@@ -1,7 +1,9 @@
-/** Creates the group coordinator of a broker, and its connections for measuring the lag. */
+/** Creates the group coordinator of a broker, and what measures the lag of its groups. */
 import { describeLedPositions } from "../../../broker/requests/api/describe-positions.js"
 import { collectLag } from "../../../broker/requests/lag/lag-metrics.js"
 import { Leaders } from "../../../broker/requests/lag/leaders.js"
+import { UnreadRecords } from "../../../broker/requests/lag/unread-records.js"
+import { RecurringWork } from "../../../broker/storage/recurring-work.js"
 import { consumerOffsetsTopic, GroupCoordinator } from "../../../broker/coordinator/group/group-coordinator.js"
 import { groupRules } from "../../../broker/coordinator/group/rules.js"
 import type { ServerConfig } from "../../../core/config/server-config.js"
@@ -9,6 +11,9 @@ import { groupSettings } from "../../../broker/requests/group-settings.js"
 import type { InternalTopicSettings } from "../../../broker/requests/internal-topic-creation.js"
 import { BrokerPeers } from "../../../core/net/broker-peers.js"
 import type { BrokerPart, PartContext } from "./part.js"
+
+/** Unread records are checked as often as retention runs, within these limits. */
+const unreadCheckMs = { min: 1000, max: 60_000 } as const
 
 export function groupsPart(context: PartContext, removesReloadedMembers: boolean): BrokerPart<"groups" | "leaders"> {
   const { config, node, logs, replicas, image, services, onBroken } = context
@@ -28,11 +33,22 @@ export function groupsPart(context: PartContext, removesReloadedMembers: boolean
   })
   const peers = new BrokerPeers(context)
   const leaders = new Leaders({ ...context, env, peers, describeHere: (all) => describeLedPositions(services(), all) })
+  const unread = new UnreadRecords(services)
+  const work = new RecurringWork(env)
+  let isChecking = false
   return {
     services: { groups, leaders },
-    onServing: (applied) => groups.onMetadata(applied),
+    onServing(applied) {
+      groups.onMetadata(applied)
+      if (isChecking) return
+      isChecking = true
+      const retentionMs = config.long("log.retention.check.interval.ms")
+      work.every(Math.min(Math.max(retentionMs, unreadCheckMs.min), unreadCheckMs.max), () => unread.check())
+    },
+    conditions: () => unread.conditions(),
     collect: (samples, longWork) => collectLag(samples, services(), longWork),
     stop() {
+      void work.close()
       groups.stop()
       peers.close()
     },

@@ -42,6 +42,7 @@ export function sharesPart(
       shares.onMetadata()
     },
     onServing: () => coordinator.onMetadata(),
+    conditions: () => shares.conditions(),
     collect: (samples) => shares.collect(samples),
     stop() {
       shares.stop()
