@@ -7,6 +7,8 @@ import { printListing, printChanges } from "../output.js"
 import { runSession, type SessionFlags } from "../../command/session.js"
 import { confirmTieringOff, sayHowToTier, sayOverwritten, switchesTieringOff } from "../topic/consequences.js"
 import { parseSetting } from "../units.js"
+import { changesCleanup } from "./cleanup-changes.js"
+import { confirmExpiry } from "./expiry.js"
 import { changesOf, differences, parseResource } from "./settings.js"
 
 export interface GetFlags extends SessionFlags {
@@ -79,15 +81,19 @@ const change = (
   first: string | undefined,
   parseChanges: () => readonly ConfigChange[],
 ): Promise<number> =>
-  runSession(io, flags, async ({ admin, say }) => {
+  runSession(io, flags, async (session) => {
+    const { admin, say } = session
     const resource = parseResource(target, first)
     const changes = parseChanges()
     if (changes.length === 0) throw new UsageError("name at least one setting")
     const [before] = await admin.describeConfigs([resource])
     if (before!.error !== undefined) throw before!.error
     const alter = (validateOnly: boolean) => admin.incrementalAlterConfigs([{ ...resource, changes }], { validateOnly })
-    if (!dryRun && switchesTieringOff(before!.configs, changes) && (await alter(true))[0]!.error === undefined)
-      await confirmTieringOff(io, resource.name, flags.yes)
+    const endsTiering = !dryRun && switchesTieringOff(before!.configs, changes)
+    if ((endsTiering || changesCleanup(resource, changes)) && (await alter(true))[0]!.error === undefined) {
+      await confirmExpiry(session, resource, changes, { yes: flags.yes, dryRun })
+      if (endsTiering) await confirmTieringOff(io, resource.name, flags.yes)
+    }
     const [altered] = await alter(dryRun)
     const results = differences(before!.configs, changes).map(({ setting, before: was, after }, index) => ({
       name: target,

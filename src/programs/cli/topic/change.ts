@@ -5,6 +5,7 @@
 import { BrokerError, type ClientError } from "../../../client/index.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { sayMeant } from "../config/configs.js"
+import { confirmExpiry } from "../config/expiry.js"
 import { changesOf, differences } from "../config/settings.js"
 import { confirm } from "../confirm.js"
 import { CommandError, NotFoundError, UsageError } from "../../command/errors.js"
@@ -17,7 +18,8 @@ import { confirmTieringOff, mirrorsOfTopics, sayHowToTier, sayOverwritten, switc
 import type { AlterFlags, DeleteFlags, TrimFlags } from "./topics.js"
 
 export const alter = (io: Io, flags: AlterFlags, name: string): Promise<number> =>
-  runSession(io, flags, async ({ admin, say }) => {
+  runSession(io, flags, async (session) => {
+    const { admin, say } = session
     const { partitions: count, config = [], unset = [], dryRun } = flags
     if (count === undefined && config.length === 0 && unset.length === 0)
       throw new UsageError("give at least one of --partitions, --config name=value and --unset name")
@@ -41,6 +43,7 @@ export const alter = (io: Io, flags: AlterFlags, name: string): Promise<number> 
     }
     // If the partitions cannot be changed, the settings must not change either.
     let error = await change({ validateOnly: true })
+    if (error === undefined) await confirmExpiry(session, resource, changes, flags)
     if (error === undefined && !dryRun) {
       if (switchesTieringOff(before!.configs, changes)) await confirmTieringOff(io, name, flags.yes)
       error = await change({ validateOnly: false })
