@@ -7,21 +7,25 @@ import { Errors } from "../../core/protocol/errors.js"
 import { longBatchRecordsMin } from "./produce/record-checks.js"
 
 test("requests keep their order when other threads finish their checks in the opposite one", () =>
-  inBrokerWorld(async (t) => {
-    await t.createTopic("t", 1, { "ottla.flush.policy": "memory" })
-    const delaysMs = [30, 20, 10]
-    const recordThreads: RecordThreads = {
-      takes: () => true,
-      check: (batch, rules) => t.world.sleep(delaysMs.shift()!).then(() => maxTimestampIfValid(batch, rules)),
-    }
-    Object.assign(t.node.env, { recordThreads })
-    const compressed = (value: string, more = {}) => batchOf([value], { compression: "lz4", ...more })
-    const batches = [compressed("a"), "b", compressed("in the future", { timestamp: 9e12 }), compressed("c")]
-    const answers = Promise.all(batches.map((batch) => t.produce(batch)))
-    assert.equal((await t.offsetAt(-1)).offset, 3)
-    assert.equal((await answers)[2]!.errorCode, Errors.INVALID_TIMESTAMP)
-    assert.deepEqual([await t.readAll(), delaysMs], [["a", "b", "c"], []])
-  }))
+  inBrokerWorld(
+    async (t) => {
+      const delaysMs = [30, 20, 10]
+      const recordThreads: RecordThreads = {
+        takes: () => true,
+        check: (batch, rules) => t.world.sleep(delaysMs.shift()!).then(() => maxTimestampIfValid(batch, rules)),
+      }
+      Object.assign(t.node.env, { recordThreads })
+      await t.start()
+      await t.createTopic("t", 1, { "ottla.flush.policy": "memory" })
+      const compressed = (value: string, more = {}) => batchOf([value], { compression: "lz4", ...more })
+      const batches = [compressed("a"), "b", compressed("in the future", { timestamp: 9e12 }), compressed("c")]
+      const answers = Promise.all(batches.map((batch) => t.produce(batch)))
+      assert.equal((await t.offsetAt(-1)).offset, 3)
+      assert.equal((await answers)[2]!.errorCode, Errors.INVALID_TIMESTAMP)
+      assert.deepEqual([await t.readAll(), delaysMs], [["a", "b", "c"], []])
+    },
+    { notStarted: true },
+  ))
 
 test("a large compressed batch waits for its turn: other connections pass it, and its own keeps the order", ({
   mock,
