@@ -37,7 +37,7 @@ export interface Env {
   /** Undefined in environments that run no broker, and where nothing is limited. */
   readonly resources?: Resources
   /**
-   * What a reader may decode for one record: see `record-outline.ts`. Undefined in a user's program, which has no limit.
+   * What a reader may decode for one record: see `record-outline.ts`. Undefined in a user's program: no limit.
    * @internal
    */
   readonly recordBytesMax?: number

@@ -76,8 +76,8 @@ function* wrappedEntries(bytes: Buffer, at: number, value: Buffer, bytesMax: num
 }
 
 /**
- * Returns the records of the entry at `[at, end)`, like `recordsOf`. Throws `DecompressError`, and `MalformedError` also
- * for a compressed message above `bytesMax`.
+ * Returns the records of the entry at `[at, end)`, like `recordsOf`. Throws `DecompressError`, and `MalformedError`
+ * also for a compressed message above `bytesMax`.
  */
 export function* oldRecordsOf(bytes: Buffer, at: number, end: number, bytesMax: number): Generator<RecordView> {
   const { key, value } = readMessage(bytes, at, end)

@@ -4,7 +4,7 @@ import { DiskError } from "../../../core/env/env.js"
 import type { Partition } from "../../replication/partition.js"
 import type { Tiering } from "../../replication/tiered/tiering.js"
 
-/** The size of the log from the batch with `offset` on. A remote segment counts whole. May read the disk. -1: unknown. */
+/** The bytes from the batch with `offset` on. A remote segment counts whole. May read the disk. -1: unknown. */
 export async function bytesFrom(partition: Partition, offset: Offset, tiering?: Tiering): Promise<number> {
   const { log } = partition
   let from = Math.max(offset, log.logStartOffset)

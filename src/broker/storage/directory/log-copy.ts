@@ -1,11 +1,11 @@
 /**
  * Copies the logs of a log directory, even while a broker writes them.
  *
- * Of each log it copies the segments, oldest first, the producer snapshots, the aborted transactions, the topic's
- * id, and the entries of `kept-entries.ts`. The log start offsets are copied before all logs, so records that are deleted meanwhile may exist in the copy
- * again, but none are missing. Without indexes, leader epochs and recovery points, the broker that gets the copy checks
- * every batch, creates these files again, and removes an incomplete batch at the end. If retention deletes files during
- * the copy, they are left out, or the log is copied again. Rejects with DiskError.
+ * Of each log it copies the segments, oldest first, the producer snapshots, the aborted transactions, the topic's id,
+ * and the entries of `kept-entries.ts`. The log start offsets are copied before all logs, so records that are deleted
+ * meanwhile may exist in the copy again, but none are missing. Without indexes, leader epochs and recovery points, the
+ * broker that gets the copy checks every batch, creates these files again, and removes an incomplete batch at the end.
+ * If retention deletes files during the copy, they are left out, or the log is copied again. Rejects with DiskError.
  *
  * The copy has no journal. The journal is read before the logs, and what the copied segments lack is added from it.
  */
