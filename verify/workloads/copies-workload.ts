@@ -153,7 +153,7 @@ class CopiesRun {
 
   /** In the newest metadata. */
   #partitions(topic?: string): PartitionImage[] {
-    const images = this.#t.nodes.flatMap(({ process }) => process?.[0]!.image ?? [])
+    const images = this.#t.nodes.flatMap(({ process }) => process?.[0]?.image ?? [])
     const { topics } = images.sort((a, b) => b.offset - a.offset)[0]!
     return [...topics.values()].flatMap(({ name, partitions }) => ((topic ?? name) === name ? partitions : []))
   }

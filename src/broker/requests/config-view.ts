@@ -175,7 +175,7 @@ export class ConfigView {
 
   /** Undefined: the broker setting has its default. */
   givenNumber(name: string): number | undefined {
-    const isGiven = Object.values(this.#layers()).some((values: ConfigValues) => values.has(name))
+    const isGiven = Object.values(this.#layers()).some((values: ConfigValues) => values.get(name) !== undefined)
     return isGiven ? this.brokerNumber(name) : undefined
   }
 

@@ -15,7 +15,7 @@ import { brokerHeartbeat } from "../../core/protocol/messages/broker-heartbeat.j
 import { brokerRegistration } from "../../core/protocol/messages/broker-registration.js"
 import type { ControllerChannel } from "../../broker/requests/controller-channel.js"
 import type { BrokerFaults } from "./broker-faults.js"
-import { type GivenSetting } from "../../broker/metadata/remembered-settings.js"
+import type { GivenSetting } from "../../broker/metadata/remembered-settings.js"
 
 /** The controller refuses this broker, and repeating the request would not help. */
 export class RegistrationRefused extends Error {

@@ -159,7 +159,7 @@ rule(
   },
 )
 
-rule("a node without the line for retention keeps records as long as any node was told to", async (site, t) => {
+rule("a node without the line for retention keeps records as long as any node was told to", async (site) => {
   await site.start([1], { "log.retention.hours": "-1" })
   await site.start([2], { "log.retention.minutes": "14400" })
   await site.restart(1)
@@ -176,7 +176,7 @@ rule("a restart without a line deletes nothing, and a shorter retention is not r
     .producer()
     .send({ topic: "t", value: "v", timestamp: t.clients.env.clock.wallMs() - 30 * 86_400_000 })
   const resources = [{ resourceType: 4, resourceName: "", configs: [{ name: minimum, value: "1" }] }]
-  assert.equal((await t.ask(1, alterConfigs, { resources })).responses[0]!.errorCode, 0)
+  assert.equal((await t.ask(1, alterConfigs, { resources, validateOnly: false })).responses[0]!.errorCode, 0)
   await site.restart(1)
   await t.passTime(40_000)
   assert.deepEqual([await site.stored("t"), await site.setting("topic", "t", "delete.retention.ms")], [1, "86400000"])

@@ -123,7 +123,8 @@ export class StoreCopy implements Reading {
     const run = this.#run
     if (run === undefined || run.parts.length === 0 || !this.#isValid(run)) return
     const { topic: source, partition: own } = this.source
-    if (own === undefined && this.context.reader.partitionCount(source!) > run.parts.length) return this.#connect(run)
+    if (own === undefined && this.context.reader.partitionCount(source!) > run.parts.length)
+      return void this.#connect(run)
     this.#count(run)
     if (this.#finishes(run) || run.waiting === undefined) return
     const { env } = this.context

@@ -6,8 +6,8 @@ import type { BrokerPart, PartContext } from "./part.js"
 import { MissingCopies } from "../balancer/missing-copies.js"
 import { fewReplicas } from "../balancer/few-replicas.js"
 import { brokerInCharge } from "../balancer/image-state.js"
-import { type Timer } from "../../../core/env/env.js"
-import { type Condition } from "../../../core/observe/conditions.js"
+import type { Timer } from "../../../core/env/env.js"
+import type { Condition } from "../../../core/observe/conditions.js"
 
 /** A timer cannot wait for any time. */
 const waitMsMax = 3_600_000
