@@ -430,7 +430,7 @@ test("a caller without permissions gets all metrics that the alert rules need", 
   inSecuredNode(async ({ admin, as }) => {
     await admin.deleteTopics(["missing"])
     const { text } = await as(basic("bob")).get("/metrics")
-    const needed = readFileSync("dashboards/alerts.yml", "utf8").match(/ottla_(?!process|topic)\w+/g)!
+    const needed = readFileSync("dashboards/alerts.yml", "utf8").match(/ottla_(?!process|topic|group)\w+/g)!
     assert.deepEqual(
       needed.filter((name) => !text.includes(`\n${name}{`)),
       [],

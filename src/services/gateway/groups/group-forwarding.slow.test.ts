@@ -26,7 +26,7 @@ for (const how of everyNth(2, ["kill", "stop"] as const)) {
     withBalancedNodes(async (nodes) => {
       await nodes.store(4)
       await Promise.all([subscribe(nodes), subscribe(nodes)])
-      const { messages } = await nodes.call("/consumers/g/poll?max_records=2")
+      const { messages } = await nodes.call("/consumers/g/poll?timeout_ms=3000&max_records=2")
       await nodes.end(await nodes.coordinator(), how)
       assert.equal((await pollAll(nodes)).length, 4 * (partitionCount - 1))
       await nodes.call("/consumers/g/offsets", commitOf(messages))
@@ -42,7 +42,7 @@ for (const how of everyNth(2, ["kill", "stop"] as const)) {
         const query = namesId ? `consumer_id=${id}` : ""
         assert.deepEqual(await pollAll(nodes, query), [])
         await nodes.store(4)
-        const { messages } = await nodes.call(`/consumers/g/poll?max_records=2&${query}`)
+        const { messages } = await nodes.call(`/consumers/g/poll?timeout_ms=3000&max_records=2&${query}`)
         await nodes.end(await nodes.coordinator(), how)
         await nodes.call(`/consumers/g/offsets?${query}`, commitOf(messages))
         assert.equal((await pollAll(nodes, query)).length, 4 * partitionCount - 2)
@@ -79,7 +79,8 @@ test("the records of a response that any node could not write come again", () =>
     for (const _ of nodes.running) {
       const connection = new AbortController()
       assert.equal(
-        (await nodes.ask("GET", "/consumers/g/poll?max_records=1", undefined, connection)).json.messages.length,
+        (await nodes.ask("GET", "/consumers/g/poll?timeout_ms=3000&max_records=1", undefined, connection)).json.messages
+          .length,
         1,
       )
       connection.abort()
