@@ -129,7 +129,7 @@ test("/metrics has every declared metric, with a label for each broker of a mach
   const types = [...text.matchAll(/^# TYPE (\w+) (\w+)$/gm)].map(([, name, kind]) => [name, kind])
   const always = Object.entries(metrics).filter(
     ([name]) =>
-      !/^ottla_(group_(lag|committed|members|state)|series_dropped|certificate_expiry|quota_client|mirror_|remote_|share_(?!sessions))/.test(
+      !/^ottla_(group_(condition|lag|committed|members|state)|series_dropped|certificate_expiry|quota_client|mirror_|remote_|share_(?!sessions))/.test(
         name,
       ),
   )
