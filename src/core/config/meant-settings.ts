@@ -17,6 +17,36 @@ const placesOfRecords: readonly RegExp[] = [
   /(replication\.factor|min\.insync\.replicas|min\.isr)$/,
 ]
 
+/** Names that people write from memory. */
+const shortNames: Readonly<Record<string, string>> = {
+  "retention.hours": "log.retention.hours",
+  "retention.minutes": "log.retention.minutes",
+  "retention.days": "log.retention.hours",
+  "log.retention.days": "log.retention.hours",
+  "replication.factor": "default.replication.factor",
+  "data.dir": "log.dirs",
+  "data.dirs": "log.dirs",
+}
+
+/** For a unit that no setting has. Of the others, hours harm least if the number stays. */
+const retentionIn = (name: string): string | undefined =>
+  /^log\.retention\b/.test(name) ? "log.retention.hours" : undefined
+
+/** Whether the name is one that applications use for their own topics and files too. */
+export function isGeneralName(variable: string): boolean {
+  const name = dottedName(variable)
+  return (
+    configEntry("broker", name) === undefined &&
+    (configEntry("topic", name) !== undefined || Object.hasOwn(shortNames, name))
+  )
+}
+
+const dottedName = (name: string): string =>
+  name
+    .toLowerCase()
+    .replace(/[_-]/g, ".")
+    .replace(/^kafka\./, "")
+
 /** Whether a broker setting decides where records are stored, for how long, or in how many replicas. */
 export const keepsRecords = (name: string): boolean => placesOfRecords.some((pattern) => pattern.test(name))
 
@@ -27,16 +57,13 @@ export const keepsRecords = (name: string): boolean => placesOfRecords.some((pat
  * too. These count only if records depend on them.
  */
 export function meantSetting(name: string): string | undefined {
-  const dotted = name
-    .toLowerCase()
-    .replace(/[_-]/g, ".")
-    .replace(/^kafka\./, "")
+  const dotted = dottedName(name)
   const plain = dotted.replace(/^cfg\./, "")
   if (ofOtherKafkas.some((pattern) => pattern.test(plain))) return undefined
   const ofTopics = configEntry("broker", plain) === undefined ? configEntry("topic", plain)?.serverDefault : undefined
   const names = configTables.broker.map((entry) => entry.name)
-  const meant =
-    ofTopics ?? closestName(plain, names) ?? (/^log\.retention\b/.test(plain) ? "log.retention.ms" : undefined)
-  const isForeign = ofTopics !== undefined || plain !== dotted
+  const shortened = Object.hasOwn(shortNames, plain) ? shortNames[plain] : undefined
+  const meant = ofTopics ?? shortened ?? closestName(plain, names) ?? retentionIn(plain)
+  const isForeign = (ofTopics ?? shortened) !== undefined || plain !== dotted
   return meant !== undefined && (!isForeign || keepsRecords(meant)) ? meant : undefined
 }

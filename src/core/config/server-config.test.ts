@@ -116,7 +116,10 @@ test("settings of plugins, scripts and older releases in a file are warnings", (
 test("a misspelt name in a file is refused, unless the right name has the same value", () => {
   for (const [name, meant] of [
     ["log.retention.hour", "log.retention.hours"],
-    ["log.retention.seconds", "log.retention.ms"],
+    ["retention.hours", "log.retention.hours"],
+    ["replication.factor", "default.replication.factor"],
+    ["data.dir", "log.dirs"],
+    ["log.retention.days", "log.retention.hours"],
     ["KAFKA_LOG_RETENTION_HOURS", "log.retention.hours"],
     ["cfg.log.retention.hours", "log.retention.hours"],
     ["retention.ms", "log.retention.ms"],

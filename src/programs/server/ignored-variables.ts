@@ -3,7 +3,7 @@
  * not read them. The node would use another value, and could delete records or store them elsewhere.
  */
 import { type ConfigValues, isOutranked } from "../../core/config/config-layers.js"
-import { keepsRecords, meantSetting } from "../../core/config/meant-settings.js"
+import { isGeneralName, keepsRecords, meantSetting } from "../../core/config/meant-settings.js"
 import { parseProperties } from "../../core/config/properties.js"
 import { UsageError } from "../command/errors.js"
 import type { Io } from "../command/io.js"
@@ -17,7 +17,8 @@ export function refuseIgnoredVariables(variables: Io["env"], { properties = "", 
   const inFile = parseProperties(properties).map(({ name, value }) => [name, value.trim()] as const)
   const given: ConfigValues = new Map([...inFile, ...Object.entries(overrides)])
   const ignored = Object.entries(variables).flatMap(([variable, value]) => {
-    const name = variable.startsWith("KAFKA_") && value?.trim() ? meantSetting(variable) : undefined
+    const name =
+      variable.startsWith("KAFKA_") && value?.trim() && !isGeneralName(variable) ? meantSetting(variable) : undefined
     if (name === undefined || !keepsRecords(name)) return []
     if (given.get(name) === value!.trim() || Object.hasOwn(overrides, name) || isOutranked(given, name)) return []
     return `${variable} is set, but this command does not read it: give its value to the setting ${name}, unset it, or start with \`ottla server container\``

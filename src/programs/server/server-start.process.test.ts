@@ -124,7 +124,13 @@ test("a variable for directories, retention or replicas is refused if the node w
   assert.equal(await Promise.race([refused.ended(), ready(refused).catch(() => 2)]), 2)
   for (const name in ignored) assert.match(refused.stderr, new RegExp(`${name} .*ottla server container`))
   assert.ok(!existsSync(data))
-  const harmless = { KAFKA_LOG_DIRS: data, KAFKA_LOG_DIR: "/logs", KAFKA_LOG_RETENTION_MS: "1", KAFKA_BROKERS: "a:1" }
+  const harmless = {
+    KAFKA_LOG_DIRS: data,
+    KAFKA_LOG_DIR: "/logs",
+    KAFKA_LOG_RETENTION_MS: "1",
+    KAFKA_BROKERS: "a:1",
+    KAFKA_RETENTION_MS: "1",
+  }
   const broker = startWith({ ...harmless, KAFKA_NUM_PARTITIONS: "3" }, "--set", "log.retention.ms=-1")
   await ready(broker)
   await broker.kill()
