@@ -201,11 +201,12 @@ The kinds of conditions are ${conditionKinds.map(code).join(", ")}. These warn e
 | \`slow-broker\` | A broker is [on probation](clusters.md#slow-nodes), because commits have waited for it. The active controller reports it. |
 | \`leaderships\` | A broker [has had to give up its leaderships](messages.md#in-the-log-of-a-node), and has not got them back, or it is [demoted](../operate/recovery.md#a-node-is-slow-or-unreachable). |
 | \`balancer\` | The [balancer](../operate/balancer.md) cannot go on without a person. |
+| \`few-replicas\` | Topics have fewer replicas than a new one would get, and nobody has chosen their number. Or a cluster of 0.6 has three machines and still has its default of \`min.insync.replicas=1\`. |
 | \`compaction\` | Compaction has [kept tombstones or transaction markers](storage.md#tombstones-and-transaction-markers) for a replica that is not in sync. |
 | \`unread-records\` | [A group's unread records](../operate/monitoring.md#consumer-lag) have used half of their retention, or were deleted. |
 | \`dead-letters\` | A broker cannot store the dead letters of a queue or a share group, for example because their topic is missing. |
 
-Each problem and each condition that \`health\` prints has an alert, with the same limits. Only \`health\` warns of settings without effect and of topics with too few replicas. It also warns of translated mirrors that copy nothing. Only the alerts report unclean elections and refused producers.
+Each problem and each condition that \`health\` prints has an alert, with the same limits. Only \`health\` warns of settings without effect and of replicas that do not fit their minimum. It also warns of translated mirrors that copy nothing. Only the alerts report unclean elections and refused producers.
 
 Without Prometheus, watch these first: whether every node responds, whether the sum of \`ottla_active_controller\` is 1, and \`ottla_condition\`. Without a controller, the numbers of offline and under-replicated partitions do not change.
 `

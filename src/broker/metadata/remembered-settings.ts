@@ -16,6 +16,8 @@ export const minInsyncReplicas = "min.insync.replicas"
 /** "true" or "false". A cluster that a release before 0.7 has begun lacks it until its minimum is set. */
 export const isMinimumGiven = `${rememberedPrefix}minimum.is.given`
 
+const cleanupPolicy = "log.cleanup.policy"
+
 export interface GivenSetting {
   readonly name: string
   readonly value: string
@@ -54,12 +56,14 @@ export function remember(image: MetadataImage, brokerId: BrokerId, given: readon
 }
 
 /** For each setting that the file lacks: the remembered value that keeps data longest. */
-export function rememberedValues(image: MetadataImage, file: ConfigValues): ConfigValues {
+export function rememberedValues(image: MetadataImage, brokerId: BrokerId, file: ConfigValues): ConfigValues {
   const found = new Map<string, string>()
   for (const [stored, value] of ofCluster(image)) {
     const name = stored.slice(stored.indexOf(":") + 1)
     if (!stored.startsWith(rememberedPrefix) || !keptSettings.includes(name)) continue
     if (givenValue(file, name) === undefined && keepsLonger(name, value, found.get(name))) found.set(name, value)
   }
+  // Compaction removes records that retention keeps. So for the policy of another broker, this one does neither.
+  if (found.has(cleanupPolicy)) found.set(cleanupPolicy, ofCluster(image).get(nameFor(brokerId, cleanupPolicy)) ?? "")
   return found
 }

@@ -82,7 +82,7 @@ export class ConfigView {
   #fileValues(image: MetadataImage, ofCluster: ConfigValues): ConfigValues {
     let values = this.#withRemembered.get(ofCluster)
     if (values === undefined) {
-      values = new Map([...this.staticValues, ...rememberedValues(image, this.staticValues)])
+      values = new Map([...this.staticValues, ...rememberedValues(image, this.nodeId, this.staticValues)])
       this.#withRemembered.set(ofCluster, values)
     }
     return values
@@ -90,7 +90,7 @@ export class ConfigView {
 
   /** The settings that this node takes from other brokers, or from an earlier start. */
   remembered(): ConfigValues {
-    return rememberedValues(this.image(), this.staticValues)
+    return rememberedValues(this.image(), this.nodeId, this.staticValues)
   }
 
   /** The settings of the file that the cluster must still remember. */
@@ -155,9 +155,10 @@ export class ConfigView {
 
   /** Settings of the node's file that have no effect. */
   overruled(): string[] {
-    return overruledSettings({ ...this.#layers(), static: this.staticValues }).map((each) =>
-      overruledText(each, this.nodeId),
-    )
+    const found = overruledSettings({ ...this.#layers(), static: this.staticValues })
+    // The cluster is about to store this minimum.
+    const lasting = found.filter(({ name }) => name !== minInsyncReplicas || !hasAutomaticMinimum(this.image()))
+    return lasting.map((each) => overruledText(each, this.nodeId))
   }
 
   brokerText(name: string): string | null | undefined {

@@ -25,7 +25,15 @@ import { type RequestDispatch, requestDispatch } from "../../broker/requests/req
 import type { ControllerServices, NodeServices, RequestConnection } from "../../broker/requests/services.js"
 import { anonymous, type Identity } from "../../core/security/identity.js"
 import { handOverStallMs } from "./broker-faults.js"
-import { clusterSetting, isMinimumGiven, minInsyncReplicas } from "../../broker/metadata/remembered-settings.js"
+import {
+  clusterSetting,
+  givenSettings,
+  isMinimumGiven,
+  minInsyncReplicas,
+  remember,
+} from "../../broker/metadata/remembered-settings.js"
+import { automaticMinIsr, minIsrFor } from "../../core/base/min-isr.js"
+import { elrRecords } from "../../broker/controller/rules/configs.js"
 
 export interface ControllerRoleOptions {
   readonly config: ServerConfig
@@ -137,7 +145,7 @@ export class ControllerRole {
 
   /** This node leads the quorum. It first prepares the metadata, and then decides. */
   onLeadership(epoch: number, silent?: SilentLeader): void {
-    const { machine } = this.options
+    const { machine, config } = this.options
     const write = (records: readonly MetadataRecord[]) => void this.controller.write(records)
     // From here on decisions are made.
     this.controller.onLeadership(epoch, silent)
@@ -149,17 +157,25 @@ export class ControllerRole {
           value: { reason: "the controller that started the request is no longer active" },
         },
       ])
-    if (machine.head.offset < 0) write(this.#firstRecords())
+    if (machine.head.offset < 0) return write(this.#firstRecords())
+    // A node without a broker sends no heartbeat with its minimum.
+    const minimum = givenSettings(config.values).filter(({ name }) => name === minInsyncReplicas)
+    const records = remember(machine.head, config.nodeId, minimum)
+    if (records.length > 0) write([...records, ...elrRecords(machine.head, records)])
   }
 
   #firstRecords(): MetadataRecord[] {
-    const { bootstrapRecords, config } = this.options
+    const { bootstrapRecords, config, quorum } = this.options
     return [
       ...(bootstrapRecords ??
         bootstrapFeatures.map((value): MetadataRecord => ({ type: "FeatureLevelRecord", value: { ...value } }))),
       ...this.options.initialUsers,
       // Set for the whole cluster from the start, as in Kafka with eligible leader replicas (KIP-966).
-      clusterSetting(minInsyncReplicas, config.values.get(minInsyncReplicas) ?? "1"),
+      // A value that nobody has given is only used by Apache Kafka and by earlier releases.
+      clusterSetting(
+        minInsyncReplicas,
+        config.values.get(minInsyncReplicas) ?? `${minIsrFor(automaticMinIsr, quorum.voters.ids.length)}`,
+      ),
       clusterSetting(isMinimumGiven, String(config.values.has(minInsyncReplicas))),
     ]
   }

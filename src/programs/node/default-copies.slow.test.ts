@@ -177,10 +177,32 @@ rule("a restart without a line deletes nothing, and a shorter retention is not r
     .send({ topic: "t", value: "v", timestamp: t.clients.env.clock.wallMs() - 30 * 86_400_000 })
   const resources = [{ resourceType: 4, resourceName: "", configs: [{ name: minimum, value: "1" }] }]
   assert.equal((await t.ask(1, alterConfigs, { resources, validateOnly: false })).responses[0]!.errorCode, 0)
+  const changes = [{ name: "ottla.remembered.1:log.retention.ms", operation: "delete" }] as const
+  const [forgotten] = await site.admin.incrementalAlterConfigs([{ type: "broker", name: "", changes }])
+  assert.equal(forgotten!.error?.code, "INVALID_REQUEST")
   await site.restart(1)
   await t.passTime(40_000)
   assert.deepEqual([await site.stored("t"), await site.setting("topic", "t", "delete.retention.ms")], [1, "86400000"])
   await site.restart(1, { "log.retention.hours": "168" })
   await t.passTime(40_000)
   assert.equal(await site.stored("t"), 0)
+})
+
+rule("a default of one replica also holds for topics from before that line", async (site, t) => {
+  await site.start([1])
+  await site.admin.createTopics([{ name: "t" }])
+  await site.admin.alterGroupOffsets("g", [{ topic: "t", partition: 0, offset: 0n }])
+  await t.stop(1)
+  await site.start([1, 2, 3], { "default.replication.factor": "1" })
+  await site.becomes(() => site.topics(), { __consumer_offsets: "3/2", t: "1/1" })
+})
+
+rule("a node takes compaction only from its own earlier file, and otherwise removes nothing", async (site) => {
+  await site.start([1])
+  await site.start([2], { "log.cleanup.policy": "compact" })
+  await site.restart(2)
+  const policies = () => Promise.all([1, 2].map((id) => site.setting("broker", `${id}`, "log.cleanup.policy")))
+  await site.becomes(policies, ["", "compact"])
+  await site.admin.createTopics([{ name: "t", assignments: [[1]] }])
+  await site.client.producer().send({ topic: "t", value: "without a key" })
 })

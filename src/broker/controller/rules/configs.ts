@@ -197,6 +197,9 @@ function brokerChangeFailure(
 ): { failure: Failure } | undefined {
   if (resourceType !== resourceTypes.broker) return undefined
   const isDefault = resourceName === ""
+  const remembered = [...changes.keys()].find((name) => name.startsWith(rememberedPrefix))
+  if (remembered !== undefined)
+    return failure(Errors.INVALID_REQUEST, `${remembered} cannot be changed. Write the setting into the node's file.`)
   // KIP-966: eligible leader replicas require one min.insync.replicas for the whole cluster.
   if (changes.has(minInsyncReplicas) && image.features.get(elrFeature) === 1) {
     if (!isDefault)

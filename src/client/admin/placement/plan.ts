@@ -39,9 +39,9 @@ export type Goal =
   | { readonly kind: "repair"; readonly lost: readonly BrokerId[] }
   /**
    * Gives each partition that has fewer replicas `factor` of them, and moves no others. With `only`, these partitions
-   * get as many as are possible.
+   * get as many as are possible, up to their number in it.
    */
-  | { readonly kind: "raise"; readonly factor: number; readonly only?: ReadonlySet<string> }
+  | { readonly kind: "raise"; readonly factor: number; readonly only?: ReadonlyMap<string, number> }
   /** Without `to`, the topic can use all brokers. Without `factor`, each partition keeps its number of replicas. */
   | {
       readonly kind: "topic"
@@ -77,8 +77,11 @@ export function planMoves(state: ClusterState, usage: Usage, goal: Goal): Plan {
     const count = (goal.kind === "topic" ? goal.factor : undefined) ?? partition.replicas.length
     if (goal.kind === "repair") replaceLost(partition, brokers, mayHold)
     else if (goal.kind === "raise") {
-      if (count >= goal.factor || goal.only?.has(nameOf(partition.state)) === false) continue
-      if (!fit(partition, goal.factor, brokers, mayHold) && goal.only === undefined)
+      const wanted = Math.min(
+        goal.factor,
+        goal.only === undefined ? Infinity : (goal.only.get(nameOf(partition.state)) ?? 0),
+      )
+      if (count < wanted && !fit(partition, wanted, brokers, mayHold) && goal.only === undefined)
         return { impossible: shortageOf(partition, goal.factor, brokers, goal) }
     } else if (!fit(partition, count, brokers, mayHold))
       return { impossible: shortageOf(partition, count, brokers, goal) }

@@ -107,7 +107,7 @@ function fewCopies({ brokers, partitions }: ClusterState, name: string, content:
   const wanted = Math.min(offsetsReplicas, machineCount(brokers))
   if (fewest >= wanted) return []
   return [
-    `${name}, ${content}, has ${fewest === 1 ? "1 replica" : `${fewest} replicas`} on ${brokers.length} brokers; groups stop when these brokers stop. Add replicas: ottla cluster reassign --topic ${name} --replication-factor ${wanted}`,
+    `${name}, ${content}, has ${fewest === 1 ? "1 replica" : `${fewest} replicas`} on ${brokers.length} brokers; groups stop when these brokers stop, and it is lost with their disks. Add replicas: ottla cluster reassign --topic ${name} --replication-factor ${wanted}`,
   ]
 }
 

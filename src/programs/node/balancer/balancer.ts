@@ -26,7 +26,7 @@ import { Changes, type OwnMoves } from "./changes.js"
 import { brokerInCharge, isRunning, stateOf } from "./image-state.js"
 import { absentBrokers, type Obstacle, obstacleOf, type Status, UnknownDisksError, workOf } from "./rules.js"
 import type { BalancerSettings } from "./settings.js"
-import { growthOf, hasRoomForCopies, replacedBrokers, replacedSetting } from "./missing-copies.js"
+import { growingPartitions, hasRoomForCopies, replacedBrokers, replacedSetting } from "./missing-copies.js"
 
 const lookIntervalMs = 1000
 /** While nothing changes, the disks are read and a plan is made once in this many delays. */
@@ -132,10 +132,11 @@ export class Balancer {
     }
   }
 
-  async #look({ evensLoad, absenceMs, delayMs }: BalancerSettings): Promise<void> {
+  async #look(settings: BalancerSettings): Promise<void> {
+    const { evensLoad, absenceMs, delayMs } = settings
     const nowMs = this.options.env.clock.monotonicMs()
     if (nowMs - this.#plannedMs < delayMs * delaysBetweenPlans) return
-    if (!evensLoad && !this.#lacksCopies()) {
+    if (!evensLoad && !this.#lacksCopies(settings)) {
       this.#plannedMs = nowMs
       this.#status = undefined
       return
@@ -147,15 +148,15 @@ export class Balancer {
     if (this.#awaitsSpace && nowMs < this.#freedMs)
       return this.#report({ text: "waits until the files of moved replicas are deleted" })
     const leftMs = this.#disturbance.atMs + delayMs - nowMs
-    if (leftMs <= 0) return this.#withAdmin((admin, signal) => this.#plan(admin, evensLoad, signal))
+    if (leftMs <= 0) return this.#withAdmin((admin, signal) => this.#plan(admin, settings, signal))
     // The warning stays while the attempts fail.
     if (this.#failures >= failuresBeforeWarning) return
     const figures = `it plans in ${durationText(Math.ceil(leftMs / 1000) * 1000)}`
     this.#report({ text: `waits for a calm cluster, because ${this.#disturbance.text}`, figures })
   }
 
-  #lacksCopies(): boolean {
-    return absentBrokers(this.#state()).length > 0 || hasRoomForCopies(this.options.image())
+  #lacksCopies(settings: BalancerSettings): boolean {
+    return absentBrokers(this.#state()).length > 0 || hasRoomForCopies(this.options.image(), settings)
   }
 
   #state(): ClusterState {
@@ -186,7 +187,7 @@ export class Balancer {
   }
 
   /** Makes one plan and carries it out. */
-  async #plan(admin: Admin, evensLoad: boolean, signal: AbortSignal): Promise<void> {
+  async #plan(admin: Admin, { evensLoad, replicas }: BalancerSettings, signal: AbortSignal): Promise<void> {
     const { env } = this.options
     const usage = await readUsage(admin)
     if (signal.aborted) return
@@ -194,7 +195,7 @@ export class Balancer {
     const image = this.options.image()
     const replaced = replacedBrokers(image)
     const returned = replaced.filter((id) => isRunning(image.brokers.get(id)!))
-    const work = workOf(state, usage, { evensLoad, growing: growingPartitions(image), returned })
+    const work = workOf(state, usage, { evensLoad, growing: growingPartitions(image, replicas), returned })
     if (!("moves" in work)) {
       if (returned.length > 0)
         await noteReplaced(
@@ -275,16 +276,6 @@ export class Balancer {
       })
     this.#status = status
   }
-}
-
-function growingPartitions(image: MetadataImage): Set<string> {
-  const grows = growthOf(image)
-  const topics = [...image.topics.values()]
-  return new Set(
-    topics.flatMap(({ name, partitions }) =>
-      partitions.flatMap((each, partition) => (grows(each) ? nameOf({ topic: name, partition }) : [])),
-    ),
-  )
 }
 
 /** Errors: ClientError. */

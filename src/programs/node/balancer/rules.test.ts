@@ -9,7 +9,7 @@ const GiB = 2 ** 30
 const brokersWithout = (...absent: number[]) => [1, 2, 3, 4].map((id) => broker(id, { fenced: absent.includes(id) }))
 const obstacle = (state: ClusterState, ms: number) => obstacleOf({ state, unchangedMs: () => ms, absenceMs })?.text
 
-const duties = { evensLoad: true, growing: new Set<string>(), returned: [] }
+const duties = { evensLoad: true, growing: new Map<string, number>(), returned: [] }
 
 function work(state: ClusterState, freeGiB: Record<number, number> = {}) {
   const replicas = new Map(state.partitions.map((each) => [`t-${each.partition}`, 10 * GiB]))
@@ -87,4 +87,18 @@ test("a new broker gets its share of small topics with one partition", () => {
     copies(partitions, () => 1000),
     2,
   )
+})
+
+test("a partition that can grow gets a second replica if no disk has room for a third", () => {
+  const state = cluster({ brokers: [1, 2, 3].map((id) => broker(id)), partitions: [partition(0, [1])] })
+  const disk = (id: number, freeGiB: number) => {
+    const replicas = new Map(id === 1 ? [["t-0", 10 * GiB]] : [])
+    return [id, { replicas, totalBytes: 100 * GiB, usableBytes: freeGiB * GiB, isCordoned: false }] as const
+  }
+  const counts = [70, 12].map((freeGiB) => {
+    const usage = new Map([disk(1, 70), disk(2, 70), disk(3, freeGiB)])
+    const result = workOf(state, usage, { ...duties, growing: new Map([["t-0", 3]]) })
+    return "moves" in result ? result.moves[0]!.replicas.toSorted().join() : result.text
+  })
+  assert.deepEqual(counts, ["1,2,3", "1,2"])
 })

@@ -42,8 +42,8 @@ export interface Facts {
 export interface Duties {
   /** False: it only makes missing copies. */
   readonly evensLoad: boolean
-  /** Names of the partitions that had too few machines, and can get more replicas now. */
-  readonly growing: ReadonlySet<string>
+  /** The partitions that had too few machines, by name, with the number of replicas that they can get now. */
+  readonly growing: ReadonlyMap<string, number>
   /** Running brokers whose replicas were replaced. */
   readonly returned: readonly BrokerId[]
 }
@@ -103,12 +103,15 @@ export function workOf(state: ClusterState, usage: Usage, { evensLoad, growing, 
   const lost = absentBrokers(state)
   const repairs = lost.length === 0 ? [] : movesFor(state, usage, { kind: "repair", lost })
   if (repairs.length > 0) return { moves: repairs, reason: `${isAre(lost)} absent`, lost }
-  const added =
-    growing.size === 0 ? [] : movesFor(state, usage, { kind: "raise", factor: usualReplicas, only: growing })
-  if (added.length > 0) return { moves: added, reason: "they have too few replicas" }
+  // If only one further disk has room, two replicas are better than one.
+  for (let factor = usualReplicas; factor > 1 && growing.size > 0; factor--) {
+    const added = movesFor(state, usage, { kind: "raise", factor, only: growing })
+    if (added.length > 0) return { moves: added, reason: "they have too few replicas" }
+  }
   const isWanted = ({ replicas, before }: Move): boolean => {
     const gaining = replicas.filter((id) => !before.includes(id))
-    return evensLoad || (gaining.length > 0 && gaining.every((id) => returned.includes(id)))
+    // A single replica cannot have been replaced.
+    return evensLoad || (before.length > 1 && gaining.length > 0 && gaining.every((id) => returned.includes(id)))
   }
   const goal: Goal = { kind: "balance", tolerance: loadTolerance, noiseBytes }
   const moves = evensLoad || returned.length > 0 ? movesFor(state, usage, goal).filter(isWanted) : []
@@ -117,7 +120,7 @@ export function workOf(state: ClusterState, usage: Usage, { evensLoad, growing, 
   if (lost.length > 0) return unrepaired(state, lost)
   if (growing.size > 0)
     return {
-      text: `cannot add replicas to ${some(growing.size, "partition")} with fewer than ${usualReplicas}`,
+      text: `cannot add replicas to ${some(growing.size, "partition")} with too few`,
       remedy: "start all brokers, and give those without these partitions enough disk space",
     }
   const gone = sorted(state.brokers.filter(({ fenced }) => fenced).map(({ id }) => id))

@@ -4,6 +4,8 @@ import type { ConfigView } from "../../../broker/requests/config-view.js"
 export interface BalancerSettings {
   /** False: it only makes missing copies. */
   readonly evensLoad: boolean
+  /** `default.replication.factor`, if it is set. */
+  readonly replicas: number | undefined
   /** A broker that has been absent for this time counts as lost. */
   readonly absenceMs: number
   /** Moves begin only if the cluster has been calm for this time. */
@@ -19,6 +21,7 @@ export function balancerSettings(configs: ConfigView): BalancerSettings | undefi
   if (choice === "false") return undefined
   return {
     evensLoad: choice === "true",
+    replicas: configs.givenNumber("default.replication.factor"),
     absenceMs: configs.brokerNumber("ottla.balancer.broker.absence.ms"),
     delayMs: configs.brokerNumber("ottla.balancer.delay.ms"),
     bytesPerSecond: configs.brokerNumber("ottla.balancer.throttle.bytes.per.second"),

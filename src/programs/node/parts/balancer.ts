@@ -31,9 +31,9 @@ export function balancerPart(
   const { env, internalErrors } = node
   const missing = new MissingCopies(env.clock)
   let timer: Timer | undefined
-  const start = ({ evensLoad, absenceMs }: BalancerSettings): void => {
-    const dueInMs = missing.dueInMs(image(), absenceMs)
-    if (!evensLoad && dueInMs > 0) {
+  const start = (present: BalancerSettings): void => {
+    const dueInMs = missing.dueInMs(image(), present)
+    if (!present.evensLoad && dueInMs > 0) {
       if (Number.isFinite(dueInMs)) timer = env.timers.after(Math.min(dueInMs, waitMsMax), follow)
     } else if (Loaded === undefined) loadBalancer().then(follow).catch(onBroken)
     else {
