@@ -157,7 +157,7 @@ export class ControllerRole {
           value: { reason: "the controller that started the request is no longer active" },
         },
       ])
-    if (machine.head.offset < 0) return write(this.#firstRecords())
+    if (machine.head.offset < 0) return void write(this.#firstRecords())
     // A node without a broker sends no heartbeat with its minimum.
     const minimum = givenSettings(config.values).filter(({ name }) => name === minInsyncReplicas)
     const records = remember(machine.head, config.nodeId, minimum)
