@@ -1,20 +1,16 @@
-/** Adds the nodes that join a stream with a stream, a table or a global table. */
+/** Adds the nodes that join two streams. */
 import type { Duration } from "../../client/options/duration.js"
 import { TopologyError } from "../errors.js"
 import { type StoredCodec, stored } from "../formats/stored-codec.js"
 import { type Joiner, type Mapper, synchronous } from "../operators/functions.js"
 import { type JoinSide, joinStreams } from "../operators/stream-stream-join.js"
-import { joinTable, type TableJoin } from "../operators/stream-table-join.js"
-import type { StoreSpec } from "../plan/graph.js"
-import { heldValueIn } from "../stores/held-record.js"
 import { rawSpec } from "../stores/key-value-store.js"
-import type { LoggedStore } from "../stores/logged-store.js"
 import type { AnyCodec } from "../stores/store-codec.js"
 import { joinSideSpec } from "../stores/window-store.js"
 import { byKey, copartition, type Flow, pathOf, sameTopology } from "./flow.js"
 import { checkOptions, milliseconds, type Named, type StorageOptions, storageOptionNames } from "./options.js"
 import type { JoinKind } from "./table-joins.js"
-import { storeSettings, type TableNode, viewOf } from "./table-node.js"
+import { storeSettings } from "./table-node.js"
 
 /** Two records match if the right one is at most `before` earlier and at most `after` later than the left one. */
 export type JoinWindow = ({ readonly within: Duration } | { readonly before: Duration; readonly after: Duration }) & {
@@ -33,7 +29,7 @@ export interface AnyJoinOptions extends Named, StorageOptions {
   readonly otherValue?: AnyCodec | undefined
 }
 
-const sharedNames = ["name", "grace", "key", "value", ...storageOptionNames]
+export const sharedNames = ["name", "grace", "key", "value", ...storageOptionNames]
 
 export function joinWithStream(
   kind: JoinKind,
@@ -91,70 +87,4 @@ export function joinWithStream(
     create: (step) => joinStreams(step, join),
   })
   return { graph, node, path: name, key, value: undefined, isRekeyed: false }
-}
-
-export function joinWithTable(
-  kind: JoinKind,
-  flow: Flow,
-  table: TableNode,
-  joiner: Joiner,
-  options: AnyJoinOptions,
-): Flow {
-  checkOptions(kind, options, sharedNames)
-  sameTopology(flow, table)
-  const { graph } = flow
-  const name = options.name ?? pathOf(flow.path, kind, table.path)
-  if (options.grace !== undefined && !table.isVersioned)
-    throw new TopologyError(
-      `the join ${name} has the option \`grace\`, so the table ${table.path} needs the option \`versioned\``,
-    )
-  const isLeft = kind === "leftJoin"
-  const key = options.key ?? table.key ?? flow.key
-  const stream = byKey(flow, name, { key, value: options.value, keepsNullKeys: isLeft })
-  const view = table.view()
-  const keys = stored(name, undefined, key)
-  const values = stored(name, options.value, stream.value)
-  const grace: TableJoin["grace"] =
-    options.grace === undefined
-      ? undefined
-      : {
-          ms: milliseconds("grace", options.grace),
-          store: rawSpec(storeSettings(`${name}-Buffer`, options), [
-            { part: "key", codec: keys },
-            { part: "value", codec: values, bytesIn: heldValueIn },
-          ]),
-          keys: keys.binary,
-          values: values.binary,
-        }
-  const join = { keyOf: (_value: unknown, key: unknown) => key, joiner: synchronous(name, joiner), isLeft, grace }
-  copartition(name, [stream, table])
-  const node = graph.add({
-    name,
-    kind,
-    parents: [stream.node],
-    stores: () => [...view.stores, ...(grace ? [grace.store] : [])],
-    create: (step) => joinTable(step, view.open(step), join),
-  })
-  return { ...stream, node, path: options.name ?? flow.path, key, value: undefined }
-}
-
-export function joinWithGlobalTable(
-  kind: JoinKind,
-  flow: Flow,
-  store: StoreSpec<LoggedStore>,
-  joiner: Joiner,
-  options: AnyJoinOptions,
-): Flow {
-  checkOptions(kind, options, ["name", "on"])
-  const name = options.name ?? pathOf(flow.path, kind, store.name)
-  const { on = (_value, key) => key } = options
-  const join = { keyOf: synchronous(name, on), joiner: synchronous(name, joiner), isLeft: kind === "leftJoin" }
-  const node = flow.graph.add({
-    name,
-    kind,
-    parents: [flow.node],
-    stores: () => [store],
-    create: (step) => joinTable(step, viewOf(store).open(step), join),
-  })
-  return { ...flow, node, path: options.name ?? flow.path, value: undefined }
 }

@@ -41,13 +41,8 @@ import {
   wholeNumber,
 } from "./options.js"
 import { type DebounceOptions, type DeduplicateOptions, debounced, deduplicated } from "./repeats.js"
-import {
-  type AnyJoinOptions,
-  type JoinWindow,
-  joinWithGlobalTable,
-  joinWithStream,
-  joinWithTable,
-} from "./stream-joins.js"
+import { joinWithGlobalTable, joinWithTable } from "./lookup-joins.js"
+import { type AnyJoinOptions, type JoinWindow, joinWithStream } from "./stream-joins.js"
 import { GlobalTable, Table, type TableOf } from "./table.js"
 import type { JoinKind } from "./table-joins.js"
 import { type AnyTableOptions, tableOfRecords } from "./table-node.js"
