@@ -1,14 +1,12 @@
 /** Compiles GROUP BY with its windows, its aggregates and HAVING. */
 import type { Table } from "../dsl/table.js"
-import { hopping, session, tumbling, type Windows } from "../dsl/windows.js"
-import { TopologyError } from "../errors.js"
+import type { Windows } from "../dsl/windows.js"
 import { type Aggregate, collectedMax } from "./aggregate.js"
 import { aggregateFunctions } from "./aggregates.js"
 import { boundedMap } from "./budget.js"
 import { type Place, SqlError } from "./errors.js"
 import { compile, type Compiled, condition, needNumber, type Resolver, type Row } from "./expressions.js"
 import { decodeKey, keyOfValues, recordOf } from "./formats.js"
-import { defaultGraceMs } from "./joins.js"
 import { doubleOf, isNumber } from "./numbers.js"
 import { keyLayout, namer, type Relation } from "./relation.js"
 import type { Scope, Term } from "./scope.js"
@@ -16,6 +14,7 @@ import { binaryCodec, boundsOf, innerKey, type Key, type Rows, type Sources } fr
 import type { Expression, Select } from "./syntax.js"
 import { isKnown, itemOf, structOf, types } from "./types.js"
 import type { Value } from "./values.js"
+import { windowsOf } from "./windows.js"
 
 /** The values of GROUP BY, the arguments of the aggregates, and the offset of the record. */
 type Input = readonly [group: readonly Value[], args: readonly Value[], order: number]
@@ -26,22 +25,6 @@ export const hasAggregate = (expression: Expression): boolean =>
 
 export const isWindowBound = (expression: Expression): boolean =>
   expression.kind === "column" && ["WINDOWSTART", "WINDOWEND"].includes(expression.at.name)
-
-function windowsOf({ window, emit }: Select): Windows | undefined {
-  if (window === undefined) return undefined
-  const { at, sizeMs, advanceMs, graceMs } = window
-  const isFinal = emit?.name === "FINAL"
-  const options = {
-    grace: graceMs ?? (isFinal ? 0 : defaultGraceMs(sizeMs)),
-    emit: isFinal ? "final" : "changes",
-  } as const
-  try {
-    if (window.isSession) return session(sizeMs, options)
-    return at.name === "HOPPING" ? hopping(sizeMs, advanceMs, options) : tumbling(sizeMs, options)
-  } catch (error) {
-    throw error instanceof TopologyError ? new SqlError(at, error.message) : error
-  }
-}
 
 /** The names are those in the result of ksqlDB's TOPK. */
 function asOneArgument(inputs: readonly Compiled[]): Compiled {

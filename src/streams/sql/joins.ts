@@ -10,9 +10,7 @@ import type { Scope, Source, Term } from "./scope.js"
 import { binaryCodec, innerKey, type Key, type Rows, type RowStream, type Sources } from "./sources.js"
 import type { Expression, Join } from "./syntax.js"
 import { commonType, isKnown, isNumeric } from "./types.js"
-
-/** Without GRACE PERIOD, ksqlDB keeps windows for a day. */
-export const defaultGraceMs = (sizeMs: number): number => Math.max(0, 86_400_000 - sizeMs)
+import { defaultGraceMs } from "./windows.js"
 
 interface Side {
   readonly relation: Relation
