@@ -55,6 +55,7 @@ export function joinWithTable(
     stores: () => [...view.stores, ...(grace ? [grace.store] : [])],
     create: (step) => joinTable(step, view.open(step), join),
   })
+  graph.meetings.push({ sides: [stream.node, table.node], isSecondFirst: table.keepsHistory })
   return { ...stream, node, path: options.name ?? flow.path, key, value: undefined }
 }
 

@@ -31,6 +31,8 @@ export interface TableNode {
   readonly key: AnyCodec | undefined
   readonly value: AnyCodec | undefined
   readonly isVersioned: boolean
+  /** It keeps all versions that a waiting record of a stream can need. */
+  readonly keepsHistory?: boolean
   /** For keys with windows: no update arrives when the stream time is this much after the end of the window. */
   readonly closesAfterMs: number | undefined
   /** The store that queries read. */
@@ -98,6 +100,7 @@ export function tableOfRecords(from: Upstream, name: string, options: AnyTableOp
       }
     },
   })
+  if (spec.kind === "versioned") from.graph.meetings.push({ sides: [node] })
   return {
     graph: from.graph,
     node,

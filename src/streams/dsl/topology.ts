@@ -3,7 +3,7 @@ import type { Env } from "../../core/env/env.js"
 import { TopologyError } from "../errors.js"
 import { compile } from "../plan/compile.js"
 import { describe, type TopologyDescription } from "../plan/describe.js"
-import { Graph, type Start, type TimestampExtractor } from "../plan/graph.js"
+import { Graph, type Start, type TimestampExtractor, type Writer } from "../plan/graph.js"
 import type { Plan } from "../plan/plan.js"
 import { StreamsCore } from "../runtime/core.js"
 import type { StreamsConfig } from "../runtime/options.js"
@@ -106,6 +106,11 @@ export class Topology {
   /** Describes the operators, topics and stores, as text and as a Mermaid diagram. Errors: TopologyError. */
   describe(applicationId = "app"): TopologyDescription {
     return describe(this.plan(applicationId))
+  }
+
+  /** @internal By topic: joins wait until these applications have processed the earlier records. */
+  waitFor(writers: ReadonlyMap<string, Writer>): void {
+    this.#graph.writers = writers
   }
 
   /** @internal Errors: TopologyError. */

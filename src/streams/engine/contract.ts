@@ -7,7 +7,9 @@ import type { Logger, Timer } from "../../core/env/env.js"
 import type { ErrorPolicy } from "../errors.js"
 import type { Binary } from "../binary.js"
 import type { ByteStore } from "../state/byte-store.js"
+import type { Settled } from "../stores/logged-store.js"
 import type { OperatorCounts } from "./counts.js"
+import type { InputWaits } from "./input-waits.js"
 import type { TaskProgress } from "./task-progress.js"
 import type { Tracing } from "../../client/tracing/tracing.js"
 
@@ -58,6 +60,8 @@ export interface TaskHost {
   called?(ended: PromiseLike<unknown>, timeoutMs: number, attempt: number): void
   /** The task needs to know how far other tasks are. */
   awaitsOthers?(): void
+  /** For a host that decides the order of the records itself. Default: no record waits. */
+  settled?(): Settled
   /** Shared by all tasks of a thread. */
   counts(operator: string): OperatorCounts
   readonly tracing?: Tracing | undefined
@@ -123,6 +127,8 @@ export interface RunningTask {
   changesNeededFrom(store: string): number | undefined
   /** Undefined: no window behind a repartition topic depends on this task. */
   readonly progress: TaskProgress | undefined
+  /** Undefined: the task waits for no records that are on their way. */
+  readonly waits: InputWaits | undefined
   /** -1 before the first record. */
   readonly streamTime: number
   /** The operator and the record in work, for the message about a function that does not return. */

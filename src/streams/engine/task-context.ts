@@ -5,10 +5,11 @@ import { bytesOf } from "../binary.js"
 import { type ErrorPolicy, type Failure, TopologyError } from "../errors.js"
 import type { StoreSpec } from "../plan/graph.js"
 import type { Subtopology } from "../plan/plan.js"
-import { accessWithoutTask, type LoggedStore, type StoreAccess } from "../stores/logged-store.js"
+import { accessWithoutTask, allSettled, type LoggedStore, type StoreAccess } from "../stores/logged-store.js"
 import type { TaskHost, TaskOptions } from "./contract.js"
 import type { OperatorCounts } from "./counts.js"
 import { deadLetter, decide } from "./failures.js"
+import type { InputWaits } from "./input-waits.js"
 import type { OperatorClock } from "./operator-clock.js"
 import type { OrderedCalls } from "./ordered-calls.js"
 import { RefusedChange } from "./refusals.js"
@@ -59,6 +60,7 @@ export class TaskContext {
   streamTime: number
   /** See `StoreAccess.timeLimit`. */
   timeLimit = Number.POSITIVE_INFINITY
+  waits: InputWaits | undefined
   /** False between a flush and the next work, and after the task is closed. */
   isWritable = true
   /** The application or one of its operators has a dead-letter topic. */
@@ -123,6 +125,7 @@ export class TaskContext {
       bytes: host.bytes(name),
       committedTime: this.committed.streamTime,
       timeLimit: () => this.timeLimit,
+      settled: () => this.waits?.settled ?? host.settled?.() ?? allSettled,
       writeTime: () => {
         if (!this.isWritable) throw new Error(`the store ${name} can change only until its processor has finished`)
         return this.writeTimes.get(name) ?? host.wallMs()

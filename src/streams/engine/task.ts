@@ -5,12 +5,14 @@
  * join and aggregation gets the records of its sources in the same order as with synchronous functions.
  */
 import { type GraphNode, internalName } from "../plan/graph.js"
+import type { TaskOrder } from "../plan/input-order.js"
 import type { Plan, Subtopology } from "../plan/plan.js"
 import type { TimeFlow } from "../plan/time-flow.js"
 import { TimeStore } from "../stores/time-store.js"
 import { CacheLimit } from "./cache-limit.js"
 import { decodeCommitMetadata, decodeProgress, encodeCommitMetadata, progressTimes } from "./commit-metadata.js"
 import type { RunningTask, TaskHost, TaskOffset, TaskOptions } from "./contract.js"
+import { InputWaits } from "./input-waits.js"
 import type { OrderedCalls } from "./ordered-calls.js"
 import { RecordDecoder } from "./record-decoder.js"
 import { SourceQueue } from "./source-queue.js"
@@ -36,6 +38,7 @@ const meetsOthers = (step: Step, seen = new Set<Step>()): boolean =>
 export class Task implements RunningTask {
   readonly topics: readonly string[]
   readonly progress: TaskProgress | undefined
+  readonly waits: InputWaits | undefined
   readonly #context: TaskContext
   readonly #queues: SourceQueue[] = []
   readonly #orderedCalls: readonly OrderedCalls[]
@@ -55,6 +58,7 @@ export class Task implements RunningTask {
     committed: readonly TaskOffset[],
     /** Undefined: the host runs all tasks in the order of the records. */
     flow?: TimeFlow,
+    order?: TaskOrder,
   ) {
     const saved = new Map(committed.map((each) => [each.topic, { ...each, ...decodeCommitMetadata(each.metadata) }]))
     const times = new Map<string, number>()
@@ -91,6 +95,7 @@ export class Task implements RunningTask {
     const committedLimit = (topic: string): number => decodeProgress(saved.get(topic)?.metadata ?? "").time
     if (flow !== undefined && this.topics.some((topic) => flow.feeders.has(topic) || flow.peers.has(topic)))
       this.progress = new TaskProgress(context, flow, this.#queues, committedLimit)
+    this.waits = context.waits = order && new InputWaits(context, order, this.#queues)
   }
 
   get streamTime(): number {
@@ -149,6 +154,7 @@ export class Task implements RunningTask {
       if (this.#nowMs() >= endMs) break
     }
     this.#punctuateStreamTime()
+    if (count > 0) this.waits?.worked(wallMs)
     if (count > 0 || (this.options.idleTimeoutMs !== undefined && this.#hasInput(waitsFor)))
       this.#busy = { wallMs, streamTime: context.streamTime }
     this.#endWork()
@@ -187,6 +193,8 @@ export class Task implements RunningTask {
         oldestHead = head
       }
     }
+    const blocker = oldest && this.waits?.blockerOf(oldest)
+    if (blocker !== undefined) return blocker.head(timeMax) && blocker
     if (oldest !== undefined && hasEmpty)
       for (const queue of this.#queues)
         if (queue.isDecoding || (queue.size === 0 && waitsFor(queue.topic))) return undefined

@@ -2,6 +2,7 @@
 import { StreamsError } from "../errors.js"
 import type { GraphNode } from "../plan/graph.js"
 import type { Plan } from "../plan/plan.js"
+import { historyShape } from "../stores/history-store.js"
 import type { EarlierRun } from "./earlier-run.js"
 import { type Place, parentsIn } from "./places.js"
 
@@ -29,8 +30,8 @@ export async function refuseNewStores(
   for (const place of stores) {
     const { topic, node, title } = place
     const exists = run.topics.has(topic)
-    // A buffer holds only updates.
-    if (node.kind === "suppress") continue
+    // A buffer holds only updates, and a history only what they have replaced.
+    if (node.kind === "suppress" || place.shape === historyShape) continue
     if (exists && (!isUnrecorded(place) || (await run.contentOf(topic)).wasWritten)) continue
     const upstream = new Set([node])
     for (const each of upstream) {

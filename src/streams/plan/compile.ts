@@ -108,5 +108,7 @@ export function compile(graph: Graph, applicationId: string): Plan {
     store: storePlan(store),
   }))
   const starts = new Map([...Array.from(graph.tableTopics, (topic) => [topic, "earliest"] as const), ...graph.starts])
-  return { applicationId, subtopologies, globalTables, starts, deadLetterTopics: [...graph.deadLetterTopics] }
+  const { meetings, writers } = graph
+  const deadLetterTopics = [...graph.deadLetterTopics]
+  return { applicationId, subtopologies, globalTables, starts, meetings, writers, deadLetterTopics }
 }

@@ -83,12 +83,31 @@ export interface GraphNode {
   create(step: Step): Processor | readonly Processor[]
 }
 
+/** The result of an operator depends on the order in which the records of these nodes arrive. */
+export interface Meeting {
+  /** The two sides of a join, or one table that keeps versions. */
+  readonly sides: readonly GraphNode[]
+  /** The second side keeps a history, and is read ahead. Otherwise the times of the records decide the order. */
+  readonly isSecondFirst?: boolean | undefined
+}
+
+/** Another application that writes a source topic. */
+export interface Writer {
+  readonly applicationId: string
+  readonly sourceTopics: readonly string[]
+  /** Whether it is going to run, although it has no members. */
+  readonly isExpected?: (() => Promise<boolean>) | undefined
+}
+
 export class Graph {
   /** In the order of their creation, so each node is after its parents. */
   readonly nodes: GraphNode[] = []
   readonly globalTables: { readonly source: GraphNode; readonly store: StoreSpec }[] = []
   /** Nodes whose records with the same key must be in the same task. */
   readonly copartitioned: (readonly GraphNode[])[] = []
+  readonly meetings: Meeting[] = []
+  /** By topic. */
+  writers: ReadonlyMap<string, Writer> = new Map()
   /** The option `from` of sources, by topic. */
   readonly starts = new Map<string, Start>()
   /** Source topics that are read as tables. */

@@ -2,7 +2,7 @@
 import type { SubtopologyTopics } from "../../core/assignment/streams-topology.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { ByteStore } from "../state/byte-store.js"
-import type { GraphNode, Start, StoreSpec } from "./graph.js"
+import type { GraphNode, Meeting, Start, StoreSpec, Writer } from "./graph.js"
 
 export interface StorePlan {
   readonly name: string
@@ -43,6 +43,9 @@ export interface Plan {
   readonly globalTables: readonly GlobalTablePlan[]
   /** By source topic. The others start where the option `from` of the application says. */
   readonly starts: ReadonlyMap<string, Start>
+  readonly meetings: readonly Meeting[]
+  /** By topic. */
+  readonly writers: ReadonlyMap<string, Writer>
   /** Of the option `retry` of operators. */
   readonly deadLetterTopics: readonly string[]
 }

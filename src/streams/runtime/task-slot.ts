@@ -15,11 +15,11 @@ import type { Env } from "../../core/env/env.js"
 import { firstPartitionsIn, hasWritten, withFirstPartitions, withWritten } from "../engine/commit-metadata.js"
 import type { RunningTask, TaskHost, TaskOffset, TaskOptions } from "../engine/contract.js"
 import { Task } from "../engine/task.js"
-import type { TaskProgress } from "../engine/task-progress.js"
 import { StreamsError } from "../errors.js"
 import type { Start } from "../plan/graph.js"
 import type { Plan, Subtopology } from "../plan/plan.js"
 import type { LocalState, TaskState } from "../state/contract.js"
+import type { ArrivalWatch } from "./arrival-watch.js"
 import type { Group } from "./group.js"
 import { taskName } from "./group-protocol.js"
 import type { OffsetCopies } from "./offset-copies.js"
@@ -57,6 +57,7 @@ export interface SlotParts {
   readonly output: Output
   readonly copies: OffsetCopies
   readonly upstream: UpstreamWatch
+  readonly arrivals: ArrivalWatch
   readonly local: LocalState
   readonly host: Omit<TaskHost, "send" | "bytes">
   readonly taskOptions: TaskOptions
@@ -211,9 +212,11 @@ export class TaskSlot implements LocalTask {
   }
 
   start(): void {
-    const { plan, host, output, local, taskOptions } = this.parts
+    const { plan, host, output, local, taskOptions, upstream, arrivals } = this.parts
     for (const [topic, input] of this.#inputs) {
       this.needsCommit ||= this.#startOf(topic) === "latest" && !firstPartitionsIn(input.committed?.metadata ?? "")
+      // Without a commit, those who wait for this task would take the deleted records for its backlog.
+      this.#renewsOffsets ||= input.position.offset > 0
       this.#renewsOffsets ||= input.committed !== undefined || this.#written.size > 0
       input.committed ??= { topic, offset: BigInt(input.position.offset), metadata: "" }
       this.#starts.set(input.position.life, input.position.offset)
@@ -229,7 +232,8 @@ export class TaskSlot implements LocalTask {
         output.send(record, origin)
       },
     }
-    this.task = new Task(plan, this.subtopology, this.partition, own, taskOptions, committed, this.parts.upstream.flow)
+    const order = arrivals.order.tasks.get(this.subtopology)
+    this.task = new Task(plan, this.subtopology, this.partition, own, taskOptions, committed, upstream.flow, order)
   }
 
   /** Processes some records. Returns how many, and at least 1 if only offsets without records were passed. */
@@ -247,23 +251,26 @@ export class TaskSlot implements LocalTask {
     }
     if (!hasRecords) for (const input of this.#inputs.values()) input.idleSinceMs = undefined
     if (hasRead) this.parts.fetcher.stir()
-    const hasMoved = task.progress !== undefined && this.#report(task.progress)
+    const hasMoved = this.#report(task)
     this.isWaiting = false
     const count = task.process(turnRecords, (topic) => {
       const waits = this.#waitsFor(topic, hasRecords)
       this.isWaiting ||= waits && hasRecords
       return waits
     })
+    if (task.waits !== undefined) this.parts.arrivals.stir(task.waits.inputs)
     return Math.max(count, hasRead || hasMoved ? 1 : 0)
   }
 
   /** Returns whether a position or a limit has moved. Other tasks must learn that, also if there was no record. */
-  #report({ limited, paced }: TaskProgress): boolean {
+  #report({ progress, waits }: RunningTask): boolean {
     let hasMoved = false
     for (const [topic, input] of this.#inputs) {
-      const { offset } = input.position
-      const hasNewLimit = limited.get(topic)?.update(offset) ?? false
-      const hasEndedStride = paced.get(topic)?.update(offset) ?? false
+      const { offset, lag = 0 } = input.position
+      const awaited = waits?.inputs.get(topic)
+      if (awaited !== undefined) [awaited.position, awaited.end] = [offset, offset + lag]
+      const hasNewLimit = progress?.limited.get(topic)?.update(offset) ?? false
+      const hasEndedStride = progress?.paced.get(topic)?.update(offset) ?? false
       this.needsCommit ||= hasEndedStride
       hasMoved ||= hasNewLimit || offset !== input.offset
       input.offset = offset

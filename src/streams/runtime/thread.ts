@@ -37,6 +37,7 @@ import type { SlotParts } from "./task-slot.js"
 import { TopicLimits } from "./topic-limits.js"
 import { Topics } from "./topics.js"
 import { Trimming } from "./trimming.js"
+import { ArrivalWatch } from "./arrival-watch.js"
 import { UpstreamWatch } from "./upstream-watch.js"
 
 export interface ThreadOptions {
@@ -192,13 +193,18 @@ export class StreamThread {
     const { cluster } = this.#client
     const { index } = this.options
     const isReadCommitted = settings.isolationLevel !== "read_uncommitted"
-    const upstream: UpstreamWatch = new UpstreamWatch({ env, plan, topics }, this.#admin, isReadCommitted, {
+    const arrivals: ArrivalWatch = new ArrivalWatch({ env, plan, topics }, this.#admin, isReadCommitted, {
+      tasks: () => tasks.all,
+      advanced: () => loop.stir(),
+      failed: this.#fail,
+    })
+    const upstream: UpstreamWatch = new UpstreamWatch({ env, plan, topics, arrivals }, this.#admin, isReadCommitted, {
       tasks: () => tasks.all,
       advanced: () => loop.woken(),
       failed: this.#fail,
     })
-    // Windows behind a repartition topic close only after a commit of the tasks before it.
-    const atLeastOnceMs = upstream.flow.feeders.size > 0 ? 1_000 : 30_000
+    // Windows and joins behind a repartition topic wait for a commit of the tasks before it.
+    const atLeastOnceMs = upstream.flow.feeders.size + arrivals.order.tasks.size > 0 ? 1_000 : 30_000
     const commitIntervalMs = settings.commitIntervalMs ?? (isTransactional ? 100 : atLeastOnceMs)
     const transactionalId = isTransactional ? `${settings.applicationId}-${process.id}-${index}` : undefined
     const sinks = plan.subtopologies.flatMap((each) => [...each.sinkTopics, ...each.repartitionSinkTopics])
@@ -255,6 +261,7 @@ export class StreamThread {
     const parts: SlotParts = {
       ...{ env, plan, settings, topics, fetcher, group, output, local, copies },
       upstream,
+      arrivals,
       taskOptions: { cacheBytes, onError, deadLetterTopic, functionTimeoutMs, idleTimeoutMs, futureMsMax },
       host: {
         partitionCount: (topic) => topics.partitionCount(topic),
@@ -349,6 +356,7 @@ export class StreamThread {
     this.tasks?.close()
     const { parts } = this
     parts?.upstream.close()
+    parts?.arrivals.close()
     parts?.fetcher.close()
     // Others take the tasks sooner if the transaction is aborted first.
     await parts?.output.close()

@@ -69,7 +69,7 @@ export class UpstreamWatch {
   #isClosed = false
 
   constructor(
-    private readonly parts: Pick<SlotParts, "env" | "plan" | "topics">,
+    private readonly parts: Pick<SlotParts, "env" | "plan" | "topics" | "arrivals">,
     private readonly admin: Admin,
     private readonly isReadCommitted: boolean,
     private readonly events: WatchEvents,
@@ -160,7 +160,10 @@ export class UpstreamWatch {
       for (const { lag, keepsUp, time } of this.#states.get(topic) ?? [])
         if (lag > lagMax && !keepsUp) times.set(topic, Math.min(time, times.get(topic) ?? idle))
     }
-    for (const { sourceTopics, repartitionSourceTopics } of this.parts.plan.subtopologies) {
+    for (const subtopology of this.parts.plan.subtopologies) {
+      const { sourceTopics, repartitionSourceTopics } = subtopology
+      // Such a join can wait for a source, which therefore must not pause for the backlog of the join.
+      if (this.parts.arrivals.order.tasks.get(subtopology)?.waits.some(({ isForAll }) => !isForAll)) continue
       for (const topic of sourceTopics) add(topic, 0)
       // A task with a source can pause. If it paused for its own backlog, it would never continue.
       if (sourceTopics.length === 0) for (const { name } of repartitionSourceTopics) add(name, strideRecords)

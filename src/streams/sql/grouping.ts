@@ -153,7 +153,7 @@ export class Grouping implements Resolver {
       const states = this.#aggregated(
         input.build(sources),
         sources,
-        name,
+        sources.named(name),
         windows,
         keepsKey ? undefined : keyOf,
         isInKey,

@@ -84,6 +84,7 @@ function joinEagerly(join: Join, name: string, streams: RowStream[], joiner: Joi
     ({ flow }, index): RowStream =>
       new Stream(byKey(flow, `${name}-${index}`, { key: binaryCodec as never, keepsNullKeys: true })),
   ) as [RowStream, RowStream]
+  left.flow.graph.meetings.push({ sides: [left.flow.node, right.flow.node] })
   let matched: readonly Row[] = []
   const pairs = left.join(
     right,
@@ -105,7 +106,7 @@ function joinEagerly(join: Join, name: string, streams: RowStream[], joiner: Joi
 export function joined(
   scope: Scope,
   join: Join,
-  name: string,
+  given: string,
   one: Relation,
   other: Relation,
   source: Source,
@@ -131,7 +132,8 @@ export function joined(
   ]
   const exchanged: Joiner = (b, a) => joiner(a, b)
   const build = (sources: Sources): Rows => {
-    const [a, b] = [one.build(sources), other.build(sources)]
+    const [a, b] = [one.build(sources), other.build(one.isTable || !other.isTable ? sources : sources.lookedUp)]
+    const name = sources.named(given)
     const options = { ...sources.storage, name, key: binaryCodec as never }
     const method = kind as "leftJoin"
     if (b.table === undefined) {

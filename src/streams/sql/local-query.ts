@@ -15,6 +15,7 @@ import { type RecordDecoder, Refused } from "../engine/record-decoder.js"
 import { Task } from "../engine/task.js"
 import { type ErrorPolicy, StreamsError } from "../errors.js"
 import { MemoryStore } from "../state/memory-store.js"
+import { allSettled } from "../stores/logged-store.js"
 import { jsonText } from "./json.js"
 import type { ShownQuery, SqlRow } from "./queries.js"
 import { type SchemaAccess, Sources } from "./sources.js"
@@ -41,6 +42,8 @@ const turnMsMax = 20
 const bufferOf = (bytes: OutputRecord["key"]): Buffer | null => (bytes === null ? null : Buffer.from(bytes))
 
 export class LocalQuery {
+  /** The records of the streams that existed at this wall time are processed. The others can need old rows. */
+  joinedMs = Number.POSITIVE_INFINITY
   readonly #tasks = new Map<string, Task>()
   readonly #stores = new Map<string, MemoryStore>()
   readonly #timeDecoders: ReadonlyMap<string, RecordDecoder>
@@ -66,7 +69,7 @@ export class LocalQuery {
     this.#left = Number(limit?.text ?? Number.POSITIVE_INFINITY)
     this.#table = emit === undefined && query.isTable ? new Map() : undefined
     const topology = new Topology()
-    const sources = new Sources(topology, { logged: false }, options.access)
+    const sources = new Sources(topology, { logged: false }, options.access, { meetsPresentRows: emit === undefined })
     query.build(sources, (row) => this.#add(row))
     this.#timeDecoders = sources.timeDecoders()
     const host: TaskHost = {
@@ -82,6 +85,7 @@ export class LocalQuery {
       after: (delayMs, run) => timers.after(delayMs, run),
       pause: async () => {},
       wake: () => this.#wake(),
+      settled: () => ({ ...allSettled, joinedMs: this.joinedMs, processedMs: this.joinedMs }),
       counts: () => this.#counts,
     }
     const { onError } = options

@@ -3,9 +3,11 @@ import type { Codec } from "../../client/typed/codecs.js"
 import { lastHeader, type RecordHeaders, schemaHeaderNames } from "../../client/schema/wire-format.js"
 import type { Binary } from "../binary.js"
 import { directCodec, type Windowed, windowedCodec } from "../codecs.js"
+import { pathOf } from "../dsl/flow.js"
+import { tableWithHistory } from "../dsl/history-table.js"
 import type { StorageOptions } from "../dsl/options.js"
-import type { Stream } from "../dsl/stream.js"
-import type { Table } from "../dsl/table.js"
+import { Stream } from "../dsl/stream.js"
+import { Table } from "../dsl/table.js"
 import type { SourceOptions, SourceTopic, Topology } from "../dsl/topology.js"
 import { RecordDecoder } from "../engine/record-decoder.js"
 import type { TimestampExtractor, TopicUse } from "../plan/graph.js"
@@ -138,31 +140,55 @@ function partOf(
   return part
 }
 
+export interface SourceUse {
+  /** Joins and groupings get the records through repartition topics, wherever the producers have put their keys. */
+  readonly placesKeys?: boolean
+  /** A stream meets the present rows of a table, and not those of its records' times. */
+  readonly meetsPresentRows?: boolean
+  /** The table is joined with a stream. */
+  readonly isLookedUp?: boolean
+}
+
+/** Before a history, a deletion is the number of its partition. */
+const partitionOf = (value: unknown): number | undefined =>
+  (Array.isArray(value) ? (value as Row).at(-1)![1] : (value ?? undefined)) as number | undefined
+const isDeletion = (value: unknown): boolean => !Array.isArray(value)
+
 /** Builds the nodes of the queries of one topology. */
 export class Sources {
-  /** A topology reads a topic once, so all queries must name it with the same codecs. */
-  readonly #topics = new Map<Definition, [SourceTopic<Key, Payload>, SourceOptions<Key, Payload>]>()
-
   constructor(
     private readonly topology: Topology,
     /** For all operators with state. */
     readonly storage: StorageOptions,
     readonly access: SchemaAccess,
+    private readonly use: SourceUse = {},
+    /** A topology reads a topic once, so all queries must name it with the same codecs. */
+    private readonly topics = new Map<Definition, [SourceTopic<Key, Payload>, SourceOptions<Key, Payload>]>(),
   ) {}
+
+  /** For a table that a stream is joined with. */
+  get lookedUp(): Sources {
+    return new Sources(this.topology, this.storage, this.access, { ...this.use, isLookedUp: true }, this.topics)
+  }
+
+  /** The name of an operator with state. State that lies in other partitions needs another name. */
+  named(name: string): string {
+    return this.use.placesKeys ? `${name}-placed` : name
+  }
 
   #topicOf(definition: Definition): [SourceTopic<Key, Payload>, SourceOptions<Key, Payload>] {
     const topic = { name: definition.topic, codecs: codecsOf(definition, this.access) }
     const timestamp: SourceOptions<Key, Payload>["timestamp"] = (record) =>
       timeOf(definition, record.key, record.value) ?? record.timestamp
-    if (!this.#topics.has(definition))
-      this.#topics.set(definition, [topic, definition.timestamp === undefined ? {} : { timestamp }])
-    return this.#topics.get(definition)!
+    if (!this.topics.has(definition))
+      this.topics.set(definition, [topic, definition.timestamp === undefined ? {} : { timestamp }])
+    return this.topics.get(definition)!
   }
 
   /** For each topic whose records have their time in a column. */
   timeDecoders(): Map<string, RecordDecoder> {
     const decoders = new Map<string, RecordDecoder>()
-    for (const [{ name, codecs }, { timestamp }] of this.#topics.values())
+    for (const [{ name, codecs }, { timestamp }] of this.topics.values())
       if (timestamp) decoders.set(name, new RecordDecoder(name, codecs as TopicUse, timestamp as TimestampExtractor))
     return decoders
   }
@@ -170,23 +196,29 @@ export class Sources {
   /** The source is the part `index` of the rows. A stream drops records without a value unless it `keepsEmpty`. */
   rows(definition: Definition, index: number, name: string, keepsEmpty: boolean, usesClock: boolean): Rows {
     const [topic, options] = this.#topicOf(definition)
+    const { placesKeys = false, isLookedUp = false, meetsPresentRows } = this.use
+    const keepsRows = isLookedUp && !meetsPresentRows
+    const hasHistory = keepsRows || placesKeys
     const before: Row = Array.from({ length: index }, () => null)
-    const stream = this.topology.stream(topic, { ...options, name }).processValues<Row | null>((context) => ({
+    const stream = this.topology.stream(topic, { ...options, name }).processValues<Row | number | null>((context) => ({
       process: ({ key, value, timestamp }) => {
         const values = valuesOf(definition, value)
-        if (values === null && definition.isTable) return { value: null }
-        if (values === null && !keepsEmpty) return undefined
         const { partition, offset } = context.source!
+        if (values === null && definition.isTable) return { value: hasHistory ? partition : null }
+        if (values === null && !keepsEmpty) return undefined
         const part = partOf(timestamp, partition, Number(offset), boundsOf(key), keysOf(definition, key), values)
         if (usesClock && values !== null) part.push(Math.floor(context.wallMs()))
         return { value: index === 1 ? [null, part] : [...before, part] }
       },
     }))
-    if (definition.key.schema === undefined)
-      return definition.isTable ? { table: stream.toTable(this.storage) } : { stream: stream as RowStream }
     // The bytes with the id of a schema have chosen the partition, and the partner in a join has other bytes.
-    const moved = stream.selectKey<Key | null>((_, key) => key)
-    const table = { ...this.storage, name: `${name}-keys`, key: keyCodec(definition.window) }
-    return definition.isTable ? { table: moved.toTable(table) } : { stream: moved as RowStream }
+    const { flow } = definition.key.schema === undefined ? stream : stream.selectKey((_, key) => key)
+    const isRekeyed = placesKeys || flow.isRekeyed
+    const rows = new Stream<Key, Row>({ ...flow, isRekeyed })
+    if (!definition.isTable) return { stream: rows as RowStream }
+    const table = { ...this.storage, name: isRekeyed ? `${this.named(name)}-keys` : pathOf(flow.path, "table") }
+    const keyed = isRekeyed ? { ...table, key: keyCodec(definition.window) } : table
+    if (!hasHistory) return { table: rows.toTable(keyed) }
+    return { table: new Table(tableWithHistory(rows.flow, table.name, keyed, { keepsRows, partitionOf, isDeletion })) }
   }
 }

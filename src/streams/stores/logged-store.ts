@@ -9,12 +9,26 @@ import { type Binary, binaryOfBytes, int64, int64At } from "../binary.js"
 import type { BinaryCodec } from "../codecs.js"
 import type { ByteStore } from "../state/byte-store.js"
 
+/** Moments at which the records existed that a task has processed since, wherever they were on their way. -1: none. */
+export interface Settled {
+  /** Wall time, for the streams that are joined with a history. */
+  readonly joinedMs: number
+  /** Wall time and stream time, for all inputs of joins and versioned tables. */
+  readonly processedMs: number
+  readonly streamTime: number
+}
+
+const endless = Number.POSITIVE_INFINITY
+export const allSettled: Settled = { joinedMs: endless, processedMs: endless, streamTime: endless }
+
 export interface StoreAccess {
   readonly bytes: ByteStore
   /** Stream time at the last commit. A store may have later entries, if a process has stopped between two commits. */
   readonly committedTime: number
   /** The time of the slowest upstream task. Later entries do not end the retention of others. */
   timeLimit?(): number
+  /** Records that are not settled can need old versions. */
+  settled?(): Settled
   /** Returns the time of the record in work. Throws if the store must not change now. */
   writeTime(): number
   /** Throws if the changelog would refuse a record of this size and time. */

@@ -3,9 +3,13 @@
  *
  * The latest values are the rows of a key-value store. "V", key, time holds each version, and "T", time, key orders the
  * versions for their removal. "S" holds the highest time.
+ *
+ * The history ends before the settled time if that is lower, because a repartition topic mixes the backlogs of several
+ * tasks. The changelog then has that time in a header, so that a restore keeps the same versions.
  */
+import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { Header } from "../../client/producer/producer-batch.js"
-import { type Binary, int64, int64At, keyAfter, prefixEnd, sized } from "../binary.js"
+import { type Binary, binaryOfBytes, bytesOf, int64, int64At, keyAfter, prefixEnd, sized } from "../binary.js"
 import type { BinaryCodec } from "../codecs.js"
 import { keyAndValue, type StoredCodec } from "../formats/stored-codec.js"
 import type { StoreSettings, StoreSpec } from "../plan/graph.js"
@@ -13,6 +17,7 @@ import { KeyValues } from "./key-value-store.js"
 import {
   accessWithoutTask,
   changelogRetention,
+  noHeaders,
   restorerOf,
   type Row,
   type StoreAccess,
@@ -22,12 +27,15 @@ import {
 const deleted = "\0"
 const present = "\x01"
 const writesPerExpiry = 256
+const settledHeader = "settled"
 
 const versionsOf = (id: Binary): Binary => `V${sized(id)}`
 
 export class VersionedValues extends KeyValues {
   #time: number
   #writes = 0
+  /** Of the last record of the changelog, during a restore. */
+  #settledTime = Number.POSITIVE_INFINITY
 
   constructor(
     access: StoreAccess,
@@ -44,8 +52,22 @@ export class VersionedValues extends KeyValues {
     return true
   }
 
+  get #historyStart(): number {
+    return Math.min(this.#time, this.access.settled?.().streamTime ?? this.#settledTime) - this.historyMs
+  }
+
+  #isBeforeHistory(time: number): boolean {
+    return time < this.#time - this.historyMs && time < this.#historyStart
+  }
+
+  override restore(record: ConsumerRecord): void {
+    const settled = record.headers.find(({ key }) => key === settledHeader)?.value
+    this.#settledTime = settled ? int64At(binaryOfBytes(settled), 0) : Number.POSITIVE_INFINITY
+    super.restore(record)
+  }
+
   override write(id: Binary, value: Binary | null, timestamp: number): Written {
-    if (timestamp < this.#time - this.historyMs) return "refused"
+    if (this.#isBeforeHistory(timestamp)) return "refused"
     const { bytes } = this.access
     if (timestamp > this.#time) {
       this.#time = timestamp
@@ -60,20 +82,22 @@ export class VersionedValues extends KeyValues {
   }
 
   /** Logs the latest version again after an earlier one, because compaction keeps only the last record of a key. */
-  override log(id: Binary, value: Binary | null, timestamp: number, headers?: readonly Header[]): void {
-    super.log(id, value, timestamp, headers)
+  override log(id: Binary, value: Binary | null, timestamp: number, given: readonly Header[] = noHeaders): void {
+    const settled = this.access.settled?.().streamTime ?? this.#time
+    const own = settled < this.#time ? [{ key: settledHeader, value: bytesOf(int64(settled)) }] : noHeaders
+    super.log(id, value, timestamp, own.length === 0 ? given : [...given, ...own])
     if (timestamp >= this.#time) return
     const versions = versionsOf(id)
     const [latest] = this.access.bytes.range(keyAfter(versions + int64(timestamp)), prefixEnd(versions), true)
     if (latest === undefined) return
     const [version, stored] = latest
-    super.log(id, stored === deleted ? null : stored.slice(1), int64At(version, versions.length))
+    super.log(id, stored === deleted ? null : stored.slice(1), int64At(version, versions.length), own)
   }
 
   override row(key: unknown, asOf?: number): Row | undefined {
     const latest = super.row(key)
     if (asOf === undefined || (latest !== undefined && latest.timestamp <= asOf)) return latest
-    if (asOf < 0 || asOf < this.#time - this.historyMs) return undefined
+    if (asOf < 0 || this.#isBeforeHistory(asOf)) return undefined
     const versions = versionsOf(this.idOf(key))
     const end = versions + int64(Math.min(asOf, this.#time) + 1)
     for (const [version, value] of this.access.bytes.range(versions, end, true))
@@ -87,7 +111,7 @@ export class VersionedValues extends KeyValues {
   override expire(): void {
     const { bytes } = this.access
     let left = 4 * writesPerExpiry
-    for (const [entry] of bytes.range("T", `T${int64(Math.max(0, this.#time - this.historyMs))}`)) {
+    for (const [entry] of bytes.range("T", `T${int64(Math.max(0, this.#historyStart))}`)) {
       const versions = versionsOf(entry.slice(9))
       const version = versions + entry.slice(1, 9)
       for (const [older] of bytes.range(versions, version)) bytes.delete(older)
