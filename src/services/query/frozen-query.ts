@@ -1,13 +1,14 @@
 /** Builds the topology of a stored query. */
-import { Topology } from "../../streams/dsl/topology.js"
+import type { Topology } from "../../streams/dsl/topology.js"
 import { compileProgram, type Surroundings } from "../../streams/sql/program.js"
 import type { WrittenQuery } from "../../streams/sql/queries.js"
 import { type InsertSelect, parseScript } from "../../streams/sql/script.js"
-import { type SchemaAccess, Sources } from "../../streams/sql/sources.js"
+import type { SchemaAccess } from "../../streams/sql/sources.js"
 import type { Create } from "../../streams/sql/syntax.js"
 import type { FrozenQuery } from "./contract.js"
 import { insertion } from "./insertion.js"
 import type { QueryRegistry } from "./query-registry.js"
+import { type SavedSurroundings, savedTopology } from "./saved-topology.js"
 
 export const accessOf = (registry: QueryRegistry | undefined): SchemaAccess => ({
   registry,
@@ -27,11 +28,13 @@ export function compileFrozen(frozen: FrozenQuery, registry: QueryRegistry | und
 }
 
 /** It needs `given` if the query has `schemas`, and registers the schemas of the result there. Errors: SqlError. */
-export async function topologyOf(frozen: FrozenQuery, given: QueryRegistry | undefined): Promise<Topology> {
+export async function topologyOf(
+  frozen: FrozenQuery,
+  given: QueryRegistry | undefined,
+  cluster: Omit<SavedSurroundings, "applicationId">,
+): Promise<Topology> {
   const registry = frozen.schemas && given
   const query = compileFrozen(frozen, registry)
   for (const schema of query.schemas) await registry!.register(frozen.topic, schema)
-  const topology = new Topology()
-  query.build(new Sources(topology, {}, accessOf(registry)))
-  return topology
+  return savedTopology(query, accessOf(registry), { ...cluster, applicationId: frozen.applicationId })
 }

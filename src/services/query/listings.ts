@@ -16,7 +16,8 @@ import { accessOf, compileFrozen } from "./frozen-query.js"
 import { formatName, insertion, sourceOf } from "./insertion.js"
 import type { Run } from "./run.js"
 import { properties } from "./settings.js"
-import { statusOf } from "./written-queries.js"
+import { savedTopology } from "./saved-topology.js"
+import { statusOf, topologyIn } from "./written-queries.js"
 
 type Cells = readonly (string | number | boolean | undefined)[]
 
@@ -134,9 +135,13 @@ export async function describe(run: Run, command: Extract<Command, { kind: "desc
   ])
 }
 
-function planOf(query: ShownQuery | WrittenQuery, access: SchemaAccess, applicationId: string): Cells[] {
+function shownTopology(query: ShownQuery, access: SchemaAccess): Topology {
   const topology = new Topology()
-  query.build(new Sources(topology, {}, access), () => {})
+  query.build(new Sources(topology, {}, access, { meetsPresentRows: query.select.emit === undefined }), () => {})
+  return topology
+}
+
+function planOf(query: ShownQuery | WrittenQuery, topology: Topology, applicationId = "query"): Cells[] {
   const columns =
     "definition" in query ? [...query.definition.key.columns, ...query.definition.value.columns] : query.columns
   return [
@@ -154,16 +159,25 @@ function planOf(query: ShownQuery | WrittenQuery, access: SchemaAccess, applicat
 
 export async function explain(run: Run, statement: Statement | InsertSelect): Promise<void> {
   const surroundings = await run.surroundings([statement])
-  if (statement.kind === "insertSelect")
-    return facts(run, planOf(insertion(statement, surroundings), surroundings, "query"))
+  const explained = (query: WrittenQuery, own = query.definition): Promise<void> =>
+    facts(run, planOf(query, topologyIn(run, own, query, surroundings)))
+  if (statement.kind === "insertSelect") return explained(insertion(statement, surroundings))
   const { shown, created, kept } = compileProgram([statement], surroundings)
   if (kept.length > 0) return run.session.say(`note: ${kept[0]} exists, and would not be changed`)
-  return facts(run, planOf(shown[0] ?? created[0]!.query!, surroundings, "query"))
+  if (shown[0] === undefined) return explained(created[0]!.query!, created[0]!.definition)
+  return facts(run, planOf(shown[0], shownTopology(shown[0], surroundings)))
 }
 
 export async function explainQuery(run: Run, id: Token): Promise<void> {
   const { query, state, author, error } = statusOf(await run.service(id).list(), id)
   const registry = query.schemas && (await run.registry())
+  const { applicationId } = query
+  const compiled = compileFrozen(query, registry)
+  const topology = savedTopology(compiled, accessOf(registry), {
+    applicationId,
+    topics: run.topics,
+    writers: new Map(),
+  })
   await facts(run, [
     ["id", query.id],
     ["state", state],
@@ -171,6 +185,6 @@ export async function explainQuery(run: Run, id: Token): Promise<void> {
     ["author", author],
     ["application", query.applicationId],
     ["sql", oneLine(query.text)],
-    ...planOf(compileFrozen(query, registry), accessOf(registry), query.applicationId),
+    ...planOf(compiled, topology, applicationId),
   ])
 }

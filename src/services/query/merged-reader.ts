@@ -1,12 +1,18 @@
 /** Reads all partitions of several topics without a group, and merges their earlier records by time. */
 import { type LocatedPartition, locate, type Position } from "../../client/admin/positions.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { Admin } from "../../client/admin/admin.js"
+import { inBackground } from "../../client/background.js"
+import type { Consumer } from "../../client/consumer/consumer.js"
+import { ClientError } from "../../client/errors.js"
 import type { QuerySession } from "./contract.js"
 
 export interface Batch {
   readonly records: readonly ConsumerRecord[]
   /** All records that existed at the start were returned. */
   readonly isAtEnd: boolean
+  /** Whether all records before these offsets were returned. By topic and partition. */
+  hasReached(ends: ReadonlyMap<string, readonly bigint[]>): boolean
 }
 
 interface Queue extends LocatedPartition {
@@ -18,6 +24,8 @@ interface Queue extends LocatedPartition {
 
 const pollRecordsMax = 500
 const pollTimeoutMs = 200
+/** How often a reader that follows its topics looks for added partitions. */
+const partitionCheckMs = 1000
 
 /**
  * Removes records in the order of their times, until a partition that has more of them is empty. Otherwise one
@@ -38,37 +46,77 @@ function takeOldest(queues: readonly Queue[], hasMore: (queue: Queue) => boolean
   return records
 }
 
-/** Reads committed records. For equal times, the earlier topic is first. With `follows` it ends only by the signal. */
+/** Returns a queue for each partition of the topic, except for its first `known` ones. */
+async function queuesOf(admin: Admin, topic: string, from: Position, known = 0): Promise<Queue[]> {
+  const [described] = await admin.describeTopics([topic])
+  if (described!.error !== undefined) throw described!.error
+  const partitions = described!.partitions.map((_, partition) => ({ topic, partition })).slice(known)
+  const located = partitions.length === 0 ? [] : await locate(admin, partitions, from, true)
+  return located.map((each) => ({ ...each, records: [], times: [] }))
+}
+
+/** The consumer reports what lasts, and the next look finds the partitions. */
+function withoutPartitions(error: unknown): Queue[] {
+  if (error instanceof ClientError) return []
+  throw error
+}
+
+/**
+ * Reads committed records. For equal times, the earlier topic is first. With `follows` it ends only by the signal, and
+ * also reads partitions that are added.
+ */
 export async function* mergedRecords(
-  { client, admin }: Pick<QuerySession, "client" | "admin">,
+  { env, client, admin }: Pick<QuerySession, "env" | "client" | "admin">,
   topics: ReadonlyMap<string, Position>,
   follows: boolean,
   signal: AbortSignal,
   timeOf: (record: ConsumerRecord) => number | Promise<number> = ({ timestamp }) => timestamp,
 ): AsyncGenerator<Batch> {
-  const located = await Promise.all(
-    [...topics].map(async ([topic, from]) => {
-      const [described] = await admin.describeTopics([topic])
-      if (described!.error !== undefined) throw described!.error
-      const all = described!.partitions.map(({ partition }) => ({ topic, partition }))
-      return locate(admin, all, from, true)
-    }),
-  )
   const byTopic = new Map(
-    located.map((all) => [all[0]!.topic, all.map((each): Queue => ({ ...each, records: [], times: [] }))]),
+    await Promise.all([...topics].map(async ([topic, from]) => [topic, await queuesOf(admin, topic, from)] as const)),
   )
-  const queues = [...byTopic.values()].flat()
-  const partitions = queues.map(({ topic, partition }) => ({ topic, partition }))
-  const consumer = client.consumer({ partitions, from: "earliest", isolationLevel: "read_committed" })
-  const hasMore = ({ topic, partition, offset, end }: Queue): boolean =>
-    (consumer.position(topic, partition) ?? offset) < end
+  let queues = [...byTopic.values()].flat()
+  const paused = new Set<Queue>()
+  const open = (offsets: readonly bigint[]): Consumer => {
+    const partitions = queues.map(({ topic, partition }) => ({ topic, partition }))
+    const opened = client.consumer({ partitions, from: "earliest", isolationLevel: "read_committed" })
+    for (const [index, { topic, partition }] of queues.entries()) opened.seek(topic, partition, offsets[index]!)
+    for (const { topic, partition } of paused) opened.pause(topic, partition)
+    return opened
+  }
+  let consumer = open(queues.map(({ offset }) => offset))
+  const positionOf = ({ topic, partition, offset }: Queue): bigint => consumer.position(topic, partition) ?? offset
+  const hasMore = (queue: Queue): boolean => positionOf(queue) < queue.end
+  const hasReached: Batch["hasReached"] = (ends) =>
+    [...ends].every(([topic, offsets]) =>
+      offsets.every((end, partition) => {
+        const queue = byTopic.get(topic)![partition]
+        return (queue === undefined ? 0n : (queue.records.at(-1)?.offset ?? positionOf(queue))) >= end
+      }),
+    )
+
+  // The look for partitions runs beside the polls, so that it delays no record.
+  let added: Queue[] = []
+  let looksAtMs = follows ? env.clock.monotonicMs() + partitionCheckMs : Number.POSITIVE_INFINITY
+  const look = async (): Promise<void> => {
+    looksAtMs = Number.POSITIVE_INFINITY
+    const found = [...byTopic].map(([topic, { length }]) => queuesOf(admin, topic, { kind: "earliest" }, length))
+    added = (await Promise.all(found.map((each) => each.catch(withoutPartitions)))).flat()
+    looksAtMs = env.clock.monotonicMs() + partitionCheckMs
+  }
   try {
-    for (const { topic, partition, offset } of queues) consumer.seek(topic, partition, offset)
-    const paused = new Set<Queue>()
     while (!signal.aborted) {
+      if (added.length > 0) {
+        const positions = new Map(queues.map((queue) => [queue, positionOf(queue)]))
+        for (const queue of added.splice(0)) byTopic.get(queue.topic)!.push(queue)
+        queues = [...byTopic.values()].flat()
+        await consumer.close()
+        consumer = open(queues.map((queue) => positions.get(queue) ?? queue.offset))
+      }
+      if (env.clock.monotonicMs() >= looksAtMs) inBackground(env, "looking for added partitions", look())
       const records = takeOldest(queues, hasMore)
       const isAtEnd = !queues.some((queue) => queue.records.length > 0 || hasMore(queue))
-      yield { records, isAtEnd }
+      yield { records, isAtEnd, hasReached }
       if (isAtEnd && !follows) return
       for (const queue of paused)
         if (queue.records.length === 0 && (follows || hasMore(queue)) && paused.delete(queue))
@@ -76,7 +124,7 @@ export async function* mergedRecords(
       // All records of a poll are of one partition.
       const polled = await consumer.poll({ max: pollRecordsMax, timeout: pollTimeoutMs, signal })
       if (polled[0] === undefined) continue
-      const queue = byTopic.get(polled[0].topic)!.find(({ partition }) => partition === polled[0]!.partition)!
+      const queue = byTopic.get(polled[0].topic)![polled[0].partition]!
       queue.records = polled.filter(({ offset }) => follows || offset < queue.end).reverse()
       queue.times = await Promise.all(queue.records.map(timeOf))
       paused.add(queue)

@@ -43,7 +43,7 @@ export class QueryRegistry implements Registry {
   readonly #avro = new LoadingCache<number | string, { readonly root?: AvroType }>(cachedSchemasMax)
 
   constructor(
-    private readonly session: Pick<QuerySession, "client" | "admin">,
+    private readonly session: Pick<QuerySession, "env" | "client" | "admin">,
     private readonly serde: Serde,
   ) {
     const reader = (part: Part): SchemaReader => serde.reader({ part, logicalTypes: true })

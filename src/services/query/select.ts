@@ -9,28 +9,34 @@ import type { SchemaAccess } from "../../streams/sql/sources.js"
 import type { Expression, Select } from "../../streams/sql/syntax.js"
 import { typeText } from "../../streams/sql/types.js"
 import { DropNotes } from "./drop-notes.js"
+import { joinedRecords } from "./joined-reader.js"
 import { type Batch, mergedRecords } from "./merged-reader.js"
 import { pullKeys } from "./pull-keys.js"
 import type { Run } from "./run.js"
 import { startOf } from "./settings.js"
 import { expressionsOf, timeLimit } from "./time-limit.js"
-import { applicationIdOf } from "./written-queries.js"
+import { applicationIdOf, writersOf } from "./writers.js"
 
 type Stored = AsyncIterable<readonly ConsumerRecord[]>
 
-async function* topicRecords(run: Run, { sources, select }: ShownQuery, { timeOf }: LocalQuery): AsyncGenerator<Batch> {
+async function* topicRecords(run: Run, { sources, select }: ShownQuery, local: LocalQuery): AsyncGenerator<Batch> {
   const { session } = run
+  const { timeOf } = local
   const { signal, from = { kind: select.emit ? startOf(run.settings) : "earliest" } } = run.options
   // A join needs all rows of a table.
   const tablesFrom: Position = sources.length > 1 ? { kind: "earliest" } : from
   const tables = new Map(sources.filter(({ isTable }) => isTable).map(({ topic }) => [topic, tablesFrom]))
   const streams = new Map(sources.filter(({ topic }) => !tables.has(topic)).map(({ topic }) => [topic, from]))
+  if (select.emit !== undefined && tables.size > 0 && streams.size > 0) {
+    const writers = writersOf(run.definitions.values(), run.topics)
+    return yield* joinedRecords(session, { streams, tables, writers }, signal, local)
+  }
   if (select.emit !== undefined)
     return yield* mergedRecords(session, new Map([...tables, ...streams]), true, signal, timeOf)
   // In a pull query, a stream meets the present rows of a table.
   if (tables.size > 0)
-    for await (const { records, isAtEnd } of mergedRecords(session, tables, false, signal, timeOf))
-      yield { records, isAtEnd: isAtEnd && streams.size === 0 }
+    for await (const batch of mergedRecords(session, tables, false, signal, timeOf))
+      yield { ...batch, isAtEnd: batch.isAtEnd && streams.size === 0 }
   if (streams.size > 0) yield* mergedRecords(session, streams, false, signal, timeOf)
 }
 

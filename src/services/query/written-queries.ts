@@ -1,13 +1,12 @@
 /** Creates and drops streams and tables, and starts and ends the queries that write them. */
-import { createHash } from "node:crypto"
 import { configureTopics } from "../../core/assignment/streams-topology.js"
-import { Topology } from "../../streams/dsl/topology.js"
+import type { Topology } from "../../streams/dsl/topology.js"
 import type { Definition } from "../../streams/sql/definitions.js"
 import { advice, SqlError } from "../../streams/sql/errors.js"
 import { type Program, safeName } from "../../streams/sql/program.js"
 import type { WrittenQuery } from "../../streams/sql/queries.js"
 import type { InsertSelect, Written } from "../../streams/sql/script.js"
-import { Sources } from "../../streams/sql/sources.js"
+import type { SchemaAccess } from "../../streams/sql/sources.js"
 import type { Statement } from "../../streams/sql/syntax.js"
 import { oneLine, type Token } from "../../streams/sql/tokens.js"
 import { type Entry, save } from "./catalog.js"
@@ -16,15 +15,9 @@ import { closesCycle, cycleReason } from "./cycles.js"
 import { insertion, targetOf } from "./insertion.js"
 import { prepareTopic } from "./result-topic.js"
 import type { Application, Run, RunSurroundings } from "./run.js"
+import { savedTopology } from "./saved-topology.js"
 import { onErrorOf, startOf } from "./settings.js"
-
-/** Offsets and state belong to one query and one topic. */
-export function applicationIdOf({ name, firstQuery, query }: Definition, topicId: string): string {
-  const hash = createHash("sha256")
-    .update(`${topicId} ${firstQuery ?? query}`)
-    .digest("hex")
-  return `ottla-sql-${safeName(name)}-${hash.slice(0, 8)}`
-}
+import { applicationIdOf, writersOf } from "./writers.js"
 
 const planned = ({ name, topic }: Definition, { sources, schemas }: WrittenQuery): PlannedQuery => ({
   name,
@@ -38,6 +31,14 @@ async function refuseCycle(run: Run, name: Token, own: PlannedQuery): Promise<vo
   if (closesCycle(own, others)) throw new SqlError(name, cycleReason)
 }
 
+/** `own` names the application: the definition of a CREATE, or that of the query of an INSERT. */
+export function topologyIn(run: Run, own: Definition, query: WrittenQuery, access: SchemaAccess): Topology {
+  const { topics, definitions } = run
+  const topicId = topics.get(own.topic)?.topicId
+  const applicationId = topicId && applicationIdOf(own, topicId)
+  return savedTopology(query, access, { applicationId, topics, writers: writersOf(definitions.values(), topics) })
+}
+
 /** Refuses a query that cannot run, and then registers its schemas. */
 async function prepare(
   run: Run,
@@ -45,9 +46,9 @@ async function prepare(
   result: Definition,
   query: WrittenQuery,
   surroundings: RunSurroundings,
+  own = result,
 ): Promise<Topology> {
-  const topology = new Topology()
-  query.build(new Sources(topology, {}, surroundings))
+  const topology = topologyIn(run, own, query, surroundings)
   const topics = configureTopics(topology.plan("query").subtopologies, (topic) => run.topics.get(topic)?.partitions)
   const remedy = "Copy one source with CREATE ... WITH (PARTITIONS = n) AS SELECT, and join the copy"
   if (topics.status === "incorrectlyPartitioned")
@@ -92,7 +93,7 @@ async function start(run: Run, query: FrozenQuery, topology: Topology): Promise<
   if (application === undefined) await queries!().start(query)
   const writer = application ? `application ${query.applicationId}` : `query ${query.id}`
   run.session.say(`${query.name} is written to the topic ${query.topic} by the ${writer}`)
-  return application ? [application(topology, query, query.onError === "stop" ? () => "stop" : run.onError)] : []
+  return application ? [application(topology, query, query.onError === "skip" ? run.onError : () => "stop")] : []
 }
 
 /** As in ksqlDB, DROP ends the query that has created the name, and is refused while others use it. */
@@ -153,7 +154,7 @@ export async function insertSelect(run: Run, statement: Written<InsertSelect>): 
   const others = ((await run.options.queries?.()?.list()) ?? []).map((each) => each.query)
   const rival = others.find(({ id, applicationId }) => (id === own.id) !== (applicationId === own.applicationId))
   if (rival) throw new SqlError(statement.id ?? name, `the query ${rival.id} has the same id or the same text`)
-  return start(run, own, await prepare(run, name, target, query, surroundings))
+  return start(run, own, await prepare(run, name, target, query, surroundings, query.definition))
 }
 
 export function statusOf(all: readonly QueryStatus[], id: Token): QueryStatus {

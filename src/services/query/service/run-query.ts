@@ -17,12 +17,16 @@ import { type ErrorDecision, type Failure, recordText } from "../../../streams/e
 import type { Plan } from "../../../streams/plan/plan.js"
 import { StreamsCore } from "../../../streams/runtime/core.js"
 import type { StreamsConfig } from "../../../streams/runtime/options.js"
+import { savedEntries } from "../catalog.js"
 import type { FrozenQuery, QuerySession } from "../contract.js"
 import { mustBeRepeated, throwWithRemedy } from "../failed-record.js"
 import { topologyOf } from "../frozen-query.js"
+import { mergedRecords } from "../merged-reader.js"
 import { QueryRegistry } from "../query-registry.js"
+import { writersOf } from "../writers.js"
 import { clientId, type Report, requestTimeoutMs, type ServiceLogin, type StoredQuery } from "./options.js"
 import { AuthorRights, denied } from "./rights.js"
+import { queriesTopic } from "./topic-name.js"
 
 export interface RunOptions {
   readonly login: ServiceLogin
@@ -97,6 +101,23 @@ function errorPolicy(
   }
 }
 
+/** The service starts a stored query again after each failure, so a join waits for it as long as it is stored. */
+async function isStored(own: QuerySession, applicationId: string, signal: AbortSignal): Promise<boolean> {
+  const matches = new Map<string, boolean>()
+  for await (const { records } of mergedRecords(own, new Map([[queriesTopic, { kind: "earliest" }]]), false, signal))
+    for (const { key, value } of records)
+      matches.set(String(key), value?.includes(`"applicationId":"${applicationId}"`) ?? false)
+  return [...matches.values()].includes(true)
+}
+
+async function surroundingsOf(own: QuerySession, query: FrozenQuery, signal: AbortSignal) {
+  const listed = await own.admin.listTopics()
+  const topics = new Map(listed.map((topic) => [topic.name, topic]))
+  const entries = query.sourceTopics.length > 1 ? await savedEntries(own, listed, signal) : []
+  const definitions = entries.map(({ definition }) => definition)
+  return { topics, writers: writersOf(definitions, topics, (id) => isStored(own, id, signal)) }
+}
+
 /** Resolves after the signal. Errors: whatever has stopped the query. */
 export async function runQuery(given: Env, { query, author }: StoredQuery, options: RunOptions): Promise<void> {
   const env = { ...given, recordBytesMax: nodeRecordBytesMax }
@@ -109,7 +130,8 @@ export async function runQuery(given: Env, { query, author }: StoredQuery, optio
   const ended = new AbortController()
   try {
     const mount = new RegistryMount(env, { store, caller, version: "", isAlone: true })
-    const topology = await topologyOf(query, new QueryRegistry(own, new Serde(clientOf(mount))))
+    const registry = new QueryRegistry(own, new Serde(clientOf(mount)))
+    const topology = await topologyOf(query, registry, await surroundingsOf(own, query, signal))
     const { applicationId, from } = query
     const plan = topology.plan(applicationId)
     checkTopics(plan, query)
