@@ -72,7 +72,7 @@ export const viewOf = (spec: StoreSpec<LoggedStore>): View => ({
   stores: [spec],
   open: (step) => {
     const store = step.task.store(spec)
-    return step.node.joinsTables ? (key) => store.sentRow(key) : (key, asOf) => store.row(key, asOf)
+    return step.node.joinsTables ? (key) => store.sentRow(key) : (key, asOf) => store.rowFor(key, asOf)
   },
 })
 

@@ -136,6 +136,11 @@ export abstract class LoggedStore {
     return this.rowAt(id, this.read(id))
   }
 
+  /** The row that a record of a stream with this time meets. */
+  rowFor(key: unknown, _time?: number): Row | undefined {
+    return this.row(key)
+  }
+
   /** The row as the next operators know it: without an update that waits in the cache. */
   sentRow(key: unknown): Row | undefined {
     if (!this.cached?.size) return this.row(key)

@@ -107,6 +107,16 @@ export class VersionedValues extends KeyValues {
     return undefined
   }
 
+  /** A time before the first version gets that version, because the clocks of two producers differ. */
+  override rowFor(key: unknown, time?: number): Row | undefined {
+    const row = this.row(key, time)
+    if (row !== undefined || time === undefined || this.#isBeforeHistory(time)) return row
+    const versions = versionsOf(this.idOf(key))
+    const [first] = this.access.bytes.range(versions, prefixEnd(versions))
+    const start = first === undefined ? -1 : int64At(first[0], versions.length)
+    return start > time ? this.row(key, start) : undefined
+  }
+
   /** A version before the history is needed only while no later one is before the history too. */
   override expire(): void {
     const { bytes } = this.access
@@ -115,7 +125,9 @@ export class VersionedValues extends KeyValues {
       const versions = versionsOf(entry.slice(9))
       const version = versions + entry.slice(1, 9)
       for (const [older] of bytes.range(versions, version)) bytes.delete(older)
-      if (bytes.get(version) === deleted) bytes.delete(version)
+      const [later] = bytes.get(version) === deleted ? bytes.range(keyAfter(version), prefixEnd(versions)) : [version]
+      // A deletion that a row follows shows that this row is not the first.
+      if (later === undefined) bytes.delete(version)
       bytes.delete(entry)
       if (--left === 0) return
     }

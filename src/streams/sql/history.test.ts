@@ -1,0 +1,62 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { MemoryStore } from "../state/memory-store.js"
+import { History, spareVersionMs, spareVersionsMax } from "../stores/history-store.js"
+import { accessWithoutTask, allSettled } from "../stores/logged-store.js"
+import { type Input, rowsOf } from "./fixtures/run-sql.js"
+
+const join = `CREATE TABLE prices (id STRING PRIMARY KEY, price INT);
+  SELECT p.price FROM orders o LEFT JOIN prices p ON o.product = p.id EMIT CHANGES`
+
+/** Each change is a time and a price. Returns the price of an order at each of the times. */
+async function pricesAt(changes: [number, number | null][], times: number[]) {
+  const inputs: Input[] = [
+    ...changes.map(([time, price]): Input => ["prices", "tea", price === null ? null : { price }, time]),
+    ...times.map((time): Input => ["orders", null, { product: "tea" }, time]),
+  ]
+  return (await rowsOf(join, inputs)).flat()
+}
+
+// biome-ignore format: one case in each line
+const cases: [string, [number, number | null][], number[], (number | null)[]][] = [
+  ["a record meets the row of its time", [[10, 1], [20, 2], [30, 3]], [35, 10, 19, 20, 29], [3, 1, 1, 2, 2]],
+  ["a record before the first version meets that version", [[10, 1], [20, 2]], [5], [1]],
+  ["a record meets no row between a deletion and the next version", [[10, 1], [20, null], [30, 3]], [19, 20, 29, 30], [1, null, null, 3]],
+  ["a record meets a row that was deleted later", [[10, 1], [20, null]], [5, 15, 25], [1, 1, null]],
+  ["of two versions with the same time, the later record counts", [[10, 1], [10, 2], [20, 3]], [15], [2]],
+  ["a record of the table with an earlier time replaces the later versions", [[10, 1], [30, 3], [40, null], [20, 2]], [15, 25, 35, 45], [1, 2, 2, 2]],
+]
+for (const [name, changes, times, prices] of cases)
+  test(name, async () => assert.deepEqual(await pricesAt(changes, times), prices))
+
+function filledHistory(count: number) {
+  const state = { nowMs: count, joinedMs: -1 }
+  const history = new History({
+    ...accessWithoutTask(new MemoryStore()),
+    writeTime: () => state.nowMs,
+    settled: () => ({ ...allSettled, joinedMs: state.joinedMs }),
+  })
+  for (let start = 0; start < count; start++) history.put("tea", { start, end: start + 1, value: "1", partition: 0 })
+  return { history, state }
+}
+
+test("a history keeps all versions that waiting records can need, and then only its spare ones", () => {
+  const { history, state } = filledHistory(spareVersionsMax + 1_000)
+  assert.equal(history.size, spareVersionsMax + 1_000)
+  state.joinedMs = 400
+  history.expire()
+  assert.deepEqual([history.before("tea", 400), history.before("tea", 401)?.start], [undefined, 400])
+  state.joinedMs = state.nowMs
+  history.expire()
+  assert.equal(history.size, spareVersionsMax)
+})
+
+test("a spare version is removed a day after it was replaced", () => {
+  const { history, state } = filledHistory(3)
+  state.joinedMs = state.nowMs += spareVersionMs - 1
+  history.expire()
+  assert.equal(history.size, 3)
+  state.nowMs++
+  history.expire()
+  assert.equal(history.size, 0)
+})
