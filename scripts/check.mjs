@@ -2,7 +2,8 @@
 // `static` has the checks of types, texts and lists, and `ci` what else a change must pass beside `npm test`.
 // `release` is the gate before a release: it has fixed seeds, and a second run on the same commit repeats only what
 // has not passed. `full [N...]` runs parts of all other checks. In all four, a skip is a failure unless
-// verify/skips.ts lists it. `golden FILE` runs cases with the answers of Kafka Streams.
+// verify/skips.ts lists it. `golden FILE` runs cases with the answers of Kafka Streams, and `sql` compares
+// generated queries with PostgreSQL.
 import { spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import { existsSync, mkdirSync, readFileSync } from "node:fs"
@@ -97,9 +98,13 @@ function runWanted() {
 }
 
 const wanted = process.argv.slice(2)
-if (wanted[0] === "golden") {
+const program = new Map([
+  ["golden", "verify/golden"],
+  ["sql", "verify/sql-answers"],
+]).get(wanted[0])
+if (program !== undefined) {
   prepare()
-  const args = built("verify/golden", ...wanted.slice(1))
+  const args = built(program, ...wanted.slice(1))
   process.exit(spawnSync(process.execPath, args, { cwd: root, stdio: "inherit" }).status ?? 1)
 }
 const isFull = wanted[0] === "full"
