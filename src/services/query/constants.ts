@@ -16,6 +16,7 @@ import {
   types,
   typeText,
 } from "../../streams/sql/types.js"
+import { NeedsCast } from "../../streams/sql/undeclared.js"
 import { isFields, isList, type Value } from "../../streams/sql/values.js"
 
 const resolverAt = (nowMs: number): Resolver => ({
@@ -57,7 +58,7 @@ export function constantFor({ name, type }: Column, expression: Expression, nowM
     const value = converted(withDoubles(given, type), type, compiled.type, "exact")
     if (value !== undefined && isAssignable(compiled.type, type) && !losesMeaning(given, type)) return value
   } catch (error) {
-    if (!(error instanceof Overflow)) throw error
+    if (!(error instanceof Overflow || error instanceof NeedsCast)) throw error
   }
   throw new SqlError(expression.at, `this value does not fit the column ${name} of the type ${typeText(type)}`)
 }

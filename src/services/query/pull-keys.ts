@@ -4,6 +4,7 @@ import { converted } from "../../streams/sql/conversions.js"
 import { keyOfValues, type Layout } from "../../streams/sql/formats.js"
 import type { Expression } from "../../streams/sql/syntax.js"
 import { type Column, isInteger } from "../../streams/sql/types.js"
+import { isInstantText } from "../../streams/sql/undeclared.js"
 import type { Value } from "../../streams/sql/values.js"
 
 /** With more, the table is scanned. */
@@ -12,6 +13,8 @@ const keysMax = 1000
 /** Only a literal that equals exactly one key counts: '5' also equals a number, and 1.0 has other bytes than 1. */
 function literalFor({ type }: Column, { format }: Layout, expression: Expression): Value | undefined {
   if (expression.kind !== "literal") return undefined
+  // An undeclared key can spell the same instant in many ways.
+  if (type.kind === "ANY" && typeof expression.value === "string" && isInstantText(expression.value)) return undefined
   const isText = type.kind === "STRING" || (type.kind === "ANY" && format === "KAFKA")
   const fits = isText ? expression.type.kind === "STRING" : isInteger(type) && isInteger(expression.type)
   return fits ? converted(expression.value, type, expression.type, "exact") : undefined

@@ -106,6 +106,8 @@ test("a pull query asks for single keys only if WHERE allows no others", () => {
     "k <> 'a'": undefined,
     "'a' IN (k, 'a')": undefined,
     "k = 1": undefined,
+    "k = '2026-01-31'": "2026-01-31",
+    "k = '2026-01-31T10:00'": undefined,
   }
   for (const [where, keys] of Object.entries(cases)) {
     const { select } = parse(`SELECT * FROM t WHERE ${where}`)[0] as { readonly select: Select }

@@ -1,6 +1,7 @@
-/** Declares what an aggregate function is. */
+/** Declares what an aggregate function is, and when its group has no result. */
 import { Overflow } from "./numbers.js"
 import type { Type } from "./types.js"
+import { NeedsCast } from "./undeclared.js"
 import type { Value } from "./values.js"
 
 export interface Aggregate<State = unknown> {
@@ -36,4 +37,39 @@ export const isIncomplete = (values: readonly unknown[]): boolean => values.leng
 export function complete<T>(values: readonly T[]): readonly T[] {
   if (isIncomplete(values)) throw new Overflow(`an aggregate has collected more than ${collectedMax} values`)
   return values
+}
+
+/** The state of a group in which `refused` rows have a value that the aggregate cannot take. */
+interface Spoiled {
+  readonly refused: number
+  readonly state: unknown
+}
+
+const isSpoiled = (state: unknown): state is Spoiled =>
+  typeof state === "object" && state !== null && "refused" in state
+
+/**
+ * Makes an aggregate of a table count the rows that need a CAST, and have no result while there is one. If such a
+ * change were skipped, the earlier value of its row would stay in the group for ever.
+ */
+export function ofTable(aggregate: Aggregate): Aggregate {
+  const changed = (given: unknown, sign: number, change: (state: unknown) => unknown): unknown => {
+    let { refused, state } = isSpoiled(given) ? given : { refused: 0, state: given }
+    try {
+      state = change(state)
+    } catch (error) {
+      if (!(error instanceof NeedsCast)) throw error
+      refused += sign
+    }
+    return refused > 0 ? { refused, state } : state
+  }
+  return {
+    ...aggregate,
+    add: (given, value, order) => changed(given, 1, (state) => aggregate.add(state, value, order)),
+    subtract: (given, value) => changed(given, -1, (state) => aggregate.subtract!(state, value)),
+    result: (state) => {
+      if (isSpoiled(state)) throw new Overflow("a row of the group has a value that is not a number, so use CAST")
+      return aggregate.result(state)
+    },
+  }
 }

@@ -3,9 +3,11 @@ import { createHash } from "node:crypto"
 import type { ExactNumber } from "../../core/schema/typed/json.js"
 import { type Aggregate, type AggregateFunction, complete, isIncomplete, limited } from "./aggregate.js"
 import { compare, distinct, identityOf } from "./comparisons.js"
-import { calculate, doubleOf, numberOf } from "./numbers.js"
+import { present } from "./functions/scalar.js"
+import { calculate, doubleOf, isNumber } from "./numbers.js"
 import { statistics } from "./statistics.js"
-import { arrayOf, isInteger, isKnown, itemOf, type Type, types } from "./types.js"
+import { arrayOf, columnsIn, isInteger, isKnown, itemOf, type Type, types } from "./types.js"
+import { byMeaning, byRank, bySpelling, isUndeclared, neededNumber, orderable, refuse } from "./undeclared.js"
 import { type Fields, isList, type Value } from "./values.js"
 
 type List = readonly Value[]
@@ -20,42 +22,67 @@ function sumType(type: Type): Type {
   return { ...type, size: { ...type.size, precision: type.size.precision + countDigitsMax } }
 }
 
-/** The state has all digits, so it lacks no value if the result overflows for a time. */
-function summing(type: Type, amount: (value: Value) => ExactNumber): Aggregate {
-  const summed = isInteger(type) ? types.any : type
-  return aggregate<ExactNumber>({
+const counting = aggregate<number>({
+  type: types.bigint,
+  initial: 0,
+  add: (count, value) => (value === null ? count : count + 1),
+  subtract: (count, value) => (value === null ? count : count - 1),
+  merge: (one, other) => one + other,
+  result: same,
+})
+
+/** `count` is the number of values in the sum. A sum that was stored without it is a plain number, and never NULL. */
+type Total = readonly [sum: ExactNumber, count: number] | ExactNumber
+
+/**
+ * Adds the numbers that `amount` finds in the values. Without any, the result is NULL. The state has all digits, so it
+ * lacks no value if the result overflows for a time.
+ */
+function totalling(
+  type: Type,
+  summed: Type,
+  amount: (value: NonNullable<Value>) => ExactNumber | undefined,
+  result: (sum: ExactNumber, count: number) => Value,
+): Aggregate {
+  const sumOf = (total: Total): ExactNumber => (isNumber(total) ? total : total[0])
+  const change = (total: Total, value: Value, sign: number): Total => {
+    const number = value === null ? undefined : amount(value)
+    if (number === undefined) return total
+    const sum = calculate(sign > 0 ? "+" : "-", sumOf(total), number, summed)
+    return isNumber(total) ? sum : [sum, total[1] + sign]
+  }
+  return aggregate<Total>({
     type,
-    initial: 0,
-    add: (sum, value) => calculate("+", sum, amount(value), summed),
-    subtract: (sum, value) => calculate("-", sum, amount(value), summed),
-    merge: (one, other) => calculate("+", one, other, summed),
-    result: isInteger(type) ? (sum) => calculate("+", sum, 0, type) : same,
+    initial: [0, 0],
+    add: (total, value) => change(total, value, 1),
+    subtract: (total, value) => change(total, value, -1),
+    merge: (one, other) => {
+      const sum = calculate("+", sumOf(one), sumOf(other), summed)
+      return isNumber(one) || isNumber(other) ? sum : [sum, one[1] + other[1]]
+    },
+    result: (total) => (isNumber(total) ? result(total, 1) : total[1] === 0 ? null : result(total[0], total[1])),
   })
 }
 
-const sumOfItems = (list: Value): ExactNumber =>
-  (isList(list) ? list : []).reduce<ExactNumber>((sum, each) => calculate("+", sum, numberOf(each) ?? 0, types.any), 0)
+const summing = (type: Type, amount: (value: NonNullable<Value>) => ExactNumber | undefined): Aggregate =>
+  isInteger(type)
+    ? totalling(type, types.any, amount, (sum) => calculate("+", sum, 0, type))
+    : totalling(type, type, amount, same)
+
+function sumOfItems(list: Value): ExactNumber | undefined {
+  const numbers = isList(list) ? present(list).map(neededNumber) : refuse(list, "an array")
+  return numbers.length === 0 ? undefined : numbers.reduce((sum, each) => calculate("+", sum, each, types.any), 0)
+}
 
 function average(type: Type): Aggregate {
-  type State = readonly [sum: ExactNumber, count: number]
   const summed = type.kind === "DOUBLE" ? type : types.any
-  const change = ([sum, count]: State, value: Value, sign: number): State => {
-    const number = numberOf(value)
-    return number === undefined ? [sum, count] : [calculate(sign > 0 ? "+" : "-", sum, number, summed), count + sign]
-  }
-  return aggregate<State>({
-    type: types.double,
-    initial: [0, 0],
-    add: (state, value) => change(state, value, 1),
-    subtract: (state, value) => change(state, value, -1),
-    merge: (one, other) => [calculate("+", one[0], other[0], summed), one[1] + other[1]],
-    result: ([sum, count]) => (count === 0 ? 0 : doubleOf(calculate("/", sum, count, summed))),
-  })
+  return totalling(types.double, summed, neededNumber, (sum, count) => doubleOf(calculate("/", sum, count, summed)))
 }
 
 function extreme(type: Type, sign: number): Aggregate {
+  const [order, first] = isUndeclared(type) ? [byRank, orderable] : [compare, same]
   const add = (best: Value, value: Value): Value =>
-    best === null || (value !== null && sign * compare(value, best) > 0) ? value : best
+    best === null ? first(value) : value !== null && sign * order(value, best) > 0 ? value : best
   return aggregate<Value>({ type, initial: null, add, merge: add, result: same })
 }
 
@@ -63,18 +90,21 @@ function collecting(type: Type, merge: (one: List, other: List) => List): Aggreg
   return { type: arrayOf(type), initial: [], add: (list, value) => merge(list, [value]), merge, result: complete }
 }
 
-const top = (
-  type: Type,
-  count: number,
-  chosen: (list: List) => List,
-  rank: (value: Value) => Value = same,
-): Aggregate =>
-  collecting(type, (one, other) =>
+/** If the values `areRows`, their column sort_col ranks them. */
+function top(type: Type, count: number, chosen: (list: List) => List, areRows = false): Aggregate {
+  const rank = areRows ? (row: Value): Value => (row as Fields).sort_col! : same
+  const isOpen = isUndeclared(areRows ? columnsIn(type)[0]!.type : type)
+  const check = isOpen ? orderable : same
+  const descending = isOpen
+    ? (a: Value, b: Value): number => byMeaning(rank(b)!, rank(a)!) || bySpelling(b!, a!)
+    : (a: Value, b: Value): number => compare(rank(b)!, rank(a)!) || 0
+  return collecting(type, (one, other) =>
     chosen([...one, ...other])
-      .filter((value) => rank(value) !== null)
-      .sort((a, b) => compare(rank(b)!, rank(a)!) || 0)
+      .filter((value) => check(rank(value)) !== null)
+      .sort(descending)
       .slice(0, count),
   )
+}
 
 const byOffset = (isLatest: boolean): AggregateFunction => ({
   signatures: ["", "b", "n", "nb"],
@@ -141,12 +171,9 @@ const countDistinct = aggregate<Distinct>({
 const plain = (create: (type: Type) => Aggregate): AggregateFunction => ({ signatures: [""], create })
 
 const table: Record<string, AggregateFunction> = {
-  COUNT: plain(() => summing(types.bigint, (value) => (value === null ? 0 : 1))),
+  COUNT: plain(() => counting),
   COUNT_DISTINCT: plain(() => countDistinct),
-  SUM: {
-    ...plain((type) => summing(sumType(type), (value) => numberOf(value) ?? 0)),
-    needsNumbers: true,
-  },
+  SUM: { ...plain((type) => summing(sumType(type), neededNumber)), needsNumbers: true },
   SUM_LIST: { ...plain((type) => summing(sumType(itemOf(type)), sumOfItems)), needsNumbers: true, takesItems: true },
   ...statistics,
   AVG: { ...plain(average), needsNumbers: true },
@@ -168,8 +195,7 @@ const table: Record<string, AggregateFunction> = {
   TOPK: {
     signatures: ["n"],
     columns: "any",
-    create: (type, count, _, columnCount = 1) =>
-      top(type, count!, (list) => list, columnCount > 1 ? (row) => (row as Fields).sort_col! : same),
+    create: (type, count, _, columnCount = 1) => top(type, count!, (list) => list, columnCount > 1),
   },
   TOPKDISTINCT: { signatures: ["n"], create: (type, count) => top(type, count!, distinct) },
 }

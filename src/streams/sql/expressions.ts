@@ -1,7 +1,8 @@
 /**
  * Compiles expressions to functions.
  *
- * NULL follows three-valued logic. An operation that has no result, such as a division by 0, returns NULL.
+ * NULL follows three-valued logic. An operation that has no result, such as a division by 0, returns NULL. One that
+ * would have to guess what an undeclared value is fails the record.
  */
 import { aggregateFunctions } from "./aggregates.js"
 import { boundedMap } from "./budget.js"
@@ -11,7 +12,7 @@ import { advice, type Place, SqlError, unsupported } from "./errors.js"
 import { argumentOf, scalarFunctions } from "./functions.js"
 import { checkCharacters, type ScalarFunction } from "./functions/scalar.js"
 import { lambdaCall, lambdaFunctions } from "./lambdas.js"
-import { calculate, doubleOf, isNumber, numberOf, type Operator, Overflow, resultType } from "./numbers.js"
+import { calculate, doubleOf, isNumber, type Operator, Overflow, resultType } from "./numbers.js"
 import { isLike } from "./patterns.js"
 import type { Compiled, Resolver, Row } from "./resolver.js"
 import { inType } from "./rounding.js"
@@ -31,6 +32,17 @@ import {
   types,
   typeText,
 } from "./types.js"
+import {
+  byDeclaredType,
+  byMeaning,
+  equalityWithLiteral,
+  isUndeclared,
+  NeedsCast,
+  neededNumber,
+  type Order,
+  orderWithLiteral,
+  refuse,
+} from "./undeclared.js"
 import { fieldOf, isList, isTime, type Value } from "./values.js"
 
 export type { Compiled, Resolver, Row }
@@ -71,17 +83,29 @@ const joinedTexts: Operation = (args) =>
 const arithmetic =
   (operator: Operator): Operation =>
   (args, expression) => {
-    const isPlus = operator === "+"
-    if (isPlus && args.some(({ type }) => type.kind === "STRING") && !args.some(({ type }) => isNumeric(type)))
+    if (
+      operator === "+" &&
+      args.some(({ type }) => type.kind === "STRING") &&
+      !args.some(({ type }) => isNumeric(type))
+    )
       return joinedTexts(args, expression)
     for (const [index, each] of args.entries()) needNumber(expression.args[index]!, each)
     const type = resultType(operator, args[0]!.type, args[1]!.type)
     const calculatedAs = args.some((each) => each.type.kind === "DOUBLE") ? types.double : type
-    return binary(type, args, (a, b) => {
-      if (isPlus && typeof a === "string" && typeof b === "string") return a + b
-      return calculate(operator, numberOf(a) ?? Number.NaN, numberOf(b) ?? Number.NaN, calculatedAs)
-    })
+    return binary(type, args, (a, b) => calculate(operator, neededNumber(a), neededNumber(b), calculatedAs))
   }
+
+const needsOrder = (expression: Expression): boolean =>
+  expression.kind === "operator" && ["<", "<=", ">", ">=", "BETWEEN"].includes(expression.name)
+
+/** `convert` returns undefined for a value that is no time. That fails the record if it is undeclared. */
+const asTime = ({ type: from, run }: Compiled, type: Type, convert: (value: Value) => Value | undefined): Compiled => ({
+  type,
+  run: (row) => {
+    const value = run(row)
+    return convert(value) ?? (value !== null && isUndeclared(from) ? refuse(value, "a time") : null)
+  },
+})
 
 /** Converts the texts that are compared with a time. Refuses values that can never be equal. */
 function comparable(args: readonly Compiled[], expression: Expression): Compiled[] {
@@ -90,8 +114,7 @@ function comparable(args: readonly Compiled[], expression: Expression): Compiled
     args[index]!.type.kind === "TIMESTAMP" ||
     (each.kind === "column" && ["ROWTIME", "WINDOWSTART", "WINDOWEND"].includes(each.at.name))
   const container = args.find(({ type }) => isContainer(type))
-  if (container && ["<", "<=", ">", ">=", "BETWEEN"].includes(expression.at.name))
-    throw new SqlError(expression.at, `${container.type.kind} has no order`)
+  if (container && needsOrder(expression)) throw new SqlError(expression.at, `${container.type.kind} has no order`)
   const hasTime = expression.args.some(isTimestamp)
   const known = args.filter(({ type }, index) => isKnown(type) && expression.args[index]!.kind !== "literal")
   const model = known[0]
@@ -107,6 +130,7 @@ function comparable(args: readonly Compiled[], expression: Expression): Compiled
     }
     if (hasTime && ["TIME", "BYTES"].includes(each.type.kind))
       throw new SqlError(given.at, `TIMESTAMP cannot be compared with ${each.type.kind}`)
+    if (hasTime && isUndeclared(each.type) && needsOrder(expression)) return asTime(each, types.timestamp, timestampOf)
     if (hasTime && family(each) !== "number")
       return { type: types.timestamp, run: (row) => timestampOf(each.run(row)) ?? null }
     // The number is compared faster than the Decimal.
@@ -121,10 +145,35 @@ function comparable(args: readonly Compiled[], expression: Expression): Compiled
   })
 }
 
+/** Chooses how the first argument is compared with the one at `index`. */
+function orderOf(args: readonly Compiled[], index: number, expression: Expression): Order {
+  const [isLeft, isRight] = [isUndeclared(args[0]!.type), isUndeclared(args[index]!.type)]
+  const isOrder = needsOrder(expression)
+  if (isLeft === isRight) return isLeft && isOrder ? byMeaning : compare
+  const typedIndex = isLeft ? index : 0
+  const given = expression.args[typedIndex]!
+  const isText = given.kind === "literal" && args[typedIndex]!.type.kind === "STRING"
+  const withText = isText ? (isOrder ? orderWithLiteral : equalityWithLiteral)(given.value as string) : undefined
+  if (withText === undefined) return isOrder ? byDeclaredType : compare
+  return isLeft ? withText : (_, value) => -withText(value)
+}
+
+type Holds = (order: number) => boolean
+
+/** Tests the order of the first argument and the one at `index`. */
+function ordered(args: readonly Compiled[], index: number, expression: Expression, holds: Holds): Compiled {
+  const [pair, order] = [[args[0]!, args[index]!], orderOf(args, index, expression)]
+  // The direct call is faster.
+  if (order === compare) return binary(types.boolean, pair, (a, b) => holds(compare(a, b)))
+  return binary(types.boolean, pair, (a, b) =>
+    holds(typeof a === "number" && typeof b === "number" ? compare(a, b) : order(a, b)),
+  )
+}
+
 const comparison =
-  (holds: (order: number) => boolean): Operation =>
+  (holds: Holds): Operation =>
   (args, expression) =>
-    binary(types.boolean, comparable(args, expression), (a, b) => holds(compare(a, b)))
+    ordered(comparable(args, expression), 1, expression, holds)
 
 /** `decisive` is the value that decides alone: false for AND, true for OR. */
 const connected = (args: readonly Compiled[], decisive: boolean): Compiled => ({
@@ -149,11 +198,11 @@ const logic =
 
 /** Evaluates the first argument once, and the test with its value. */
 const withSubject =
-  (test: (subject: Compiled, others: readonly Compiled[]) => Compiled): Operation =>
+  (test: Operation): Operation =>
   (args, expression) => {
     const [subject, ...others] = comparable(args, expression) as [Compiled, ...Compiled[]]
     let value: Value = null
-    const { run } = test({ type: subject.type, run: () => value }, others)
+    const { run } = test([{ type: subject.type, run: () => value }, ...others], expression)
     return {
       type: types.boolean,
       run: (row) => {
@@ -163,11 +212,8 @@ const withSubject =
     }
   }
 
-const ordered = (one: Compiled, other: Compiled, holds: (order: number) => boolean): Compiled =>
-  binary(types.boolean, [one, other], (a, b) => holds(compare(a, b)))
-
 /** Returns the result after the first value that equals the subject, or the last argument. */
-function choice(subject: Compiled, args: readonly Compiled[]): Compiled {
+function choice(subject: Compiled, args: readonly Compiled[], orders: readonly Order[]): Compiled {
   const last = args.length - 1
   return {
     type: commonType(args.filter((_, index) => index % 2 === 1 || index === last).map(({ type }) => type)),
@@ -175,7 +221,7 @@ function choice(subject: Compiled, args: readonly Compiled[]): Compiled {
       const wanted = subject.run(row)
       for (let index = 0; wanted !== null && index < last; index += 2) {
         const value = args[index]!.run(row)
-        if (value !== null && compare(wanted, value) === 0) return args[index + 1]!.run(row)
+        if (value !== null && orders[index]!(wanted, value) === 0) return args[index + 1]!.run(row)
       }
       return args[last]!.run(row)
     },
@@ -209,21 +255,26 @@ const operations: Readonly<Record<string, Operation>> = {
   },
   NULL: ([inner]) => ({ type: types.boolean, run: (row) => inner!.run(row) === null }),
   DISTINCT: (args, expression) => {
-    const [left, right] = comparable(args, expression)
+    const both = comparable(args, expression)
+    const [left, right] = both
+    const order = orderOf(both, 1, expression)
     return {
       type: types.boolean,
       run: (row) => {
         const [a, b] = [left!.run(row), right!.run(row)]
-        return a === null || b === null ? a !== b : compare(a, b) !== 0
+        return a === null || b === null ? a !== b : order(a, b) !== 0
       },
     }
   },
-  BETWEEN: withSubject((subject, [low, high]) =>
-    connected([ordered(subject, low!, (order) => order >= 0), ordered(subject, high!, (order) => order <= 0)], false),
-  ),
-  IN: withSubject((subject, others) =>
+  BETWEEN: withSubject((args, expression) =>
     connected(
-      others.map((each) => ordered(subject, each, (order) => order === 0)),
+      [ordered(args, 1, expression, (order) => order >= 0), ordered(args, 2, expression, (order) => order <= 0)],
+      false,
+    ),
+  ),
+  IN: withSubject((args, expression) =>
+    connected(
+      args.slice(1).map((_, index) => ordered(args, index + 1, expression, (order) => order === 0)),
       true,
     ),
   ),
@@ -231,9 +282,20 @@ const operations: Readonly<Record<string, Operation>> = {
     called({ parameters: "ss?s", type: () => types.boolean, run: isLike, patternsFrom: 1 }, args, expression),
   CASE: (args, expression) => {
     for (let index = 0; index < args.length - 1; index += 2) needBoolean(expression.args[index]!, args[index]!)
-    return choice({ type: types.boolean, run: () => true }, args)
+    return choice(
+      { type: types.boolean, run: () => true },
+      args,
+      args.map(() => compare),
+    )
   },
-  "CASE OF": ([subject, ...args]) => choice(subject!, args),
+  "CASE OF": (all, expression) => {
+    const [subject, ...args] = all
+    return choice(
+      subject!,
+      args,
+      args.map((_, index) => orderOf(all, index + 1, expression)),
+    )
+  },
   "[]": (args, expression) => {
     need(expression.args[0]!, args[0]!, "an ARRAY or a MAP", (type) => "item" in type)
     return binary(itemOf(args[0]!.type), args, (whole, index) => {
@@ -292,7 +354,7 @@ const argumentsMax = 1000
 function called(scalar: ScalarFunction, args: readonly Compiled[], expression: Expression): Compiled {
   if (scalar.forBytes && args.some(({ type }) => type.kind === "BYTES"))
     return called(scalar.forBytes, args, expression)
-  const { parameters, patternsFrom = args.length } = scalar
+  const { parameters, patternsFrom = args.length, forUndeclared } = scalar
   const all = parameters.replace(/[?*]/g, "")
   const min = parameters.includes("?") ? parameters.indexOf("?") : all.length
   const max = parameters.endsWith("*") ? argumentsMax : all.length
@@ -309,10 +371,16 @@ function called(scalar: ScalarFunction, args: readonly Compiled[], expression: E
   const timeKind = ["TIMESTAMP", "DATE", "TIME"].find((kind) => args.some(({ type }) => type.kind === kind))
   if (parameters === "V*" && timeKind !== undefined) {
     const type = commonType(args.map((each) => each.type).filter(({ kind }) => kind === timeKind))
-    const times = args.map((each): Compiled => ({ type, run: (row) => converted(each.run(row), type) ?? null }))
+    const convert = (value: Value): Value | undefined => converted(value, type)
+    const times = args.map(
+      (each): Compiled =>
+        forUndeclared ? asTime(each, type, convert) : { type, run: (row) => convert(each.run(row)) ?? null },
+    )
     return called({ ...scalar, parameters: "V?V*" }, times, expression)
   }
-  const run = scalar.run as (...args: Value[]) => Value | undefined
+  const holdsUndeclared = ({ type }: Compiled): boolean => isUndeclared("item" in type ? type.item : type)
+  const hasUndeclared = kinds[0] === "a" ? holdsUndeclared(args[0]!) : args.some(({ type }) => isUndeclared(type))
+  const run = ((hasUndeclared && forUndeclared) || scalar.run) as (...args: Value[]) => Value | undefined
   const pattern = expression.args[patternsFrom]
   if (pattern?.kind === "literal" && pattern.value !== null)
     try {
@@ -336,7 +404,7 @@ function called(scalar: ScalarFunction, args: readonly Compiled[], expression: E
         if (isTime(result) && computesTime) return converted(result, type) ?? null
         return kinds[0] === "x" ? inType(result, type) : result
       } catch (error) {
-        if (error instanceof Overflow) throw error
+        if (error instanceof Overflow || error instanceof NeedsCast) throw error
         return null
       }
     },

@@ -13,6 +13,7 @@ import {
   checkCharacters,
   first,
   type List,
+  ordering,
   present,
   scalar,
   type ScalarFunction,
@@ -25,17 +26,15 @@ import { numberOf } from "./numbers.js"
 import { regularExpression } from "./patterns.js"
 import { absolute, rounded, roundedType } from "./rounding.js"
 import { arrayOf, commonType, itemOf, type Type, types } from "./types.js"
+import { isUndeclared, neededNumber, type Order } from "./undeclared.js"
 import { type Fields, isFields, isList, mapScalars, type Value } from "./values.js"
 
 const item = ([type]: readonly Type[]): Type => itemOf(type!)
 const { string, int, bigint, double, boolean, timestamp } = types
 const strings = arrayOf(string)
 
-const extreme = (values: List, sign: number): Value =>
-  present(values).reduce<Value>(
-    (best, value) => (best === null || sign * compare(value, best) > 0 ? value : best),
-    null,
-  )
+const extreme = (values: List, sign: number, order: Order): Value =>
+  present(values).reduce<Value>((best, value) => (best === null || sign * order(value, best) > 0 ? value : best), null)
 
 /** Positions start at 1. Negative ones count from the end. */
 function substring(text: string, position: number, length = text.length): string {
@@ -97,8 +96,20 @@ const table: Record<string, ScalarFunction> = {
   EXP: scalar("n", double, Math.exp),
   LN: scalar("n", double, Math.log),
   POWER: scalar("nn", double, Math.pow),
-  GREATEST: scalar("V*", commonType, (...values: List) => extreme(values, 1)),
-  LEAST: scalar("V*", commonType, (...values: List) => extreme(values, -1)),
+  GREATEST: ordering(
+    "V*",
+    commonType,
+    (order) =>
+      (...values: List) =>
+        extreme(values, 1, order),
+  ),
+  LEAST: ordering(
+    "V*",
+    commonType,
+    (order) =>
+      (...values: List) =>
+        extreme(values, -1, order),
+  ),
 
   COALESCE: coalesce,
   IFNULL: { ...coalesce, parameters: "V?V" },
@@ -149,8 +160,8 @@ const table: Record<string, ScalarFunction> = {
     (list ?? []).map(identityOf).includes(identityOf(value)),
   ),
   ARRAY_DISTINCT: scalar("a", first, distinct),
-  ARRAY_MAX: scalar("a", item, (list: List) => extreme(list, 1)),
-  ARRAY_MIN: scalar("a", item, (list: List) => extreme(list, -1)),
+  ARRAY_MAX: ordering("a", item, (order) => (list: List) => extreme(list, 1, order)),
+  ARRAY_MIN: ordering("a", item, (order) => (list: List) => extreme(list, -1, order)),
   ARRAY_JOIN: scalar("a?S", string, (list: List, separator: string | null = ",") =>
     joined(
       list.map((value) => (value === null ? "null" : textOf(value))),
@@ -186,11 +197,15 @@ const argumentTypes: Readonly<Record<string, Type>> = {
   o: { kind: "TIME", digits: 9 },
 }
 
-/** Returns a value of the type of a parameter, or null. */
+/** Returns a value of the type of a parameter, or null. Errors: NeedsCast. */
 export function argumentOf(letter: string, value: Value, type: Type): Value {
   if (letter === "a") return isList(value) ? value : null
   if (letter === "m") return isFields(value) ? value : null
   if (letter === "v") return value
+  if (value !== null && isUndeclared(type) && "nxl".includes(letter)) {
+    const number = neededNumber(value)
+    return letter === "x" ? number : (converted(number, argumentTypes[letter]!) ?? null)
+  }
   if (letter === "x") return numberOf(value) ?? null
   if (letter === "j")
     return mapScalars(value, type, (each, of) => (of.kind.startsWith("TIME") ? textOf(each, of) : each))

@@ -4,8 +4,9 @@ import type { ExactNumber } from "../../core/schema/typed/json.js"
 import { type Aggregate, type AggregateFunction, complete, isIncomplete, limited } from "./aggregate.js"
 import { identityOf } from "./comparisons.js"
 import { textOf } from "./conversions.js"
-import { doubleOf, isFiniteNumber, numberOf } from "./numbers.js"
+import { doubleOf, isFiniteNumber } from "./numbers.js"
 import { mapOf, type Type, types } from "./types.js"
+import { neededNumber } from "./undeclared.js"
 import type { Value } from "./values.js"
 
 /** They are exact, so large values do not hide their small differences, and a removed row leaves no error. */
@@ -16,21 +17,24 @@ const noSums: Sums = [zero, zero, zero, zero, zero, zero]
 /** That of the smallest double. It bounds the digits of the sums. */
 const scaleMax = 340
 
-function decimalOf(number: ExactNumber | undefined): Decimal | undefined {
-  if (number === undefined || !isFiniteNumber(doubleOf(number))) return undefined
+function decimalOf(number: ExactNumber): Decimal | undefined {
+  if (!isFiniteNumber(doubleOf(number))) return undefined
   const decimal = Decimal.from(number)
   return decimal.round(Math.min(decimal.scale, scaleMax))
 }
 
 function sumsOf(pair: readonly Value[]): Sums {
-  const [x, y] = pair.map(numberOf).map(decimalOf)
+  const [x, y] = pair.map((value) => (value === null ? undefined : decimalOf(neededNumber(value))))
   return x && y ? [one, x, y, x.times(x), y.times(y), x.times(y)] : noSums
 }
 
 const combined = (sums: Sums, others: Sums, method: "plus" | "minus"): Sums =>
   sums.map((sum, index) => sum[method](others[index]!)) as unknown as Sums
 
-const ofPairs = (pairOf: (value: Value) => readonly Value[], result: (sums: Sums) => number): Aggregate<Sums> => ({
+/** Null: the values are too few, or have no spread to correlate. */
+type Statistic = (sums: Sums) => number | null
+
+const ofPairs = (pairOf: (value: Value) => readonly Value[], result: Statistic): Aggregate<Sums> => ({
   type: types.double,
   initial: noSums,
   add: (sums, value) => combined(sums, sumsOf(pairOf(value)), "plus"),
@@ -42,13 +46,20 @@ const ofPairs = (pairOf: (value: Value) => readonly Value[], result: (sums: Sums
 const spread = (count: Decimal, ab: Decimal, a: Decimal, b: Decimal): number =>
   count.times(ab).minus(a.times(b)).toNumber()
 
-const variance = ([count, x, , xx]: Sums): number =>
-  count.compare(2) < 0 ? 0 : spread(count, xx, x, x) / count.times(count.minus(1)).toNumber()
+const variance: Statistic = ([count, x, , xx]) =>
+  count.compare(2) < 0 ? null : spread(count, xx, x, x) / count.times(count.minus(1)).toNumber()
 
-const correlation = ([count, x, y, xx, yy, xy]: Sums): number =>
-  spread(count, xy, x, y) / Math.sqrt(spread(count, xx, x, x) * spread(count, yy, y, y))
+const deviation: Statistic = (sums) => {
+  const square = variance(sums)
+  return square === null ? null : Math.sqrt(square)
+}
 
-const ofSample = (result: (sums: Sums) => number): AggregateFunction => ({
+const correlation: Statistic = ([count, x, y, xx, yy, xy]) => {
+  const spreads = spread(count, xx, x, x) * spread(count, yy, y, y)
+  return spreads === 0 ? null : spread(count, xy, x, y) / Math.sqrt(spreads)
+}
+
+const ofSample = (result: Statistic): AggregateFunction => ({
   signatures: [""],
   needsNumbers: true,
   create: () => ofPairs((value) => [value, 0], result),
@@ -80,7 +91,7 @@ const counting = (
 })
 
 export const statistics: Readonly<Record<string, AggregateFunction>> = {
-  STDDEV_SAMPLE: ofSample((sums) => Math.sqrt(variance(sums))),
+  STDDEV_SAMPLE: ofSample(deviation),
   // ksqlDB returns the variance under this name.
   STDDEV_SAMP: ofSample(variance),
   CORRELATION: {

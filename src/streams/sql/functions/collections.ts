@@ -1,19 +1,20 @@
 /** Lists the functions of SQL that build arrays and maps. */
-import { compare, distinct, identityOf } from "../comparisons.js"
+import { distinct, identityOf } from "../comparisons.js"
 import { textOf } from "../conversions.js"
 import { integerOf } from "../numbers.js"
 import { arrayOf, commonType, itemOf, mapOf, structOf, type Type, types } from "../types.js"
+import type { Order } from "../undeclared.js"
 import type { Fields, Value } from "../values.js"
-import { checkItems, first, type Functions, type List, present, scalar } from "./scalar.js"
+import { checkItems, first, type Functions, type List, ordering, present, scalar } from "./scalar.js"
 
 const commonItem = (args: readonly Type[]): Type => commonType(args.filter(({ kind }) => kind !== "NULL").map(itemOf))
 const commonArray = (args: readonly Type[]): Type => arrayOf(commonItem(args))
 
 /** NULL is last in both directions. */
-function sorted(list: List, direction = "ASC"): List | null {
+function sorted(order: Order, list: List, direction = "ASC"): List | null {
   if (!/^(A|DE)SC(ENDING)?$/i.test(direction)) return null
   const sign = /^A/i.test(direction) ? 1 : -1
-  return [...present(list).sort((a, b) => sign * compare(a, b) || 0), ...list.filter((value) => value === null)]
+  return [...present(list).sort((a, b) => sign * order(a, b) || 0), ...list.filter((value) => value === null)]
 }
 
 function selected(list: List, others: List, isAmong: boolean): List {
@@ -57,7 +58,7 @@ const zipped = (keys: List, values: List): Fields =>
   )
 
 export const collectionFunctions: Functions = {
-  ARRAY_SORT: scalar("a?s", first, sorted),
+  ARRAY_SORT: ordering("a?s", first, (order) => (list: List, direction?: string) => sorted(order, list, direction)),
   ARRAY_REMOVE: scalar("aV", first, (list: List, value: Value) => selected(list, [value], false)),
   ARRAY_EXCEPT: scalar("aa", first, (list: List, others: List) => distinct(selected(list, others, false))),
   ARRAY_INTERSECT: scalar("aa", first, (list: List, others: List) => distinct(selected(list, others, true))),

@@ -1,6 +1,8 @@
 /** Declares what a scalar function is, and the limits of its result. */
+import { compare } from "../comparisons.js"
 import { Overflow } from "../numbers.js"
 import type { Type } from "../types.js"
+import { byRank, type Order } from "../undeclared.js"
 import type { Value } from "../values.js"
 
 export interface ScalarFunction {
@@ -12,7 +14,7 @@ export interface ScalarFunction {
    */
   readonly parameters: string
   readonly type: (args: readonly Type[]) => Type
-  /** Gets values of the types of its parameters. If it throws another error than Overflow, the result is NULL. */
+  /** Gets values of the types of its parameters. After other errors than Overflow and NeedsCast, the result is NULL. */
   readonly run: (...args: never[]) => Value | undefined
   /** The parameters from this index on are patterns. If they are literals, they are checked before the query runs. */
   readonly patternsFrom?: number | undefined
@@ -20,6 +22,8 @@ export interface ScalarFunction {
   readonly keepsNaN?: boolean
   /** The function that is called instead if an argument is BYTES. */
   readonly forBytes?: ScalarFunction
+  /** Runs instead of `run` if the values that the function orders have no declared type. */
+  readonly forUndeclared?: ScalarFunction["run"]
 }
 
 export type Functions = Readonly<Record<string, ScalarFunction>>
@@ -48,3 +52,10 @@ export const scalar = (
   run: ScalarFunction["run"],
   patternsFrom?: number,
 ): ScalarFunction => ({ parameters, type: typeof type === "function" ? type : () => type, run, patternsFrom })
+
+/** A function that orders its arguments, or the items of its first argument. */
+export const ordering = (
+  parameters: string,
+  type: ScalarFunction["type"],
+  runWith: (order: Order) => ScalarFunction["run"],
+): ScalarFunction => ({ ...scalar(parameters, type, runWith(compare)), forUndeclared: runWith(byRank) })
