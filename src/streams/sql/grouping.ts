@@ -1,7 +1,7 @@
 /** Compiles GROUP BY with its windows, its aggregates and HAVING. */
 import type { Table } from "../dsl/table.js"
 import type { Windows } from "../dsl/windows.js"
-import { type Aggregate, collectedMax } from "./aggregate.js"
+import { type Aggregate, collectedMax, ofTable } from "./aggregate.js"
 import { aggregateFunctions } from "./aggregates.js"
 import { boundedMap } from "./budget.js"
 import { type Place, SqlError } from "./errors.js"
@@ -120,12 +120,13 @@ export class Grouping implements Resolver {
       return input
     })
     const argument = asOneArgument(inputs)
-    const aggregate = create(argument.type, count, !literals.includes(false), columnCount)
-    if (this.input.isTable && aggregate.subtract === undefined)
+    const created = create(argument.type, count, !literals.includes(false), columnCount)
+    if (this.input.isTable && created.subtract === undefined)
       throw new SqlError(
         at,
         `the rows of a table change, and ${at.name} cannot remove one. Use COUNT, SUM, AVG or COLLECT_LIST`,
       )
+    const aggregate = this.input.isTable ? ofTable(created) : created
     return { ...argument, aggregate: { ...aggregate, result: this.scope.nullOnOverflow(at, aggregate.result) } }
   }
 
