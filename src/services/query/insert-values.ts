@@ -3,6 +3,7 @@ import { bytesOf } from "../../streams/binary.js"
 import { losesMeaning } from "../../streams/sql/assignment.js"
 import { converted } from "../../streams/sql/conversions.js"
 import { type Definition, isRowKey, type Part, pseudoColumns } from "../../streams/sql/definitions.js"
+import { digitKeyCodec, mayHaveDigitKeys } from "../../streams/sql/digit-keys.js"
 import { advice, SqlError } from "../../streams/sql/errors.js"
 import { encode, type Layout, recordOf } from "../../streams/sql/formats.js"
 import { resultSchema } from "../../streams/sql/result-schemas.js"
@@ -109,7 +110,10 @@ export async function insertValues(run: Run, statement: InsertValues): Promise<v
     if ((part === "key" || value.isUnwrapped) && values.every((each) => each === null)) return null
     if (target[part].schema) return withSchema(name, surroundings.registry!, target, part, values)
     const binary = encode(target[part], values, part)
-    return binary === null ? null : bytesOf(binary)
+    if (binary === null) return null
+    return bytesOf(
+      part === "key" && mayHaveDigitKeys(target) ? digitKeyCodec(target.key).binary.encode(binary) : binary,
+    )
   }
   await run.producer.send({ topic: target.topic, key: await encoded("key"), value: await encoded("value"), timestamp })
 }

@@ -31,8 +31,11 @@ export interface Definition extends TimeColumn {
   readonly formats?: Readonly<Record<Part, string | undefined>> | undefined
   /** Only in the source of a query that reads with the types of the registry. */
   readonly schemas?: TopicSchemas | undefined
-  /** Of the meaning of `query`. Without it, 1.5 is a DOUBLE, and the result of a source with a schema is JSON. */
-  readonly version?: 2 | undefined
+  /**
+   * Of the meaning of `query`. Without it, 1.5 is a DOUBLE, and the result of a source with a schema is JSON. Before 3,
+   * the keys of its sources are unchecked.
+   */
+  readonly version?: 2 | 3 | undefined
 }
 
 export type Part = "key" | "value"
@@ -50,6 +53,11 @@ interface TopicSchema {
 /** The key of a topic for which none is declared. */
 export const rowKey: Column = { name: "ROWKEY", type: types.any }
 export const isRowKey = ({ name, type }: Column): boolean => name === rowKey.name && type.kind === "ANY"
+
+export const withUncheckedKeys = (definition: Definition): Definition => ({
+  ...definition,
+  key: { ...definition.key, isUnchecked: true },
+})
 
 export const pseudoColumns = ["ROWTIME", "ROWPARTITION", "ROWOFFSET", "WINDOWSTART", "WINDOWEND"]
 

@@ -1,4 +1,5 @@
 /** Converts between the bytes of keys and values and the values of columns. */
+import { isUtf8 } from "node:buffer"
 import { type Binary, binaryOf, bytesOf, int32, int64, textOf as utf8Of } from "../binary.js"
 import { double, int } from "../codecs.js"
 import { canonical } from "./comparisons.js"
@@ -24,9 +25,18 @@ export interface Layout {
   readonly schemaName?: string | undefined
   /** Default: a comma. */
   readonly delimiter?: string | undefined
+  /**
+   * Only for the keys that a query before version 3 reads, whose state depends on it: digits are Java's number, and
+   * invalid UTF-8 becomes U+FFFD.
+   */
+  readonly isUnchecked?: true | undefined
 }
 
 const kafkaKinds = ["ANY", "NULL", "INT", "BIGINT", "DOUBLE", "STRING", "TIMESTAMP", "BYTES"]
+
+/** The format KAFKA writes these types as Java's numbers. */
+export const isBinaryNumber = ({ kind }: Type): boolean =>
+  kind === "INT" || kind === "BIGINT" || kind === "DOUBLE" || kind === "TIMESTAMP"
 
 export const fitsKafka = (columns: readonly Column[]): boolean =>
   columns.length <= 1 &&
@@ -66,9 +76,25 @@ function delimitedFields(text: string, delimiter: string): (string | null)[] {
 const delimitedField = (text: string, delimiter: string): string =>
   /^$|^[\s!#]|["\r\n]|\s$/.test(text) || text.includes(delimiter) ? `"${text.replaceAll('"', '""')}"` : text
 
+const notText = "it is not UTF-8"
+const notTextKey = `${notText}. Declare a key of another type, such as BYTES or BIGINT, or set KEY_FORMAT`
+
+/** Different invalid bytes would become the same character, and so one key. */
+function checkedText(bytes: Buffer, part: "key" | "value"): string {
+  const text = bytes.toString()
+  if (text.includes("\ufffd") && !isUtf8(bytes)) throw new Error(part === "key" ? notTextKey : notText)
+  return text
+}
+
+function checkLength({ length }: Buffer, wanted: number, part: "key" | "value"): void {
+  if (length === wanted) return
+  const remedy = `For a number that is written as text, use ${part.toUpperCase()}_FORMAT = 'JSON'`
+  throw new Error(`it has ${length} bytes instead of ${wanted}. ${remedy}`)
+}
+
 /** A single column of a key is not inside a JSON object. Null: the JSON is null. Throws for other bytes. */
 export function decode(
-  { format, columns, isUnwrapped, delimiter = "," }: Layout,
+  { format, columns, isUnwrapped, isUnchecked, delimiter = "," }: Layout,
   bytes: Buffer,
   part: "key" | "value",
 ): Value[] | null {
@@ -76,14 +102,15 @@ export function decode(
   const [first] = columns as [Column]
   if (format === "KAFKA") {
     const { kind } = first.type
+    if (kind === "BYTES") return [Buffer.from(bytes)]
+    if (!isBinaryNumber(first.type))
+      return [typed(isUnchecked ? bytes.toString() : checkedText(bytes, part), first, "read")]
+    checkLength(bytes, kind === "INT" ? 4 : 8, part)
     if (kind === "INT" || kind === "DOUBLE") return [(kind === "INT" ? int : double).decode(bytes) as number]
-    if (kind !== "BIGINT" && kind !== "TIMESTAMP")
-      return [kind === "BYTES" ? Buffer.from(bytes) : typed(bytes.toString(), first, "read")]
-    if (bytes.length !== 8) throw new Error(`it has ${bytes.length} bytes instead of 8`)
     return [typed(bytes.readBigInt64BE(), first, "read")]
   }
   if (format === "DELIMITED") {
-    const fields = delimitedFields(bytes.toString(), delimiter)
+    const fields = delimitedFields(isUnchecked ? bytes.toString() : checkedText(bytes, part), delimiter)
     if (fields.length !== columns.length) throw new Error(`it has ${fields.length} fields instead of ${columns.length}`)
     return columns.map((column, index) => typed(fields[index]!, column, "read"))
   }
@@ -148,11 +175,25 @@ export function columnValues(record: Value, columns: readonly Column[], from: Ty
 export const recordOf = (columns: readonly Column[], values: readonly Value[]): Fields =>
   Object.fromEntries(columns.map(({ name }, index) => [name, values[index] ?? null]))
 
+/** Whether the key is a text only because nothing is declared. Its bytes can be anything. */
+export const isPresumedText = ({ format, columns: [first] }: Layout): boolean =>
+  format === "KAFKA" && first?.type.kind === "ANY"
+
+/** Takes a value of `decodeKey` for such a key. Throws if it is no text. */
+export function presumedText(value: Value): Value {
+  if (typeof value === "string" || value === null) return value
+  throw new Error(`its key cannot be read: ${notTextKey}`)
+}
+
+/** A presumed text that is not UTF-8 stays a Buffer, because it must not fail a query that does not use it. */
 export function decodeKey(layout: Layout, key: Binary | null): Value[] {
   const first = layout.columns[0]
   // The usual key needs no Buffer.
-  if (key !== null && layout.format === "KAFKA" && (first?.type.kind === "STRING" || first?.type.kind === "ANY"))
-    return [typed(utf8Of(key), first, "read")]
+  if (key !== null && layout.format === "KAFKA" && (first?.type.kind === "STRING" || first?.type.kind === "ANY")) {
+    const text = utf8Of(key)
+    if (!text.includes("\ufffd") || layout.isUnchecked) return [typed(text, first, "read")]
+    if (isPresumedText(layout) && !isUtf8(bytesOf(key))) return [bytesOf(key)]
+  }
   return (key === null ? null : decode(layout, bytesOf(key), "key")) ?? layout.columns.map(() => null)
 }
 

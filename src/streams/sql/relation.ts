@@ -4,7 +4,17 @@ import { canonical } from "./comparisons.js"
 import { converted } from "./conversions.js"
 import type { Definition } from "./definitions.js"
 import type { Compiled, Row } from "./expressions.js"
-import { decodeKey, encode, fitsDelimited, fitsKafka, type Format, keyOfValues, type Layout } from "./formats.js"
+import {
+  decodeKey,
+  encode,
+  fitsDelimited,
+  fitsKafka,
+  type Format,
+  isPresumedText,
+  keyOfValues,
+  type Layout,
+  presumedText,
+} from "./formats.js"
 import type { Scope } from "./scope.js"
 import type { Rows, Sources } from "./sources.js"
 import type { Expression } from "./syntax.js"
@@ -43,11 +53,17 @@ export const keyOfTerm =
   (row: Row): Binary | null =>
     partnerKey(layout, run(row))
 
+/** Throws for a key that is no text, because another format would change it. */
+function valuesOfKey(layout: Layout, key: Binary | null): Value[] {
+  const values = decodeKey(layout, key)
+  return isPresumedText(layout) ? values.map(presumedText) : values
+}
+
 export const joinedKey = (key: Binary | null, from: Layout, to: Layout): Binary | null =>
-  partnerKey(to, decodeKey(from, key)[0]!)
+  partnerKey(to, valuesOfKey(from, key)[0]!)
 
 export const transcoded = (key: Binary | null, from: Layout, to: Layout): Binary | null =>
-  key === null ? null : keyOfValues(to, decodeKey(from, key))
+  key === null ? null : keyOfValues(to, valuesOfKey(from, key))
 
 /** Returns a function that names results without an alias, as ksqlDB does. */
 export function namer(scope: Scope): (expression: Expression) => string {

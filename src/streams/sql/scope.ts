@@ -4,6 +4,7 @@ import { identityOf } from "./comparisons.js"
 import { type Definition, isRowKey, pseudoColumns, rowKey } from "./definitions.js"
 import { advice, type Place, SqlError } from "./errors.js"
 import { compile, type Compiled, type Resolver, type Row } from "./expressions.js"
+import { isPresumedText, presumedText } from "./formats.js"
 import { doubleOf, Overflow } from "./numbers.js"
 import { quoteAdvice, Sighting } from "./sightings.js"
 import { clockSlot, firstKeySlot } from "./sources.js"
@@ -40,8 +41,11 @@ function slot(source: Source, position: number, column: Column): ColumnTerm {
   return { id: `${index}.${position}`, sources: [source], run: (row) => row[index]?.[position] ?? null, ...column }
 }
 
-export const keyColumns = (source: Source): ColumnTerm[] =>
-  source.definition.key.columns.map((column, index) => slot(source, firstKeySlot + index, column))
+export function keyColumns(source: Source): ColumnTerm[] {
+  const { key } = source.definition
+  const columns = key.columns.map((column, index) => slot(source, firstKeySlot + index, column))
+  return isPresumedText(key) ? columns.map((each) => ({ ...each, run: (row) => presumedText(each.run(row)) })) : columns
+}
 
 export function valueColumns(source: Source): ColumnTerm[] {
   const { key, value } = source.definition
