@@ -50,6 +50,8 @@ export interface FrozenQuery extends PlannedQuery {
   readonly sourceTopicIds: readonly string[]
   /** One statement, as it was written. */
   readonly text: string
+  /** As in a definition, which an INSERT does not have. Default: 2. */
+  readonly version?: Definition["version"]
   /** Of the stream or table that it writes. */
   readonly result: Definition
   /** Of its declared sources. */

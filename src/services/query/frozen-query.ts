@@ -21,6 +21,7 @@ export function compileFrozen(frozen: FrozenQuery, registry: QueryRegistry | und
     topics: statement.kind === "create" ? frozen.sourceTopics : [...frozen.sourceTopics, frozen.topic],
     definitions: [...frozen.definitions, frozen.result],
     schemas: frozen.schemas && new Map(frozen.schemas),
+    insert: { version: frozen.version ?? 2 },
   }
   if (statement.kind === "insertSelect") return insertion(statement, surroundings)
   return compileProgram([statement], surroundings).created[0]!.query!

@@ -53,7 +53,8 @@ export function insertion({ name, select, query: text }: InsertSelect, surroundi
     select,
     query: text,
   }
-  const query = compileProgram([create], surroundings).created[0]!.query!
+  const query = compileProgram([create], { ...surroundings, insert: { ...surroundings.insert, target } }).created[0]!
+    .query!
   if (query.definition.window !== target.window)
     throw new SqlError(name, `the keys of the query and of ${target.name} have different windows`)
   for (const part of ["key", "value"] as const) {

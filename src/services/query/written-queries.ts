@@ -78,6 +78,7 @@ function frozen(
     topicId,
     sourceTopicIds: plan.sourceTopics.map((topic) => run.topics.get(topic)!.topicId),
     text: statement.text,
+    version: query.definition.version,
     result,
     definitions: query.sources.flatMap(({ name }) => run.definitions.get(name) ?? []),
     schemas: schemas && [...schemas],
@@ -147,10 +148,13 @@ export async function define(
 export async function insertSelect(run: Run, statement: Written<InsertSelect>): Promise<Application[]> {
   const { name } = statement
   const surroundings = await run.surroundings([statement])
-  const query = insertion(statement, surroundings)
+  let query = insertion(statement, surroundings)
   const target = targetOf(name, surroundings)
-  const own = frozen(run, statement, run.definitions.get(target.name) ?? target, query, surroundings)
   const others = ((await run.options.queries?.()?.list()) ?? []).map((each) => each.query)
+  const ownId = applicationIdOf(query.definition, run.topics.get(target.topic)!.topicId)
+  const stored = others.find(({ applicationId }) => applicationId === ownId)
+  if (stored) query = insertion(statement, { ...surroundings, insert: { version: stored.version ?? 2 } })
+  const own = frozen(run, statement, run.definitions.get(target.name) ?? target, query, surroundings)
   const rival = others.find(({ id, applicationId }) => (id === own.id) !== (applicationId === own.applicationId))
   if (rival) throw new SqlError(statement.id ?? name, `the query ${rival.id} has the same id or the same text`)
   return start(run, own, await prepare(run, name, target, query, surroundings))

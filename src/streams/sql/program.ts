@@ -3,7 +3,15 @@ import { isPlain } from "../../core/schema/json/exact-json.js"
 import { Decimal } from "../../core/schema/typed/decimal.js"
 import { checkOptions } from "../dsl/options.js"
 import { Topology } from "../dsl/topology.js"
-import { countProperty, declared, type Definition, topicName, type TopicSchemas, undeclared } from "./definitions.js"
+import {
+  countProperty,
+  declared,
+  type Definition,
+  topicName,
+  type TopicSchemas,
+  undeclared,
+  withUncheckedKeys,
+} from "./definitions.js"
 import { advice, SqlError, unsupported } from "./errors.js"
 import { canonicalNumber, doubleOf } from "./numbers.js"
 import { parse } from "./parser.js"
@@ -25,6 +33,8 @@ export interface Surroundings extends SchemaAccess, Pick<ScopeOptions, "onWarnin
   readonly definitions?: readonly Definition[] | undefined
   /** With `registry`: by topic. */
   readonly schemas?: ReadonlyMap<string, TopicSchemas> | undefined
+  /** For the query of an INSERT: the stream that it writes, and its version if it is stored. */
+  readonly insert?: { readonly target?: Definition; readonly version?: Definition["version"] } | undefined
 }
 
 export interface Created {
@@ -81,14 +91,15 @@ class Compiler implements Program {
   }
 
   /** A query that continues keeps the schemas that its `earlier` sources had, because they give its state its form. */
-  #context(name: string, earlier: readonly Definition[] = []): Omit<SelectContext, "isWritten"> {
+  #context(name: string, earlier: readonly Definition[] = [], version = 3): Omit<SelectContext, "isWritten"> {
     const { registry, decodeSchema, schemas, onWarning } = this.surroundings
     const sources = new Map<Definition, Definition>()
     const definitionOf = (at: Token): Definition => {
       const definition = this.#definitionOf(at)
       const former = earlier.find((each) => each.name === definition.name)
       const found = former ? former.schemas : registry && (schemas?.get(definition.topic) ?? {})
-      const source = sources.get(definition) ?? (found ? withSchemas(at, definition, found) : definition)
+      const read = version < 3 ? withUncheckedKeys(definition) : definition
+      const source = sources.get(definition) ?? (found ? withSchemas(at, read, found) : read)
       if (source.key.schema && registry === undefined)
         throw new SqlError(at, "its keys have the format of the schema registry. Use ottla query --schema")
       if ((source.hasSchema || source.value.schema) && decodeSchema === undefined)
@@ -107,9 +118,16 @@ class Compiler implements Program {
     const saved = earlier?.query === undefined ? undefined : savedQuery(earlier.query)
     const hasDoubleLiterals = saved !== undefined && earlier!.version === undefined
     const keepsSchemas = hasDoubleLiterals || earlier?.isTable || saved?.text === statement.query
-    const context = this.#context(safeName(name.name), keepsSchemas ? saved?.sources : undefined)
-    const { registry, schemas, onWarning } = this.surroundings
-    const query = writtenQuery(statement, { ...context, hasDoubleLiterals }, registry !== undefined)
+    const { registry, schemas, onWarning, insert } = this.surroundings
+    const version = saved ? earlier!.version : (insert?.version ?? 3)
+    const context = this.#context(safeName(name.name), keepsSchemas ? saved?.sources : undefined, version ?? 1)
+    const query = writtenQuery(
+      statement,
+      { ...context, hasDoubleLiterals },
+      registry !== undefined,
+      version,
+      insert?.target,
+    )
     if (query.schemas.length > 0 && registry === undefined)
       throw unsupported(name, "a result with a schema without ottla query --schema", "Use JSON")
     if (query.sources.some((source) => source.schemas === undefined && schemas?.get(source.topic)?.value))

@@ -13,6 +13,7 @@ import {
   rowKey,
   topicName,
 } from "./definitions.js"
+import { digitKeyCodec, mayHaveDigitKeys } from "./digit-keys.js"
 import { SqlError, unsupported } from "./errors.js"
 import type { Row } from "./expressions.js"
 import { withOptions } from "./format-options.js"
@@ -181,11 +182,13 @@ function jsonWriter(columns: readonly ResultColumn[]): (row: Row) => string {
 
 const savedColumn = ({ name, type, isFromSchema }: Column): Column => ({ name, type, isFromSchema })
 
-/** The columns that show the key are written only to the key, as in ksqlDB. */
+/** The columns that show the key are written only to the key, as in ksqlDB. `target` is the stream of an INSERT. */
 export function writtenQuery(
   create: Create,
   context: Omit<SelectContext, "isWritten">,
   hasRegistry: boolean,
+  version: Definition["version"],
+  target?: Definition,
 ): WrittenQuery {
   const select = create.select!
   const [keyAt, valueAt] = [formatProperty(create, "KEY"), formatProperty(create, "VALUE")]
@@ -284,14 +287,18 @@ export function writtenQuery(
       value,
       window,
       query,
-      version: context.hasDoubleLiterals ? undefined : 2,
+      version,
     },
     schemas: [ofKey, ofValue].filter((each) => each !== undefined),
     build: (given) => {
       const { registry } = given.access
       const values = timedChanges(selection, given, time).mapValues((row) => encoded(row, registry))
       const inner = ofKey && schemaKeyCodec(key, (fields) => registry!.encode(topic, "key", ofKey.prepare(fields)))
-      const codecs = { key: keyCodec(window, inner ?? (window ? binaryCodec : sentCodec)), value: encodedCodec }
+      const digits = version === 3 && target && mayHaveDigitKeys(target) ? digitKeyCodec(key) : undefined
+      const codecs = {
+        key: keyCodec(window, inner ?? digits ?? (window ? binaryCodec : sentCodec)),
+        value: encodedCodec,
+      }
       ;(keepsKey ? values : values.selectKey(keyOf)).to({ name: topic, codecs })
     },
   }

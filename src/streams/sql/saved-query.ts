@@ -14,9 +14,10 @@ export interface SavedQuery {
   readonly time?: TimeColumn
 }
 
-/** Leaves out what does not change how the records are read. */
+/** Leaves out what does not change how the records are read, and what the version of the query implies. */
 const asSource = (definition: Definition): Definition => ({
   ...definition,
+  key: { ...definition.key, isUnchecked: undefined },
   query: undefined,
   firstQuery: undefined,
   isReadOnly: undefined,

@@ -12,6 +12,7 @@ import type { TimestampExtractor, TopicUse } from "../plan/graph.js"
 import { unchanged } from "../stores/store-codec.js"
 import { typed } from "./conversions.js"
 import { type Definition, isRowKey } from "./definitions.js"
+import { digitKeyCodec, mayHaveDigitKeys } from "./digit-keys.js"
 import type { Row } from "./expressions.js"
 import { columnValues, decode, decodeKey } from "./formats.js"
 import { readJson, BinaryDataError } from "./json.js"
@@ -70,9 +71,10 @@ function decodedAs<T>(decoded: unknown, convert: (value: Value) => T): T | Promi
 }
 
 function codecsOf(
-  { key, value, window, schemas }: Definition,
+  definition: Definition,
   { registry, decodeSchema }: SchemaAccess,
 ): SourceTopic<Key, Payload>["codecs"] {
+  const { key, value, window, schemas } = definition
   const schemaKey: Codec<Binary> = {
     encode: binaryCodec.encode,
     decode: (bytes, headers?: RecordHeaders) =>
@@ -88,7 +90,8 @@ function codecsOf(
       return decodedAs(registry.decode("value", bytes, headers, schemas), (decoded) => ({ decoded }))
     return decodeSchema && bytes[0] === 0 ? decodeSchema(bytes).then((json) => Buffer.from(json)) : bytes
   }
-  return { key: keyCodec(window, key.schema && schemaKey), value: { decode: payloadOf } }
+  const inner = mayHaveDigitKeys(definition) ? digitKeyCodec(key) : key.schema && schemaKey
+  return { key: keyCodec(window, inner), value: { decode: payloadOf } }
 }
 
 function keysOf({ key: layout }: Definition, key: Key | null): Value[] {
@@ -182,9 +185,9 @@ export class Sources {
         return { value: index === 1 ? [null, part] : [...before, part] }
       },
     }))
-    if (definition.key.schema === undefined)
+    if (definition.key.schema === undefined && !mayHaveDigitKeys(definition))
       return definition.isTable ? { table: stream.toTable(this.storage) } : { stream: stream as RowStream }
-    // The bytes with the id of a schema have chosen the partition, and the partner in a join has other bytes.
+    // Digits or the id of a schema have chosen the partition, and the partner in a join has other bytes.
     const moved = stream.selectKey<Key | null>((_, key) => key)
     const table = { ...this.storage, name: `${name}-keys`, key: keyCodec(definition.window) }
     return definition.isTable ? { table: moved.toTable(table) } : { stream: moved as RowStream }
