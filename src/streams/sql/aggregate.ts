@@ -1,8 +1,9 @@
 /** Declares what an aggregate function is, and when its group has no result. */
 import { Overflow } from "./numbers.js"
+import type { Compiled } from "./resolver.js"
 import type { Type } from "./types.js"
 import { NeedsCast } from "./undeclared.js"
-import type { Value } from "./values.js"
+import { isFields, type Value } from "./values.js"
 
 export interface Aggregate<State = unknown> {
   readonly type: Type
@@ -48,28 +49,49 @@ interface Spoiled {
 const isSpoiled = (state: unknown): state is Spoiled =>
   typeof state === "object" && state !== null && "refused" in state
 
+/** In place of an argument that needs a CAST. It passes a repartition topic, so only its field identifies it. */
+const refusal: Value = { "\0refused": true }
+const isRefusal = (value: Value): boolean => isFields(value) && "\0refused" in value
+
+/** Undefined: it needs a CAST. */
+function attempted<T>(work: () => T): T | undefined {
+  try {
+    return work()
+  } catch (error) {
+    if (error instanceof NeedsCast) return undefined
+    throw error
+  }
+}
+
+export interface AggregateCall extends Compiled {
+  readonly aggregate: Aggregate
+}
+
 /**
  * Makes an aggregate of a table count the rows that need a CAST, and have no result while there is one. If such a
  * change were skipped, the earlier value of its row would stay in the group for ever.
  */
-export function ofTable(aggregate: Aggregate): Aggregate {
-  const changed = (given: unknown, sign: number, change: (state: unknown) => unknown): unknown => {
-    let { refused, state } = isSpoiled(given) ? given : { refused: 0, state: given }
-    try {
-      state = change(state)
-    } catch (error) {
-      if (!(error instanceof NeedsCast)) throw error
-      refused += sign
-    }
-    return refused > 0 ? { refused, state } : state
+export function ofTable({ type, run, aggregate }: AggregateCall): AggregateCall {
+  const changed = (given: unknown, value: Value, sign: number, change: (state: unknown) => unknown): unknown => {
+    const { refused, state } = isSpoiled(given) ? given : { refused: 0, state: given }
+    const next = isRefusal(value) ? undefined : attempted(() => change(state))
+    const spoiled: Spoiled = next === undefined ? { refused: refused + sign, state } : { refused, state: next }
+    return spoiled.refused > 0 ? spoiled : spoiled.state
   }
   return {
-    ...aggregate,
-    add: (given, value, order) => changed(given, 1, (state) => aggregate.add(state, value, order)),
-    subtract: (given, value) => changed(given, -1, (state) => aggregate.subtract!(state, value)),
-    result: (state) => {
-      if (isSpoiled(state)) throw new Overflow("a row of the group has a value that is not a number, so use CAST")
-      return aggregate.result(state)
+    type,
+    run: (row) => {
+      const value = attempted(() => run(row))
+      return value === undefined ? refusal : value
+    },
+    aggregate: {
+      ...aggregate,
+      add: (given, value, order) => changed(given, value, 1, (state) => aggregate.add(state, value, order)),
+      subtract: (given, value) => changed(given, value, -1, (state) => aggregate.subtract!(state, value)),
+      result: (state) => {
+        if (isSpoiled(state)) throw new Overflow("a row of the group has a value of another kind, so use CAST")
+        return aggregate.result(state)
+      },
     },
   }
 }

@@ -26,22 +26,23 @@ test("a sum is NULL again after a table has removed its last value", async () =>
   assert.deepEqual(rows.at(-1), [null, null])
 })
 
-test("the sum of a table has no result while a row is no number, and is right after its correction", async () => {
-  const [rows, failures]: [Value[], string[]] = [[], []]
-  const topology = sql("CREATE TABLE t; SELECT SUM(x) n FROM t EMIT CHANGES", {
-    onRow: ({ values }) => rows.push(values.N!),
+for (const call of ["SUM(x)", "SUM(x + 0)"])
+  test(`${call} of a table has no result while a row is no number, and is right after its correction`, async () => {
+    const [rows, failures]: [Value[], string[]] = [[], []]
+    const topology = sql(`CREATE TABLE t; SELECT ${call} n FROM t EMIT CHANGES`, {
+      onRow: ({ values }) => rows.push(values.N!),
+    })
+    const driver = testTopology(topology, {
+      onError: ({ error }) => {
+        failures.push(String(error))
+        return "skip"
+      },
+    })
+    for (const x of [5, "n/a", 7])
+      await driver.send(topic("t", { key: string, value: string }), { key: "k", value: JSON.stringify({ x }) })
+    assert.deepEqual(rows, [5, 7])
+    assert.match(failures.join(), /use CAST/)
   })
-  const driver = testTopology(topology, {
-    onError: ({ error }) => {
-      failures.push(String(error))
-      return "skip"
-    },
-  })
-  for (const x of [5, "n/a", 7])
-    await driver.send(topic("t", { key: string, value: string }), { key: "k", value: JSON.stringify({ x }) })
-  assert.deepEqual(rows, [5, 7])
-  assert.match(failures.join(), /use CAST/)
-})
 
 test("a sum that was stored without its count continues", () => {
   const sum = aggregateFunctions.get("SUM")!.create(types.any, undefined, true)

@@ -126,8 +126,9 @@ export class Grouping implements Resolver {
         at,
         `the rows of a table change, and ${at.name} cannot remove one. Use COUNT, SUM, AVG or COLLECT_LIST`,
       )
-    const aggregate = this.input.isTable ? ofTable(created) : created
-    return { ...argument, aggregate: { ...aggregate, result: this.scope.nullOnOverflow(at, aggregate.result) } }
+    const call = { ...argument, aggregate: created }
+    const { type, run, aggregate } = this.input.isTable ? ofTable(call) : call
+    return { type, run, aggregate: { ...aggregate, result: this.scope.nullOnOverflow(at, aggregate.result) } }
   }
 
   /** Call it after the expressions of SELECT are compiled. */
