@@ -14,6 +14,7 @@ import type { TimestampExtractor, TopicUse } from "../plan/graph.js"
 import { unchanged } from "../stores/store-codec.js"
 import { typed } from "./conversions.js"
 import { type Definition, isRowKey } from "./definitions.js"
+import { digitKeyCodec, mayHaveDigitKeys } from "./digit-keys.js"
 import type { Row } from "./expressions.js"
 import { columnValues, decode, decodeKey } from "./formats.js"
 import { readJson, BinaryDataError } from "./json.js"
@@ -72,9 +73,10 @@ function decodedAs<T>(decoded: unknown, convert: (value: Value) => T): T | Promi
 }
 
 function codecsOf(
-  { key, value, window, schemas }: Definition,
+  definition: Definition,
   { registry, decodeSchema }: SchemaAccess,
 ): SourceTopic<Key, Payload>["codecs"] {
+  const { key, value, window, schemas } = definition
   const schemaKey: Codec<Binary> = {
     encode: binaryCodec.encode,
     decode: (bytes, headers?: RecordHeaders) =>
@@ -90,7 +92,8 @@ function codecsOf(
       return decodedAs(registry.decode("value", bytes, headers, schemas), (decoded) => ({ decoded }))
     return decodeSchema && bytes[0] === 0 ? decodeSchema(bytes).then((json) => Buffer.from(json)) : bytes
   }
-  return { key: keyCodec(window, key.schema && schemaKey), value: { decode: payloadOf } }
+  const inner = mayHaveDigitKeys(definition) ? digitKeyCodec(key) : key.schema && schemaKey
+  return { key: keyCodec(window, inner), value: { decode: payloadOf } }
 }
 
 function keysOf({ key: layout }: Definition, key: Key | null): Value[] {
@@ -141,7 +144,10 @@ function partOf(
 }
 
 export interface SourceUse {
-  /** Joins and groupings get the records through repartition topics, wherever the producers have put their keys. */
+  /**
+   * Joins and groupings get the records through repartition topics, wherever the producers have put their keys.
+   * Default: only if the keys may be digits, which get other bytes when they are read.
+   */
   readonly placesKeys?: boolean
   /** A stream meets the present rows of a table, and not those of its records' times. */
   readonly meetsPresentRows?: boolean
@@ -196,9 +202,9 @@ export class Sources {
   /** The source is the part `index` of the rows. A stream drops records without a value unless it `keepsEmpty`. */
   rows(definition: Definition, index: number, name: string, keepsEmpty: boolean, usesClock: boolean): Rows {
     const [topic, options] = this.#topicOf(definition)
-    const { placesKeys = false, isLookedUp = false, meetsPresentRows } = this.use
+    const { placesKeys, isLookedUp = false, meetsPresentRows } = this.use
     const keepsRows = isLookedUp && !meetsPresentRows
-    const hasHistory = keepsRows || placesKeys
+    const hasHistory = keepsRows || placesKeys === true
     const before: Row = Array.from({ length: index }, () => null)
     const stream = this.topology.stream(topic, { ...options, name }).processValues<Row | number | null>((context) => ({
       process: ({ key, value, timestamp }) => {
@@ -213,10 +219,10 @@ export class Sources {
     }))
     // The bytes with the id of a schema have chosen the partition, and the partner in a join has other bytes.
     const { flow } = definition.key.schema === undefined ? stream : stream.selectKey((_, key) => key)
-    const isRekeyed = placesKeys || flow.isRekeyed
+    const isRekeyed = (placesKeys ?? mayHaveDigitKeys(definition)) || flow.isRekeyed
     const rows = new Stream<Key, Row>({ ...flow, isRekeyed })
     if (!definition.isTable) return { stream: rows as RowStream }
-    const table = { ...this.storage, name: isRekeyed ? `${this.named(name)}-keys` : pathOf(flow.path, "table") }
+    const table = { ...this.storage, name: placesKeys || flow.isRekeyed ? `${this.named(name)}-keys` : pathOf(name, "table") }
     const keyed = isRekeyed ? { ...table, key: keyCodec(definition.window) } : table
     if (!hasHistory) return { table: rows.toTable(keyed) }
     return { table: new Table(tableWithHistory(rows.flow, table.name, keyed, { keepsRows, partitionOf, isDeletion })) }
