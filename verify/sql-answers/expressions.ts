@@ -112,7 +112,7 @@ export class Expressions {
   /** A table has no MIN and MAX. The sum of no values is 0, as in ksqlDB. */
   aggregates(isOfTable: boolean): Column[] {
     const a = this.alias
-    const sum = (term: string): Column => column("number", `SUM(${term})`, `COALESCE(SUM(${term}), 0)`)
+    const sum = (term: string): Column => column("number", `SUM(${term})`)
     const extremes = ["MIN", "MAX"].flatMap((name) => [
       column("number", `${name}(${a}.net)`),
       this.#comparesTimes ? column("time", `${name}(${a}.placed)`) : column("number", `${name}(${a}.qty)`),

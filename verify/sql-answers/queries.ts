@@ -78,11 +78,7 @@ export function generateQuery(choices: Choices): Query {
   const hasWindow = isGrouped && !relation.isTable && random.chance(0.5)
   const isOnlyPulled = hasWindow && sides.length === 1 && traits.has("days")
   const window = hasWindow ? generateWindow(choices, !isOnlyPulled) : undefined
-  const having = [
-    // As in ksqlDB, a group stays in the result when a table has removed its last row.
-    isGrouped && relation.isTable ? "COUNT(*) > 0" : undefined,
-    isGrouped && random.chance(0.3) ? random.pick(sides).having() : undefined,
-  ]
+  const having = [isGrouped && random.chance(0.3) ? random.pick(sides).having() : undefined]
   const keys = window ? [...groups, window.start] : groups
   const columns = isGrouped
     ? [...keys, ...random.pick(sides).aggregates(relation.isTable)]

@@ -36,7 +36,8 @@ export interface ArrivalOptions {
 /** What is known about another application. */
 interface Other {
   repartitionTopics?: readonly string[]
-  absentSinceMs?: number | undefined
+  /** When it was last seen running. */
+  ranMs?: number
   hasSaidWait?: boolean
   /** It is not waited for while it has no members. */
   isGone?: boolean
@@ -157,8 +158,9 @@ export class Arrivals {
     const [group] = await this.admin.describeGroupDetails([writer.applicationId], requests)
     if (group!.error !== undefined && group!.error.code !== "GROUP_ID_NOT_FOUND") throw group!.error
     const runs = (group!.error === undefined && group!.members.length > 0) || (await writer.isExpected?.())
-    other.absentSinceMs = runs ? undefined : (other.absentSinceMs ?? nowMs - waitedMs)
-    const isGone = nowMs - (other.absentSinceMs ?? nowMs) >= absenceMsMax
+    if (runs) other.ranMs = nowMs
+    const absentMs = Math.min(waitedMs, nowMs - (other.ranMs ?? Number.NEGATIVE_INFINITY))
+    const isGone = !runs && (other.isGone === true || absentMs >= absenceMsMax)
     if (isGone && !other.isGone)
       say(`the query that writes ${topic} does not run, so the join uses its rows as they are`)
     else if (!isGone && waitedMs >= quietMs && !other.hasSaidWait) {

@@ -5,11 +5,14 @@ import type { Type } from "./types.js"
 import { NeedsCast } from "./undeclared.js"
 import { isFields, type Value } from "./values.js"
 
+/** The offset of a record. With `needsTime` also its partition and its time, except in the state of 0.6. */
+export type Order = number | readonly [offset: number, partition: number, time: number]
+
 export interface Aggregate<State = unknown> {
   readonly type: Type
   readonly initial: State
-  /** `order` increases with the records of a key. It decides between two sessions that are merged. */
-  add(state: State, value: Value, order: number): State
+  readonly needsTime?: boolean
+  add(state: State, value: Value, order: Order): State
   merge(one: State, other: State): State
   /** Needed for a table, whose rows change. */
   subtract?(state: State, value: Value): State

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto"
 import type { ExactNumber } from "../../core/schema/typed/json.js"
 import { type Aggregate, type AggregateFunction, complete, isIncomplete, limited } from "./aggregate.js"
+import { byOffset } from "./by-offset.js"
 import { compare, distinct, identityOf } from "./comparisons.js"
 import { present } from "./functions/scalar.js"
 import { calculate, doubleOf, isNumber } from "./numbers.js"
@@ -105,21 +106,6 @@ function top(type: Type, count: number, chosen: (list: List) => List, areRows = 
       .slice(0, count),
   )
 }
-
-const byOffset = (isLatest: boolean): AggregateFunction => ({
-  signatures: ["", "b", "n", "nb"],
-  create: (type, count, ignoresNulls) => {
-    type Entries = readonly (readonly [order: number, value: Value])[]
-    const kept = (entries: Entries): Entries => (isLatest ? entries.slice(-(count ?? 1)) : entries.slice(0, count ?? 1))
-    return aggregate<Entries>({
-      type: count === undefined ? type : arrayOf(type),
-      initial: [],
-      add: (entries, value, order) => (value === null && ignoresNulls ? entries : kept([...entries, [order, value]])),
-      merge: (one, other) => kept([...one, ...other].sort(([a], [b]) => a - b)),
-      result: (entries) => (count === undefined ? (entries[0]?.[1] ?? null) : entries.map(([, value]) => value)),
-    })
-  },
-})
 
 /** Up to this number of values, COUNT_DISTINCT keeps their hashes and is exact. Then it uses HyperLogLog. */
 const exactCountMax = 1000

@@ -1,7 +1,7 @@
 /** Compiles GROUP BY with its windows, its aggregates and HAVING. */
 import type { Table } from "../dsl/table.js"
 import type { Windows } from "../dsl/windows.js"
-import { type Aggregate, collectedMax, ofTable } from "./aggregate.js"
+import { type Aggregate, collectedMax, type Order, ofTable } from "./aggregate.js"
 import { aggregateFunctions } from "./aggregates.js"
 import { boundedMap } from "./budget.js"
 import { type Place, SqlError } from "./errors.js"
@@ -16,9 +16,10 @@ import { isKnown, itemOf, structOf, types } from "./types.js"
 import type { Value } from "./values.js"
 import { windowsOf } from "./windows.js"
 
-/** The values of GROUP BY, the arguments of the aggregates, and the offset of the record. */
-type Input = readonly [group: readonly Value[], args: readonly Value[], order: number]
-type State = readonly [group: readonly Value[], states: readonly unknown[]]
+/** The values of GROUP BY, the arguments of the aggregates, and the place of the record. */
+type Input = readonly [group: readonly Value[], args: readonly Value[], order: Order]
+/** `rows`: how many rows of a table the group has. The state of 0.6 lacks it. */
+type State = readonly [group: readonly Value[], states: readonly unknown[], rows?: number]
 
 export const hasAggregate = (expression: Expression): boolean =>
   (expression.kind === "call" && aggregateFunctions.has(expression.name)) || expression.args.some(hasAggregate)
@@ -182,10 +183,13 @@ export class Grouping implements Resolver {
     isInKey: boolean,
   ): unknown {
     const aggregates = this.#calls.map(({ aggregate }) => aggregate)
+    const needsTime = aggregates.some((each) => each.needsTime)
+    const orderOf = ([, part]: Row): Order =>
+      (part && needsTime ? [part[2], part[1], part[0]] : (part?.[2] ?? 0)) as Order
     const inputOf = (row: Row): Input => [
       isInKey ? [] : boundedMap(this.#keys, ({ run }) => run(row)),
       boundedMap(this.#calls, ({ run }) => run(row)),
-      (row[1]?.[2] ?? 0) as number,
+      orderOf(row),
     ]
     const initial = (): State => [[], aggregates.map((each) => each.initial)]
     const add = ([, states]: State, [group, args, order]: Input): State => [
@@ -201,11 +205,22 @@ export class Grouping implements Resolver {
         group,
         aggregates.map((each, index) => each.subtract!(states[index], args[index]!)),
       ]
+      // A group ends with its last row. Without GROUP BY, the only group stays.
+      const counted =
+        (change: typeof add, by: number) =>
+        (state: State, input: Input): State | null => {
+          const [group, states] = change(state, input)
+          if (state[2] === undefined) return [group, states]
+          return state[2] + by === 0 && group.length > 0 ? null : [group, states, state[2] + by]
+        }
+      const empty = (): State | null => [[], initial()[1], 0]
       const member = (row: Row, key: Key): { key: Key | null; value: Input } => {
         const value = inputOf(row)
         return { key: keyOf === undefined ? key : keyOf(value), value }
       }
-      return rows.table.groupBy(member, grouping).aggregate(initial, add, subtract, options)
+      return rows.table
+        .groupBy(member, grouping)
+        .aggregate(empty, counted(add, 1) as never, counted(subtract, -1) as never, options)
     }
     const inputs = rows.stream.mapValues(inputOf)
     const grouped = keyOf === undefined ? inputs.groupByKey(grouping) : inputs.groupBy(keyOf, grouping)

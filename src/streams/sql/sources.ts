@@ -222,7 +222,10 @@ export class Sources {
     const isRekeyed = (placesKeys ?? mayHaveDigitKeys(definition)) || flow.isRekeyed
     const rows = new Stream<Key, Row>({ ...flow, isRekeyed })
     if (!definition.isTable) return { stream: rows as RowStream }
-    const table = { ...this.storage, name: placesKeys || flow.isRekeyed ? `${this.named(name)}-keys` : pathOf(name, "table") }
+    const table = {
+      ...this.storage,
+      name: placesKeys || flow.isRekeyed ? `${this.named(name)}-keys` : pathOf(name, "table"),
+    }
     const keyed = isRekeyed ? { ...table, key: keyCodec(definition.window) } : table
     if (!hasHistory) return { table: rows.toTable(keyed) }
     return { table: new Table(tableWithHistory(rows.flow, table.name, keyed, { keepsRows, partitionOf, isDeletion })) }
