@@ -57,7 +57,7 @@ import { topic } from "ottla/client"
 import { long, string, Streams, testTopology, topology, tumbling } from "ottla/streams"
 const visits = topic("visits", { key: string, value: string })
 const app = topology()
-const counts = app.stream(visits).groupBy((page) => page).windowedBy(tumbling("1m")).count({ value: long })
+const counts = app.stream(visits).groupBy((page) => page).windowedBy(tumbling("1m", { grace: 0 })).count({ value: long })
 const driver = testTopology(app)
 await driver.send(visits, [{ value: "/" }, { value: "/" }])
 const count: number | undefined = driver.store(counts).get({ key: "/", start: 0, end: 60_000 })
@@ -66,7 +66,7 @@ export function joins(): void {
   const [stream, table, global] = [app.stream(visits), app.table(visits), app.globalTable(visits)]
   const both = (left: string | null, right: string | null) => \`\${left}\${right}\`
   table.join(table, both).leftJoin(table, both, { on: (value) => value }).outerJoin(table, both)
-  stream.join(stream, both, { within: 1 }).leftJoin(table, both).join(global, both).outerJoin(stream, both, { within: 1 })
+  stream.join(stream, both, { within: 1, grace: 0 }).leftJoin(table, both).join(global, both).outerJoin(stream, both, { within: 1, grace: 0 })
   stream.groupByKey().cogroup(() => 0, (sum) => sum + 1).cogroup(stream.groupByKey(), (sum) => sum + 1).aggregate()
   // @ts-expect-error: a join of streams needs a window.
   stream.join(stream, both)

@@ -44,7 +44,7 @@ else if (work === "asynchronous")
     .mapValues(async (value) => value!.toUpperCase())
     .to(output)
 else if (work === "count") {
-  const minutes = tumbling("1m")
+  const minutes = tumbling("1m", { grace: 0 })
   input
     .groupByKey()
     .windowedBy(minutes)

@@ -55,10 +55,19 @@ function handoverTopology() {
   write(events.groupBy((value) => value, { name: "by-value" }).count({ store: "counts" }), "counts")
   const regrouped = events.groupBy((value) => value, { name: "regroup" }).windowedBy(tumbling(70, { grace: 100_000 }))
   write(regrouped.count({ store: "regrouped" }), "regrouped")
-  write(grouped.windowedBy(tumbling(70, { emit: "final" })).count({ store: "final", retention: 100_000 }), "final")
-  write(grouped.windowedBy(tumbling(70)).count({ store: "tumbling" }).suppress("close", { name: "calm" }), "suppressed")
-  write(grouped.windowedBy(sliding(40)).count({ store: "sliding" }), "sliding")
-  write(grouped.windowedBy(session(22)).count({ store: "sessions" }), "sessions")
+  write(
+    grouped.windowedBy(tumbling(70, { grace: 0, emit: "final" })).count({ store: "final", retention: 100_000 }),
+    "final",
+  )
+  write(
+    grouped
+      .windowedBy(tumbling(70, { grace: 0 }))
+      .count({ store: "tumbling" })
+      .suppress("close", { name: "calm" }),
+    "suppressed",
+  )
+  write(grouped.windowedBy(sliding(40, { grace: 0 })).count({ store: "sliding" }), "sliding")
+  write(grouped.windowedBy(session(22, { grace: 0 })).count({ store: "sessions" }), "sessions")
   events.leftJoin(app.stream(texts("replies")), both, { name: "pairs", within: 30, grace: 10 }).to(texts("pairs"))
   events.join(prices, both, { name: "priced", grace: 50 }).to(texts("priced"))
   write(

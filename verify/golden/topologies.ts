@@ -32,7 +32,7 @@ const test = (expression: Expression | undefined) => (value: unknown, key: unkno
 const adder = (expression: Expression | undefined) => (aggregate: unknown, value: unknown, key: unknown) =>
   evaluate(expression, withKey(key, { value, aggregate }))
 
-function windowsOf({ kind, size = 0, advance, grace, emit }: StepDescription): streams.Windows {
+function windowsOf({ kind, size = 0, advance, grace = 0, emit }: StepDescription): streams.Windows {
   const options = { grace, emit: emit === "close" ? "final" : "changes" } as const
   if (kind === "unlimited") return streams.unlimited()
   if (kind === "sliding" || kind === "session")
@@ -177,7 +177,7 @@ export class CaseTopology {
             : {
                 name: this.#name,
                 value: from.value,
-                ...(step.window ? { ...step.window, otherValue: other.value } : { grace: step.grace }),
+                ...(step.window ? { grace: 0, ...step.window, otherValue: other.value } : { grace: step.grace }),
               }
         return next(stream[step.op as "join"](other.node as AnyTable, joiner, options), typeOf(step))
       }

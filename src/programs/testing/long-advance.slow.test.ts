@@ -23,7 +23,7 @@ for (const clock of ["real", "manual"] as const)
     const visits = app.stream(topic("visits", { key: string, value: string }))
     visits
       .groupByKey()
-      .windowedBy(tumbling("1m", { emit: "final" }))
+      .windowedBy(tumbling("1m", { grace: 0, emit: "final" }))
       .count({ value: long })
       .toStream()
       .peek(() => note("window"))

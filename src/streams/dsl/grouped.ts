@@ -53,7 +53,7 @@ function aggregateCall(
 
 function checkedWindows(windows: Windows): Windows {
   if (typeof windows?.sizeMs === "number") return windows
-  throw new TopologyError('windowedBy needs windows, such as tumbling("1m")')
+  throw new TopologyError('windowedBy needs windows, such as tumbling("1m", { grace: "10s" })')
 }
 
 /**

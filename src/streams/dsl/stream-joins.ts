@@ -1,9 +1,12 @@
 /** Adds the nodes that join two streams. */
 import type { Duration } from "../../client/options/duration.js"
+import { endOfTime } from "../codecs.js"
 import { TopologyError } from "../errors.js"
 import { type StoredCodec, stored } from "../formats/stored-codec.js"
+import { joinFiniteStreams } from "../operators/finite-stream-join.js"
 import { type Joiner, type Mapper, synchronous } from "../operators/functions.js"
 import { type JoinSide, joinStreams } from "../operators/stream-stream-join.js"
+import type { GraphNode } from "../plan/graph.js"
 import { rawSpec } from "../stores/key-value-store.js"
 import type { AnyCodec } from "../stores/store-codec.js"
 import { joinSideSpec } from "../stores/window-store.js"
@@ -11,11 +14,12 @@ import { byKey, copartition, type Flow, pathOf, sameTopology } from "./flow.js"
 import { checkOptions, milliseconds, type Named, type StorageOptions, storageOptionNames } from "./options.js"
 import type { JoinKind } from "./table-joins.js"
 import { storeSettings } from "./table-node.js"
+import { statedGraceMs } from "./windows.js"
 
 /** Two records match if the right one is at most `before` earlier and at most `after` later than the left one. */
 export type JoinWindow = ({ readonly within: Duration } | { readonly before: Duration; readonly after: Duration }) & {
-  /** How long a record waits for late partners. Default: 0. */
-  readonly grace?: Duration | undefined
+  /** How long a record waits for late partners, in stream time. */
+  readonly grace: Duration
 }
 
 export interface AnyJoinOptions extends Named, StorageOptions {
@@ -31,12 +35,14 @@ export interface AnyJoinOptions extends Named, StorageOptions {
 
 export const sharedNames = ["name", "grace", "key", "value", ...storageOptionNames]
 
+/** `end` is for finite streams, which need no `grace`: a node that sends one record after their last ones. */
 export function joinWithStream(
   kind: JoinKind,
   leftFlow: Flow,
   rightFlow: Flow,
   joiner: Joiner,
   options: AnyJoinOptions,
+  end?: GraphNode,
 ): Flow {
   checkOptions(kind, options, [...sharedNames, "within", "before", "after", "otherValue"])
   sameTopology(leftFlow, rightFlow)
@@ -46,7 +52,7 @@ export function joinWithStream(
   if (before === undefined || after === undefined)
     throw new TopologyError(`the join ${name} of two streams needs the option \`within\`, or \`before\` and \`after\``)
   const [beforeMs, afterMs] = [milliseconds("before", before), milliseconds("after", after)]
-  const graceMs = milliseconds("grace", options.grace ?? 0)
+  const graceMs = end ? endOfTime : statedGraceMs(`the join ${name}`, options.grace)
   const [keepsLeft, keepsRight] = [kind !== "join", kind === "outerJoin"]
   // A side that is not repartitioned decides where a key belongs.
   const key = options.key ?? (leftFlow.isRekeyed ? (rightFlow.key ?? leftFlow.key) : (leftFlow.key ?? rightFlow.key))
@@ -74,7 +80,7 @@ export function joinWithStream(
       keepsRight,
     ),
     graceMs,
-    held: keepsLeft ? rawSpec(storeSettings(heldName, options)) : undefined,
+    held: keepsLeft && !end ? rawSpec(storeSettings(heldName, options)) : undefined,
     joiner: synchronous(name, joiner),
   }
   copartition(name, [left, right])
@@ -82,9 +88,9 @@ export function joinWithStream(
   const node = graph.add({
     name,
     kind,
-    parents: [left.node, right.node],
+    parents: [left.node, right.node, ...(end ? [end] : [])],
     stores: () => stores,
-    create: (step) => joinStreams(step, join),
+    create: (step) => (end ? joinFiniteStreams(step, join) : joinStreams(step, join)),
   })
   return { graph, node, path: name, key, value: undefined, isRekeyed: false }
 }

@@ -8,6 +8,7 @@ import {
   long,
   type Stream,
   session,
+  sliding,
   string,
   type Topology,
   TopologyError,
@@ -34,7 +35,7 @@ const internalTopics = (app: Topology) =>
 
 test("types follow from the topic to the result, and a result of another type does not compile", async () => {
   const app = topology()
-  const minutes = tumbling("1m")
+  const minutes = tumbling("1m", { grace: 0 })
   const totals = app
     .stream(orders)
     .dropNullValues()
@@ -78,7 +79,7 @@ test("a new operator without state renames no store and no internal topic", () =
     const app = topology()
     change(app.stream(texts))
       .groupBy((text) => text)
-      .windowedBy(tumbling("1m"))
+      .windowedBy(tumbling("1m", { grace: 0 }))
       .count()
     return internalTopics(app)
   }
@@ -95,7 +96,7 @@ test("a new operator without state renames no store and no internal topic", () =
 test("named joins, groupings and buffers have the internal topics of Kafka Streams", () => {
   const app = topology()
   const left = app.stream(texts).selectKey((text) => text)
-  left.outerJoin(app.stream(numbers), () => "", { within: 1, name: "pairs" })
+  left.outerJoin(app.stream(numbers), () => "", { within: 1, grace: 0, name: "pairs" })
   left.groupByKey({ name: "words" }).count({ store: "counts" }).suppress(5, { name: "calm" })
   assert.deepEqual(internalTopics(app).sort(), [
     "app-calm-store-changelog",
@@ -128,8 +129,21 @@ const refused: Record<string, readonly [(app: Topology) => unknown, RegExp]> = {
     (app) => app.stream(texts).outerJoin(app.stream(numbers), () => 1, {} as never),
     /within/,
   ],
-  "too many windows per record": [() => hopping("1d", 1), /10000 times the advance/],
-  "a duration without a unit": [() => session("5"), /"5" is not a duration/],
+  "a join of streams without grace": [
+    // @ts-expect-error: the type requires it too
+    (app) => app.stream(texts).outerJoin(app.stream(numbers), () => 1, { within: "1m" }),
+    /^the join texts-outerJoin-numbers needs the option `grace`.*\{ grace: 0 \}/,
+  ],
+  // @ts-expect-error: the type requires it too
+  "tumbling windows without grace": [() => tumbling("1m"), /^tumbling needs the option `grace`.*\{ grace: 0 \}/],
+  // @ts-expect-error: the type requires it too
+  "hopping windows without grace": [() => hopping("2m", "1m", {}), /^hopping needs the option `grace`/],
+  // @ts-expect-error: the type requires it too
+  "sliding windows without grace": [() => sliding("1m", { emit: "final" }), /^sliding needs the option `grace`/],
+  // @ts-expect-error: the type requires it too
+  "sessions without grace": [() => session("1m", { grace: undefined }), /^session needs the option `grace`/],
+  "too many windows per record": [() => hopping("1d", 1, { grace: 0 }), /10000 times the advance/],
+  "a duration without a unit": [() => session("5", { grace: 0 }), /"5" is not a duration/],
   "a retention below size and grace": [
     (app) =>
       app

@@ -179,11 +179,14 @@ test("a cache sends the last update of each key, at a flush or when it is full",
 test("stores with a retention stay small while the stream time advances", () => {
   const app = topology()
   const stream = app.stream(input)
-  stream.groupByKey().windowedBy(tumbling(10)).count()
+  stream
+    .groupByKey()
+    .windowedBy(tumbling(10, { grace: 0 }))
+    .count()
   stream.outerJoin(
     stream.filter(() => false),
     () => "",
-    { within: 10 },
+    { within: 10, grace: 0 },
   )
   stream.deduplicate(10)
   stream.mapValues((value, _, { timestamp }) => (timestamp % 2 ? null : value)).toTable({ versioned: 10 })
@@ -197,7 +200,7 @@ test("an outer join whose sides wait for different times reads each held record 
   const app = topology()
   app
     .stream(input)
-    .outerJoin(app.stream(rows), () => "", { before: 0, after: 5000, name: "pairs" })
+    .outerJoin(app.stream(rows), () => "", { before: 0, after: 5000, grace: 0, name: "pairs" })
     .to(output)
   const { add, stores, process, values } = taskOf(app)
   const held = stores.get("pairs-outer-shared-join-store")!
@@ -223,7 +226,11 @@ for (const [emit, retention, windows] of [
   test(`a join of cached windowed tables that emit ${emit} has a result for each window of a backlog`, () => {
     const app = topology()
     const counts = (source: typeof input) =>
-      app.stream(source).groupByKey().windowedBy(tumbling(10, { emit })).count({ retention })
+      app
+        .stream(source)
+        .groupByKey()
+        .windowedBy(tumbling(10, { grace: 0, emit }))
+        .count({ retention })
     counts(input)
       .join(counts(rows), (left, right) => `${left}/${right}`)
       .toStream()
@@ -364,7 +371,7 @@ test("a record with a negative time or a time far in the future closes no window
   const count = (stream: Texts) =>
     stream
       .groupByKey()
-      .windowedBy(tumbling(10))
+      .windowedBy(tumbling(10, { grace: 0 }))
       .count()
       .toStream()
       .map((value, { key }) => ({ key, value: String(value) })) as Texts
@@ -452,7 +459,7 @@ test("with an idle timeout, a final result is sent without a later record", asyn
   const final = (stream: Texts) =>
     stream
       .groupByKey()
-      .windowedBy(tumbling(1000, { emit: "final" }))
+      .windowedBy(tumbling(1000, { grace: 0, emit: "final" }))
       .count()
       .toStream()
       .map((value, { key }) => ({ key, value: String(value) })) as Texts
@@ -556,7 +563,7 @@ test("no final result is sent again after a restart, also with many operators th
   const grouped = app.stream(input).groupByKey()
   for (let index = 0; index < 100; index++)
     grouped
-      .windowedBy(tumbling(10, { emit: "final" }))
+      .windowedBy(tumbling(10, { grace: 0, emit: "final" }))
       .count({ retention: "1h", store: `${"long-".repeat(20)}${index}` })
       .toStream()
       .map((_, { key }) => ({ key, value: "" }))

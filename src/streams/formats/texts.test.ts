@@ -17,7 +17,7 @@ const last: Keep = (values, options) => values.toTable(options).to(out)
 const windowSum: Keep = (values, options) =>
   values
     .groupByKey()
-    .windowedBy(tumbling("1000d"))
+    .windowedBy(tumbling("1000d", { grace: 0 }))
     .reduce(add, options)
     .toStream()
     .selectKey(() => "k")

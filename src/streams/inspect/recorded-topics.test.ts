@@ -25,9 +25,16 @@ async function unrecorded(t: AppWorld): Promise<readonly string[]> {
 function withEachKindOfTopic(): Topology {
   const built = topology()
   const lines = built.stream(texts("lines"))
-  lines.groupBy(String).windowedBy(tumbling("1h")).count().suppress("close")
-  lines.groupByKey().windowedBy(session("1h")).count()
-  lines.outerJoin(built.stream(texts("others")), String, { within: "1h" })
+  lines
+    .groupBy(String)
+    .windowedBy(tumbling("1h", { grace: 0 }))
+    .count()
+    .suppress("close")
+  lines
+    .groupByKey()
+    .windowedBy(session("1h", { grace: 0 }))
+    .count()
+  lines.outerJoin(built.stream(texts("others")), String, { within: "1h", grace: 0 })
   lines.deduplicate("1h")
   lines.debounce("1h")
   lines.process(() => ({ process() {} }), { stores: [keyValueStore("own", { key: string, value: string })] })

@@ -15,7 +15,7 @@ test("metrics count records, late ones, lag, state and commits, and the text for
       .stream(texts("lines"))
       .filter(() => true, { name: "keep" })
       .groupByKey()
-      .windowedBy(tumbling(1000))
+      .windowedBy(tumbling(1000, { grace: 0 }))
       .count({ name: "count" })
     const { app } = await t.start("a", built, { stateDir: "/state" })
     const key = "k".repeat(10_000)

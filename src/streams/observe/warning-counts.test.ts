@@ -9,7 +9,7 @@ test("records without a key and late records cause one warning each, with the re
     app
       .stream(topic("lines", { key: string, value: string }))
       .groupByKey()
-      .windowedBy(tumbling(10))
+      .windowedBy(tumbling(10, { grace: 0 }))
       .count({ name: "count" })
     const { warnings } = await t.start("a", app)
     const records = [

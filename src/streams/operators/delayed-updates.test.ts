@@ -7,7 +7,12 @@ const output = topic("out", { key: string, value: string })
 
 test("suppress sends a sliding window once, with the records of its last millisecond", async () => {
   const app = topology()
-  const counts = app.stream(input).groupByKey().windowedBy(sliding(10)).count().suppress("close")
+  const counts = app
+    .stream(input)
+    .groupByKey()
+    .windowedBy(sliding(10, { grace: 0 }))
+    .count()
+    .suppress("close")
   counts
     .toStream()
     .map((count, { end }) => ({ key: "k", value: `${end}: ${count}` }))
@@ -31,7 +36,14 @@ for (const owner of ["application", "operator"])
 
 const rows = topic("rows", { key: string, value: string })
 const buffers: Record<string, (app: ReturnType<typeof topology>) => { peek(action: () => void): unknown }> = {
-  suppress: (app) => app.stream(input).groupByKey().windowedBy(tumbling(10)).count().suppress("close").toStream(),
+  suppress: (app) =>
+    app
+      .stream(input)
+      .groupByKey()
+      .windowedBy(tumbling(10, { grace: 0 }))
+      .count()
+      .suppress("close")
+      .toStream(),
   debounce: (app) => app.stream(input).debounce(10, { clock: "stream" }),
   "a join with grace": (app) => app.stream(input).leftJoin(app.table(rows, { versioned: 100 }), String, { grace: 10 }),
 }

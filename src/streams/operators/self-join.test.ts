@@ -63,7 +63,7 @@ test("a final result counts once behind a self-join", async () => {
   const counts = app
     .stream(input)
     .groupByKey()
-    .windowedBy(tumbling(10, { emit: "final" }))
+    .windowedBy(tumbling(10, { grace: 0, emit: "final" }))
     .count()
   writeTotal(counts.join(counts, joiner))
   const driver = testTopology(app)

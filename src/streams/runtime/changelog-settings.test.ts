@@ -31,7 +31,11 @@ test("a retention in topicConfigs is raised, and never lowered", () =>
     ] as const) {
       const built = topology()
       const topicConfigs = { "retention.ms": String(days * dayMs) }
-      built.stream(texts("lines")).groupByKey().windowedBy(tumbling("1d")).count({ store: "totals", topicConfigs })
+      built
+        .stream(texts("lines"))
+        .groupByKey()
+        .windowedBy(tumbling("1d", { grace: 0 }))
+        .count({ store: "totals", topicConfigs })
       assert.equal(await settingAfter(t, built, "retention.ms"), expected * dayMs)
     }
   }))

@@ -12,7 +12,7 @@ import { type AppWorld, inAppWorld } from "./fixtures/app-world.js"
 const hourMs = 3_600_000
 const pages = ["a", "b", "c", "d", "e"]
 const texts = (name: string) => topic(name, { key: string, value: string })
-const final = { emit: "final" } as const
+const final = { grace: 0, emit: "final" } as const
 /** The last partition stays empty. */
 const topics = { visits: 5, results: 1 }
 const settings = { "log.retention.check.interval.ms": String(hourMs) }
@@ -47,7 +47,14 @@ function allKinds(call: () => Promise<void>): Topology {
   const grouped = byPage.groupByKey()
   const hours = grouped.windowedBy(tumbling("1h", final)).count().toStream()
   write("tumbling", hours)
-  write("hopping", grouped.windowedBy(hopping("2h", "1h")).count().suppress("close").toStream())
+  write(
+    "hopping",
+    grouped
+      .windowedBy(hopping("2h", "1h", { grace: 0 }))
+      .count()
+      .suppress("close")
+      .toStream(),
+  )
   write("session", grouped.windowedBy(session("1h", final)).count().toStream())
   write("sliding", grouped.windowedBy(sliding("1h", final)).count().toStream())
   const regrouped = hours.dropNullValues().groupBy(() => "all", { name: "all" })
@@ -60,7 +67,7 @@ function allKinds(call: () => Promise<void>): Topology {
   )
   const ofParity = (rest: number) => byPage.filter((time) => Number(time) % 2 === rest)
   ofParity(0)
-    .leftJoin(ofParity(1), (even, odd) => `${odd} ${even}`, { name: "pairs", within: "30m" })
+    .leftJoin(ofParity(1), (even, odd) => `${odd} ${even}`, { name: "pairs", within: "30m", grace: 0 })
     .map((pair) => ({ key: `pair ${pair}`, value: "1" }))
     .to(texts("results"))
   return app
@@ -122,7 +129,7 @@ function hourly(emit: { readonly emit?: "final" } = {}): Topology {
     "hour",
     visits
       .groupBy((page) => page)
-      .windowedBy(tumbling("1h", emit))
+      .windowedBy(tumbling("1h", { grace: 0, ...emit }))
       .count()
       .toStream(),
   )
@@ -177,7 +184,7 @@ test("a partition that is far ahead pauses until the slowest one has caught up",
       .filter(() => false)
     none
       .groupBy(() => "all")
-      .windowedBy(tumbling("1h"))
+      .windowedBy(tumbling("1h", { grace: 0 }))
       .count()
     await t.start("a", app)
     await t.until("all are processed", () => order.length === 70_000)
@@ -211,7 +218,7 @@ test("results that a slow task still holds are not late behind the next repartit
       closed
         .toStream()
         .groupBy(() => "all")
-        .windowedBy(tumbling("1h"))
+        .windowedBy(tumbling("1h", { grace: 0 }))
         .count()
         .toStream(),
     )
@@ -229,7 +236,7 @@ if (isLong)
         "hour",
         visits
           .groupBy(() => "all")
-          .windowedBy(tumbling("1h"))
+          .windowedBy(tumbling("1h", { grace: 0 }))
           .count()
           .toStream(),
       )
@@ -265,7 +272,14 @@ test("maxRecords of suppress does not count windows that only wait for other tas
       .stream(texts("visits"))
       .dropNullValues()
       .groupBy((page) => page)
-    write("hour", grouped.windowedBy(tumbling("1h")).count().suppress("close", { maxRecords: 3 }).toStream())
+    write(
+      "hour",
+      grouped
+        .windowedBy(tumbling("1h", { grace: 0 }))
+        .count()
+        .suppress("close", { maxRecords: 3 })
+        .toStream(),
+    )
     const instance = await t.start("a", app)
     await t.until("the old windows are closed", async () => (await total(t)) === 99)
     await send((at) => ({ value: String(at), timestamp: nowMs }))

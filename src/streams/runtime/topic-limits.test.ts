@@ -91,7 +91,13 @@ for (const kind of ["table", "session"])
       const join = (a: string, b: string): string => a + b
       const length = (all: string | null) => ({ key: "k", value: String(all?.length) })
       if (kind === "table") grouped.reduce(join).toStream().map(length).to(texts("copies"))
-      else grouped.windowedBy(session("1h")).reduce(join).toStream().map(length).to(texts("copies"))
+      else
+        grouped
+          .windowedBy(session("1h", { grace: 0 }))
+          .reduce(join)
+          .toStream()
+          .map(length)
+          .to(texts("copies"))
       for (const size of [600_000, 600_000, 1]) await t.send(line("x".repeat(size)))
       await assert.rejects(t.create("a", app).app.run(), { message: /write .* offset 1 of lines-0.*the key "k"/ })
       await t.start("a", app, { onError: "skip" })

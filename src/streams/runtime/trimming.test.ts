@@ -19,9 +19,15 @@ test("changelogs of windows, sessions and joins keep a day more than their store
   inAppWorld(story, async (t) => {
     const built = topology()
     const lines = built.stream(texts("lines"))
-    lines.groupByKey().windowedBy(tumbling("1h")).count({ store: "windows" })
-    lines.groupByKey().windowedBy(session("1h")).count({ store: "sessions" })
-    lines.join(built.stream(texts("right")), (left) => left, { within: "1h" })
+    lines
+      .groupByKey()
+      .windowedBy(tumbling("1h", { grace: 0 }))
+      .count({ store: "windows" })
+    lines
+      .groupByKey()
+      .windowedBy(session("1h", { grace: 0 }))
+      .count({ store: "sessions" })
+    lines.join(built.stream(texts("right")), (left) => left, { within: "1h", grace: 0 })
     await t.start("a", built)
     for (const topic of ["lines", "right"]) await send(t, topic, [1, 2, 3, 4, 5])
     await t.broker.passTime(35_000)
