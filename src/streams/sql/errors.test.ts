@@ -93,8 +93,8 @@ test("length and depth have limits, and the message stays short", () => {
 test("a text without one of its words is accepted or gives a SqlError", () => {
   const words = `CREATE TABLE u ( id STRING PRIMARY KEY , a STRUCT < b ARRAY < INT > > ) WITH ( KAFKA_TOPIC = 'u' ) ;
     CREATE TABLE c AS SELECT v . page , TOPK ( a -> b [ 1 ] , 2 ) , CASE WHEN COUNT ( * ) IN ( 1 ) THEN CAST ( 1 AS INT ) END
-    FROM v LEFT JOIN u ON v . id = u . id WINDOW HOPPING ( SIZE 2 DAYS , ADVANCE BY 1 DAY ) WHERE x NOT LIKE 'a'
-    GROUP BY v . page HAVING SUM ( n ) BETWEEN 1 AND 2 EMIT FINAL`.split(/\s+/)
+    FROM v LEFT JOIN u ON v . id = u . id WINDOW HOPPING ( SIZE 2 DAYS , ADVANCE BY 1 DAY , GRACE PERIOD 1 SECOND )
+    WHERE x NOT LIKE 'a' GROUP BY v . page HAVING SUM ( n ) BETWEEN 1 AND 2 EMIT FINAL`.split(/\s+/)
   sql(words.join(" ")).describe()
   for (const index of words.keys())
     for (const kept of [words.toSpliced(index, 1), words.slice(0, index)])

@@ -109,7 +109,8 @@ class Compiler implements Program {
     const keepsSchemas = hasDoubleLiterals || earlier?.isTable || saved?.text === statement.query
     const context = this.#context(safeName(name.name), keepsSchemas ? saved?.sources : undefined)
     const { registry, schemas, onWarning } = this.surroundings
-    const query = writtenQuery(statement, { ...context, hasDoubleLiterals }, registry !== undefined)
+    const isContinued = saved !== undefined
+    const query = writtenQuery(statement, { ...context, hasDoubleLiterals, isContinued }, registry !== undefined)
     if (query.schemas.length > 0 && registry === undefined)
       throw unsupported(name, "a result with a schema without ottla query --schema", "Use JSON")
     if (query.sources.some((source) => source.schemas === undefined && schemas?.get(source.topic)?.value))

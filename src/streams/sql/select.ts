@@ -25,6 +25,7 @@ import { hasTableCall, TableCalls } from "./table-functions.js"
 import type { Token } from "./tokens.js"
 import type { Column } from "./types.js"
 import { fieldOf, isFields, type Value } from "./values.js"
+import { type QueryKind, withGrace } from "./windows.js"
 
 export interface ResultColumn extends Compiled, Column {
   /** The column of the key that it shows. */
@@ -44,11 +45,9 @@ export interface Selection {
   readonly scope: Scope
 }
 
-export interface SelectContext extends ScopeOptions {
+export interface SelectContext extends Omit<ScopeOptions, "isWritten">, QueryKind {
   /** The start of the names of operators, stores and internal topics. */
   readonly name: string
-  /** The result is written to a topic. */
-  readonly isWritten: boolean
   /** The result has a schema that allows no further fields. */
   readonly isClosed?: boolean | undefined
   definitionOf(name: Token): Definition
@@ -209,16 +208,16 @@ function exploded({ relation, items, scope }: Selection, calls: TableCalls): Sel
 }
 
 /** Errors: SqlError. */
-export function compileSelect(select: Select, context: SelectContext): Selection {
+export function compileSelect(parsed: Select, context: SelectContext): Selection {
+  const select = withGrace(parsed, context)
   const { name, isWritten, definitionOf } = context
-  const { joins, where, groupBy, partitionBy, having, window, emit } = select
+  const { joins, where, groupBy, partitionBy, having, window } = select
   const isGrouped =
     groupBy.length > 0 || select.items.some((item) => "expression" in item && hasAggregate(item.expression))
   if (!isGrouped && (window ?? having)) throw new SqlError((window ?? having)!.at, "this needs GROUP BY")
   if (isGrouped && partitionBy.length > 0) throw new SqlError(partitionBy[0]!.at, "an aggregate needs GROUP BY")
   if (isGrouped && isWritten && groupBy.length === 0)
     throw new SqlError(select.at, "a table needs a key. Add GROUP BY, for example GROUP BY 1")
-  if (emit?.name === "FINAL" && window === undefined) throw new SqlError(emit, "EMIT FINAL needs a WINDOW")
 
   const scope = new Scope(context)
   const explodes = select.items.some((item) => "expression" in item && hasTableCall(item.expression))
