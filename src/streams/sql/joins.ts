@@ -10,7 +10,7 @@ import type { Scope, Source, Term } from "./scope.js"
 import { binaryCodec, innerKey, type Key, type Rows, type RowStream, type Sources } from "./sources.js"
 import type { Expression, Join } from "./syntax.js"
 import { commonType, isKnown, isNumeric } from "./types.js"
-import { defaultGraceMs } from "./windows.js"
+import { defaultGraceMs, joinUntilTheEnd, untilTheEnd } from "./windows.js"
 
 interface Side {
   readonly relation: Relation
@@ -137,6 +137,7 @@ export function joined(
     if (b.table === undefined) {
       const streams = [keyed(a, left, key), keyed(b, right, key)]
       const { before, after, grace } = within!
+      if (grace === untilTheEnd) return { stream: joinUntilTheEnd(join, streams, joiner, options) }
       if (grace === undefined) return { stream: joinEagerly(join, name, streams, joiner, options) }
       if (kind === "rightJoin")
         return {

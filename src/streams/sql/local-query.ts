@@ -18,6 +18,7 @@ import { MemoryStore } from "../state/memory-store.js"
 import { jsonText } from "./json.js"
 import type { ShownQuery, SqlRow } from "./queries.js"
 import { type SchemaAccess, Sources } from "./sources.js"
+import { endRecordsOf, futureMsMaxOf } from "./windows.js"
 
 export interface LocalOptions {
   readonly onError: ErrorPolicy
@@ -30,8 +31,6 @@ export interface LocalOptions {
   readonly limited?: (<T>(work: () => T) => T) | undefined
 }
 
-/** As for applications. A record that is further ahead of the clock would close all windows. */
-const futureMsMax = 3_600_000
 const decodeTimeoutMs = 30_000
 /** An estimate of the memory of a row, in addition to twice the length of its JSON. */
 const rowOverheadBytes = 200
@@ -44,6 +43,7 @@ export class LocalQuery {
   readonly #tasks = new Map<string, Task>()
   readonly #stores = new Map<string, MemoryStore>()
   readonly #timeDecoders: ReadonlyMap<string, RecordDecoder>
+  readonly #ends: readonly ConsumerRecord[]
   readonly #counts = new OperatorCounts()
   /** The present rows of a pull query whose result is a table. */
   readonly #table: Map<string, { readonly row: SqlRow; readonly bytes: number }> | undefined
@@ -62,7 +62,8 @@ export class LocalQuery {
     private readonly options: LocalOptions,
   ) {
     const { clock, timers } = env
-    const { emit, limit, window, joins } = query.select
+    const { emit, limit } = query.select
+    this.#ends = endRecordsOf(query.select)
     this.#left = Number(limit?.text ?? Number.POSITIVE_INFINITY)
     this.#table = emit === undefined && query.isTable ? new Map() : undefined
     const topology = new Topology()
@@ -91,7 +92,7 @@ export class LocalQuery {
       deadLetterTopic: undefined,
       functionTimeoutMs: decodeTimeoutMs,
       idleTimeoutMs: undefined,
-      futureMsMax: window || joins.some(({ within }) => within) ? futureMsMax : Number.POSITIVE_INFINITY,
+      futureMsMax: futureMsMaxOf(query.select),
     }
     const plan = topology.plan("query")
     for (const subtopology of plan.subtopologies) {
@@ -138,7 +139,7 @@ export class LocalQuery {
   /** Returns the new rows. Errors: StreamsError. */
   async process(records: readonly ConsumerRecord[]): Promise<SqlRow[]> {
     const { limited } = this.options
-    const turns = this.#turns(records)
+    const turns = this.#turns(records, this.options.spill)
     const next = (): IteratorResult<Promise<unknown>> =>
       limited && records.length > 0 ? limited(() => turns.next()) : turns.next()
     for (let turn = next(); !turn.done; turn = next()) await turn.value
@@ -148,9 +149,8 @@ export class LocalQuery {
   }
 
   /** Yields what it must wait for. */
-  *#turns(records: readonly ConsumerRecord[]): Generator<Promise<unknown>> {
+  *#turns(records: readonly ConsumerRecord[], spill?: LocalOptions["spill"]): Generator<Promise<unknown>> {
     const { clock, timers } = this.env
-    const { spill } = this.options
     let turnMs = clock.monotonicMs()
     for (const source of records) {
       if (this.isComplete) break
@@ -189,8 +189,15 @@ export class LocalQuery {
     return this.#rows.splice(0)
   }
 
-  /** Returns the rows of a pull query whose result is a table. */
+  /** Returns the rows that a pull query has only at its end: a table, or records without a partner. */
   finish(): SqlRow[] {
-    return [...(this.#table?.values() ?? [])].slice(0, this.#left).map(({ row }) => row)
+    if (this.#ends.length > 0) {
+      // Only `spill` and the codecs of sources wait, so one turn does all the work.
+      const { limited = (work) => work() } = this.options
+      if (!limited(() => this.#turns(this.#ends).next()).done) throw new Error("the end of a join cannot wait")
+      this.#checkMemory()
+    }
+    if (this.#table === undefined) return this.#takeRows()
+    return [...this.#table.values()].slice(0, this.#left).map(({ row }) => row)
   }
 }
