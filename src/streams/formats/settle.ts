@@ -23,6 +23,7 @@ import {
 } from "./formats.js"
 import { checkJoinedKeys } from "./joined-keys.js"
 import { refuseNewStores } from "./new-stores.js"
+import { checkPlacedKeys } from "./placed-keys.js"
 import { type Place, placesOf } from "./places.js"
 import { isJsonText, likelyFormats, misfit } from "./samples.js"
 import { type Format, jsonOrStrings, type Opened, type StoredCodec, type StoredPart } from "./stored-codec.js"
@@ -123,6 +124,7 @@ function registryFailed(error: unknown): never {
 
 /** `user` relies on the formats until `releaseFormats`. Errors: StreamsError; TopologyError; those of the client. */
 export async function settleFormats(run: EarlierRun, plan: Plan, user: object): Promise<void> {
+  await checkPlacedKeys(run, plan)
   const places = placesOf(plan)
   // Such stores begin empty at each start.
   if (places.every(({ kind }) => kind === "local" && run.settings.state.directory === undefined))
