@@ -183,7 +183,7 @@ test("a second process starts with a warning if the first one has passed the che
     const held = deferred()
     const waiting = built((app) => {
       app.stream(a).groupByKey().count()
-      app.stream(a).forEach(() => held.promise)
+      app.stream(a).mapValues(() => held.promise)
     })
     const first = await t.start("one", waiting)
     await t.shared([first], partitions)
