@@ -123,7 +123,7 @@ class Compiler implements Program {
     const context = this.#context(safeName(name.name), keepsSchemas ? saved?.sources : undefined, version ?? 1)
     const query = writtenQuery(
       statement,
-      { ...context, hasDoubleLiterals },
+      { ...context, hasDoubleLiterals, isContinued: saved !== undefined },
       registry !== undefined,
       version,
       insert?.target,
