@@ -26,6 +26,7 @@ const corrections: Record<string, Record<number, Shown[]>> = {
     3: [out("a", 1, 24, 21, 31), out("b", 1, 36, 26, 36)],
   },
   "stream-outer-join-sent-late": { 5: [out("b", "null+R8", 8)], 6: [out("c", "L9+null", 9), out("d", "L12+null", 12)] },
+  "stream-left-join-grace-late": { 1: [] },
   "table-self-join-delete": { 1: [out("a", null, 2)] },
 }
 

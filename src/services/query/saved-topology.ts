@@ -12,7 +12,7 @@ export interface SavedSurroundings {
 }
 
 /**
- * A query repartitions its sources before a join or a grouping, because producers place keys differently. Its stores
+ * A query repartitions its sources before a join, a grouping or a table, because producers place keys differently. Its stores
  * then have other names. So the changelogs show whether the state of a query lies where the sources have its keys: as
  * with one partition, and in queries of 0.6. Such state can only continue there.
  */
@@ -34,7 +34,9 @@ export function savedTopology(
   }
   const { select, sources } = query
   const plain = build(false)
-  if (select.joins.length === 0 && select.groupBy.length === 0) return plain.topology
+  // Even a copy of a table must find the last record of a key. In 0.6 it had no store that would show its placement.
+  const copiesTable = sources[0]!.isTable && query.definition.version === 3
+  if (select.joins.length === 0 && select.groupBy.length === 0 && !copiesTable) return plain.topology
   const placing = build(true)
   const isNeeded =
     placing.repartitions > plain.repartitions && sources.some(({ topic }) => topics.get(topic)?.partitions !== 1)

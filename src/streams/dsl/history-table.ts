@@ -35,7 +35,7 @@ export function tableWithHistory(
     keepsHistory: history.keepsRows,
     closesAfterMs: undefined,
     store: rows,
-    sendOld: () => (output.sendsOld = true),
+    sendOld: (force) => (output.sendsOld ||= force),
     view: () =>
       history.keepsRows
         ? { stores: [rows, versions], open: ({ task }) => rowsByTime(task.store(rows), task.store(versions)) }

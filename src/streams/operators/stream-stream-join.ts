@@ -106,7 +106,7 @@ export function joinStreams(step: Step, { left, right, graceMs, held: heldSpec, 
         step.forward(message(key, joined, Math.max(timestamp, partner.time), headers))
       }
       if (isMatched || !side.isKept) return
-      if (timestamp + side.aheadMs < time.value)
+      if (timestamp + side.aheadMs + graceMs < time.value)
         return step.forward(message(key, join(isLeft, value, null, key), timestamp, headers))
       const id = int64(timestamp) + sideByte(isLeft) + keyBytes
       held!.store(held!.idOf(id), appended(held!.get(id), sideByte(isLeft) + valueBytes), timestamp)

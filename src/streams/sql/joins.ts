@@ -74,7 +74,8 @@ function check({ at, kind, within, name, on }: Join, left: Side, right: Side): v
 
 function keyed(rows: Rows, { relation, term, isKey }: Side, layout: Layout): RowStream {
   const { stream } = rows as { stream: RowStream }
-  return isKey && hasSameBytes(relation.key, layout) ? stream : stream.selectKey<Key | null>(keyOfTerm(layout, term))
+  const keepsKey = isKey && hasSameBytes(relation.key, layout) && !relation.optionalIds?.includes(term.id)
+  return keepsKey ? stream : stream.selectKey<Key | null>(keyOfTerm(layout, term))
 }
 
 /** Without GRACE PERIOD, ksqlDB sends a record without a partner at once. A partner can still follow. */
@@ -124,6 +125,14 @@ export function joined(
   const model = one.isTable ? one.key : other.isTable ? other.key : keyLayout(one.key.format, [{ name: keyName, type }])
   const key = isByForeignKey ? one.key : { ...model, columns: [{ name: keyName, type: model.columns[0]!.type }] }
 
+  const optionalIds = [
+    ...(keepsLeft(kind) ? [right.term.id] : []),
+    ...(keepsRight(kind) ? ids.filter((id) => id !== right.term.id && id !== "0.0") : (one.optionalIds ?? [])),
+  ]
+  /** A row of a table keeps its key if the joined column is NULL, but then has no partner. */
+  const lacksKey = (row: Row | null): boolean => row !== null && left.term.run(row) === null
+  const mayLackKey = one.isTable && left.isKey && one.optionalIds?.includes(left.term.id) === true
+
   const none: Row = Array.from({ length: source.index }, () => null)
   const joiner: Joiner = (a, b) => [
     isByForeignKey ? a![0]! : [a === null ? right.term.run(b!) : left.term.run(a)],
@@ -158,8 +167,18 @@ export function joined(
           .toStream()
           .selectKey<Key | null>((_, each) => joinedKey(innerKey(each), other.key, one.key))
           .toTable({ ...options, name: `${name}-right` })
-    if (kind === "rightJoin") return { table: table.leftJoin(a.table, exchanged, options) }
-    return { table: a.table[method](table, joiner, options) }
+    const rows = mayLackKey && !keepsLeft(kind) ? a.table.filter((row) => !lacksKey(row)) : a.table
+    if (kind === "rightJoin") return { table: table.leftJoin(rows, exchanged, options) }
+    const checked: Joiner = mayLackKey ? (row, partner) => joiner(row, lacksKey(row) ? null : partner) : joiner
+    return { table: rows[method](table, checked, options) }
   }
-  return { isTable: one.isTable, key, keyIds: isByForeignKey ? one.keyIds : [ids], window: undefined, build }
+  const keys = isByForeignKey ? one : { keyIds: [ids], optionalIds }
+  return {
+    isTable: one.isTable,
+    key,
+    keyIds: keys.keyIds,
+    optionalIds: keys.optionalIds ?? [],
+    window: undefined,
+    build,
+  }
 }

@@ -27,6 +27,8 @@ export interface Relation {
   readonly key: Layout
   /** For each column of the key, the ids of the expressions that have its value, with the preferred one first. */
   readonly keyIds: readonly (readonly string[])[]
+  /** Those of `keyIds` that are NULL in the rows of an outer join that have no partner. */
+  readonly optionalIds?: readonly string[]
   readonly window: Definition["window"]
   /** Adds the nodes to a topology. */
   build(sources: Sources): Rows
