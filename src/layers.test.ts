@@ -189,6 +189,7 @@ const exceptions: readonly { path: string; names: readonly string[]; reason: str
     names: ["node: modules", "new Date()", "performance.now", "process", "timers"],
     reason: "the program runs other programs for a time, and stores their results",
   },
+  { path: "../verify/sql-answers/main.ts", names: ["process"], reason: "the program takes its seeds as arguments" },
   {
     path: "../verify/golden/main.ts",
     names: ["node: modules", "performance.now", "process"],

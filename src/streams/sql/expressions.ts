@@ -7,7 +7,7 @@
 import { aggregateFunctions } from "./aggregates.js"
 import { boundedMap } from "./budget.js"
 import { canonical, compare } from "./comparisons.js"
-import { converted, textOf } from "./conversions.js"
+import { booleanOf, converted, textOf } from "./conversions.js"
 import { advice, type Place, SqlError, unsupported } from "./errors.js"
 import { argumentOf, scalarFunctions } from "./functions.js"
 import { checkCharacters, type ScalarFunction } from "./functions/scalar.js"
@@ -60,7 +60,9 @@ const needBoolean = (expression: Expression, compiled: Compiled): void =>
 export const needNumber = (expression: Expression, compiled: Compiled): void =>
   need(expression, compiled, "a number", isNumeric)
 
-const truth = (value: Value): boolean | null => (typeof value === "boolean" ? value : null)
+/** An undeclared key is a text, also if a query has written a boolean to it. Errors: NeedsCast. */
+const truth = (value: Value): boolean | null =>
+  typeof value === "boolean" || value === null ? value : (booleanOf(value) ?? refuse(value, "TRUE or FALSE"))
 
 function bounded(value: Value | undefined): Value {
   if (typeof value === "number") return Number.isFinite(value) ? value : null
@@ -285,7 +287,7 @@ const operations: Readonly<Record<string, Operation>> = {
     return choice(
       { type: types.boolean, run: () => true },
       args,
-      args.map(() => compare),
+      args.map(() => (_, value) => (truth(value) ? 0 : 1)),
     )
   },
   "CASE OF": (all, expression) => {
@@ -499,5 +501,5 @@ export function compile(expression: Expression, resolver: Resolver): Compiled {
 export function condition(expression: Expression, resolver: Resolver): (row: Row) => boolean {
   const compiled = compile(expression, resolver)
   needBoolean(expression, compiled)
-  return (row) => compiled.run(row) === true
+  return (row) => truth(compiled.run(row)) === true
 }

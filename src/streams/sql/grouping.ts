@@ -13,6 +13,7 @@ import type { Scope, Term } from "./scope.js"
 import { binaryCodec, boundsOf, innerKey, type Key, type Rows, type Sources } from "./sources.js"
 import type { Expression, Select } from "./syntax.js"
 import { isKnown, itemOf, structOf, types } from "./types.js"
+import { isUndeclared, neededNumber } from "./undeclared.js"
 import type { Value } from "./values.js"
 import { windowsOf } from "./windows.js"
 
@@ -118,7 +119,14 @@ export class Grouping implements Resolver {
       if (takesItems && isKnown(input.type) && input.type.kind !== "ARRAY")
         throw new SqlError(at, `expected ${at.name}(array)`)
       if (needsNumbers) needNumber(each, takesItems ? { ...input, type: itemOf(input.type) } : input)
-      return input
+      if (!needsNumbers || takesItems || !isUndeclared(input.type)) return input
+      // The record fails before the repartition topic. There the error names it, and WHERE can leave it out.
+      const run = (row: Row): Value => {
+        const value = input.run(row)
+        if (value !== null && typeof value !== "number") neededNumber(value)
+        return value
+      }
+      return { ...input, run }
     })
     const argument = asOneArgument(inputs)
     const created = create(argument.type, count, !literals.includes(false), columnCount)

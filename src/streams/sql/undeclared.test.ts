@@ -164,3 +164,17 @@ test("a declared STRING is a text in aggregates", async () => {
   const declared = "CREATE STREAM t (x STRING);"
   assert.equal(await aggregated("MAX(x), TOPK(x, 1)", inputsOf(["9.99", "100.00"]), declared), '["9.99",["9.99"]]')
 })
+
+test("an undeclared text that is a boolean counts as one, and another value fails as a condition", async () => {
+  const inputs: Input[] = [
+    ["t", "true", { n: 1 }],
+    ["t", "false", { n: 2 }],
+  ]
+  assert.deepEqual(await rowsOf("SELECT n, NOT ROWKEY FROM t WHERE ROWKEY EMIT CHANGES", inputs), [[1, false]])
+  await assert.rejects(rowsOf("SELECT n FROM t WHERE n EMIT CHANGES", inputs), /1 is not TRUE or FALSE, so use CAST/)
+})
+
+test("a value that a sum cannot take fails as a record of the source, and not of a repartition topic", async () => {
+  const inputs: Input[] = [["t", null, { kind: "a", net: "1,5" }]]
+  await assert.rejects(rowsOf("SELECT kind, SUM(net) FROM t GROUP BY kind EMIT CHANGES", inputs), / of t-0\b/)
+})
