@@ -1,8 +1,10 @@
 /** Gives the topic of a CREATE the partitions, the replicas and the retention that the statement asks for. */
 import { SqlError } from "../../streams/sql/errors.js"
 import type { Created } from "../../streams/sql/program.js"
+import type { SchemaAccess } from "../../streams/sql/sources.js"
 import type { QuerySession } from "./contract.js"
 import { createTopic } from "./catalog.js"
+import { resultRetention } from "./result-retention.js"
 
 export interface KnownTopic {
   readonly topicId: string
@@ -25,17 +27,13 @@ async function raiseRetention({ admin, say }: QuerySession, name: string, ms: nu
   else say(`note: you may not configure the topic ${name}. For RETENTION, its retention.ms must be at least ${ms}`)
 }
 
-/** As in ksqlDB, a result is kept at least as long as its source. Otherwise old windows would be deleted at once. */
-async function newRetention({ admin }: QuerySession, source: string, ms: number): Promise<string> {
-  const [described] = await admin.describeConfigs([{ type: "topic", name: source, keys: ["retention.ms"] }])
-  return String(Math.max(ms, described!.error === undefined ? Number(described!.configs[0]?.value ?? 0) : 0))
-}
-
 /** Adds a new topic to `known`. Errors: SqlError; those of the admin client. */
 export async function prepareTopic(
   session: QuerySession,
   created: Created,
   known: Map<string, KnownTopic>,
+  access: SchemaAccess,
+  signal: AbortSignal,
 ): Promise<KnownTopic> {
   const { statement, definition, query, replicas: replicationFactor } = created
   const { topic: name, isTable, window } = definition
@@ -55,9 +53,12 @@ export async function prepareTopic(
   const partitions = created.partitions ?? known.get(source!)!.partitions
   const configs: Record<string, string> = {}
   if (isTable) configs["cleanup.policy"] = window === undefined ? "compact" : "compact,delete"
-  if (retentionMs !== undefined) configs["retention.ms"] = await newRetention(session, source!, retentionMs)
+  const expires = query !== undefined && configs["cleanup.policy"] !== "compact"
+  const keptMs = expires ? await resultRetention(session, query.sources, retentionMs, access, signal) : undefined
+  if (keptMs !== undefined) configs["retention.ms"] = String(keptMs)
   const topicId = await createTopic(session, { name, partitions, replicationFactor, configs })
   known.set(name, { topicId, partitions, replicationFactor })
-  session.say(`topic ${name} was created: ${partitions} partition${partitions === 1 ? "" : "s"}`)
+  const retention = keptMs === undefined ? "" : `, retention.ms=${keptMs}`
+  session.say(`topic ${name} was created: ${partitions} partition${partitions === 1 ? "" : "s"}${retention}`)
   return known.get(name)!
 }
