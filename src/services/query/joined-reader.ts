@@ -1,5 +1,6 @@
 /** Reads the sources of a push query that joins streams with tables, in the order in which a saved query does. */
 import type { Position } from "../../client/admin/positions.js"
+import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { Writer } from "../../streams/plan/graph.js"
 import { Arrivals } from "../../streams/runtime/arrivals.js"
 import type { LocalQuery } from "../../streams/sql/local-query.js"
@@ -8,6 +9,8 @@ import { type Batch, mergedRecords } from "./merged-reader.js"
 
 /** The tables are read at least this often, also while the streams have no records. */
 const idleMsMax = 1000
+/** Somebody watches the rows, and nothing is stored. So the query waits only briefly for a writer that does not run. */
+const absenceMsMax = 5_000
 
 /** By topic: an offset for each partition. */
 type Ends = ReadonlyMap<string, readonly bigint[]>
@@ -18,12 +21,19 @@ export interface JoinedTopics {
   readonly writers: ReadonlyMap<string, Writer>
 }
 
-/** A record of a stream follows all records that the tables had before it, whatever their times are. */
+const crowdedNote =
+  "note: the earlier rows of the table do not fit into memory, so the records are joined in the order of their times. " +
+  "One that is far out of this order can meet a wrong row, or none"
+
+/**
+ * A record of a stream follows all records that the tables had before it, whatever their times are. Only if the history
+ * of a table needs too much memory, it follows as soon as the tables have passed its time.
+ */
 export async function* joinedRecords(
   session: QuerySession,
   { streams, tables, writers }: JoinedTopics,
   signal: AbortSignal,
-  local: Pick<LocalQuery, "timeOf" | "joinedMs">,
+  local: Pick<LocalQuery, "timeOf" | "joinedMs" | "isCrowded">,
 ): AsyncGenerator<Batch> {
   const { env, admin, say } = session
   const { clock } = env
@@ -33,7 +43,7 @@ export async function* joinedRecords(
     say: (line: string) => say(`note: ${line}`),
   }
   const ofStreams = new Arrivals(env, admin, { ...options, writers: new Map() })
-  const ofTables = new Arrivals(env, admin, { ...options, writers })
+  const ofTables = new Arrivals(env, admin, { ...options, writers, absenceMsMax })
   const endsOf = async (arrivals: Arrivals, topics: ReadonlyMap<string, unknown>): Promise<Ends> =>
     new Map(await Promise.all([...topics.keys()].map(async (topic) => [topic, await arrivals.endsOf(topic)] as const)))
   const close = (): void => ofTables.close()
@@ -41,34 +51,53 @@ export async function* joinedRecords(
 
   const rows = mergedRecords(session, tables, true, signal, local.timeOf)
   let table: Batch | undefined
-  /** The records of the streams before `ends` existed at `wallMs`, and the tables have been read for them. */
-  let admitted: { readonly wallMs: number; readonly ends: Ends } | undefined
-  let unjoined: { readonly wallMs: number; readonly ends: Ends } | undefined
+  let tableMs = -1
+  let wasCrowded = false
+
+  /** Reads the tables up to `ends`, and then returns the batch of the streams. */
+  async function* afterTables(batch: Batch, ends: Ends): AsyncGenerator<Batch> {
+    let waiting = batch.records
+    while (!table?.hasReached(ends)) {
+      if (local.isCrowded && waiting.length > 0) {
+        if (!wasCrowded) say(crowdedNote)
+        wasCrowded = true
+        const times = await Promise.all(waiting.map(local.timeOf))
+        const later = times.findIndex((time) => time >= tableMs)
+        const count = later < 0 ? waiting.length : later
+        yield { ...batch, records: waiting.slice(0, count), isAtEnd: false }
+        local.joinedMs = times.slice(Math.min(count, times.length - 1)).reduce((one, other) => Math.min(one, other))
+        waiting = waiting.slice(count)
+      }
+      if (wasCrowded && waiting.length === 0 && !batch.isAtEnd) return
+      if (wasCrowded && waiting.length === 0) local.joinedMs = clock.wallMs()
+      const next = await rows.next()
+      if (next.done) return
+      table = next.value
+      if (table.records.length > 0) tableMs = await local.timeOf(table.records.at(-1)!)
+      yield { ...table, isAtEnd: false }
+    }
+    yield { ...batch, records: waiting }
+  }
+
+  /** The records of the streams before `ends` existed at `wallMs`. They need the tables up to `tableEnds`. */
+  let admitted: { readonly wallMs: number; readonly ends: Ends; readonly tableEnds: Ends } | undefined
+  let unjoined: typeof admitted
   local.joinedMs = -1
   const startMs = clock.wallMs()
   try {
-    let isFirst = true
     for await (const batch of mergedRecords(session, streams, true, signal, local.timeOf)) {
       // The first batch has no records. It tells the caller that the positions are fixed.
-      if (isFirst) yield { ...batch, isAtEnd: false }
-      if (isFirst && batch.isAtEnd) local.joinedMs = startMs
-      isFirst = false
+      if (admitted === undefined) yield { ...batch, isAtEnd: false }
+      if (admitted === undefined && batch.isAtEnd) local.joinedMs = startMs
       const wallMs = clock.wallMs()
-      const isAdmitted =
-        admitted !== undefined &&
-        batch.records.every(({ topic, partition, offset }) => offset < (admitted!.ends.get(topic)![partition] ?? 0n))
-      if (!isAdmitted || (batch.isAtEnd && Math.abs(wallMs - admitted!.wallMs) >= idleMsMax)) {
-        admitted = { wallMs, ends: await endsOf(ofStreams, streams) }
-        unjoined ??= admitted
-        for (const ends = await endsOf(ofTables, tables); !table?.hasReached(ends); ) {
-          const next = await rows.next()
-          if (next.done) return
-          table = next.value
-          yield { ...table, isAtEnd: false }
-        }
-      }
-      yield batch
-      if (unjoined === undefined || !batch.hasReached(unjoined.ends)) continue
+      const isNew = ({ topic, partition, offset }: ConsumerRecord): boolean =>
+        offset >= (admitted!.ends.get(topic)![partition] ?? 0n)
+      if (!admitted || batch.records.some(isNew) || (batch.isAtEnd && Math.abs(wallMs - admitted.wallMs) >= idleMsMax))
+        admitted = { wallMs, ends: await endsOf(ofStreams, streams), tableEnds: await endsOf(ofTables, tables) }
+      unjoined ??= admitted
+      // The tables wait for the first records of a backlog, whose times they may need.
+      if (batch.records.length > 0 || batch.isAtEnd) yield* afterTables(batch, admitted.tableEnds)
+      if (!batch.hasReached(unjoined.ends)) continue
       local.joinedMs = unjoined.wallMs
       unjoined = undefined
     }

@@ -69,6 +69,8 @@ export class Run {
   readonly definitions = new Map<string, Definition>()
   /** The statements of the definitions that have a query, by name. */
   readonly texts = new Map<string, string | undefined>()
+  /** The ids of the applications that the command runs itself. */
+  readonly started = new Set<string>()
   /** If it is set, `topics` and `definitions` have only this source. */
   source: KnownSource | undefined
   #serde: Serde | undefined

@@ -12,9 +12,9 @@ export interface SavedSurroundings {
 }
 
 /**
- * A query repartitions its sources before a join, a grouping or a table, because producers place keys differently. Its stores
- * then have other names. So the changelogs show whether the state of a query lies where the sources have its keys: as
- * with one partition, and in queries of 0.6. Such state can only continue there.
+ * A query repartitions its tables and the sources of joins and groupings, because producers place keys differently. Its
+ * stores then have other names. So the changelogs show whether the state of a query lies where the sources have its
+ * keys: as with one partition, and in queries of 0.6. Such state can only continue there.
  */
 export function savedTopology(
   query: WrittenQuery,

@@ -28,7 +28,12 @@ async function* topicRecords(run: Run, { sources, select }: ShownQuery, local: L
   const tables = new Map(sources.filter(({ isTable }) => isTable).map(({ topic }) => [topic, tablesFrom]))
   const streams = new Map(sources.filter(({ topic }) => !tables.has(topic)).map(({ topic }) => [topic, from]))
   if (select.emit !== undefined && tables.size > 0 && streams.size > 0) {
-    const writers = writersOf(run.definitions.values(), run.topics)
+    const isExpected = async (id: string): Promise<boolean> =>
+      run.started.has(id) ||
+      ((await run.options.queries?.()?.list()) ?? []).some(
+        ({ query, state }) => query.applicationId === id && state !== "ERROR",
+      )
+    const writers = writersOf(run.definitions.values(), run.topics, isExpected)
     return yield* joinedRecords(session, { streams, tables, writers }, signal, local)
   }
   if (select.emit !== undefined)

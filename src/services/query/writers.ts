@@ -13,11 +13,11 @@ export function applicationIdOf({ name, firstQuery, query }: Definition, topicId
   return `ottla-sql-${safeName(name)}-${hash.slice(0, 8)}`
 }
 
-/** By topic. `isStored`: the service has a query with this application. */
+/** By topic. `isExpected`: this application is going to run, although it has no members. */
 export function writersOf(
   definitions: Iterable<Definition>,
   topics: ReadonlyMap<string, { readonly topicId: string }>,
-  isStored?: (applicationId: string) => Promise<boolean>,
+  isExpected?: (applicationId: string) => Promise<boolean>,
 ): Map<string, Writer> {
   const writers = new Map<string, Writer>()
   for (const definition of definitions) {
@@ -25,7 +25,7 @@ export function writersOf(
     if (query === undefined || !topics.has(topic)) continue
     const applicationId = applicationIdOf(definition, topics.get(topic)!.topicId)
     const sourceTopics = [...new Set(savedQuery(query).sources.map((source) => source.topic))]
-    writers.set(topic, { applicationId, sourceTopics, isExpected: isStored && (() => isStored(applicationId)) })
+    writers.set(topic, { applicationId, sourceTopics, isExpected: isExpected && (() => isExpected(applicationId)) })
   }
   return writers
 }

@@ -92,6 +92,7 @@ function frozen(
 async function start(run: Run, query: FrozenQuery, topology: Topology): Promise<Application[]> {
   const { application, queries } = run.options
   if (application === undefined) await queries!().start(query)
+  else run.started.add(query.applicationId)
   const writer = application ? `application ${query.applicationId}` : `query ${query.id}`
   run.session.say(`${query.name} is written to the topic ${query.topic} by the ${writer}`)
   return application ? [application(topology, query, query.onError === "skip" ? run.onError : () => "stop")] : []
@@ -131,7 +132,7 @@ export async function define(
     const topology = query && (await prepare(run, statement.name, definition, query, surroundings))
     if (query !== undefined && topics.has(topic) && earlier === undefined)
       session.say(`note: the topic ${topic} exists. Its records stay, and are wrong if another query has written them`)
-    const { topicId } = await prepareTopic(session, each, topics)
+    const { topicId } = await prepareTopic(session, each, topics, surroundings, run.options.signal)
     if (run.options.application && definition.firstQuery !== undefined && earlier?.query !== definition.query)
       session.say(`note: stop each process with the earlier query of ${name}, because it shares the work`)
     const text = query && oneLine((statement as Written).text)

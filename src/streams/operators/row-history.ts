@@ -43,7 +43,7 @@ export function writeRows(step: Step, writer: TableWriter, history: History, opt
 
     let next: Version | undefined
     if (present !== undefined && present.start < start) keep(present)
-    else if (present === undefined ? history.size > 0 : present.start > start) {
+    else if (present === undefined ? history.bytes > 0 : present.start > start) {
       for (const version of history.from(key, start)) {
         if (isReplaced(version)) history.delete(key, version)
         else next = version

@@ -16,7 +16,7 @@ const pauseShare = 0.2
 const pauseMsMin = 10
 const pauseMsMax = 500
 /** Another application may start a moment after this one, or be restarted. */
-const absenceMsMax = 30_000
+const usualAbsenceMsMax = 30_000
 /** A wait for another application is reported after this time. */
 const quietMs = 5_000
 const requests = { timeout: 5_000 }
@@ -26,6 +26,8 @@ export interface ArrivalOptions {
   readonly own?: { readonly applicationId: string; readonly feeders: ReadonlyMap<string, readonly string[]> }
   /** By topic. */
   readonly writers: ReadonlyMap<string, Writer>
+  /** How long a writer may be without members. */
+  readonly absenceMsMax?: number
   readonly isReadCommitted: boolean
   /** Undefined: the brokers are asked. */
   partitionCount(topic: string): number | undefined
@@ -160,12 +162,14 @@ export class Arrivals {
     const runs = (group!.error === undefined && group!.members.length > 0) || (await writer.isExpected?.())
     if (runs) other.ranMs = nowMs
     const absentMs = Math.min(waitedMs, nowMs - (other.ranMs ?? Number.NEGATIVE_INFINITY))
-    const isGone = !runs && (other.isGone === true || absentMs >= absenceMsMax)
+    const isGone = !runs && (other.isGone === true || absentMs >= (this.options.absenceMsMax ?? usualAbsenceMsMax))
     if (isGone && !other.isGone)
       say(`the query that writes ${topic} does not run, so the join uses its rows as they are`)
     else if (!isGone && waitedMs >= quietMs && !other.hasSaidWait) {
       other.hasSaidWait = true
-      say(`the join waits until the query that writes ${topic} has processed the earlier records`)
+      say(
+        `the join waits until the query that writes ${topic} has caught up. If that has failed, repair or terminate it`,
+      )
     }
     other.isGone = isGone
     return !isGone

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { MemoryStore } from "../state/memory-store.js"
-import { History, spareVersionMs, spareVersionsMax } from "../stores/history-store.js"
+import { History, spareBytesMax, spareVersionMs } from "../stores/history-store.js"
 import { accessWithoutTask, allSettled } from "../stores/logged-store.js"
 import { type Input, rowsOf } from "./fixtures/run-sql.js"
 
@@ -29,34 +29,36 @@ const cases: [string, [number, number | null][], number[], (number | null)[]][] 
 for (const [name, changes, times, prices] of cases)
   test(name, async () => assert.deepEqual(await pricesAt(changes, times), prices))
 
-function filledHistory(count: number) {
+function filledHistory(count: number, bytes: number) {
+  const value = "x".repeat(bytes)
   const state = { nowMs: count, joinedMs: -1 }
   const history = new History({
     ...accessWithoutTask(new MemoryStore()),
     writeTime: () => state.nowMs,
     settled: () => ({ ...allSettled, joinedMs: state.joinedMs }),
   })
-  for (let start = 0; start < count; start++) history.put("tea", { start, end: start + 1, value: "1", partition: 0 })
+  for (let start = 0; start < count; start++) history.put("tea", { start, end: start + 1, value, partition: 0 })
   return { history, state }
 }
 
 test("a history keeps all versions that waiting records can need, and then only its spare ones", () => {
-  const { history, state } = filledHistory(spareVersionsMax + 1_000)
-  assert.equal(history.size, spareVersionsMax + 1_000)
+  const { history, state } = filledHistory(1_000, spareBytesMax / 100)
+  const kept = () => [...history.from("tea", 0)].length
+  assert.equal(kept(), 1_000)
   state.joinedMs = 400
   history.expire()
-  assert.deepEqual([history.before("tea", 400), history.before("tea", 401)?.start], [undefined, 400])
+  assert.equal(kept(), 600)
   state.joinedMs = state.nowMs
   history.expire()
-  assert.equal(history.size, spareVersionsMax)
+  assert.equal(kept(), 99)
 })
 
 test("a spare version is removed a day after it was replaced", () => {
-  const { history, state } = filledHistory(3)
+  const { history, state } = filledHistory(3, 1)
   state.joinedMs = state.nowMs += spareVersionMs - 1
   history.expire()
-  assert.equal(history.size, 3)
+  assert.equal([...history.from("tea", 0)].length, 3)
   state.nowMs++
   history.expire()
-  assert.equal(history.size, 0)
+  assert.equal(history.bytes, 0)
 })

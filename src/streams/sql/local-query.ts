@@ -15,6 +15,7 @@ import { type RecordDecoder, Refused } from "../engine/record-decoder.js"
 import { Task } from "../engine/task.js"
 import { type ErrorPolicy, StreamsError } from "../errors.js"
 import { MemoryStore } from "../state/memory-store.js"
+import { historyShape } from "../stores/history-store.js"
 import { allSettled } from "../stores/logged-store.js"
 import { jsonText } from "./json.js"
 import type { ShownQuery, SqlRow } from "./queries.js"
@@ -41,10 +42,11 @@ const turnMsMax = 20
 const bufferOf = (bytes: OutputRecord["key"]): Buffer | null => (bytes === null ? null : Buffer.from(bytes))
 
 export class LocalQuery {
-  /** The records of the streams that existed at this wall time are processed. The others can need old rows. */
+  /** The records of the streams before this time are processed. The others can need old rows. */
   joinedMs = Number.POSITIVE_INFINITY
   readonly #tasks = new Map<string, Task>()
   readonly #stores = new Map<string, MemoryStore>()
+  readonly #histories: MemoryStore[] = []
   readonly #timeDecoders: ReadonlyMap<string, RecordDecoder>
   readonly #ends: readonly ConsumerRecord[]
   readonly #counts = new OperatorCounts()
@@ -100,7 +102,10 @@ export class LocalQuery {
     }
     const plan = topology.plan("query")
     for (const subtopology of plan.subtopologies) {
-      for (const { name } of subtopology.stores) this.#stores.set(name, new MemoryStore())
+      for (const { name, spec } of subtopology.stores) {
+        this.#stores.set(name, new MemoryStore())
+        if (spec.shape === historyShape) this.#histories.push(this.#stores.get(name)!)
+      }
       const task = new Task(plan, subtopology, 0, host, taskOptions, [])
       for (const topic of task.topics) this.#tasks.set(topic, task)
     }
@@ -175,6 +180,11 @@ export class LocalQuery {
       yield pause(timers, 0)
       turnMs = clock.monotonicMs()
     }
+  }
+
+  /** The versions in the histories of its tables take a third of the memory that the query may use. */
+  get isCrowded(): boolean {
+    return this.#histories.reduce((sum, store) => sum + store.bytes, 0) > this.options.memoryBytesMax / 3
   }
 
   #checkMemory(): void {

@@ -2,7 +2,7 @@
  * Keeps the versions of the rows of a table that are not its present rows: replaced rows and deletions.
  *
  * "V", key, start holds a version, and is in the changelog. "R" or "D", end, id orders the rows and the deletions for
- * their removal, and "N" counts them. Each version has its own key in the changelog, so compaction removes none.
+ * their removal, and "N" has their bytes. Each version has its own key in the changelog, so compaction removes none.
  */
 import { type Binary, int32, int32At, int64, int64At, prefixEnd, sized } from "../binary.js"
 import type { StoreSettings, StoreSpec } from "../plan/graph.js"
@@ -18,10 +18,12 @@ import {
 } from "./logged-store.js"
 import { unchanged } from "./store-codec.js"
 
-/** Versions that no waiting record needs stay for records that arrive late: this many of a task, for this time. */
-export const spareVersionsMax = 50_000
+/** Versions that no waiting record needs stay for records that arrive late: these bytes of a task, for this time. */
+export const spareBytesMax = 4 << 20
 export const spareVersionMs = 86_400_000
 const writesPerExpiry = 256
+/** The memory of the two entries of a version, beside its id and its value. */
+const versionBytes = 200
 
 /** It is stored, so the text must not change. */
 export const historyShape = "history"
@@ -75,7 +77,8 @@ export class History extends LoggedStore {
     return `V${logKey}`
   }
 
-  get size(): number {
+  /** An estimate of the memory of all versions. */
+  get bytes(): number {
     const stored = this.access.bytes.get("N")
     return stored === undefined ? 0 : int64At(stored, 0)
   }
@@ -85,7 +88,9 @@ export class History extends LoggedStore {
     const before = bytes.get(id)
     if (before !== undefined) bytes.delete(orderOf(id, rowValue(before)))
     if (value !== null) bytes.put(orderOf(id, value), "")
-    if ((before === undefined) !== (value === null)) bytes.put("N", int64(this.size + (value === null ? -1 : 1)))
+    const sizeOf = (stored: Binary | null): number =>
+      stored === null ? 0 : versionBytes + 2 * id.length + stored.length
+    bytes.put("N", int64(this.bytes + sizeOf(value) - sizeOf(before === undefined ? null : rowValue(before))))
     return super.write(id, value, timestamp)
   }
 
@@ -124,7 +129,7 @@ export class History extends LoggedStore {
     let left = 4 * writesPerExpiry
     for (const [entry] of bytes.range(order, order + int64(Math.floor(Math.min(settledMs, nowMs)) + 1))) {
       const id = entry.slice(9)
-      if (left-- === 0 || (this.size <= spareVersionsMax && nowMs - rowTime(bytes.get(id)!) < spareVersionMs)) return
+      if (left-- === 0 || (this.bytes <= spareBytesMax && nowMs - rowTime(bytes.get(id)!) < spareVersionMs)) return
       this.store(id, null, nowMs)
     }
   }

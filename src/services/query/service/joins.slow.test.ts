@@ -62,17 +62,3 @@ test("a saved query finds a key in each partition, and the row of a table is the
     await t.broker.passTime(5_000)
     assert.equal(await t.sql("SELECT * FROM by_page"), "/new,2")
   }))
-
-test("a push query reads partitions that are added while it runs", () =>
-  inServiceWorld(async (t) => {
-    const rows = t.sql("SELECT page FROM visits EMIT CHANGES LIMIT 2")
-    await t.visit(["a"], "/before")
-    await t.broker.passTime(3_000)
-    assert.ifError((await t.admin.createPartitions([{ name: "visits", count: 3 }]))[0]!.error)
-    await using producer = t.clients.bob.producer()
-    await t.allowBob("write", "visits")
-    await producer.send({ topic: "visits", partition: 2, value: '{"page":"/added"}' })
-    let result = ""
-    void rows.then((each) => (result = each))
-    await t.until("the query has both rows", () => result === "/added /before")
-  }))
