@@ -16,6 +16,7 @@ export interface Batch {
 }
 
 interface Queue extends LocatedPartition {
+  end: bigint
   /** The next one is last. */
   records: ConsumerRecord[]
   /** In the order of `records`. */
@@ -26,6 +27,7 @@ const pollRecordsMax = 500
 const pollTimeoutMs = 200
 /** How often a reader that follows its topics looks for added partitions. */
 const partitionCheckMs = 1000
+const endsTimeoutMs = 1000
 
 /**
  * Removes records in the order of their times, until a partition that has more of them is empty. Otherwise one
@@ -55,6 +57,13 @@ async function queuesOf(admin: Admin, topic: string, from: Position, known = 0):
   return located.map((each) => ({ ...each, records: [], times: [] }))
 }
 
+/** A partition without a leader keeps its end, so that it delays the others only briefly. */
+async function renewEnds(admin: Admin, queues: readonly Queue[]): Promise<void> {
+  const partitions = queues.map(({ topic, partition }) => ({ topic, partition, at: "latest" as const }))
+  const ends = await admin.listOffsets(partitions, { readCommitted: true, timeout: endsTimeoutMs })
+  for (const [index, end] of ends.entries()) if (end.error === undefined) queues[index]!.end = end.offset
+}
+
 /** The consumer reports what lasts, and the next look finds the partitions. */
 function withoutPartitions(error: unknown): Queue[] {
   if (error instanceof ClientError) return []
@@ -63,12 +72,12 @@ function withoutPartitions(error: unknown): Queue[] {
 
 /**
  * Reads committed records. For equal times, the earlier topic is first. With `follows` it ends only by the signal, and
- * also reads partitions that are added.
+ * also reads partitions that are added. With "inOrder", a new record waits for the earlier ones of other partitions.
  */
 export async function* mergedRecords(
   { env, client, admin }: Pick<QuerySession, "env" | "client" | "admin">,
   topics: ReadonlyMap<string, Position>,
-  follows: boolean,
+  follows: boolean | "inOrder",
   signal: AbortSignal,
   timeOf: (record: ConsumerRecord) => number | Promise<number> = ({ timestamp }) => timestamp,
 ): AsyncGenerator<Batch> {
@@ -129,6 +138,8 @@ export async function* mergedRecords(
       queue.times = await Promise.all(queue.records.map(timeOf))
       paused.add(queue)
       consumer.pause(queue.topic, queue.partition)
+      if (follows === "inOrder" && queues.length > 1 && polled.at(-1)!.offset >= queue.end)
+        await renewEnds(admin, queues)
     }
   } finally {
     await consumer.close()

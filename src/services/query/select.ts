@@ -36,8 +36,15 @@ async function* topicRecords(run: Run, { sources, select }: ShownQuery, local: L
     const writers = writersOf(run.definitions.values(), run.topics, isExpected)
     return yield* joinedRecords(session, { streams, tables, writers }, signal, local)
   }
+  // The key of a table can be in two partitions, and its last record counts.
   if (select.emit !== undefined)
-    return yield* mergedRecords(session, new Map([...tables, ...streams]), true, signal, timeOf)
+    return yield* mergedRecords(
+      session,
+      new Map([...tables, ...streams]),
+      tables.size === 0 || "inOrder",
+      signal,
+      timeOf,
+    )
   // In a pull query, a stream meets the present rows of a table.
   if (tables.size > 0)
     for await (const batch of mergedRecords(session, tables, false, signal, timeOf))

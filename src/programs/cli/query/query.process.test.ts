@@ -196,15 +196,17 @@ test("mistakes in the text and in records have their messages and exit codes", a
   })
 })
 
-test("a CREATE whose joined topics have different numbers of partitions creates nothing", async () => {
+test("a CREATE whose joined topics have different numbers of partitions repartitions them", async () => {
   await client.admin().createTopics([
     { name: "narrow", partitions: 1 },
     { name: "wide", partitions: 2 },
   ])
   const join = "CREATE STREAM pairs AS SELECT * FROM narrow a JOIN wide b WITHIN 1 MINUTE ON a.ROWKEY = b.ROWKEY"
-  const { code, err } = await broker.run(["query", join])
-  assert.deepEqual([code, /PARTITIONS = n/.test(err)], [2, true], err)
-  assert.ok(!(await client.admin().listTopics()).some(({ name }) => name === "PAIRS"))
+  await send("narrow", [[{ side: "left" }, 1, 0, "k"]])
+  await send("wide", [[{ side: "right" }, 2, 1, "k"]])
+  const query = running(`${join}; SELECT * FROM pairs EMIT CHANGES`)
+  await query.until(/left +right/)
+  await query.stop()
 })
 
 const withSchema = ["--schema", "--registry", registry]
@@ -343,9 +345,9 @@ test("a field that an older record lacks has its Avro default or the value of it
   assert.match(err, /the schema has no field dya/)
 })
 
-test("a query that writes a topic stops at a record that it cannot process, if SET asks for it", async () => {
+test("a query that writes a topic stops at a record that it cannot process", async () => {
   await send("broken", [["no JSON", 1]])
-  const text = "SET 'ottla.on.error' = 'stop'; CREATE STREAM whole AS SELECT page FROM broken"
+  const text = "CREATE STREAM whole AS SELECT page FROM broken"
   const { code, err } = await broker.run(["query", text])
   assert.equal(code, 1)
   assert.match(err, /offset 0 of broken-0.*SET 'ottla.on.error' = 'skip'/)
