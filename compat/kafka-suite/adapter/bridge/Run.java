@@ -68,6 +68,7 @@ public final class Run implements TestExecutionListener {
     public void executionStarted(TestIdentifier test) {
         if (!test.isTest()) return;
         startedMs = System.currentTimeMillis();
+        if (test.getSource().orElse(null) instanceof MethodSource method) KafkaDefaults.begin(method);
         details.println("=== " + nameOf(test) + ": " + test.getDisplayName());
     }
 

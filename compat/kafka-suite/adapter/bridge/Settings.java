@@ -43,6 +43,7 @@ final class Settings {
         ownPorts = new HashMap<>(ports);
         config.originals().forEach((name, value) -> { if (value != null) all.put(name, text(value)); });
         refusePlugins();
+        KafkaDefaults.ofRunningTest().forEach(all::putIfAbsent);
         // Two tests of transactions misspell this name. Kafka ignores it, and Ottla would not start.
         all.remove("log.unclean.leader.election.enable");
         all.put("process.roles", String.join(",", roles));
