@@ -64,7 +64,7 @@ const server = createServer({ pauseOnConnect: true, noDelay: true }, (accepted) 
   const handle = (accepted as unknown as { _handle: { fd: number } })._handle
   const peer: Peer = { fd: handle.fd, rest: Buffer.alloc(0) }
   const onread = { buffer: received, callback: (count: number) => take(peer, count) }
-  const socket = new Socket({ handle, onread } as SocketConstructorOpts)
+  const socket = new Socket({ handle, onread } as unknown as SocketConstructorOpts)
   socket.on("error", () => process.exit(0))
   if (readers.length < readerCount) readers.push(socket)
 })

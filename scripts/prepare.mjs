@@ -73,7 +73,7 @@ export function install() {
   writeFileSync(installed, wanted)
 }
 
-const common = { format: "esm", platform: "node", target: "node20.19", logLevel: "warning" }
+const common = { format: "esm", platform: "node", target: "node26", logLevel: "warning" }
 
 export const esbuild = () => createRequire(join(root, "package.json"))("esbuild")
 

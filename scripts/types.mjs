@@ -30,7 +30,7 @@ esbuild().buildSync({
   outfile: join(dist, "library.cjs"),
   format: "cjs",
   platform: "node",
-  target: "node20.19",
+  target: "node26",
   bundle: true,
   external: externalModules(),
   keepNames: true,

@@ -195,8 +195,8 @@ const failBack: Check = {
       const { dataDirectory } = first.options
       const files = readdirSync(dataDirectory, { recursive: true, withFileTypes: true })
       const saved = files
-        .filter((file) => file.isFile() && /diverged/.test(join(file.path, file.name)))
-        .map((file) => readFileSync(join(file.path, file.name), "latin1"))
+        .filter((file) => file.isFile() && /diverged/.test(join(file.parentPath, file.name)))
+        .map((file) => readFileSync(join(file.parentPath, file.name), "latin1"))
       expectEqual(new Set(saved.join("").match(/lost-\d+(?=.lost)/gs)).size, 100, "the saved records that differ")
       return "each of 550 records counted once over two moves; 100 records that differ are saved"
     } finally {

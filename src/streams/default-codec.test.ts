@@ -2,12 +2,12 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { Decimal } from "../core/schema/typed/decimal.js"
 import { CalendarDate, TimeOfDay, Timestamp } from "../core/schema/typed/times.js"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { defaultCodec } from "./default-codec.js"
 
 const { encode, decode } = defaultCodec.binary
 
-test("the default codec returns every supported value as it was", () => {
+test("the default codec returns every supported value as it was", async () => {
   const values = fc.anything({ withBigInt: true, withDate: true, withMap: true, withSet: true, stringUnit: "grapheme" })
   // JSON has no -0 and no property that is undefined.
   const comparable = (value: unknown) =>
@@ -18,7 +18,7 @@ test("the default codec returns every supported value as it was", () => {
           ? `${part}n`
           : part,
     )
-  fc.assert(
+  await fc.assert(
     fc.property(values, (value) => comparable(decode(encode(value))) === comparable(value)),
     { seed: 1, numRuns: 500 },
   )

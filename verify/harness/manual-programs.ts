@@ -68,7 +68,7 @@ export const manualRuns: Readonly<Record<string, (reader: Reader) => Promise<voi
   async "every program of the manual runs, and prints the lines in its comments"({ manual, folder, ports }) {
     for (const { name, text } of programsOf(manual.root, manual.pagesWithPrograms)) {
       const file = join(folder, `${name}.js`)
-      writeFileSync(file, transformSync(withPorts(text, ports), { loader: "ts", target: "node20.19" }).code)
+      writeFileSync(file, transformSync(withPorts(text, ports), { loader: "ts", target: "node26" }).code)
       const stdout = await runOk(process.execPath, [file], { cwd: folder })
       const lines = stdout.split("\n")
       for (const [, promised] of text.matchAll(/\/\/ prints: (.*)$/gm))

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import type { AbortedTransaction } from "../../core/protocol/aborted-transactions.js"
 import { batchHeaderBytes, setInt32 } from "../../core/protocol/batch-header.js"
 import {
@@ -235,13 +235,13 @@ test("a position after the point where the logs diverge moves back to it", () =>
   assert.deepEqual([position.offset, position.fetchOffset, position.lastEpoch], [4, 4, 1])
 })
 
-test("with any damage in a response, records are returned as they were written, and an error does not move", () => {
+test("with any damage in a response, records are returned as they were written, and an error does not move", async () => {
   const batches = [batch(0, 3, -1), batch(3, 2, 7), batch(5, 4, -1)]
   const answer = Buffer.concat(batches)
   // The checksum does not include base offsets, because brokers write them.
   const starts = [0, batches[0]!.length, batches[0]!.length + batches[1]!.length]
   const isBaseOffset = (at: number) => starts.some((start) => at >= start && at < start + 8)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(answer.length), fc.array(fc.tuple(fc.nat(answer.length - 1), fc.nat(255))), (length, hits) => {
       const damaged = Buffer.from(answer.subarray(0, length))
       for (const [at, value] of hits) if (at < length && !isBaseOffset(at)) damaged[at] = value

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import * as v from "valibot"
 import { avroValues } from "../../core/schema/avro/values.js"
 import { type RecordPart, SchemaValueError, type ValueFormat } from "../../core/schema/format.js"
@@ -77,7 +77,7 @@ async function readOrRefused(codec: Coder, value: unknown, path: string): Promis
 
 const keepsAll = (codec: Coder, values: fc.Arbitrary<unknown>): Promise<void> =>
   fc.assert(
-    fc.asyncProperty(values, async (value) => assert.deepEqual(normal(await through(codec, value)), normal(value))),
+    fc.property(values, async (value) => assert.deepEqual(normal(await through(codec, value)), normal(value))),
     runs,
   )
 
@@ -145,7 +145,7 @@ test("a key has the bytes of JSON.stringify, or it is refused", async () => {
   const key = fc.record({ b: finite, a: text }, { noNullPrototype: true })
   for (const codec of [json(), json(v.object({ a: v.string(), b: v.number() }))])
     await fc.assert(
-      fc.asyncProperty(key, async (value) => {
+      fc.property(key, async (value) => {
         const stored = (async () => inPart(codec, "key").encode(value as never))()
         await stored.then(
           (written) => assert.equal(written, JSON.stringify(value)),

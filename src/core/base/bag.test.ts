@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { Bag, type BagEntry } from "./bag.js"
 
 const members = (bag: Bag<number>): number[] => {
@@ -9,8 +9,8 @@ const members = (bag: Bag<number>): number[] => {
   return found.toSorted((a, b) => a - b)
 }
 
-test("contains exactly the members that were added and not removed, in any order of calls", () => {
-  fc.assert(
+test("contains exactly the members that were added and not removed, in any order of calls", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(9), { maxLength: 60 }), (steps) => {
       const bag = new Bag<number>()
       const entries: BagEntry<number>[] = []

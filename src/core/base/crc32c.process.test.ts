@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { execFileSync } from "node:child_process"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { crc32c, crc32cPortable, foldBytesMin, nativeCrc32c, nativeCrc32cBytesMin } from "./crc32c.js"
 import { loadFold } from "./crc32c-fold.js"
 
@@ -23,8 +23,8 @@ test("the check value of the CRC catalogue, and the checksum of no bytes", () =>
   assert.equal(crc32c(Buffer.alloc(0)), 0)
 })
 
-test("the checksum of the preceding bytes is a valid seed", () => {
-  fc.assert(
+test("the checksum of the preceding bytes is a valid seed", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 2048 }), fc.nat(2048), (bytes, split) => {
       const at = Math.min(split, bytes.length)
       assert.equal(crc32c(bytes, at, bytes.length, crc32c(bytes, 0, at)), crc32c(bytes))
@@ -55,8 +55,8 @@ test("the JavaScript version matches the definition for every alignment and leng
 
 test("the JavaScript and the native version return the same for every range", {
   skip: nativeCrc32c === undefined,
-}, () => {
-  fc.assert(
+}, async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 3 * nativeCrc32cBytesMin }), fc.nat(), fc.integer(), (bytes, from, seed) => {
       const start = bytes.length === 0 ? 0 : from % bytes.length
       const expected = crc32cPortable(bytes, start, bytes.length, seed)
@@ -72,13 +72,13 @@ for (let at = 0, state = 1; at < noise.length; at++) {
   noise[at] = state >>> 24
 }
 
-test("a long input that is shortened first has the same checksum for every range and seed", () => {
+test("a long input that is shortened first has the same checksum for every range and seed", async () => {
   assert.notEqual(loadFold(), undefined)
   const same = (start: number, length: number, seed: number) =>
     assert.equal(crc32c(noise, start, start + length, seed), crc32cPortable(noise, start, start + length, seed))
   // Every possible size of the last piece.
   for (let length = foldBytesMin - 65; length < 120_000; length += 63) same(length % 19, length, length)
-  fc.assert(fc.property(fc.nat(1000), fc.integer({ min: foldBytesMin, max: 299_000 }), fc.nat(2 ** 32 - 1), same))
+  await fc.assert(fc.property(fc.nat(1000), fc.integer({ min: foldBytesMin, max: 299_000 }), fc.nat(2 ** 32 - 1), same))
   assert.equal(crc32c(noise), crc32cByBits(noise))
 })
 

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { PersistentMap } from "./persistent-map.js"
 
-test("behaves like a Map, and a change does not affect older versions", () => {
+test("behaves like a Map, and a change does not affect older versions", async () => {
   const change = fc.record({
     key: fc.integer({ min: 0, max: 400 }).map(String),
     value: fc.option(fc.integer(), { nil: undefined }),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 800 }), (changes) => {
       const model = new Map<string, number>()
       let map = PersistentMap.empty<number>()

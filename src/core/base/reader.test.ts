@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { zeroUuid } from "./ids.js"
 import { MalformedError, Reader } from "./reader.js"
 
@@ -86,8 +86,8 @@ test("a uuid has the same text as in Kafka", () => {
   assert.equal(reader("ffffffffffffffffffffffffffffffff").uuid(), "_____________________w")
 })
 
-test("every uuid is base64url", () => {
-  fc.assert(
+test("every uuid is base64url", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 16, maxLength: 16 }), (raw) => {
       const bytes = Buffer.from(raw)
       assert.equal(new Reader(bytes).uuid(), bytes.toString("base64url"))
@@ -133,12 +133,12 @@ test("bytes that are not UTF-8 become replacement characters", () => {
   assert.equal(reader("61ff62").utf8(3), "a\ufffdb")
 })
 
-test("a name is the same text as with utf8, whatever names were read before", () => {
+test("a name is the same text as with utf8, whatever names were read before", async () => {
   const bytes = fc.uint8Array({ maxLength: 60 }).map((each) => Buffer.from(each))
   // "Aa" and "BB" have the same hash.
   const similar = fc.array(fc.constantFrom("Aa", "BB", "é", "\u00c3", "\u0000")).map((each) => each.join(""))
   const encoded = fc.tuple(similar, fc.constantFrom("utf8", "latin1")).map(([text, as]) => Buffer.from(text, as))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(bytes, encoded), { size: "medium" }), (names) => {
       const all = new Reader(Buffer.concat([...names, ...names]))
       for (const name of [...names, ...names]) assert.equal(all.name(name.length), name.toString())

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { MalformedError, Reader } from "./reader.js"
 import { RepeatedTexts, RepeatingReader } from "./repeated-texts.js"
 
-test("a reader with a table returns the same as one without it", () => {
+test("a reader with a table returns the same as one without it", async () => {
   const repeated = new RepeatedTexts()
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.constantFrom("a", "ab", "ba", "group-1", "group-2", "Gruppe-ä", "x".repeat(70))),
-      (texts) => {
+      async (texts) => {
         const bytes = Buffer.from(texts.join(""))
         const [plain, repeating] = [new Reader(bytes), new RepeatingReader(bytes, repeated)]
         for (const text of texts) {
@@ -17,7 +17,7 @@ test("a reader with a table returns the same as one without it", () => {
           assert.equal(repeating.utf8(count), plain.utf8(count))
           assert.equal(repeating.position, plain.position)
         }
-        const uuids = fc.sample(fc.uint8Array({ minLength: 16, maxLength: 16 }), { numRuns: 3, seed: texts.length })
+        const uuids = await fc.sample(fc.uint8Array({ minLength: 16, maxLength: 16 }), { numRuns: 3, seed: texts.length })
         const twice = Buffer.concat([...uuids, ...uuids, Buffer.alloc(16)])
         const [once, again] = [new Reader(twice), new RepeatingReader(twice, repeated)]
         while (once.remaining > 0) assert.equal(again.uuid(), once.uuid())

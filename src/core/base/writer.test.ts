@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { zeroUuid } from "./ids.js"
 import { Reader } from "./reader.js"
 import { utf8Bytes, Writer } from "./writer.js"
@@ -59,7 +59,7 @@ test("varlongs at both ends of their range are written correctly", () => {
   )
 })
 
-test("values are read as they were written", () => {
+test("values are read as they were written", async () => {
   const int64 = fc.maxSafeInteger()
   const value = fc.oneof(
     fc.record({ type: fc.constant("int8" as const), value: fc.integer({ min: -128, max: 127 }) }),
@@ -71,7 +71,7 @@ test("values are read as they were written", () => {
     fc.record({ type: fc.constant("varlong" as const), value: int64 }),
     fc.record({ type: fc.constant("float64" as const), value: fc.double({ noNaN: true }) }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(value, { maxLength: 100 }), fc.nat({ max: 20 }), (values, initialBytes) => {
       const bytes = written((w) => {
         for (const one of values) w[one.type](one.value)
@@ -113,8 +113,8 @@ test("a uuid has 16 bytes, and an invalid one is refused", () => {
   }
 })
 
-test("every uuid that was read can be written", () => {
-  fc.assert(
+test("every uuid that was read can be written", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 16, maxLength: 16 }), (raw) => {
       const uuid = new Reader(Buffer.from(raw)).uuid()
       assert.deepEqual(
@@ -130,9 +130,9 @@ test("text is written as UTF-8, and its length is counted in bytes", () => {
   assert.equal(written((w) => assert.equal(w.utf8("é語"), 5)).toString(), "é語")
 })
 
-test("short and long texts of any characters are written as UTF-8", () => {
+test("short and long texts of any characters are written as UTF-8", async () => {
   const text = fc.oneof(fc.string({ maxLength: 100 }), fc.string({ unit: "grapheme", maxLength: 100 }))
-  fc.assert(
+  await fc.assert(
     fc.property(text, (value) => {
       assert.equal(utf8Bytes(value), Buffer.byteLength(value))
       assert.deepEqual(

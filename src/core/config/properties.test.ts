@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { formatProperties, parseProperties } from "./properties.js"
 
 const read = (text: string) => Object.fromEntries(parseProperties(text).map(({ name, value }) => [name, value]))
@@ -25,9 +25,9 @@ test("a definition has its line number", () => {
   )
 })
 
-test("written properties can be read again", () => {
+test("written properties can be read again", async () => {
   const text = fc.string({ unit: "binary", maxLength: 12 })
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(
         fc.tuple(

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { compactJson, partsOf } from "./json-text.js"
 
 test("compact JSON keeps numbers, the order of names and repeated names as written", () => {
@@ -10,9 +10,9 @@ test("compact JSON keeps numbers, the order of names and repeated names as writt
   assert.equal(compactJson('"caf\\u00e9 \\/ \\n\\" \\ud83d\\ude00"'), '"café / \\n\\" 😀"')
 })
 
-test("compact JSON equals the output of JSON.stringify, except where that changes a value", () => {
+test("compact JSON equals the output of JSON.stringify, except where that changes a value", async () => {
   const value = fc.jsonValue({ maxDepth: 4 })
-  fc.assert(
+  await fc.assert(
     fc.property(value, fc.constantFrom(0, 1, "\t"), (json, indent) => {
       const text = JSON.stringify(json, null, indent)
       assert.equal(compactJson(text), JSON.stringify(JSON.parse(text)))
@@ -20,8 +20,8 @@ test("compact JSON equals the output of JSON.stringify, except where that change
   )
 })
 
-test("the members of an object and the items of an array are found in the text", () => {
-  fc.assert(
+test("the members of an object and the items of an array are found in the text", async () => {
+  await fc.assert(
     fc.property(fc.jsonValue({ maxDepth: 3 }), fc.constantFrom(0, 2), (json, indent) => {
       if (typeof json !== "object" || json === null) return
       const text = JSON.stringify(json, null, indent)

@@ -197,7 +197,7 @@ const unsupportedEncoding = (encoding: string): Problem =>
 function queryOf(context: Context): Record<string, string> {
   const all = context.req.queries()
   const found: Record<string, string> = {}
-  for (const [name, values] of Object.entries(all)) {
+  for (const [name, values = []] of Object.entries(all)) {
     if (values.length > 1) throw badField(name, `${name} is given twice`, "write it once")
     found[name] = values[0]!
   }

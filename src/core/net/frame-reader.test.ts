@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { BufferPool } from "../base/buffer-pool.js"
 import { FrameReader, receiveBufferBytes, SharedReceiveBuffer } from "./frame-reader.js"
 
@@ -34,8 +34,8 @@ const framed = (body: Buffer) => {
   return Buffer.concat([length, body])
 }
 
-test("frames are complete and in order, however the bytes are divided", () => {
-  fc.assert(
+test("frames are complete and in order, however the bytes are divided", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.oneof(fc.integer({ min: 8, max: 300 }), fc.integer({ min: 8, max: 200_000 })), {
         minLength: 1,

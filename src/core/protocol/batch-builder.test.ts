@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { Writer } from "../base/writer.js"
 import type { FileRegion } from "../env/env.js"
 import { BatchBuilder, recordBytesMax } from "./batch-builder.js"
@@ -9,9 +9,9 @@ import { buildBatch } from "./record-batch.js"
 
 const bytes = fc.uint8Array({ maxLength: 300 })
 
-test("a batch that is built record by record is the same as one that is built of all records", () => {
+test("a batch that is built record by record is the same as one that is built of all records", async () => {
   const builder = new BatchBuilder()
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.record({ key: bytes, value: fc.option(bytes) }), { minLength: 1, maxLength: 100 }),
       fc.nat(),

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { MalformedError } from "../base/reader.js"
 import { batchAttributes, batchMaxTimestamp, compressionTypes, setInt32, setInt64 } from "./batch-header.js"
 import {
@@ -426,10 +426,10 @@ test("a valid batch with any change that affects the checksum is refused", () =>
   }
 })
 
-test("for any records the result is a value, and accepted batches can be read", () => {
+test("for any records the result is a value, and accepted batches can be read", async () => {
   const inputs = compressionTypes.map((compression) => buildBatch({ ...plain, compression }))
   const hits = fc.array(fc.tuple(fc.integer({ min: 8, max: 500 }), fc.nat(255)), { minLength: 1, maxLength: 6 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...inputs), hits, (batch, changes) => {
       const damaged = Buffer.from(batch)
       for (const [at, value] of changes) damaged[at % damaged.length] = value

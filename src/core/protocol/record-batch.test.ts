@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { MalformedError } from "../base/reader.js"
 import {
   batchBaseOffset,
@@ -99,8 +99,8 @@ const record = fc.record({
   headers: fc.array(header, { maxLength: 3 }),
 })
 
-test("records are read as they were written", () => {
-  fc.assert(
+test("records are read as they were written", async () => {
+  await fc.assert(
     fc.property(
       fc.array(record, { maxLength: 12 }),
       fc.constantFrom(...compressionTypes),
@@ -167,9 +167,9 @@ test("bytes that cannot be a batch are malformed: a length that is too short, or
   assert.throws(() => [...batchesIn(unknown)], MalformedError)
 })
 
-test("any damage in records causes a MalformedError and no other error", () => {
+test("any damage in records causes a MalformedError and no other error", async () => {
   const batches = compressionTypes.map((compression) => buildBatch({ ...goldenInput, compression }))
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(...batches),
       fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 8 }),

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { MalformedError, Reader } from "../base/reader.js"
 import { RecordCursor } from "./record-cursor.js"
 import { buildBatch, recordsOf } from "./record-batch.js"
@@ -8,8 +8,8 @@ import { buildBatch, recordsOf } from "./record-batch.js"
 const bytes = fc.option(fc.uint8Array({ maxLength: 200 }))
 const cursorOf = (batch: Buffer) => new RecordCursor(batch, 0, (payload) => new Reader(payload))
 
-test("a cursor returns the same records as recordsOf", () => {
-  fc.assert(
+test("a cursor returns the same records as recordsOf", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.record({ key: bytes, value: bytes, headers: fc.constantFrom([], [{ key: "k", value: null }]) })),
       fc.constantFrom("none" as const, "gzip" as const),
@@ -34,9 +34,9 @@ test("a cursor returns the same records as recordsOf", () => {
   )
 })
 
-test("damaged records are malformed, and nothing beyond the batch is read", () => {
+test("damaged records are malformed, and nothing beyond the batch is read", async () => {
   const batch = buildBatch({ records: [{ key: Buffer.from("key"), value: Buffer.from("value") }], timestamp: 5 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 57, max: batch.length - 1 }), fc.nat(255), (at, byte) => {
       const damaged = Buffer.from(batch)
       damaged[at] = byte

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { batchHeaderBytes } from "./batch-header.js"
 import { buildBatch } from "./record-batch.js"
 import { RecordWalk } from "./record-walk.js"
@@ -77,8 +77,8 @@ function verdict(bytes: Buffer, count: number): number | undefined {
   return walk.run(count, false, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY) ? walk.maxTimestamp : undefined
 }
 
-test("records of all kinds in any mixture are accepted", () => {
-  fc.assert(
+test("records of all kinds in any mixture are accepted", async () => {
+  await fc.assert(
     fc.property(fc.array(someRecord, { minLength: 1, maxLength: 30 }), (drawn) => {
       const bytes = recordsIn(drawn)
       assert.equal(verdict(bytes, drawn.length), reference(bytes, drawn.length))
@@ -87,8 +87,8 @@ test("records of all kinds in any mixture are accepted", () => {
   )
 })
 
-test("damaged records are refused exactly if the simple implementation refuses them", () => {
-  fc.assert(
+test("damaged records are refused exactly if the simple implementation refuses them", async () => {
+  await fc.assert(
     fc.property(
       fc.array(someRecord, { minLength: 1, maxLength: 12 }),
       fc.array(fc.tuple(fc.nat(400), fc.nat(255)), { minLength: 1, maxLength: 3 }),

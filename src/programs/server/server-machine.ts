@@ -129,7 +129,7 @@ class BrokerThread {
         } else if (message.kind === "stopped") this.#stoppedCleanly = true
         else ended(message.reason)
       })
-      worker.on("error", (error) => ended(error.stack ?? error.message))
+      worker.on("error", (error: Error) => ended(error.stack ?? error.message))
       this.#ended = new Promise((done) => {
         worker.on("exit", (code) => {
           if (!isReady) reject(new Error(`the thread of the broker ended with code ${code}`))

@@ -12,11 +12,11 @@ import {
   PeriodicExportingMetricReader,
 } from "@opentelemetry/sdk-metrics"
 import {
-  BasicTracerProvider,
   InMemorySpanExporter,
   type ReadableSpan,
   SimpleSpanProcessor,
-} from "@opentelemetry/sdk-trace-base"
+  TracerProvider,
+} from "@opentelemetry/sdk-trace"
 import { Client, type ConsumerRecord, json, string, topic } from "../../client/index.js"
 import { Kafka } from "../../client/kafkajs/index.js"
 import { topology } from "../../streams/index.js"
@@ -27,7 +27,7 @@ function startSdk() {
   const spans = new InMemorySpanExporter()
   const exporter = new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE)
   const meters = new MeterProvider({ readers: [new PeriodicExportingMetricReader({ exporter })] })
-  trace.setGlobalTracerProvider(new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(spans)] }))
+  trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter: spans })] }))
   metrics.setGlobalMeterProvider(meters)
   context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable())
   propagation.setGlobalPropagator(new W3CTraceContextPropagator())

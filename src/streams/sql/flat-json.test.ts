@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { FlatJsonReader } from "./flat-json.js"
 import { readJson } from "./json.js"
 
@@ -12,7 +12,7 @@ test("usual records are read without the parser, and texts that are not wanted a
   assert.deepEqual(read('{"a": -19.99, "né": false}'), [-19.99, false])
 })
 
-test("whatever is read directly has the values that the parser finds, also with damaged bytes", () => {
+test("whatever is read directly has the values that the parser finds, also with damaged bytes", async () => {
   const reader = new FlatJsonReader(names, [0, 1])
   const token = fc.oneof(
     fc.stringMatching(/^-?\d{0,9}\.?0{0,7}\d{0,9}$/),
@@ -30,6 +30,6 @@ test("whatever is read directly has the values that the parser finds, also with 
     count++
     assert.deepEqual({ a: values[0], né: values[1] }, readJson(bytes))
   })
-  fc.assert(isSame, { seed: 1, numRuns: 20_000 })
+  await fc.assert(isSame, { seed: 1, numRuns: 20_000 })
   assert.ok(count > 1000, `only ${count} records were read directly`)
 })

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { type TestContext, test } from "node:test"
 import { fileURLToPath } from "node:url"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { byTier, isLong } from "../../../verify/harness/series.js"
 import { hangMs } from "../../../verify/harness/until.js"
 import { createNodeEnv } from "../../core/env/node/index.js"
@@ -35,7 +35,7 @@ test("a store on the disk behaves like a sorted map through commits, rollbacks a
   const root = newFolder(t)
   let runs = 0
   const steps = operations("commit", "commit", "written", "rollBack", "restart")
-  const check = fc.asyncProperty(steps, async (steps) => {
+  const check = fc.property(steps, async (steps) => {
     const folder = join(root, `${runs++}`)
     let disk = await openDiskStore(folder)
     let model = new Map<string, string>()

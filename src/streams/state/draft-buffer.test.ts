@@ -1,12 +1,12 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { int32 } from "../binary.js"
 import { DraftBuffer, unsortedEntriesMax } from "./draft-buffer.js"
 import { operations, perform, sorted } from "./fixtures/store-model.js"
 import { emptyBytes } from "./memory-store.js"
 
-test("a draft buffer behaves like a sorted map, and reports its memory", () => {
+test("a draft buffer behaves like a sorted map, and reports its memory", async () => {
   const check = fc.property(operations("clear"), (steps) => {
     let bytes = emptyBytes
     const buffer = new DraftBuffer((growth) => {
@@ -21,7 +21,7 @@ test("a draft buffer behaves like a sorted map, and reports its memory", () => {
       assert.deepEqual([buffer.size, buffer.bytes], [model.size, bytes])
     }
   })
-  fc.assert(check, { seed: 1, numRuns: 60 })
+  await fc.assert(check, { seed: 1, numRuns: 60 })
 })
 
 test("a draft buffer has a limit of entries that wait to be sorted", () => {

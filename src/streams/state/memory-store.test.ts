@@ -1,13 +1,13 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { int32, int64 } from "../binary.js"
 import type { Entry } from "./byte-store.js"
 import { operations, perform, sorted } from "./fixtures/store-model.js"
 import { MemoryStore } from "./memory-store.js"
 import { Page } from "./page.js"
 
-test("a memory store behaves like a sorted map, and frozen pages keep their entries", () => {
+test("a memory store behaves like a sorted map, and frozen pages keep their entries", async () => {
   const check = fc.property(operations("freeze"), (steps) => {
     let reportedBytes = new MemoryStore().bytes
     const store = new MemoryStore((growth) => (reportedBytes += growth))
@@ -31,7 +31,7 @@ test("a memory store behaves like a sorted map, and frozen pages keep their entr
     for (const key of model.keys()) store.delete(key)
     assert.equal(store.bytes, new MemoryStore().bytes)
   })
-  fc.assert(check, { seed: 1, numRuns: 150 })
+  await fc.assert(check, { seed: 1, numRuns: 150 })
 })
 
 test("memory follows the entries, in any order of writes and deletions", () => {

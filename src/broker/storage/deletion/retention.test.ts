@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { planRetention, type RetentionRules } from "./retention.js"
 
 const segments = [0, 10, 20, 30].map((baseOffset, index) => ({
@@ -49,8 +49,8 @@ test("segments below the log start offset are deleted with any policy, except th
   assert.equal(count({ logStartOffset: 40 }), 3)
 })
 
-test("a segment is deleted only below the high watermark and after all older ones (M1)", () => {
-  fc.assert(
+test("a segment is deleted only below the high watermark and after all older ones (M1)", async () => {
+  await fc.assert(
     fc.property(
       fc.record({
         retentionMs: fc.integer({ min: -1, max: 5000 }),

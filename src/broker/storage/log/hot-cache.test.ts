@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { HotBuffer, HotCache } from "./hot-cache.js"
 
 test("over its budget, the cache removes the oldest written buffers, and releases them when no reader uses them", () => {
@@ -35,8 +35,8 @@ test("removed buffers no longer count", () => {
   assert.equal(cache.bytes, 0)
 })
 
-test("removing any buffers keeps the order of the others", () => {
-  fc.assert(
+test("removing any buffers keeps the order of the others", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(9), { maxLength: 60 }), (steps) => {
       const expected: HotBuffer[] = []
       const owner = { evicted: (buffer: HotBuffer) => assert.equal(buffer, expected.shift()) }

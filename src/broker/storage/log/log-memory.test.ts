@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { setInt32, setInt64 } from "../../../core/protocol/batch-header.js"
 import { HotBuffer, HotCache } from "./hot-cache.js"
 import { LogMemory, largeAppendBytesMin, smallAppendBytesMax } from "./log-memory.js"
@@ -73,10 +73,10 @@ function logOf(budgetBytes: number) {
   return { cache, memory, batches, append, write, read }
 }
 
-test("a read returns the appended bytes and keeps them, for all sizes of appends, writes and the cache", () => {
+test("a read returns the appended bytes and keeps them, for all sizes of appends, writes and the cache", async () => {
   const size = fc.oneof(fc.integer({ min: 61, max: 300 }), fc.integer({ min: 61, max: 2 * smallAppendBytesMax }))
   const steps = fc.array(fc.record({ size, writes: fc.nat(3), from: fc.nat() }), { maxLength: 200, size: "max" })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(0, 3000, 50_000, 1e9), steps, (budgetBytes, all) => {
       const { batches, append, write, read } = logOf(budgetBytes)
       const reads = all.map(({ size, writes, from }) => {

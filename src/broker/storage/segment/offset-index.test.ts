@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { OffsetIndex } from "./offset-index.js"
 
 function indexOf(entries: readonly (readonly [offset: number, position: number])[], baseOffset = 100): OffsetIndex {
@@ -35,7 +35,7 @@ test("the entries have Kafka's format: four bytes of relative offset, four of po
 
 test("an encoded index can be parsed, and zero padding behind it is no entry", async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.uniqueArray(fc.tuple(fc.integer({ min: 1, max: 1e6 }), fc.integer({ min: 1, max: 1e6 })), { maxLength: 50 }),
       async (pairs) => {
         const offsets = [...new Set(pairs.map(([offset]) => 100 + offset))].sort((a, b) => a - b)

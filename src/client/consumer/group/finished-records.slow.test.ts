@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { seededInt } from "../../../core/protocol/testdata/random.js"
 import type { ConsumerRecord } from "../record.js"
 import { finishedIn, finishedText } from "./finished-records.js"
@@ -12,7 +12,7 @@ const finishedOf = (offset: number, lengths: readonly (readonly [number, number]
   return { ranges, leaderEpoch: 7 }
 }
 
-test("the metadata has at most 4,096 characters, and contains the first ranges unchanged", () => {
+test("the metadata has at most 4,096 characters, and contains the first ranges unchanged", async () => {
   const length = fc.oneof(fc.integer({ min: 1, max: 3 }), fc.integer({ min: 1, max: 2 ** 31 - 1 }))
   const lengths = fc.array(fc.tuple(length, length), { minLength: 1, maxLength: 3_000, size: "max" })
   const property = fc.property(
@@ -27,7 +27,7 @@ test("the metadata has at most 4,096 characters, and contains the first ranges u
       assert.deepEqual({ ranges, leaderEpoch }, { ...finished, ranges: finished.ranges.slice(0, ranges.length) })
     },
   )
-  fc.assert(property, { seed: 1, numRuns: 30 })
+  await fc.assert(property, { seed: 1, numRuns: 30 })
 })
 
 test("metadata of another program, for another offset or with damage lists no finished records", () => {

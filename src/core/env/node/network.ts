@@ -111,7 +111,7 @@ export class NodeNetwork implements Network {
       signal?.addEventListener("abort", giveUp)
       socket.once("error", failed)
       socket.pause()
-      socket.connect({ host, port, noDelay: true, lookup }, () => {
+      socket.connect({ host, port, lookup }, () => {
         signal?.removeEventListener("abort", giveUp)
         socket.off("error", failed)
         socket.setKeepAlive(true, tcpKeepAlive.keepAliveInitialDelay)

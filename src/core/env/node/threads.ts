@@ -21,7 +21,7 @@ const program = `import("node:worker_threads").then(async ({ workerData }) => {
 }).catch((error) => process.nextTick(() => { throw error }))`
 
 const portOf = (port: MessagePort | Worker): ThreadPort => ({
-  send: (message) => port.postMessage(message),
+  send: (message) => port.postMessage(message, []),
   receive: (listener) => void port.on("message", (message: unknown) => listener(message as never)),
 })
 

@@ -5,7 +5,7 @@ import { createRequire } from "node:module"
 import { join } from "node:path"
 import { test } from "node:test"
 import { gzipSync } from "node:zlib"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import type { CompressionType } from "../batch-header.js"
 import { compress, DecompressError, decompress, decompressPieces } from "./compression.js"
 
@@ -45,9 +45,9 @@ for (const codec of codecs) {
     }
   })
 
-  test(`${codec} restores any bytes`, () => {
+  test(`${codec} restores any bytes`, async () => {
     const piece = fc.tuple(fc.uint8Array({ maxLength: 300 }), fc.integer({ min: 1, max: 60 }))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 12 }), (pieces) => {
         const bytes = Buffer.concat(pieces.flatMap(([part, times]) => Array<Uint8Array>(times).fill(part)))
         const out = decompress(codec, compress(codec, bytes), { maxBytes })
@@ -71,9 +71,9 @@ for (const codec of codecs) {
       assert.ok(Buffer.concat([...decompressPieces(codec, Buffer.from(bytes, "base64"))]).equals(inputs[input]!))
   })
 
-  test(`damaged ${codec} data in pieces causes a DecompressError or other bytes, never another error`, () => {
+  test(`damaged ${codec} data in pieces causes a DecompressError or other bytes, never another error`, async () => {
     const sample = compress(codec, inputs.wide100000!)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1 }), fc.nat(sample.length), (hits, cut) => {
         const damaged = Buffer.from(sample.subarray(0, cut % 3 === 0 ? cut : sample.length))
         for (const [at, value] of hits) if (damaged.length > 0) damaged[at % Math.min(damaged.length, 600)] = value
@@ -98,9 +98,9 @@ for (const codec of codecs) {
     }
   })
 
-  test(`damaged ${codec} data causes an error value, never an exception`, () => {
+  test(`damaged ${codec} data causes an error value, never an exception`, async () => {
     const samples = [inputs.text1500!, inputs.wide100000!].map((bytes) => compress(codec, bytes))
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(...samples),
         fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1 }),
@@ -115,9 +115,9 @@ for (const codec of codecs) {
     )
   })
 
-  test(`random bytes as ${codec} data cause an error value`, () => {
+  test(`random bytes as ${codec} data cause an error value`, async () => {
     const prefix = compress(codec, Buffer.alloc(0)).subarray(0, 7)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.boolean(), (bytes, prefixed) => {
         const input = prefixed ? Buffer.concat([prefix, bytes]) : Buffer.from(bytes)
         const out = decompress(codec, input, { maxBytes: 5000 })

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import avsc from "avsc"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { withJson } from "../fixtures/json-codec.js"
 import { SchemaValueError } from "../format.js"
 import { record, source, withDefaults } from "./fixtures/schemas.js"
@@ -111,7 +111,7 @@ test("a payload that is cut or too long is refused", () => {
   assert.throws(() => codec.decode(Buffer.concat([bytes, Buffer.of(0)]), 0), { reason: /1 byte after/ })
 })
 
-test("damaged bytes give a value that can be written, or a SchemaValueError", () => {
+test("damaged bytes give a value that can be written, or a SchemaValueError", async () => {
   const codec = codecOf(everything)
   const bytes = codec.encode(sample, 0)
   const damage = fc.property(fc.nat(bytes.length), fc.uint8Array({ maxLength: 12 }), fc.nat(3), (at, put, cut) => {
@@ -123,7 +123,7 @@ test("damaged bytes give a value that can be written, or a SchemaValueError", ()
     }
     assert.deepEqual(codec.decode(codec.encode(codec.fromJson(codec.toJson(value)), 0), 0), value)
   })
-  fc.assert(damage, { seed: 1, numRuns: 3000 })
+  await fc.assert(damage, { seed: 1, numRuns: 3000 })
 })
 
 test("a huge count or length is refused before anything is allocated", () => {

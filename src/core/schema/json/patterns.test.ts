@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { lookAroundPattern } from "./look-around.js"
 import { compilePattern } from "./patterns.js"
 
@@ -36,7 +36,7 @@ test("the patterns that zod writes, and the classes of spaces, match as in JavaS
     )
 })
 
-test("random patterns with look-around match as in JavaScript", () => {
+test("random patterns with look-around match as in JavaScript", async () => {
   const { pattern } = fc.letrec<{ pattern: string; part: string }>((tie) => ({
     pattern: fc.array(tie("part"), { maxLength: 3 }).map((parts) => parts.join("")),
     part: fc.oneof(
@@ -54,7 +54,7 @@ test("random patterns with look-around match as in JavaScript", () => {
     text,
     (source, each) => lookAroundPattern(source)!.test(each) === new RegExp(source, "u").test(each),
   )
-  fc.assert(agrees, { seed: 1, numRuns: 3000 })
+  await fc.assert(agrees, { seed: 1, numRuns: 3000 })
 })
 
 test("look-around does not backtrack", () => {

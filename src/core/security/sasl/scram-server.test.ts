@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { plainServer } from "./plain-server.js"
 import { scramServer } from "./scram-server.js"
 import { hmac, saltPassword, scramCredential, scramKeys, scramMechanisms, xor } from "./scram.js"
@@ -68,7 +68,7 @@ test("a first message with channel binding, a required extension, a wrong escape
 
 test("no damaged message of SCRAM or PLAIN logs in or throws", () =>
   fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.nat(),
       fc.nat(3),
       fc.string({ unit: "binary-ascii", maxLength: 3 }),

@@ -67,7 +67,7 @@ export async function openKey(input: PrivateKeyInput, passphrase: string): Promi
     // Node.js has neither the old algorithms nor those of Java.
     const { key } = input
     if (typeof key === "string" && !key.includes("ENCRYPTED PRIVATE KEY")) throw error
-    const der = new Der(typeof key === "string" ? Buffer.from(key.replace(/-----.*/g, ""), "base64") : key)
+    const der = new Der(typeof key === "string" ? Buffer.from(key.replace(/-----.*/g, ""), "base64") : (key as Buffer))
     const { decrypt } = await import("./password-encryption.js")
     return createPrivateKey({ key: decrypt(der.at(0), der.at(1).content, passphrase), format: "der", type: "pkcs8" })
   }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { defaultFlags, requirementsOf, type SizeFlags } from "./size-flags.js"
 import { reasonLines, reasonsOf } from "./sizing-text.js"
 import type { Costs } from "./cpu-costs.js"
@@ -108,7 +108,7 @@ test("too many brokers or too many partitions are beyond the tested size", () =>
   assert.deepEqual([{}, { disk: 24e12 }, { in: 2e9, disk: 200e12 }].map(isTested), [true, false, false])
 })
 
-test("after the loss that the reserve is for, no resource is above its limit", () => {
+test("after the loss that the reserve is for, no resource is above its limit", async () => {
   const power = (min: number, max: number) => fc.double({ min, max, noNaN: true }).map((exponent) => 10 ** exponent)
   const flags = fc.record({
     in: power(0, 14),
@@ -123,7 +123,7 @@ test("after the loss that the reserve is for, no resource is above its limit", (
     racks: fc.integer({ min: 2, max: 7 }),
     reserve: fc.constantFrom("machine", "rack", "none"),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(flags, (given) => {
       const requirements = requirementsOf({ ...large, ...given })
       const sizing = sizeCluster(requirements, { ...costs, furtherBroker: { value: 0.1 } })

@@ -17,7 +17,7 @@ import { reachingOwn } from "../own-addresses.js"
 /** Time limit for the last bytes of responses when the gateway has closed. */
 const lastWritesMsMax = 100
 
-const send = (message: FromHttpWorker, moved?: ArrayBuffer[]): void => parentPort!.postMessage(message, moved)
+const send = (message: FromHttpWorker, moved: ArrayBuffer[] = []): void => parentPort!.postMessage(message, moved)
 
 /** It has the clock of the main thread, from which the times of the charts come. */
 function envOf({ log, clockOriginMs }: HttpTask): Env {
