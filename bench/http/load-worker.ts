@@ -116,22 +116,6 @@ async function polls(port: number, topic: string, batchRecords: number, records:
   return { answered, seconds }
 }
 
-interface Deferred {
-  readonly promise: Promise<void>
-  resolve(): void
-  reject(error: Error): void
-}
-
-function deferred(): Deferred {
-  let resolve!: () => void
-  let reject!: (error: Error) => void
-  const promise = new Promise<void>((resolvePromise, rejectPromise) => {
-    resolve = resolvePromise
-    reject = rejectPromise
-  })
-  return { promise, resolve, reject }
-}
-
 /** Counts how often a text occurs in the received data, also where it is split between two chunks. */
 function counter(text: string): (chunk: Buffer) => number {
   let tail = ""
@@ -147,14 +131,14 @@ async function readers(port: number, topic: string, count: number, records: numb
   const sockets: Socket[] = []
   let complete = 0
   let received = 0
-  const all = deferred()
+  const all = Promise.withResolvers<void>()
   const openOne = async () => {
     const socket = connect({ port, host, noDelay: true })
     sockets.push(socket)
     const opened = counter("event: position")
     const counted = counter("event: record")
     let mine = 0
-    const ready = deferred()
+    const ready = Promise.withResolvers<void>()
     socket.on("error", ready.reject)
     socket.on("close", () => all.reject(new Error("the server closed a stream")))
     socket.on("data", (chunk: Buffer) => {

@@ -3,7 +3,7 @@
  * would otherwise wait for their own caller until a time limit.
  *
  * The answer comes from the asynchronous stack trace, which costs nothing until it is read. AsyncLocalStorage would
- * slow down all promises of the process on Node 20 and 22, and would also follow calls that no handler awaits.
+ * also follow calls that no handler awaits.
  */
 const framesMax = 200
 let marks = 0

@@ -8,13 +8,7 @@ export interface Deferred {
   resolve(): void
 }
 
-export function deferred(): Deferred {
-  let resolve!: () => void
-  const promise = new Promise<void>((settle) => {
-    resolve = settle
-  })
-  return { promise, resolve }
-}
+export const deferred = (): Deferred => Promise.withResolvers<void>()
 
 /** Resolves after the time, or as soon as the signal is aborted. */
 export function pause(timers: Delays, ms: number, signal?: AbortSignal): Promise<void> {

@@ -51,7 +51,7 @@ if (process.pid === 1)
       const { signals } = (require("node:os") as typeof import("node:os")).constants
       if (process.listenerCount(signal) === 1) process.exit(128 + signals[signal])
     })
-// Since version 22.8, Node keeps compiled code in the temporary folder, separately for each version and processor.
+// Node keeps compiled code in the temporary folder, separately for each version and processor.
 const modules = require("node:module") as { enableCompileCache?(): unknown }
 modules.enableCompileCache?.()
 // In the same folder of `dist`.

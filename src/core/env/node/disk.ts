@@ -19,7 +19,6 @@ import {
 } from "../env.js"
 import { syncFolder } from "../windows/folder-sync.js"
 import { allocate } from "./allocation.js"
-import { BlockSizes } from "./block-size.js"
 import { directWriteFlags } from "./direct-writes.js"
 import { call, diskError, NodeFile } from "./file.js"
 import { lockDirectory } from "./lock.js"
@@ -46,7 +45,6 @@ const shrinkingFileSystems = new Set([0xef53, 0x58465342])
 const shrinkingPageBytes = 4096
 
 export class NodeDisk implements Disk {
-  readonly #blockSizes = new BlockSizes()
   /** Memory for direct reads with the offset at which it is aligned. It has the largest size that was needed so far. */
   readonly #directTargets: { readonly memory: Buffer; offset: number }[] = []
 
@@ -253,7 +251,8 @@ export class NodeDisk implements Disk {
   async freeBytes(path: string): Promise<{ free: number; total: number }> {
     const existing = (await this.stat(path)) === undefined ? dirname(path) : path
     const stat = await call<fs.StatsFs>("freeBytes", path, (done) => fs.statfs(existing, done))
-    const unitBytes = await this.#blockSizes.unitBytes(existing, stat)
+    // Blocks are counted in `frsize`. In a container's bind mount on a Mac, `bsize` is 256 times as large.
+    const unitBytes = stat.frsize || stat.bsize
     return { free: stat.bavail * unitBytes, total: stat.blocks * unitBytes }
   }
 }

@@ -13,12 +13,9 @@ test("the size of a disk is exact if it prefers transfers of 1 MiB, as a bind mo
   const { disk } = createNodeEnv()
   const { blocks, bavail, bsize } = fs.statfsSync(tmpdir())
   t.after(syncBuiltinESMExports)
-  // Older versions of Node do not report `frsize`.
-  for (const frsize of [bsize, undefined]) {
-    const stat = { blocks, bavail, bsize: 1 << 20, frsize }
-    const mock = t.mock.method(fs, "statfs", (_: string, done: (error: null, stat: object) => void) => done(null, stat))
-    syncBuiltinESMExports()
-    assert.deepEqual(await disk.freeBytes(tmpdir()), { free: bavail * bsize, total: blocks * bsize })
-    mock.mock.restore()
-  }
+  const stat = { blocks, bavail, bsize: 1 << 20, frsize: bsize }
+  const mock = t.mock.method(fs, "statfs", (_: string, done: (error: null, stat: object) => void) => done(null, stat))
+  syncBuiltinESMExports()
+  assert.deepEqual(await disk.freeBytes(tmpdir()), { free: bavail * bsize, total: blocks * bsize })
+  mock.mock.restore()
 })

@@ -18,7 +18,7 @@ export function processLimits(): ProcessLimits {
     descriptors: descriptorLimit(),
     memoryBytes: Math.min(group.memoryBytes, totalmem()),
     heapBytes: heapLimit(),
-    // Node 20 does not read the quota.
+    // Node misses the quota on some machines with version 1 of control groups.
     cores: Math.max(1, Math.min(availableParallelism(), Math.floor(group.cores))),
   }
 }

@@ -87,30 +87,11 @@ type DigitsOf = (value: unknown, given: unknown) => string | undefined
 const exactDigits: DigitsOf = (value, given) =>
   typeof value === "bigint" || given instanceof Decimal ? String(value) : undefined
 
-/** Node 20 cannot write raw digits. Two texts that have 0 and 1 for each such number differ exactly at their places. */
-function printWithDigits(value: unknown, digitsOf: DigitsOf): string | undefined {
-  const numbers: string[] = []
-  const printWith = (mark: number): string =>
-    JSON.stringify(value, function (this: Record<string, unknown>, key: string, each: unknown): unknown {
-      const digits = digitsOf(each, typeof each === "string" ? this[key] : each)
-      if (digits === undefined) return each
-      if (mark === 0) numbers.push(digits)
-      return mark
-    })
-  const zeros = printWith(0)
-  if (numbers.length === 0) return zeros
-  const ones = printWith(1)
-  let text = ""
-  let from = 0
-  for (const digits of numbers) {
-    let at = from
-    while (at < zeros.length && zeros[at] === ones[at]) at++
-    if (zeros[at] !== "0" || ones[at] !== "1") throw new TypeError("it changes while it is written")
-    text += zeros.slice(from, at) + digits
-    from = at + 1
-  }
-  return text + zeros.slice(from)
-}
+const printWithDigits = (value: unknown, digitsOf: DigitsOf): string | undefined =>
+  JSON.stringify(value, function (this: Record<string, unknown>, key: string, each: unknown): unknown {
+    const digits = digitsOf(each, typeof each === "string" ? this[key] : each)
+    return digits === undefined ? each : JSON.rawJSON(digits)
+  })
 
 /** Like `JSON.stringify`, but writes the digits of a bigint and of a Decimal. Errors: SchemaValueError. */
 export function printExactly(value: unknown, digitsOf: DigitsOf = exactDigits): string {

@@ -53,8 +53,7 @@ function lossInObject(fields: Record<string, unknown>, needsUnicode: boolean, de
     }
     return undefined
   }
-  // In Node 20, the constructor of an iterator is Object.
-  const isInstance = (fields.constructor !== Object || Symbol.iterator in fields) && !isPlainObject(fields)
+  const isInstance = fields.constructor !== Object && !isPlainObject(fields)
   if (isInstance && hidesContent(fields))
     return [
       "",

@@ -38,4 +38,4 @@ export const isFloat = (value: unknown): value is number =>
 
 /** UTF-8 has no bytes for half of a surrogate pair. */
 export const isUnicode = (value: unknown): value is string =>
-  typeof value === "string" && (value as string & { isWellFormed(): boolean }).isWellFormed()
+  typeof value === "string" && value.isWellFormed()

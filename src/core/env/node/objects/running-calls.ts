@@ -15,7 +15,7 @@ export class RunningCalls {
 
   constructor(private readonly storeName: string) {}
 
-  /** `AbortSignal.any` is not used: in Node.js 20 a signal that lives long keeps memory for each use. */
+  /** `AbortSignal.any` is not used: it costs many times more than a listener, and keeps the reason of the caller. */
   async run<T>(operation: string, signal: AbortSignal | undefined, body: (call: Call) => Promise<T>): Promise<T> {
     const what = `${this.storeName}: ${operation}`
     const controller = new AbortController()
