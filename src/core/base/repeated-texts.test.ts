@@ -17,7 +17,10 @@ test("a reader with a table returns the same as one without it", async () => {
           assert.equal(repeating.utf8(count), plain.utf8(count))
           assert.equal(repeating.position, plain.position)
         }
-        const uuids = await fc.sample(fc.uint8Array({ minLength: 16, maxLength: 16 }), { numRuns: 3, seed: texts.length })
+        const uuids = await fc.sample(fc.uint8Array({ minLength: 16, maxLength: 16 }), {
+          numRuns: 3,
+          seed: texts.length,
+        })
         const twice = Buffer.concat([...uuids, ...uuids, Buffer.alloc(16)])
         const [once, again] = [new Reader(twice), new RepeatingReader(twice, repeated)]
         while (once.remaining > 0) assert.equal(again.uuid(), once.uuid())

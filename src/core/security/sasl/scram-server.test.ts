@@ -68,23 +68,15 @@ test("a first message with channel binding, a required extension, a wrong escape
 
 test("no damaged message of SCRAM or PLAIN logs in or throws", () =>
   fc.assert(
-    fc.property(
-      fc.nat(),
-      fc.nat(3),
-      fc.string({ unit: "binary-ascii", maxLength: 3 }),
-      async (at, count, text) => {
-        const damage = (right: string) =>
-          right.slice(0, at % right.length) + text + right.slice((at % right.length) + count)
-        // The last characters of base64 have several spellings.
-        const [head, tail, plain] = [rightFinal.slice(0, -4), rightFinal.slice(-4), "\0user\0pencil"]
-        fc.pre([head, bare, plain].every((right) => damage(right) !== right))
-        assert.doesNotMatch(await resultOf(`n,,${bare}`, damage(head) + tail), /^v=/)
-        assert.doesNotMatch(await resultOf(`n,,${damage(bare)}`, rightFinal), /^v=/)
-        assert.equal(
-          (await plainServer(new Map([["user_user", "pencil"]]))(Buffer.from(damage(plain)))).kind,
-          "refused",
-        )
-      },
-    ),
+    fc.property(fc.nat(), fc.nat(3), fc.string({ unit: "binary-ascii", maxLength: 3 }), async (at, count, text) => {
+      const damage = (right: string) =>
+        right.slice(0, at % right.length) + text + right.slice((at % right.length) + count)
+      // The last characters of base64 have several spellings.
+      const [head, tail, plain] = [rightFinal.slice(0, -4), rightFinal.slice(-4), "\0user\0pencil"]
+      fc.pre([head, bare, plain].every((right) => damage(right) !== right))
+      assert.doesNotMatch(await resultOf(`n,,${bare}`, damage(head) + tail), /^v=/)
+      assert.doesNotMatch(await resultOf(`n,,${damage(bare)}`, rightFinal), /^v=/)
+      assert.equal((await plainServer(new Map([["user_user", "pencil"]]))(Buffer.from(damage(plain)))).kind, "refused")
+    }),
     { numRuns: 3000, seed: 1 },
   ))
