@@ -114,7 +114,7 @@ async function main(): Promise<void> {
     options.peer === "none" ? kafkaJars(processes, work, process.env.OTTLA_KAFKA, say) : jars
   const context: FullContext = {
     latencyProgram: () => compiledWithRdkafka(processes, work, join(root, "bench", "mission", "latency.c"), say),
-    clusterOn: (node) => ottlaCluster(build, nodeOptions, node),
+    ownCluster: ottlaCluster(build, nodeOptions),
     java: new JavaClients(processes, clientJars, directory),
     seconds: options.seconds,
     onFinished: (name) => report(known.filter(({ row }) => row === name)),

@@ -45,8 +45,6 @@ export class Samples {
   readonly #values = new Map<string, number[]>()
   /** Rows or parts that were not measured, each with the reason. */
   readonly skipped = new Map<string, string>()
-  /** The line about the machine for each row whose brokers have another Node.js than the benchmark. */
-  readonly machines = new Map<string, string>()
   readonly #notes = new Map<string, string[]>()
 
   /** Adds a remark that is stored with the figures of one row. */
@@ -94,7 +92,7 @@ export class Samples {
 
   #occasionOf(row: string, occasion: Occasion): Occasion {
     const note = [occasion.note ?? [], this.#notes.get(row) ?? []].flat().join(" ")
-    return { ...occasion, machine: this.machines.get(row) ?? occasion.machine, ...(note !== "" && { note }) }
+    return { ...occasion, ...(note !== "" && { note }) }
   }
 
   /** Undefined if this run has not measured everything that the limit needs. */

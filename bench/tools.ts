@@ -1,15 +1,12 @@
 /**
- * Provides the tools that the benchmark needs: Kafka's jars, librdkafka's load generator, versions of Node.js, and the
- * compiled programs in C.
+ * Provides the tools that the benchmark needs: Kafka's jars, librdkafka's load generator, and the compiled programs in C.
  *
- * They are downloaded or built at the first use, and kept in `bench/.work`; Node.js is kept in `compat/.work`. If a
- * tool cannot be provided, the result is a reason and not an error.
+ * They are downloaded or built at the first use, and kept in `bench/.work`. If a tool cannot be provided, the result
+ * is a reason and not an error.
  */
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs"
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { basename, join, resolve } from "node:path"
-import { condaNode } from "../compat/platforms/conda-node.js"
 import { kafkaVersion } from "../verify/harness/kafka-process.js"
-import { repository } from "../verify/harness/processes.js"
 import type { Processes } from "./processes.js"
 
 export type Tool = { readonly path: string } | { readonly missing: string }
@@ -126,17 +123,4 @@ export async function compiledWithRdkafka(
   if ("missing" in built) return built
   const library = join(librdkafkaSources(work), "src")
   return compiled(processes, work, source, ["-I", library, "-L", library, `-Wl,-rpath,${library}`, "-lrdkafka"])
-}
-
-const nodeOfImage = (): number =>
-  Number(/NODE_IMAGE=\S*node:(\d+)/.exec(readFileSync(join(repository, "deploy", "Dockerfile"), "utf8"))![1])
-
-/** The program of a major version of Node.js: the running one, or one from conda-forge. */
-export async function nodeProgram(major: number = nodeOfImage()): Promise<Tool> {
-  if (process.versions.node.startsWith(`${major}.`)) return { path: process.execPath }
-  try {
-    return { path: await condaNode(`node-${major}`, "bin/node", `nodejs=${major}`) }
-  } catch (error) {
-    return { missing: `there is no Node ${major}: ${reason(error)}` }
-  }
 }

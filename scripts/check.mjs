@@ -6,8 +6,8 @@
 // generated queries with PostgreSQL.
 import { spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
-import { existsSync, mkdirSync, readFileSync } from "node:fs"
-import { delimiter, dirname, join } from "node:path"
+import { mkdirSync } from "node:fs"
+import { join } from "node:path"
 import { budgetMinutes, seconds, timeReport } from "./budget.mjs"
 import { prepare, root } from "./prepare.mjs"
 import { built, fullParts, groups, local, steps } from "./steps.mjs"
@@ -16,23 +16,11 @@ const failuresFile = join(root, "verify/results/failures.tsv")
 
 const say = (line) => process.stderr.write(`check: ${line}\n`)
 
-/** Installs the major version of Node that the image has, and returns its program. */
-function nodeOfImage() {
-  const [, major] = /NODE_IMAGE=\S*node:(\d+)/.exec(readFileSync(join(root, "deploy/Dockerfile"), "utf8"))
-  const folder = join(root, "compat/.work/platforms", `node-${major}`)
-  const program = join(folder, "bin/node")
-  const args = ["create", "-q", "-y", "-p", folder, "-c", "conda-forge", `nodejs=${major}`]
-  if (!existsSync(program) && spawnSync("micromamba", args, { stdio: "inherit" }).status !== 0)
-    say(`micromamba could not install Node ${major}`)
-  return program
-}
-
 async function runStep(name, variables) {
-  const node = name.endsWith("-new-node") ? nodeOfImage() : process.execPath
-  const env = { ...process.env, ...variables, PATH: `${dirname(node)}${delimiter}${process.env.PATH}` }
+  const env = { ...process.env, ...variables }
   const statuses = []
   for (const args of steps[name])
-    statuses.push((await once(spawn(node, args, { cwd: root, env, stdio: "inherit" }), "exit"))[0])
+    statuses.push((await once(spawn(process.execPath, args, { cwd: root, env, stdio: "inherit" }), "exit"))[0])
   return statuses.every((status) => status === 0)
 }
 

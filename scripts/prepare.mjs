@@ -35,6 +35,13 @@ export const tools = {
 
 const say = (line) => process.stderr.write(`ottla: ${line}\n`)
 
+const nodeMajorMin = 26
+if (Number.parseInt(process.versions.node, 10) < nodeMajorMin) {
+  say(`Node.js ${nodeMajorMin} or later is needed, and this is ${process.versions.node}`)
+  process.exit(1)
+}
+export const target = `node${nodeMajorMin}`
+
 export function sourceFiles(extension = ".ts", folders = sourceRoots) {
   const found = []
   const walk = (dir) => {
@@ -73,7 +80,7 @@ export function install() {
   writeFileSync(installed, wanted)
 }
 
-const common = { format: "esm", platform: "node", target: "node26", logLevel: "warning" }
+const common = { format: "esm", platform: "node", target, logLevel: "warning" }
 
 export const esbuild = () => createRequire(join(root, "package.json"))("esbuild")
 

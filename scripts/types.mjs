@@ -3,7 +3,7 @@
 import { spawnSync } from "node:child_process"
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
-import { buildBundles, esbuild, externalModules, install, root, tools } from "./prepare.mjs"
+import { buildBundles, esbuild, externalModules, install, root, target, tools } from "./prepare.mjs"
 
 install()
 buildBundles()
@@ -12,7 +12,7 @@ const dist = join(root, "dist")
 const done = join(dist, "types", "package.json")
 if (existsSync(done)) process.exit(0)
 
-// Node can require ES modules, but Jest cannot before Node 24. All entries are in one file, so each class exists once.
+// Node can require ES modules, but Jest needs a flag for that. All entries are in one file, so each class exists once.
 const folders = {
   client: "client",
   kafkajs: "client/kafkajs",
@@ -30,7 +30,7 @@ esbuild().buildSync({
   outfile: join(dist, "library.cjs"),
   format: "cjs",
   platform: "node",
-  target: "node26",
+  target,
   bundle: true,
   external: externalModules(),
   keepNames: true,

@@ -14,11 +14,6 @@ defaults:
 
 jobs:
   tests:
-    strategy:
-      fail-fast: false
-      matrix:
-        # The oldest supported version, and that of the image.
-        node: ["20.19", "26"]
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
@@ -26,8 +21,7 @@ jobs:
         # Tests build the released commits.
         with: { fetch-depth: 0, persist-credentials: false }
       - uses: actions/setup-node@v5
-        with:
-          node-version: ${{ matrix.node }}
+        with: { node-version: "26" }
       - run: npm run check -- static
       - run: npm test
       - run: npm test -- --slow --process --browser
@@ -38,15 +32,13 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
-        node: ["20", "lts/*"]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v5
         with: { persist-credentials: false }
       - uses: actions/setup-node@v5
-        with:
-          node-version: ${{ matrix.node }}
+        with: { node-version: "26" }
       - run: node compat/platforms/smoke.mjs
       - name: Start the checkout, and write and read a record
         run: |
@@ -74,7 +66,7 @@ jobs:
       - uses: actions/checkout@v5
         with: { persist-credentials: false }
       - uses: actions/setup-node@v5
-        with: { node-version: "lts/*" }
+        with: { node-version: "26" }
       - run: docker compose up --build --wait
       - name: Write a record inside the container
         run: |

@@ -14,7 +14,7 @@ import { Processes } from "../processes.js"
 import { peerFigure, Samples } from "../report.js"
 import { occasionOn, storeFigures } from "../stored.js"
 import { kafka, ottla } from "../systems.js"
-import { compiledWithRdkafka, kafkaJars, nodeProgram, type Tool } from "../tools.js"
+import { compiledWithRdkafka, kafkaJars, type Tool } from "../tools.js"
 import type { Suite } from "./contract.js"
 import { type Candidate, type Figures, light, measureRow, probeOptions } from "./measure.js"
 import { rows } from "./rows.js"
@@ -28,7 +28,7 @@ const usage = `npm run bench -- beside [rows...] [options]
 --no-warm-up     measures new brokers at once
 --peer DIR|none  the folder with the jars of Apache Kafka; none: Ottla runs alone
 --beside DIR     also measures another built checkout
---node PATH      the Node.js of the brokers (the version of the image)
+--node PATH      the Node.js of the brokers (the running one)
 
 ${Object.entries(rows)
   .map(([name, { text }]) => `${name.padEnd(17)}${text}`)
@@ -114,7 +114,7 @@ async function main(): Promise<void> {
     say,
   }
   process.on("exit", () => rmSync(suite.directory, { recursive: true, force: true, maxRetries: 3 }))
-  const node = values.node ?? pathOf(await nodeProgram())
+  const node = values.node ?? process.execPath
   const jars = await kafkaJars(processes, work, values.peer ?? process.env.OTTLA_KAFKA, say)
   const candidates = candidatesOf(suite, builds, node, jars)
   const machine = machineLine(suite.directory, (await processes.run(node, ["--version"])).trim())

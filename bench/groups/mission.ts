@@ -4,7 +4,7 @@
  * Ottla and the model get each load alternately, and run on the same Node.js. docs/reference/performance.md has the
  * method.
  */
-import { machineLine, settleDisk, warmMemory } from "../../verify/harness/machine.js"
+import { settleDisk, warmMemory } from "../../verify/harness/machine.js"
 import type { ClusterSystem } from "../clusters.js"
 import { byTurns, type Context, reportFailure } from "../context.js"
 import { inPhase } from "../measure.js"
@@ -14,7 +14,7 @@ import { type Load, loads, missionName } from "../mission/rows.js"
 import { warmUp, warmUpText } from "../mission/warm-up.js"
 import { readingGroups } from "../rows.js"
 import { withCpuOf } from "../systems.js"
-import { nodeProgram, type Tool } from "../tools.js"
+import type { Tool } from "../tools.js"
 import { withAllOpen } from "../warm-brokers.js"
 
 export interface MissionContext extends Context {
@@ -22,8 +22,7 @@ export interface MissionContext extends Context {
   readonly seconds: number | undefined
   /** Compiles `latency.c`. */
   latencyProgram(): Promise<Tool>
-  /** Ottla on this program of Node.js. */
-  clusterOn(node: string): ClusterSystem
+  readonly ownCluster: ClusterSystem
 }
 
 const runSeconds = { cold: 10, steady: 5, own: 5, highest: 4 } as const
@@ -67,21 +66,11 @@ export async function mission(context: MissionContext): Promise<void> {
   const selected = loads.filter(({ row }) => context.rows.has(row))
   const program = await context.latencyProgram()
   if ("missing" in program) return reportFailure(context, missionName, new Error(program.missing))
-  for (const major of new Set(selected.map(({ node }) => node))) {
-    const own = selected.filter(({ node }) => node === major)
-    const node = await nodeProgram(major)
-    if ("missing" in node) {
-      reportFailure(context, own.map(({ row }) => row).join(", "), new Error(node.missing))
-      continue
-    }
-    const machine = machineLine(context.directory, (await context.processes.run(node.path, ["--version"])).trim())
-    for (const { row } of own) context.samples.machines.set(row, machine)
-    const systems = [ottlaNodes(context, context.clusterOn(node.path), program.path)]
-    if (context.onPhase === undefined) systems.push(modelNodes(context, node.path))
-    for (const load of own.filter(({ isCold }) => isCold)) await measureCold(context, load, systems)
-    const warm = own.filter(({ isCold }) => !isCold)
-    if (warm.length > 0) await measureWarm(context, warm, systems)
-  }
+  const systems = [ottlaNodes(context, context.ownCluster, program.path)]
+  if (context.onPhase === undefined) systems.push(modelNodes(context))
+  for (const load of selected.filter(({ isCold }) => isCold)) await measureCold(context, load, systems)
+  const warm = selected.filter(({ isCold }) => !isCold)
+  if (warm.length > 0) await measureWarm(context, warm, systems)
 }
 
 function drive(context: Context, nodes: Nodes, kind: Kind, work: (driven: Driven) => Promise<void>): Promise<void> {

@@ -50,8 +50,8 @@ export function ottlaNodes(context: Context, system: ClusterSystem, latencyProgr
 
 const pathOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url))
 
-/** `node`: the program of Node.js. */
-export function modelNodes({ processes, directory }: Context, node: string): ThreeNodes {
+export function modelNodes({ processes, directory }: Context): ThreeNodes {
+  const node = process.execPath
   const title = "the model"
   const open: ThreeNodes["open"] = async (work) => {
     const folder = join(directory, "model")

@@ -3,8 +3,6 @@ import type { Figure, Row } from "../rows.js"
 import type { Rate } from "./clients.js"
 
 export const missionName = "mission"
-/** The oldest major version of Node.js that Ottla supports. */
-export const oldestNode = 20
 
 export interface Load {
   readonly row: string
@@ -14,8 +12,6 @@ export interface Load {
   readonly isCold?: true
   /** Ottla's client with its defaults, in place of librdkafka. */
   readonly hasOwnClient?: true
-  /** The major version of Node.js. Default: that of the image. */
-  readonly node?: number
   readonly targets?: Readonly<Record<string, Pick<Figure, "absolute" | "ofLimit">>>
 }
 
@@ -25,7 +21,6 @@ export const loads: readonly Load[] = [
   { row: "mission/5000", label: "steady", rate: 5000, targets: { p50: { ofLimit: 2.5 } } },
   { row: "mission/own-client", label: "steady, with Ottla's client and its defaults", rate: 1000, hasOwnClient: true },
   { row: "mission/start", label: "the first 10 s after a start", rate: 1000, isCold: true },
-  { row: `mission/node-${oldestNode}`, label: `steady, on Node ${oldestNode}`, rate: 1000, node: oldestNode },
   { row: "mission/five-groups", label: "highest rate with five reading groups", rate: "highest" },
 ]
 

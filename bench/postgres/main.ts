@@ -10,20 +10,16 @@ import { RestartableBroker } from "../../compat/restartable-broker.js"
 import { npmPackages, repository, runOk } from "../../compat/work.js"
 import { machineLine } from "../../verify/harness/machine.js"
 import { storeReport } from "../stored.js"
-import { nodeProgram } from "../tools.js"
 
 const pgBoss = "pg-boss@12.40.0"
 const worker = fileURLToPath(new URL("./worker.js", import.meta.url))
-const found = await nodeProgram()
-if ("missing" in found) throw new Error(found.missing)
-const node = found.path
 const cwd = await npmPackages("pg-boss", [pgBoss])
 const server = await PostgresServer.start()
 const broker = await RestartableBroker.start({ against: "ottla", brokerSettings: {} })
 
 async function measure(system: "ottla" | "boss", load: string, rows = 0): Promise<string[]> {
   await server.rows("DROP SCHEMA IF EXISTS public, pgboss CASCADE; CREATE SCHEMA public")
-  const output = await runOk(node, [worker, broker.bootstrap, server.url, system, load, `${rows}`], { cwd })
+  const output = await runOk(process.execPath, [worker, broker.bootstrap, server.url, system, load, `${rows}`], { cwd })
   process.stderr.write(`bench: ${system} ${load} ${output}`)
   return (JSON.parse(output) as number[]).map((figure) => Math.round(figure).toLocaleString("en"))
 }
@@ -40,7 +36,7 @@ const version = (await server.rows("SHOW server_version"))[0]!.server_version
 
 const text = `\`npm run bench -- postgres\` measures \`ottla/postgres\` with one broker and PostgreSQL ${version}, both with default settings. An event has 200 bytes and a transaction of its own. Ottla's handler runs in \`once\`. pg-boss has its shortest polling interval of 0.5 s, and its backlog is fetched and completed in batches of 5,000. The relay's rates include its start. Each figure is one run.
 
-${machineLine(tmpdir(), (await runOk(node, ["--version"])).trim())}, ${new Date().toISOString().slice(0, 10)}.
+${machineLine(tmpdir())}, ${new Date().toISOString().slice(0, 10)}.
 
 | work | Ottla | ${pgBoss.replace("@", " ")} |
 |---|---:|---:|

@@ -41,7 +41,7 @@ async function unpack(): Promise<void> {
 }
 
 /**
- * One installation serves all programs. Jest does not run here, and Prisma needs a newer Node. The compiler is the
+ * One installation serves all programs. Jest does not run here, and Prisma needs a generated client. The compiler is the
  * native one, which needs a fifth of the time.
  */
 function install(): Promise<string> {

@@ -37,7 +37,7 @@ async function smokeWith(program: string, ...args: string[]): Promise<string> {
 
 async function underWine(): Promise<string> {
   const wine = await pathOf("wine")
-  const node = await condaNode("windows", "node.exe", "--platform", "win-64", "--no-deps", "nodejs=22")
+  const node = await condaNode("windows-26", "node.exe", "--platform", "win-64", "--no-deps", "nodejs=26")
   const env = {
     WINEPREFIX: join(workDirectory, "platforms/wine"),
     WINEDEBUG: "-all",
@@ -61,12 +61,8 @@ const check = (name: string, about: string, test: () => Promise<string>): Check 
 })
 
 export const platformChecks: readonly Check[] = [
-  // The package is built by the running Node. Another patch release of it must be able to run the result.
-  ...[process.versions.node.startsWith("20.19.") ? "20.20" : "20.19", "22", "24", "26"].map((version) =>
-    check(`node-${version.split(".")[0]}`, `Node ${version}`, async () =>
-      smokeWith(await condaNode(`node-${version}`, "bin/node", `nodejs=${version}`)),
-    ),
-  ),
+  // The package is built by the running Node. Another release of it must be able to run the result.
+  check("node-26", "Node 26", async () => smokeWith(await condaNode("node-26", "bin/node", "nodejs=26"))),
   check("bun", "Bun 1.5.0", async () => {
     const folder = await npmPackages("platforms/bun", ["@oven/bun-linux-x64@1.5.0"])
     return smokeWith(join(folder, "node_modules/@oven/bun-linux-x64/bin/bun"))
@@ -76,5 +72,5 @@ export const platformChecks: readonly Check[] = [
     return smokeWith(join(folder, "node_modules/@deno/linux-x64-glibc/deno"), "run", "-A")
   }),
   check("next", nextPackages[0]!, async () => inNext(await project(...nextPackages))),
-  check("wine", "Node 22 for Windows", underWine),
+  check("wine", "Node 26 for Windows", underWine),
 ]

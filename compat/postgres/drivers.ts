@@ -7,7 +7,6 @@ import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import type { Check } from "../check.js"
 import { installPackage } from "../clients/packed.js"
-import { condaNode } from "../platforms/conda-node.js"
 import { expect, expectEqual, repository, run, runOk, tail, temporaryDirectory } from "../work.js"
 import { PostgresServer } from "./server.js"
 
@@ -101,41 +100,44 @@ export function driverPrograms(page: string, textOf: typeof programOf = programO
 }
 
 /** Installs the drivers, and compiles one program for each. Its file is named by the driver's index. */
-export async function compileForDrivers(
-  programOf: (lines: string, insert: string) => string,
-): Promise<{ readonly cwd: string; readonly node: string }> {
+export async function compileForDrivers(programOf: (lines: string, insert: string) => string): Promise<string> {
   const cwd = temporaryDirectory("drivers")
-  // Some of these libraries need a newer Node than Ottla does.
-  const node = await condaNode("node-26", "bin/node", "nodejs=26")
   await installPackage(cwd)
   await runOk("npm", ["pkg", "set", "type=module"], { cwd })
   await runOk("npm", ["install", "--ignore-scripts", "--no-audit", "--no-fund", ...driverPackages], { cwd })
   writeFileSync(join(cwd, "schema.prisma"), prismaSchema)
   // Prisma would download the program for migrations, which this check does not use.
   const env = { PRISMA_SCHEMA_ENGINE_BINARY: "/bin/true", CHECKPOINT_DISABLE: "1" }
-  await runOk(node, ["node_modules/.bin/prisma", "generate"], { cwd, env })
+  await runOk(process.execPath, ["node_modules/.bin/prisma", "generate"], { cwd, env })
   const page = readFileSync(join(repository, "docs/reference/postgres.md"), "utf8")
   const files = driverPrograms(page, programOf).map(([, text], index) => {
     writeFileSync(join(cwd, `${index}.ts`), text)
     return `${index}.ts`
   })
   const flags = ["--strict", "--skipLibCheck", "--module", "nodenext"]
-  const compiled = await run(node, [join(repository, "node_modules/typescript/bin/tsc"), ...flags, ...files], { cwd })
+  const compiled = await run(
+    process.execPath,
+    [join(repository, "node_modules/typescript/bin/tsc"), ...flags, ...files],
+    { cwd },
+  )
   expect(compiled.code === 0, tail(compiled.stdout, 40))
-  return { cwd, node }
+  return cwd
 }
 
 export const postgresDrivers: Check = {
   name: "postgres-drivers",
   about: Object.keys(drivers).join(", "),
   async run({ bootstrap, topic }) {
-    const { cwd, node } = await compileForDrivers(programOf)
+    const cwd = await compileForDrivers(programOf)
     await using server = await PostgresServer.start()
     const url = await server.startBouncer()
     for (const [index, name] of Object.keys(drivers).entries()) {
       await server.rows(`DROP SCHEMA IF EXISTS public, ottla CASCADE; CREATE SCHEMA public;
         CREATE TABLE effects (id serial PRIMARY KEY, name text)`)
-      await runOk(node, [`${index}.js`, bootstrap, url, topic(`driver-${index}`)], { cwd, timeoutMs: 60_000 })
+      await runOk(process.execPath, [`${index}.js`, bootstrap, url, topic(`driver-${index}`)], {
+        cwd,
+        timeoutMs: 60_000,
+      })
       const effects = (await server.rows("SELECT name FROM effects ORDER BY id")).map((row) => row.name)
       expectEqual(
         effects,

@@ -57,7 +57,7 @@ export const postgresFailOver: Check = {
   name: "postgres-fail-over",
   about: checked.map(({ name }) => name).join(", "),
   async run({ bootstrap, topic: named }) {
-    const { cwd, node } = await compileForDrivers(programOf)
+    const cwd = await compileForDrivers(programOf)
     await using database = await FailingDatabase.start()
     await using client = new Client({ bootstrap })
     const producer = client.producer()
@@ -74,7 +74,10 @@ export const postgresFailOver: Check = {
         await producer.sendAll(values.map((value, at) => ({ topic, value, partition: at % partitions })))
         tools.set(
           id,
-          new RunningTool(name, start(node, [`${index}.js`, bootstrap, database.urlOf(id), topic], { cwd })),
+          new RunningTool(
+            name,
+            start(process.execPath, [`${index}.js`, bootstrap, database.urlOf(id), topic], { cwd }),
+          ),
         )
       }
       for (const { id } of sites)

@@ -1,10 +1,17 @@
 #!/usr/bin/env node
 /**
- * Starts the `ottla` command: sets the size of Node's thread pool, then loads the command.
+ * Starts the `ottla` command: refuses an old Node, sets the size of its thread pool, then loads the command.
  *
  * All disk operations run in this thread pool. Its size must be set before its first use, and loading an ES module uses
  * it. Therefore this file is a CommonJS module.
  */
+const nodeMajorMin = 26
+// Bun and Deno report the version of Node that they imitate.
+if (Number.parseInt(process.versions.node, 10) < nodeMajorMin && !process.versions.bun && !process.versions.deno) {
+  process.stderr.write(`ottla: Node.js ${nodeMajorMin} or later is needed, and this is ${process.versions.node}\n`)
+  process.exit(1)
+}
+
 const threadsPerBroker = 4
 /** For a single broker: ten threads for concurrent syncs, and six for operations that must not wait for them. */
 const threadsMin = 16

@@ -37,5 +37,4 @@ export const isFloat = (value: unknown): value is number =>
   typeof value === "number" && (Number.isFinite(Math.fround(value)) || !Number.isFinite(value))
 
 /** UTF-8 has no bytes for half of a surrogate pair. */
-export const isUnicode = (value: unknown): value is string =>
-  typeof value === "string" && value.isWellFormed()
+export const isUnicode = (value: unknown): value is string => typeof value === "string" && value.isWellFormed()
