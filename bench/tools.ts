@@ -1,5 +1,5 @@
 /**
- * Provides the tools that the benchmark needs: Kafka's jars, librdkafka's load generator, and the compiled programs in C.
+ * Provides the tools that the benchmark needs: Kafka's jars, librdkafka's load generator, and compiled programs in C.
  *
  * They are downloaded or built at the first use, and kept in `bench/.work`. If a tool cannot be provided, the result
  * is a reason and not an error.

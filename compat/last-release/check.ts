@@ -41,8 +41,8 @@ async function unpack(): Promise<void> {
 }
 
 /**
- * One installation serves all programs. Jest does not run here, and Prisma needs a generated client. The compiler is the
- * native one, which needs a fifth of the time.
+ * One installation serves all programs. Jest does not run here, and Prisma needs a generated client. The compiler is
+ * the native one, which needs a fifth of the time.
  */
 function install(): Promise<string> {
   const manifestOf = (...path: string[]) => JSON.parse(readFileSync(join(...path, "package.json"), "utf8"))

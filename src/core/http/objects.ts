@@ -17,12 +17,22 @@ interface Field {
 const isNullDefault = ({ type, wrapped }: Field): boolean =>
   type === "optional" && wrapped!.type !== "nullable" && wrapped!.type !== "unknown"
 
+type InputOf<Entries extends v.ObjectEntries> = v.InferInput<v.StrictObjectSchema<Entries, undefined>>
+
+type StrictObject<Entries extends v.ObjectEntries> = v.SchemaWithPipe<
+  readonly [
+    v.CustomSchema<InputOf<Entries>, v.ErrorMessage<v.CustomIssue> | undefined>,
+    v.TransformAction<InputOf<Entries>, InputOf<Entries>>,
+    v.StrictObjectSchema<Entries, undefined>,
+  ]
+>
+
 /**
  * An object with these fields and no others. Optional fields may be null, because many languages write every field of a
  * type.
  */
-export const strictObject = <const Entries extends v.ObjectEntries>(entries: Entries) => {
-  type Input = v.InferInput<v.StrictObjectSchema<Entries, undefined>>
+export const strictObject = <const Entries extends v.ObjectEntries>(entries: Entries): StrictObject<Entries> => {
+  type Input = InputOf<Entries>
   const names = Object.keys(entries).filter((name) => isNullDefault(entries[name] as unknown as Field))
   return v.pipe(
     v.custom<Input>(isObject, "send a JSON object"),
