@@ -91,7 +91,7 @@ export class NodeNetwork implements Network {
 
   connect({ host, port }: { host: string; port: number }, signal?: AbortSignal): Promise<Connection> {
     return new Promise((resolve, reject) => {
-      const socket = new net.Socket({ allowHalfOpen: true })
+      const socket = new net.Socket({ allowHalfOpen: true, noDelay: true })
       const giveUp = () => socket.destroy(new NetworkError("ECANCELED", `connect ECANCELED ${host}:${port}`))
       const failed = (error: NodeJS.ErrnoException) => {
         signal?.removeEventListener("abort", giveUp)
