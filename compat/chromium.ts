@@ -16,7 +16,7 @@ export interface Browser {
   close(): Promise<void>
 }
 
-export const playwright = "playwright-core@1.64.1"
+export const playwright = "playwright-core@1.66.1"
 const flags = [
   ...["--disable-gpu", "--disable-quic", "--disable-background-networking", "--no-proxy-server"],
   "--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND",

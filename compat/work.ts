@@ -5,7 +5,7 @@
  * A test throws `Skip` if this machine lacks a program.
  */
 import { spawnSync } from "node:child_process"
-import { existsSync, mkdirSync, writeFileSync } from "node:fs"
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
 import { repository, run, runOk, tail, temporaryDirectory } from "../verify/harness/processes.js"
 
@@ -54,16 +54,22 @@ export function installer<Args extends unknown[], Result>(
  */
 export const npmPackages = installer(async (folder: string, packages: readonly string[]): Promise<string> => {
   const directory = join(workDirectory, folder)
-  const names = packages.map((one) => one.slice(0, one.lastIndexOf("@")))
-  if (names.every((name) => existsSync(join(directory, "node_modules", name)))) return directory
+  if (packages.every((one) => isInstalled(directory, ...(one.split(/(?<=.)@/) as [string, string])))) return directory
   if (!onPath("npm")) throw new Skip("npm is missing")
   mkdirSync(directory, { recursive: true })
   if (!existsSync(join(directory, "package.json"))) writeFileSync(join(directory, "package.json"), '{"private":true}\n')
-  const args = ["install", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error", ...packages]
+  // Without --force, npm refuses a new major version while the folder has a peer of the old one.
+  const args = ["install", "--force", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error", ...packages]
   const result = await run("npm", args, { cwd: directory, timeoutMs: 300_000 })
   if (result.code !== 0) throw new Skip(`npm could not install ${packages.join(" ")}: ${tail(result.stderr, 2)}`)
   return directory
 })
+
+/** `version` is a whole version, or its first numbers. */
+export function isInstalled(directory: string, name: string, version: string): boolean {
+  const manifest = join(directory, "node_modules", name, "package.json")
+  return existsSync(manifest) && `${JSON.parse(readFileSync(manifest, "utf8")).version}.`.startsWith(`${version}.`)
+}
 
 /** The path of the first of these programs that exists. Errors: Skip. */
 export async function pathOf(...names: string[]): Promise<string> {

@@ -3,12 +3,13 @@ import { execFileSync } from "node:child_process"
 import { existsSync, mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
+import { isInstalled } from "../../compat/work.js"
 import type { Processes } from "../processes.js"
 
 export const versions = {
   ottla: "",
   kafkajs: "2.2.4",
-  "@platformatic/kafka": "1.35.0",
+  "@platformatic/kafka": "2.20.0",
   "node-rdkafka": "3.6.1",
 } as const
 export type Library = keyof typeof versions
@@ -30,7 +31,7 @@ export function install(modules: string, wanted: readonly Library[], say: (line:
   const file = join(modules, "package.json")
   if (!existsSync(file)) writeFileSync(file, '{ "private": true }\n')
   return wanted.filter((library) => {
-    if (library === "ottla" || existsSync(join(modules, "node_modules", library, "package.json"))) return true
+    if (library === "ottla" || isInstalled(modules, library, versions[library])) return true
     say(`installing ${library} ${versions[library]} (once)`)
     try {
       execFileSync(

@@ -11,7 +11,7 @@ import { npmPackages, repository, runOk } from "../../compat/work.js"
 import { machineLine } from "../../verify/harness/machine.js"
 import { storeReport } from "../stored.js"
 
-const pgBoss = "pg-boss@12.40.0"
+const pgBoss = "pg-boss@12.45.0"
 const worker = fileURLToPath(new URL("./worker.js", import.meta.url))
 const cwd = await npmPackages("pg-boss", [pgBoss])
 const server = await PostgresServer.start()

@@ -6,7 +6,7 @@ import { until } from "../../verify/harness/until.js"
 import { collect, type Processes, stop } from "../processes.js"
 import { host, type Server } from "../systems.js"
 
-export const bullMqVersion = "6.9.0"
+export const bullMqVersion = "6.9.14"
 export const bullMqHome = join(repository, "bench", ".work", `bullmq-${bullMqVersion}`)
 const redisHome = join(repository, "bench", ".work", "redis")
 const program = join(redisHome, "usr/bin/redis-server")
@@ -27,7 +27,7 @@ export async function installBullMq(processes: Processes): Promise<string> {
   if (!existsSync(join(bullMqHome, "node_modules/bullmq"))) {
     mkdirSync(bullMqHome, { recursive: true })
     const flags = ["--ignore-scripts", "--no-audit", "--no-fund"]
-    await processes.run("npm", ["install", ...flags, "--prefix", ".", `bullmq@${bullMqVersion}`, "ioredis@5"], {
+    await processes.run("npm", ["install", ...flags, "--prefix", ".", `bullmq@${bullMqVersion}`, "ioredis@6"], {
       cwd: bullMqHome,
     })
   }

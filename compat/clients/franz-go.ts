@@ -7,7 +7,7 @@ import { join } from "node:path"
 import type { Check } from "../check.js"
 import { expect, onPath, run, runOk, Skip, tail, workDirectory } from "../work.js"
 
-const version = "v1.18.1"
+const version = "v1.22.6"
 
 const program = `package main
 
@@ -87,7 +87,7 @@ export const franzGo: Check = {
     const home = join(workDirectory, "franz-go")
     mkdirSync(home, { recursive: true })
     writeFileSync(join(home, "main.go"), program)
-    writeFileSync(join(home, "go.mod"), `module compat\n\ngo 1.21\n\nrequire github.com/twmb/franz-go ${version}\n`)
+    writeFileSync(join(home, "go.mod"), `module compat\n\ngo 1.27\n\nrequire github.com/twmb/franz-go ${version}\n`)
     const options = { cwd: home, timeoutMs: 900_000 }
     const tidied = await run("go", ["mod", "tidy"], options)
     if (tidied.code !== 0) throw new Skip(`go could not fetch franz-go: ${tail(tidied.stderr, 1)}`)

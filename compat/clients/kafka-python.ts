@@ -8,7 +8,7 @@ import { join } from "node:path"
 import { exactPromises, type Check } from "../check.js"
 import { expect, installer, onPath, run, runOk, Skip, tail, workDirectory } from "../work.js"
 
-const requirement = "kafka-python==2.2.15"
+const requirement = "kafka-python==3.0.13"
 
 const program = `
 import json
@@ -66,7 +66,10 @@ export const pythonWith = installer(async (module: string, ...wanted: string[]):
     const made = await run("python3", ["-m", "venv", home])
     if (made.code !== 0) throw new Skip(`no virtual environment: ${tail(made.stderr, 1)}`)
   }
-  if ((await run(python, ["-c", `import ${module}`])).code !== 0) {
+  const pins = wanted.flatMap((each) => [...each.matchAll(/^([\w-]+).*==(.*)/g)])
+  const sameVersions = pins.map(([, name, version]) => `assert version("${name}") == "${version}"`)
+  const probe = [`import ${module}`, "from importlib.metadata import version", ...sameVersions].join("\n")
+  if ((await run(python, ["-c", probe])).code !== 0) {
     const installed = await run(python, ["-m", "pip", "install", "--quiet", ...wanted], { timeoutMs: 180_000 })
     if (installed.code !== 0) throw new Skip(`pip could not install ${wanted.join(" ")}: ${tail(installed.stderr, 1)}`)
   }

@@ -14,12 +14,14 @@ import { npmPackages, repository, run, runOk } from "../work.js"
 
 const packages = [
   "kafkajs@2.2.4",
-  "@opentelemetry/instrumentation-kafkajs@0.32.0",
-  "@opentelemetry/sdk-metrics@2.12.2",
-  "@opentelemetry/sdk-trace-node@2.12.2",
-  "dd-trace@5.138.0",
-  "@msgpack/msgpack@3.1.2",
-  "@sentry/node@11.27.0",
+  "@opentelemetry/instrumentation-kafkajs@0.36.0",
+  "@opentelemetry/sdk-metrics@3.2.0",
+  "@opentelemetry/sdk-trace@3.2.0",
+  "@opentelemetry/core@3.2.0",
+  "@opentelemetry/context-async-hooks@3.2.0",
+  "dd-trace@6.24.0",
+  "@msgpack/msgpack@3.1.5",
+  "@sentry/node@11.31.0",
   "@mia-platform/kafka-healthchecker@0.2.0",
   "@christiangalsterer/kafkajs-prometheus-exporter@3.2.1",
 ]

@@ -78,7 +78,7 @@ export const kafkajsGroups: Check = {
   name: "group-admin-kafkajs",
   about: "kafkajs 2.2.4",
   async run({ bootstrap, host, port, topic }) {
-    const directory = await npmPackages("npm", ["kafkajs@2.2.4", "@platformatic/kafka@1.35.0"])
+    const directory = await npmPackages("npm", ["kafkajs@2.2.4", "@platformatic/kafka@2.20.0"])
     process.env.KAFKAJS_NO_PARTITIONER_WARNING = "1"
     const { Kafka, AssignerProtocol, logLevel } = createRequire(join(directory, "package.json"))("kafkajs") as Kafkajs
     const kafka = new Kafka({ clientId: "compat-admin", brokers: [bootstrap], logLevel: logLevel.NOTHING })

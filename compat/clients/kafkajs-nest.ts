@@ -10,9 +10,9 @@ import { expectEqual, npmPackages, repository, runOk } from "../work.js"
 
 const packages = [
   "kafkajs@2.2.4",
-  "@nestjs/common@11.2.12",
-  "@nestjs/core@11.2.12",
-  "@nestjs/microservices@11.2.12",
+  "@nestjs/common@12.9.0",
+  "@nestjs/core@12.9.0",
+  "@nestjs/microservices@12.9.0",
   "reflect-metadata@0.2.2",
   "rxjs@7.8.2",
 ]

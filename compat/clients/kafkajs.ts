@@ -88,7 +88,7 @@ export const kafkajs: Check = {
   needsAllBrokers: true,
   async run(context) {
     const { bootstrap, topic } = context
-    const directory = await npmPackages("npm", ["kafkajs@2.2.4", "@platformatic/kafka@1.35.0"])
+    const directory = await npmPackages("npm", ["kafkajs@2.2.4", "@platformatic/kafka@2.20.0"])
     process.env.KAFKAJS_NO_PARTITIONER_WARNING = "1"
     const { Kafka, CompressionTypes, logLevel } = createRequire(join(directory, "package.json"))("kafkajs") as Kafkajs
     const kafka = new Kafka({ clientId: "compat", brokers: [bootstrap], logLevel: logLevel.NOTHING })

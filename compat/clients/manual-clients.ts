@@ -40,7 +40,7 @@ export const readmeChecks: readonly Check[] = [
     name: "readme-kafkajs",
     about: "kafkajs as in docs/getting-started.md",
     async run({ bootstrap }) {
-      const directory = await npmPackages("npm", ["kafkajs@2.2.4", "@platformatic/kafka@1.35.0"])
+      const directory = await npmPackages("npm", ["kafkajs@2.2.4", "@platformatic/kafka@2.20.0"])
       const program = join(directory, "readme.mjs")
       writeFileSync(program, block("js", "kafkajs", bootstrap))
       try {

@@ -63,7 +63,7 @@ export const openapi: Check = {
   needsBroker: false,
   async run({ against }) {
     if (against === "kafka") return "Apache Kafka has no HTTP API"
-    const directory = await npmPackages("openapi", ["@seriousme/openapi-schema-validator@2.11.0"])
+    const directory = await npmPackages("openapi", ["@seriousme/openapi-schema-validator@2.12.0"])
     const { Validator } = (await import(
       pathToFileURL(join(directory, "node_modules/@seriousme/openapi-schema-validator/index.js")).href
     )) as { Validator: new () => { validate(document: unknown): Promise<{ valid: boolean; errors?: unknown }> } }

@@ -1,6 +1,5 @@
 /**
- * Tests @platformatic/kafka 1.35, the last version for Node 20: producer, admin client, and the fetch of its stream
- * consumer without joining a group.
+ * Tests @platformatic/kafka: producer, admin client, and the fetch of its stream consumer without joining a group.
  */
 import { createRequire } from "node:module"
 import { join } from "node:path"
@@ -58,11 +57,11 @@ const setOperation = 0
 
 export const platformaticKafka: Check = {
   name: "platformatic-kafka",
-  about: "@platformatic/kafka 1.35.0",
+  about: "@platformatic/kafka 2.20.0",
   needsAllBrokers: true,
   async run(context) {
     const { bootstrap, topic } = context
-    const directory = await npmPackages("npm", ["kafkajs@2.2.4", "@platformatic/kafka@1.35.0"])
+    const directory = await npmPackages("npm", ["kafkajs@2.2.4", "@platformatic/kafka@2.20.0"])
     const entry = createRequire(join(directory, "package.json")).resolve("@platformatic/kafka")
     const { Producer, Consumer, Admin, stringSerializers } = (await import(pathToFileURL(entry).href)) as Platformatic
     const common = { clientId: "compat", bootstrapBrokers: [bootstrap], retries: 3, timeout: 10_000 }
@@ -74,7 +73,6 @@ export const platformaticKafka: Check = {
       const [created] = await admin.createTopics({ topics: [name], partitions: 2, replicas: -1 })
       expectEqual([created?.name, created?.partitions], [name, 2], "created topic")
       const sent: string[] = []
-      const unavailable: string[] = []
       for (const compression of ["none", "gzip", "snappy", "lz4", "zstd"]) {
         for (const { acks, idempotent } of exactPromises(context, [
           { acks: 1, idempotent: false },
@@ -89,15 +87,9 @@ export const platformaticKafka: Check = {
             value: `value-${sent.length + i}`,
             headers: { codec: compression },
           }))
-          try {
-            const answer = await producer.send({ messages, acks, compression })
-            expectEqual(String(answer.offsets?.[0]?.offset), String(sent.length), "base offset")
-            sent.push(...messages.map(({ value }) => value))
-          } catch (error) {
-            const causes = (error as AggregateError).errors ?? [error]
-            if (!causes.some(({ code }) => code === "PLT_KFK_UNSUPPORTED_COMPRESSION")) throw error
-            if (!unavailable.includes(compression)) unavailable.push(compression)
-          }
+          const answer = await producer.send({ messages, acks, compression })
+          expectEqual(String(answer.offsets?.[0]?.offset), String(sent.length), "base offset")
+          sent.push(...messages.map(({ value }) => value))
         }
       }
       const read: { offset: number; value: string }[] = []
@@ -181,9 +173,7 @@ export const platformaticKafka: Check = {
       )
       await admin.deleteTopics({ topics: [name] })
       expect(!(await admin.listTopics()).includes(name), "the deleted topic is still listed")
-      return unavailable.length > 0
-        ? `without ${unavailable.join(", ")}, which it does not support on Node ${process.versions.node}`
-        : undefined
+      return undefined
     } finally {
       await Promise.allSettled(open.map((one) => one.close()))
     }

@@ -12,8 +12,8 @@ import { membersDirectory } from "./javascript.js"
 import type { GroupClient } from "./scenarios.js"
 
 export const modules = {
-  "github.com/twmb/franz-go": "v1.22.2",
-  "github.com/IBM/sarama": "v1.61.1",
+  "github.com/twmb/franz-go": "v1.22.6",
+  "github.com/IBM/sarama": "v1.63.0",
   "github.com/segmentio/kafka-go": "v0.4.51",
 }
 
@@ -25,7 +25,7 @@ export const goProgram = installer(
     mkdirSync(home, { recursive: true })
     for (const file of readdirSync(sources)) copyFileSync(join(sources, file), join(home, file))
     const requirements = Object.entries(required).map(([module, version]) => `require ${module} ${version}\n`)
-    writeFileSync(join(home, "go.mod"), `module compat/program\n\ngo 1.25.0\n\n${requirements.join("")}`)
+    writeFileSync(join(home, "go.mod"), `module compat/program\n\ngo 1.27\n\n${requirements.join("")}`)
     const options = { cwd: home, timeoutMs: 900_000 }
     const tidied = await run("go", ["mod", "tidy"], options)
     if (tidied.code !== 0) throw new Skip(`go could not fetch the clients: ${tail(tidied.stderr, 1)}`)

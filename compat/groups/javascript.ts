@@ -17,7 +17,7 @@ const node = (program: string, cwd: string) => (args: readonly string[]) => ({
   cwd,
 })
 
-export const purePackages = () => npmPackages("npm", ["kafkajs@2.2.4", "@platformatic/kafka@1.35.0"])
+export const purePackages = () => npmPackages("npm", ["kafkajs@2.2.4", "@platformatic/kafka@2.20.0"])
 
 export const confluentAddon = installer(async (): Promise<string> => {
   const name = "@confluentinc/kafka-javascript"
@@ -50,7 +50,7 @@ export const javascriptClients: readonly GroupClient[] = [
   },
   {
     name: "platformatic",
-    about: "@platformatic/kafka 1.35.0",
+    about: "@platformatic/kafka 2.20.0",
     protocols: ["classic", "consumer"],
     deliversLate: true,
     needsCalm: "it decodes tagged fields wrongly in a fetch response from a leader with a newer epoch",

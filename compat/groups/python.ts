@@ -18,15 +18,15 @@ const python = (program: string, command: string) => (args: readonly string[]) =
 export const pythonClients: readonly GroupClient[] = [
   {
     name: "kafka-python",
-    about: "kafka-python 2.2.15",
+    about: "kafka-python 3.0.13",
     protocols: ["classic"],
-    prepare: async () => python("kafka_python.py", await pythonWith("kafka", "kafka-python==2.2.15")),
+    prepare: async () => python("kafka_python.py", await pythonWith("kafka", "kafka-python==3.0.13")),
   },
   {
     name: "confluent-kafka-python",
-    about: "confluent-kafka 2.16.1",
+    about: "confluent-kafka 2.16.2",
     protocols: ["classic", "classic cooperative", "consumer"],
     prepare: async () =>
-      python("confluent_kafka_python.py", await pythonWith("confluent_kafka", "confluent-kafka==2.16.1")),
+      python("confluent_kafka_python.py", await pythonWith("confluent_kafka", "confluent-kafka==2.16.2")),
   },
 ]

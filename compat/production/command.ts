@@ -32,7 +32,7 @@ export async function production(options: Readonly<Record<string, string>>): Pro
   const current = join(shop, "node_modules", "ottla")
   const [release, python, slowSyncs] = await Promise.all([
     steps.includes("upgrade") ? buildRelease(runner, lastRelease) : undefined,
-    pythonWith("confluent_kafka", "confluent-kafka==2.16.1"),
+    pythonWith("confluent_kafka", "confluent-kafka==2.16.2"),
     buildSlowSyncs(),
     installPacked("examples/shop", shop),
     installPostgres(),

@@ -31,8 +31,7 @@ export const programs: string = join(repository, "compat/registry/programs")
 export const npmFolder = (): Promise<string> =>
   npmPackages("registry-npm", [
     "@confluentinc/schemaregistry@1.10.1",
-    // The last release for Node 20.
-    "@kafkajs/confluent-schema-registry@3.9.0",
+    "@kafkajs/confluent-schema-registry@4.1.0",
     "@bufbuild/buf@1.76.0",
   ])
 
@@ -47,7 +46,7 @@ const inNode =
 /** Returns the interpreter. Errors: `Skip`. */
 export function confluentPython(): Promise<string> {
   const modules = ["avro", "json_schema", "protobuf"].map((name) => `confluent_kafka.schema_registry.${name}`)
-  return pythonWith(modules.join(", "), "confluent-kafka[avro,json,protobuf]==2.16.1", "fastavro==1.16.0")
+  return pythonWith(modules.join(", "), "confluent-kafka[avro,json,protobuf]==2.16.2", "fastavro==1.16.0")
 }
 
 async function python(url: string): Promise<Program> {
@@ -56,7 +55,7 @@ async function python(url: string): Promise<Program> {
 }
 
 async function go(url: string): Promise<Program> {
-  const modules = { "github.com/confluentinc/confluent-kafka-go/v2": "v2.14.1" }
+  const modules = { "github.com/confluentinc/confluent-kafka-go/v2": "v2.16.1" }
   return { command: await goProgram("go-registry", join(programs, "go"), modules), args: [url] }
 }
 

@@ -75,7 +75,7 @@ const clients: Readonly<Record<string, (nodes: LimitedNodes, values: string[]) =
     }),
   async kafkajs({ bootstrap }, values) {
     const { Kafka } = createRequire(
-      join(await npmPackages("npm", ["kafkajs@2.2.4", "@platformatic/kafka@1.35.0"]), "package.json"),
+      join(await npmPackages("npm", ["kafkajs@2.2.4", "@platformatic/kafka@2.20.0"]), "package.json"),
     )("kafkajs")
     const producer = new Kafka({ brokers: bootstrap.split(","), logLevel: 0 }).producer({
       idempotent: true,

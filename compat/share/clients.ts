@@ -83,10 +83,10 @@ const javaTools: Check = {
 
 const python: Check = {
   name: "share-confluent-kafka-python",
-  about: "confluent-kafka 2.16.1",
+  about: "confluent-kafka 2.16.2",
   needsCalm,
   async run(context) {
-    const command = await pythonWith("confluent_kafka", "confluent-kafka==2.16.1")
+    const command = await pythonWith("confluent_kafka", "confluent-kafka==2.16.2")
     const records = 300
     const queue = await filledQueue(context, "share-python", records)
     const expected = numbers(records).flatMap((value) => (value % 3 === 0 ? [1, 2] : [1]).map((n) => `${value} ${n}`))

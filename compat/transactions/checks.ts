@@ -57,17 +57,17 @@ const clients: readonly TransactionClient[] = [
   },
   {
     name: "kafka-python",
-    about: "kafka-python 2.2.15",
+    about: "kafka-python 3.0.13",
     prepare: async () => ({
-      command: await pythonWith("kafka", "kafka-python==2.2.15"),
+      command: await pythonWith("kafka", "kafka-python==3.0.13"),
       args: [join(programs, "kafka_python.py")],
     }),
   },
   {
     name: "confluent-kafka-python",
-    about: "confluent-kafka 2.16.1",
+    about: "confluent-kafka 2.16.2",
     prepare: async () => ({
-      command: await pythonWith("confluent_kafka", "confluent-kafka==2.16.1"),
+      command: await pythonWith("confluent_kafka", "confluent-kafka==2.16.2"),
       args: [join(programs, "confluent_kafka_python.py")],
     }),
   },

@@ -1,11 +1,16 @@
 // Prints the spans, headers and metrics of OpenTelemetry's instrumentation. Its exporters write to memory.
+const { context, propagation, trace } = require("@opentelemetry/api")
+const { AsyncLocalStorageContextManager } = require("@opentelemetry/context-async-hooks")
+const { W3CTraceContextPropagator } = require("@opentelemetry/core")
 const { KafkaJsInstrumentation } = require("@opentelemetry/instrumentation-kafkajs")
 const { MeterProvider, MetricReader } = require("@opentelemetry/sdk-metrics")
-const { NodeTracerProvider, SimpleSpanProcessor, InMemorySpanExporter } = require("@opentelemetry/sdk-trace-node")
+const { TracerProvider, SimpleSpanProcessor, InMemorySpanExporter } = require("@opentelemetry/sdk-trace")
 
 const exporter = new InMemorySpanExporter()
 const reader = new (class extends MetricReader {})()
-new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register()
+trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] }))
+context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable())
+propagation.setGlobalPropagator(new W3CTraceContextPropagator())
 new KafkaJsInstrumentation().setMeterProvider(new MeterProvider({ readers: [reader] }))
 
 require("./traffic.cjs")(require("kafkajs")).then(async (headers) => {

@@ -134,7 +134,7 @@ consumer.close()
 `
 
 async function confluentPython(): Promise<RoundTrip> {
-  const python = await pythonWith("confluent_kafka", "confluent-kafka==2.16.1")
+  const python = await pythonWith("confluent_kafka", "confluent-kafka==2.16.2")
   return (broker, login, secret) =>
     runOk(python, ["-c", pythonProgram, JSON.stringify(rdkafkaSettings(broker, login, secret)), login])
 }
@@ -196,7 +196,7 @@ async function confluentJavascript(): Promise<RoundTrip> {
 export const otherClientChecks: readonly Check[] = [
   check("java-tools", "Kafka's tools with --command-config", async () => javaTools, javaAdministration),
   check("kafkajs", "kafkajs 2.2.4", kafkajs),
-  check("confluent-python", "confluent-kafka 2.16.1", confluentPython),
+  check("confluent-python", "confluent-kafka 2.16.2", confluentPython),
   check("confluent-javascript", "@confluentinc/kafka-javascript 1.10.1", confluentJavascript),
   franzGoSuite,
 ]

@@ -6,7 +6,7 @@ import { expect, onPath, run, Skip, tail, workDirectory } from "../../work.js"
 import { password, startSecuredBroker, username } from "./secured-broker.js"
 
 const library = "github.com/twmb/franz-go"
-const version = "v1.18.1"
+const version = "v1.22.6"
 
 export const franzGoSuite: Check = {
   name: "security-franz-go",
@@ -16,7 +16,7 @@ export const franzGoSuite: Check = {
     if (!onPath("go")) throw new Skip("go is missing")
     const cwd = join(workDirectory, "franz-go-suite")
     mkdirSync(cwd, { recursive: true })
-    writeFileSync(join(cwd, "go.mod"), `module compat\n\ngo 1.21\n\nrequire ${library} ${version}\n`)
+    writeFileSync(join(cwd, "go.mod"), `module compat\n\ngo 1.27\n\nrequire ${library} ${version}\n`)
     const long = { cwd, timeoutMs: 600_000 }
     const built = await run("go", ["test", "-mod=mod", "-vet=off", "-c", "-o", "suite", `${library}/pkg/kgo`], long)
     if (built.code !== 0) throw new Skip(`go could not build franz-go: ${tail(built.stderr, 1)}`)

@@ -79,7 +79,7 @@ async function resultsOf({ Kafka }: typeof facade, { addresses, ca, certificate 
 
 /** Needs the user that `checkClient` has created. */
 export async function checkFacade(kafka: SecuredKafka): Promise<string> {
-  const directory = await npmPackages("npm", ["kafkajs@2.2.4", "@platformatic/kafka@1.35.0"])
+  const directory = await npmPackages("npm", ["kafkajs@2.2.4", "@platformatic/kafka@2.20.0"])
   const expected = await resultsOf(createRequire(join(directory, "package.json"))("kafkajs"), kafka)
   assert.deepEqual(await resultsOf(facade, kafka), expected)
   return `${expected.length} results as kafkajs`
