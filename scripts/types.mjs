@@ -21,6 +21,9 @@ const folders = {
   testing: "programs/testing",
 }
 const entries = Object.keys(folders)
+// hono has only ES modules, so this file has a copy of it, and of the adapter that requires it.
+const copied = ["hono", "@hono/node-server"]
+const licenceOf = (name) => `/*! ${name}\n${readFileSync(join(root, "node_modules", name, "LICENSE"), "utf8")}*/`
 esbuild().buildSync({
   stdin: {
     contents: entries.map((name) => `export * as ${name} from "./src/${folders[name]}/index.ts"`).join("\n"),
@@ -32,12 +35,13 @@ esbuild().buildSync({
   platform: "node",
   target,
   bundle: true,
-  external: externalModules(),
+  external: externalModules().filter((name) => !copied.includes(name)),
   keepNames: true,
   legalComments: "none",
   logLevel: "warning",
   define: { "import.meta.url": "moduleUrl" },
   banner: { js: 'const moduleUrl = require("node:url").pathToFileURL(__filename).href' },
+  footer: { js: copied.map(licenceOf).join("\n") },
 })
 // Each entry copies its exports to plain properties, because Jest cannot mock the getters that esbuild writes.
 for (const name of entries)
