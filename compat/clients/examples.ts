@@ -14,7 +14,7 @@ const project = join(workDirectory, "examples")
 const runners = {
   "node:test": ["test:node", /^(?:#|ℹ) pass (\d+)/m],
   vitest: ["test:vitest", /Tests +(\d+) passed/],
-  jest: ["test:jest", /Tests: +(\d+) passed/],
+  jest: ["test:jest-esm", /Tests: +(\d+) passed/],
 } as const
 type Runner = keyof typeof runners
 
@@ -52,6 +52,8 @@ export const examples: Check = {
     const counts = new Set<number>()
     for (const runner of Object.keys(runners) as Runner[]) counts.add(await passedTests(project, runner))
     expect(counts.size === 1, `the runners passed ${[...counts].join(", ")} tests`)
+    // Without its flag for ES modules, Jest gets the CommonJS entries, and cannot run NestJS.
+    await passedTests(project, "jest", "test:jest")
     writeFileSync(join(project, "mocking.cjs"), mockingTest)
     await runScript(project, "test:jest", "--testMatch", "<rootDir>/mocking.cjs")
     return `${[...counts][0]} tests pass under each of ${Object.keys(runners).join(", ")}; jest mocks each entry`

@@ -107,12 +107,12 @@ async function compareTypes(directory: string): Promise<void> {
   }
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text)
   const compilerOptions = {
-    ...{ strict: true, noEmit: true, skipLibCheck: true, types: ["node"], target: "ES2022" },
-    ...{ lib: ["ES2023", "ESNext.Disposable"], module: "NodeNext" },
+    ...{ strict: true, noEmit: true, skipLibCheck: true, types: ["node"], target: "ESNext" },
+    ...{ lib: ["ESNext"], module: "NodeNext" },
     paths: { "ottla/compat/kafkajs": [join(repository, "src/client/kafkajs/index.ts")] },
   }
   writeFileSync(join(folder, "tsconfig.json"), JSON.stringify({ compilerOptions, files: Object.keys(files) }))
-  await runOk(process.execPath, [join(repository, "node_modules/typescript/bin/tsc"), "-p", folder], {
+  await runOk(process.execPath, [join(repository, "node_modules/typescript-native/bin/tsc"), "-p", folder], {
     timeoutMs: 300_000,
   })
 }
