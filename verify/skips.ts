@@ -28,6 +28,11 @@ const allowedSkips: readonly AllowedSkip[] = [
     says: /other tests have created topics|it starts (its own|a second) broker|has no (exact mirrors|query service)|does not count jobs/,
     because: "these tests do not apply when the check console-kafka runs them with Apache Kafka",
   },
+  {
+    name: /^smoke-wine$/,
+    says: /V8 cannot reserve its memory/,
+    because: "Node 26 does not start under Wine 8, the version of Debian 12",
+  },
 ]
 
 /** Returns the text of the failure, or undefined if the skip is listed. */

@@ -59,7 +59,7 @@ const documentAt = async (base: string): Promise<JsonSchema> =>
 
 export const openapi: Check = {
   name: "openapi",
-  about: "@seriousme/openapi-schema-validator 2.11.0",
+  about: "@seriousme/openapi-schema-validator 2.12.0",
   needsBroker: false,
   async run({ against }) {
     if (against === "kafka") return "Apache Kafka has no HTTP API"
