@@ -262,7 +262,7 @@ const storyMutants: readonly Mutant[] = [
     "min.insync.replicas is set in files, where the cluster overrules it",
     one(
       "story: health does not name settings of files that the cluster overrules",
-      "programs/cli/cluster/warnings.js",
+      "client/admin/diagnosis/cluster-warnings.js",
       "...configs.flatMap(ineffective),",
       "",
     ),

@@ -34,7 +34,7 @@ import { runSeed, type SeedResult, type Workload } from "../workloads/workload.j
 import { readState } from "../../src/client/admin/placement/read-state.js"
 import { drain } from "../../src/programs/cli/cluster/change.js"
 import { recover } from "../../src/programs/cli/cluster/recover.js"
-import { warningsOf } from "../../src/programs/cli/cluster/warnings.js"
+import { warningsOf } from "../../src/client/admin/diagnosis/cluster-warnings.js"
 import { brokersOfMachine, brokersToRun } from "../../src/programs/server/machine-config.js"
 
 const tools: Tools = {

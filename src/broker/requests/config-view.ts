@@ -25,6 +25,7 @@ import {
   describeTopic,
   keepsJobs,
   withDefault,
+  withOwnDefaults,
 } from "../../core/config/describe.js"
 import { groupOverrideProblem, groupOverridesConflict } from "../../core/config/group-limits.js"
 import { kafkaLetterNameProblem } from "../../core/config/kafka-letters.js"
@@ -74,6 +75,8 @@ export class ConfigView {
     private readonly nodeId: BrokerId,
     private readonly staticValues: ConfigValues,
     private readonly image: () => MetadataImage,
+    /** Those of `staticValues` that nobody has set. */
+    private readonly ownDefaults: ReadonlySet<string> = new Set(),
   ) {
     this.#given = givenSettings(staticValues)
   }
@@ -200,7 +203,7 @@ export class ConfigView {
       case resourceTypes.broker:
         return resourceName === ""
           ? describeClusterDefault(layers)
-          : withDefault(describeBroker(layers), defaultReplicas, `${replicas}`)
+          : withDefault(withOwnDefaults(describeBroker(layers), this.ownDefaults), defaultReplicas, `${replicas}`)
       case resourceTypes.group: {
         const copied = copiedTopicsOf(this.image(), resourceName)
         const states = copied === undefined ? [] : [describeCopiedTopics(copiedTopicsSetting, copied)]

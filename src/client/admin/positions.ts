@@ -25,7 +25,7 @@ export interface LocatedPartition extends TopicPartition, Bounds {
  * can look up.
  */
 export function offsetOf(position: Position, { start, end }: Bounds): bigint | undefined {
-  const within = (offset: bigint) => (offset < start ? start : offset > end ? end : offset)
+  const within = (offset: bigint) => withinBounds(offset, { start, end })
   switch (position.kind) {
     case "earliest":
       return start
@@ -68,12 +68,9 @@ export async function locate(
   })
 }
 
-/**
- * The records that a group skips if it moves from `before` to `after`. Negative: it reads them again. Offsets outside
- * the partition do not count.
- */
-export const skippedRecords = (bounds: Bounds, before: bigint, after: bigint): bigint =>
-  after - offsetOf({ kind: "offset", count: before }, bounds)!
+/** The offset, or the nearest one that the partition has. */
+export const withinBounds = (offset: bigint, { start, end }: Bounds): bigint =>
+  offset < start ? start : offset > end ? end : offset
 
 async function offsets(
   admin: Admin,

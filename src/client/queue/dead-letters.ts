@@ -8,6 +8,7 @@ import type { Producer } from "../producer/producer.js"
 import { deliveryMsMax } from "./redrive/appends.js"
 import { groupOption } from "./options.js"
 import {
+  type Confines,
   type DeadLetter,
   type LetterTopic,
   openLetters,
@@ -16,7 +17,7 @@ import {
   type Selection,
 } from "./redrive/letters.js"
 import { OffsetSet } from "./redrive/offset-set.js"
-import { previewRedrive } from "./redrive/preview.js"
+import { type LetterVisitor, previewRedrive } from "./redrive/preview.js"
 import { Progress, redriveGroupOf } from "./redrive/progress.js"
 import { Redrive } from "./redrive/redrive.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
@@ -158,9 +159,17 @@ export class DeadLetters {
    * Errors: those of `peek` and of a producer. The next call continues with the letters that are still open.
    */
   async redrive(options: SendBackOptions = {}): Promise<Redriven> {
+    return this.redriveWithin({}, options)
+  }
+
+  /**
+   * Like `redrive`, after a preview.
+   * @internal
+   */
+  async redriveWithin(confines: Confines, options: SendBackOptions): Promise<Redriven> {
     const { selection, includeOutdated } = sendBackOptions(options)
     await using producer = this.producer(deliveryMsMax)
-    const redrive = new Redrive(await this.#describe(), selection, producer, includeOutdated)
+    const redrive = new Redrive(await this.#describe(), { ...selection, ...confines }, producer, includeOutdated)
     await redrive.run()
     const { sent, unreadable } = redrive.counts
     return { sent, unreadable, ...redrive.leftOut.counts }
@@ -170,9 +179,9 @@ export class DeadLetters {
    * Counts what `redrive` would do. Errors: as `peek`.
    * @internal
    */
-  async preview(options: SendBackOptions): Promise<Redriven> {
+  async preview(options: SendBackOptions, below?: Confines["below"], visit?: LetterVisitor): Promise<Redriven> {
     const { selection, includeOutdated } = sendBackOptions(options)
-    return previewRedrive(await this.#describe(), selection, includeOutdated)
+    return previewRedrive(await this.#describe(), { ...selection, below }, includeOutdated, visit)
   }
 
   /** Closes letters without sending them back. Their records stay in the topic. Errors: as `redrive`. */

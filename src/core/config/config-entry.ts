@@ -29,7 +29,7 @@ export interface Setting<Name extends string = string, E extends Effect = Effect
   readonly text: string
   /** For broker settings: which changes Kafka accepts while it runs. Ottla accepts and stores the same. */
   readonly updateMode: UpdateMode
-  /** Replaces a default of Kafka that is missing or does not fit. DescribeConfigs shows it as a value of the file. */
+  /** Replaces a default of Kafka that is missing or does not fit. DescribeConfigs shows it as the default. */
   readonly ottlaDefault?: string
   /** Like `ottlaDefault`, but DescribeConfigs shows Kafka's default. */
   readonly unsetValue?: string

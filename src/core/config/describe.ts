@@ -143,6 +143,16 @@ export const withDefault = (entries: readonly DescribedConfig[], name: string, v
       : each,
   )
 
+/** `names` have a default of Ottla, which ranks as a line of the file, but is none. */
+export const withOwnDefaults = (entries: readonly DescribedConfig[], names: ReadonlySet<string>): DescribedConfig[] =>
+  entries.map((each) => {
+    if (!names.has(each.name)) return each
+    const synonyms = each.synonyms
+      .filter(({ source }) => source !== configSources.default)
+      .map((one) => (one.source === configSources.staticBroker ? { ...one, source: configSources.default } : one))
+    return { ...each, source: synonyms[0]?.source ?? configSources.default, synonyms }
+  })
+
 /** The cluster-wide values that are set, which Kafka returns for BROKER with an empty name. */
 export function describeClusterDefault(
   layers: BrokerLayers,

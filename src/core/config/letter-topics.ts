@@ -32,6 +32,13 @@ export const retryInfix = ".redriven."
 /** Behind the name of a group, for the group with the progress of its redrives. */
 export const redriveSuffix = ".redrive"
 
+/** For a group without members: the group whose redrives keep their progress in it. Undefined: there is none. */
+export const redriveOwnerOf = (group: string): string | undefined =>
+  (group.endsWith(redriveSuffix) && group.slice(0, -redriveSuffix.length)) || undefined
+
+export const redriveGroupText = (owner: string): string =>
+  `the offsets of this group mark the dead letters of ${owner} that are closed, and no application reads with it. Send back or drop the letters of ${owner} instead of moving the offsets`
+
 export const lettersSuffix = ".dead-letters"
 const topicLengthMax = 249
 /** The name of a retry topic can have a hash after so many characters. */

@@ -38,8 +38,10 @@ export interface ServerConfig {
   readonly httpListeners: readonly HttpListener[]
   readonly monitoringListeners: readonly HttpListener[]
   readonly httpAllowed: HttpAllowed
-  /** Explicit values and Ottla's own defaults, as DescribeConfigs returns them. The static layer of `BrokerLayers`. */
+  /** Explicit values and Ottla's own defaults. The static layer of `BrokerLayers`. */
   readonly values: ConfigValues
+  /** The names of those defaults. */
+  readonly ownDefaults: ReadonlySet<string>
   /**
    * The value of a setting at the start, or its default. Errors: RangeError for an unknown name, and for a live
    * setting, whose current value `ConfigView` has.
@@ -175,6 +177,7 @@ export function loadServerConfig(input: {
   return {
     config: Object.assign(config, {
       nodeId,
+      ownDefaults: new Set([...config.values.keys(), "broker.id"].filter((name) => !values.has(name))),
       isBroker: roles.includes("broker"),
       isController: roles.includes("controller"),
       rolesAreInFile,

@@ -215,7 +215,7 @@ test("config get, set and unset work, and suggest the closest name for a misspel
   assert.equal(described!.value, "67108864")
   await ok("ottla config unset topic/settings segment.bytes")
   assert.match(await ok("ottla config get topic/settings"), /topic\/settings has no settings of its own/)
-  assert.match(await ok("ottla config get broker/1 node.id"), /node\.id +1 +static-broker/)
+  assert.match(await ok("ottla config get broker/1 node.id"), /node\.id +1 +default/)
   await fails("ottla config get topic/settings no.such", 3, /has no setting no\.such/)
   const slip = /did you mean retention\.ms\?/
   await fails("ottla config get topic/settings retension.ms", 3, slip)

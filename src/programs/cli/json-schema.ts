@@ -23,7 +23,8 @@ export const jsonKeys = {
   "topic create": ["name", "partitions", "replicationFactor", "dryRun", "error", "message"],
   "topic alter": ["name", "partitions", "configs", "dryRun", "error", "message"],
   "topic delete": ["name", "dryRun", "error", "message"],
-  "topic trim": ["name", "topic", "partition", "before", "records", "dryRun", "error", "message"],
+  /** With `isLimit`, there may be fewer `records`. */
+  "topic trim": ["name", "topic", "partition", "before", "records", "isLimit", "dryRun", "error", "message"],
   "topic tier": [
     "topic",
     "partition",
@@ -145,8 +146,8 @@ export const jsonKeys = {
     "clientId",
     "clientHost",
   ],
-  /** `skipped` is negative for records that the group reads again. */
-  "group seek": ["name", "topic", "partition", "before", "after", "skipped", "dryRun", "error", "message"],
+  /** `skipped` is negative for records that the group reads again. With `isLimit`, there may be fewer. */
+  "group seek": ["name", "topic", "partition", "before", "after", "skipped", "isLimit", "dryRun", "error", "message"],
   "group delete": ["name", "dryRun", "error", "message"],
   /** One object. Only Ottla's brokers support it. */
   "group explain": [
@@ -183,7 +184,19 @@ export const jsonKeys = {
   /** Rows of `members` in `streams describe`. */
   "streams describe member": ["memberId", "clientId", "clientHost", "endpoint", "activeTasks", "standbyTasks"],
   /** `action` is "seek" for a partition, or "delete" for a topic. */
-  "streams reset": ["name", "action", "topic", "partition", "before", "after", "skipped", "dryRun", "error", "message"],
+  "streams reset": [
+    "name",
+    "action",
+    "topic",
+    "partition",
+    "before",
+    "after",
+    "skipped",
+    "isLimit",
+    "dryRun",
+    "error",
+    "message",
+  ],
   /** One object. */
   bench: ["records", "bytes", "tookMs", "recordsPerSecond", "bytesPerSecond", "p50Ms", "p99Ms"],
   "config get": ["resource", "name", "value", "source", "isDefault", "isSensitive", "isReadOnly", "type"],
@@ -213,6 +226,7 @@ export const jsonKeys = {
     "outOfSync",
     "bytes",
     "failedDirectories",
+    "isCordoned",
   ],
   "cluster quorum": ["leaderId", "epoch", "highWatermark", "nodes"],
   /** Rows of `nodes` in `cluster quorum`. */

@@ -103,3 +103,18 @@ test("a reset changes nothing if the application has committed during its questi
   assert.deepEqual([await agreeAfter(line, () => commit("e", 5n)), await stateOf("e")], [1, [0n, 5n]])
   assert.deepEqual([await agreeAfter(line, async () => {}), await stateOf("e")], [0, [0n, 6n]])
 })
+
+test("the counts of a move and of a trim are records, without transaction markers", async () => {
+  await client.admin().createTopics([{ name: "marked", partitions: 1 }])
+  const producer = client.producer({ transactionalId: "marked" })
+  for (const value of ["a", "b", "c"]) await producer.transaction((each) => each.send({ topic: "marked", value }))
+  await commit("marked", 0n)
+  assert.match((await ottla("group seek marked --to 5 --dry-run")).err, /would skip 3 records and/)
+  assert.match((await ottla("topic trim marked --before 5 --dry-run")).out, /: 3 records before 5/)
+})
+
+test("the offsets that mark closed dead letters are not moved", async () => {
+  await create("mailing.redrive")
+  assert.match((await ottla("group seek mailing.redrive --to latest")).err, /dead letters of mailing/)
+  assert.deepEqual(await stateOf("mailing.redrive"), [0n, 4n])
+})

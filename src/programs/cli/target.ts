@@ -1,9 +1,12 @@
 /** Finds the offsets to which a command trims a topic or moves a group, and describes the effect of a move. */
 import { ambiguityOf } from "../../client/admin/ambiguous-position.js"
 import { some } from "../../client/admin/diagnosis/health.js"
+import { inquirerOf } from "../../client/admin/diagnosis/inquirer.js"
 import type { CommittedOffset } from "../../client/admin/group-offsets.js"
-import { type LocatedPartition, locate, type Position, skippedRecords } from "../../client/admin/positions.js"
+import { type LocatedPartition, locate, type Position, withinBounds } from "../../client/admin/positions.js"
+import { RecordCounter } from "../../client/admin/record-counts.js"
 import { nameOf, type TopicPartition } from "../../client/admin/routing.js"
+import { type RecordCount, sumOfCounts } from "../../core/base/record-count.js"
 import { UsageError } from "../command/errors.js"
 import type { Session } from "../command/session.js"
 
@@ -25,31 +28,42 @@ export interface Move extends LocatedPartition {
   readonly before: bigint | null
   /** Negative: records that the group reads again. */
   readonly skipped: bigint | null
+  /** The records between the new offset and the old one, or else the start. */
+  readonly passed: RecordCount
 }
 
-export function movesOf(
+export async function movesOf(
+  admin: Session["admin"],
   located: readonly LocatedPartition[],
   committed: readonly Pick<CommittedOffset, "topic" | "partition" | "offset">[],
-): Move[] {
+): Promise<Move[]> {
   const offsets = new Map(committed.filter(({ offset }) => offset >= 0n).map((each) => [nameOf(each), each.offset]))
-  return located.map((each) => {
+  const counter = await RecordCounter.of(inquirerOf(admin), located)
+  const moves: Move[] = []
+  for (const each of located) {
     const before = offsets.get(nameOf(each)) ?? null
-    return { ...each, before, skipped: before === null ? null : skippedRecords(each, before, each.offset) }
-  })
+    const from = withinBounds(before ?? each.start, each)
+    const passed = await counter.count(each, Number(from), Number(each.offset))
+    const skipped = before === null ? null : BigInt(each.offset < from ? -passed.records : passed.records)
+    moves.push({ ...each, before, skipped, passed })
+  }
+  return moves
 }
 
-const records = (counts: readonly bigint[]): number =>
-  Number(counts.reduce((sum, count) => (count > 0n ? sum + count : sum), 0n))
+const passedIn = (moves: readonly Move[]): RecordCount => sumOfCounts(moves.map(({ passed }) => passed))
+
+/** As `recordsText`, with a number that a script can read. */
+export const countedText = ({ records, isLimit }: RecordCount): string =>
+  `${isLimit ? "up to " : ""}${some(records, "record")}`
 
 /** Says how many records the group skips and reads again. `isPlan`: the moves are not carried out yet. */
 export function effectText(groupId: string, moves: readonly Move[], isPlan: boolean): string {
   const will = isPlan ? "would" : "will"
-  const counts = moves.flatMap(({ skipped }) => skipped ?? [])
-  const [skipped, repeated] = [records(counts), records(counts.map((count) => -count))]
-  const effect = `${groupId} ${will} skip ${some(skipped, "record")} and read ${repeated} again`
+  const skipping = passedIn(moves.filter(({ skipped }) => (skipped ?? 0n) > 0n))
+  const { records, isLimit } = passedIn(moves.filter(({ skipped }) => (skipped ?? 0n) < 0n))
+  const effect = `${groupId} ${will} skip ${countedText(skipping)} and read ${isLimit ? "up to " : ""}${records} again`
   const first = moves.filter(({ before }) => before === null)
   if (first.length === 0) return effect
-  const passed = records(first.map(({ offset, start }) => offset - start))
-  const start = `had no offset in ${some(first.length, "partition")}, and ${will} start there after ${some(passed, "record")}`
-  return counts.length === 0 ? `${groupId} ${start}` : `${effect}. It ${start}`
+  const start = `had no offset in ${some(first.length, "partition")}, and ${will} start there after ${countedText(passedIn(first))}`
+  return first.length === moves.length ? `${groupId} ${start}` : `${effect}. It ${start}`
 }

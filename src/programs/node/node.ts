@@ -184,7 +184,7 @@ export class Node {
     }
     this.#known = new KnownMetadata({ env, stored: this.#machine, log: metadataLog, decode, onRead })
     security.useMetadata(this.#known, bootstrapRecords)
-    this.#configs = new ConfigView(config.nodeId, values, () => this.image)
+    this.#configs = new ConfigView(config.nodeId, values, () => this.image, config.ownDefaults)
     this.#authorizer = new Authorizer(config.security.policy, () => this.image)
     const mutationBurstMs =
       config.int("controller.quota.window.num") * config.int("controller.quota.window.size.seconds") * 1000

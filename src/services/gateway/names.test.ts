@@ -101,8 +101,8 @@ test("the console reaches groups, transactional ids and users with any name", ()
           await c.call("security.users", {}),
         ]
         for (const answer of answers) assert.ok(JSON.stringify(answer).includes(JSON.stringify(name)), name)
-        await c.call("groups.delete", { group: name })
-        await c.call("security.deleteUser", { name })
+        await c.act("groups.delete", { group: name })
+        await c.act("security.deleteUser", { name })
       }
       await client.close()
     },

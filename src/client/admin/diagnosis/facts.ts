@@ -34,6 +34,8 @@ export interface GroupFacts {
   readonly topicsByMember?: ReadonlyMap<string, readonly string[]> | undefined
   readonly assignor?: string | undefined
   readonly partitions: readonly PartitionFacts[]
+  /** The redrives of that group keep their progress in this one. */
+  readonly redriveOwner?: string | undefined
   /** Why the committed offsets are unknown. */
   readonly failure?: string | undefined
   readonly trend?: Trend | undefined

@@ -3,6 +3,7 @@
  *
  * Each rule states only what its facts show. The rules are pure functions, in the order of their importance.
  */
+import { redriveGroupText } from "../../../core/config/letter-topics.js"
 import { needlesslyIdle } from "../../../core/assignment/idle-members.js"
 import { partitionsText } from "../../../core/base/partitions-text.js"
 import { countText, durationText, plural, rateText } from "../../../core/base/format.js"
@@ -339,7 +340,9 @@ const tones: readonly Finding["tone"][] = ["bad", "warn", "good", null]
 
 /** Returns at least one finding. Problems come first. */
 export function findingsOf(group: GroupFacts): Finding[] {
-  const { type, jobs = [], letters = [] } = group
+  const { type, jobs = [], letters = [], redriveOwner } = group
+  if (redriveOwner !== undefined)
+    return [{ title: "Progress of redrives", tone: null, text: `T${redriveGroupText(redriveOwner).slice(1)}.` }]
   const applied = jobs.length > 0 ? rulesBesideJobs : type === "share" ? shareRules : rules
   const findings = applied.flatMap((rule) => rule(group) || [])
   if (jobs.length > 0) findings.push(...jobFindings(jobs, hasMembers(group)))

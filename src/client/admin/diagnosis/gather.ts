@@ -1,4 +1,5 @@
 /** Collects the facts of any number of groups, with a bounded number of requests per broker. */
+import { redriveOwnerOf } from "../../../core/config/letter-topics.js"
 import { partitionLag } from "../../../core/base/lag.js"
 import type { DetailedGroup } from "../group-details.js"
 import type { GroupMember, ListedGroup } from "../groups.js"
@@ -172,6 +173,7 @@ export async function gather(clients: Inquirer, groups: readonly KnownGroup[], s
       topicsByMember: described?.details.topicsByMember,
       assignor: described?.assignor,
       partitions,
+      redriveOwner: described?.members.length === 0 ? redriveOwnerOf(groupId) : undefined,
       failure: failures[index],
       trend,
       jobs,

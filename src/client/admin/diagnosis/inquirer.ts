@@ -15,6 +15,13 @@ export interface Inquirer {
   readonly lookup: { readonly cluster: Cluster }
 }
 
+/** For a command, whose requests may be refused. */
+export const inquirerOf = ({ cluster }: Admin): Inquirer => ({
+  env: cluster.env,
+  hasSecurity: false,
+  lookup: { cluster },
+})
+
 export type TopicMetadata = ResponseOf<typeof metadata>["topics"][number]
 
 /** A broker that does not respond delays a page by this time. */

@@ -208,7 +208,7 @@ async function cancelOverflow(
 }
 
 /** Sums the sizes of all new replicas, as they will be and as they are. */
-function bytesOf(
+export function bytesOf(
   copies: readonly Copy[],
   moved: ReadonlySet<Copy>,
   usage: Usage,

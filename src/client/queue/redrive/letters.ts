@@ -41,7 +41,15 @@ export interface LetterTopic {
   readonly ends: readonly number[]
 }
 
-export interface Selection {
+/** Keeps a redrive to what its preview has shown. */
+export interface Confines {
+  /** By partition: only the letters before this offset. */
+  readonly below?: readonly number[] | undefined
+  /** Records are appended to no other topic. */
+  readonly appendedTo?: readonly string[] | undefined
+}
+
+export interface Selection extends Confines {
   readonly max: number
   /** Undefined: all letters. */
   readonly ids: ReadonlySet<string> | undefined
@@ -84,10 +92,11 @@ export function placeOfId(id: string): [partition: number, offset: number] {
 
 /** The oldest letters of each partition come first. Errors: those of a consumer. */
 export async function* openLetters(
-  { client, group, topic, ends }: LetterTopic,
+  { client, group, topic, ends: allEnds }: LetterTopic,
   closed: readonly OffsetSet[],
-  { max, ids, signal }: Selection,
+  { max, ids, signal, below = allEnds }: Selection,
 ): AsyncGenerator<LetterBatch> {
+  const ends = allEnds.map((end, partition) => Math.min(end, below[partition] ?? 0))
   const spans = new Map<number, { first: number; end: number }>()
   const places = ids === undefined ? closed.map(({ firstMissing }, at) => [at, firstMissing]) : [...ids].map(placeOfId)
   for (const [partition = 0, offset = 0] of places) {

@@ -1,10 +1,18 @@
 /** Counts what a redrive would do, and changes nothing. */
 import { groupBy } from "../../../core/base/group-by.js"
+import { mayRead, mayWrite, permitted, retryTopicOf } from "../retry-topics.js"
 import { LeftOut } from "./left-out.js"
-import { isForbidden, type LetterBatch, type LetterTopic, openLetters, type Selection } from "./letters.js"
+import {
+  type DeadLetter,
+  isForbidden,
+  type LetterBatch,
+  type LetterTopic,
+  openLetters,
+  type Selection,
+} from "./letters.js"
 import { withContents } from "./omitted-content.js"
 import { OutdatedLetters } from "./outdated.js"
-import { Progress } from "./progress.js"
+import { Progress, progressTopicOf } from "./progress.js"
 import { readQueue, readsRetryTopic } from "./retry-route.js"
 import { jobIdOf } from "./sent-jobs.js"
 
@@ -17,11 +25,15 @@ async function* completeLetters(
     yield* withContents(letters, batch, warn)
 }
 
+/** `isAppended`: its record goes to its own topic, where all groups get it. */
+export type LetterVisitor = (letter: DeadLetter, isAppended: boolean) => void
+
 /** Errors: those of the admin client and of a consumer. */
 export async function previewRedrive(
   letters: LetterTopic,
   selection: Selection,
   includeOutdated: boolean,
+  visit?: LetterVisitor,
 ): Promise<{ sent: number; unreadable: number } & LeftOut["counts"]> {
   const warnings = new Set<string>()
   const warn = (line: string): void => void warnings.add(line)
@@ -29,16 +41,23 @@ export async function previewRedrive(
   const queue = await readQueue(letters).catch((error: unknown) =>
     isForbidden(error) ? undefined : Promise.reject(error),
   )
+  const mayRetry = async (source: string): Promise<boolean> => {
+    const names = [progressTopicOf(letters.group), retryTopicOf(letters.group, source)]
+    return (await permitted(letters.client.cluster, names, mayRead | mayWrite)).length === names.length
+  }
   const leftOut = new LeftOut()
   const counts = { sent: 0, unreadable: 0 }
   for await (const batch of completeLetters(letters, selection, warn))
     for (const found of groupBy(batch.letters, ({ origin }) => origin.topic).values()) {
-      const reasons = await outdated?.among(found, queue === undefined || !readsRetryTopic(letters, queue, found))
+      const isAppended =
+        queue === undefined || !readsRetryTopic(letters, queue, found) || !(await mayRetry(found[0]!.origin.topic))
+      const reasons = await outdated?.among(found, isAppended)
       for (const letter of found) {
         const reason =
           reasons?.get(letter) ?? (outdated?.followsFirst(letter, jobIdOf(letter)) ? "replaced" : undefined)
         if (reason !== undefined) leftOut.add(letter, reason)
         else counts[letter.isUnreadable ? "unreadable" : "sent"]++
+        visit?.(letter, isAppended && reason === undefined && !letter.isUnreadable)
       }
     }
   for (const line of [...warnings, ...leftOut.lines(true)])

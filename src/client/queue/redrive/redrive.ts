@@ -187,6 +187,7 @@ export class Redrive {
           jobs.push(this.#jobOf(letter, jobId, retry.topic))
       }
     }
+    this.#expectAnnounced(turn, open())
     const failure = await this.#appendAll(turn, open(), endings)
     const ranges = [...endings.keys()].map(
       ({ record }): OffsetRange => [Number(record.offset), Number(record.offset) + 1],
@@ -221,6 +222,15 @@ export class Redrive {
     if (retryTopic === undefined)
       this.#warn(`letters are appended to ${topic}, where all groups get them again${how}: ${why}`)
     return retryTopics.get(topic)
+  }
+
+  /** A preview cannot see all missing permissions. Errors: ClientError. */
+  #expectAnnounced({ writer }: Turn, appended: readonly DeadLetter[]): void {
+    const other = appended.find(({ origin }) => this.selection.appendedTo?.includes(origin.topic) === false)
+    if (other === undefined) return
+    const why = writer.refusal?.message ?? "the retry topic cannot be used"
+    const what = `the letters stay open, because all groups of ${other.origin.topic} would get them again: ${why}`
+    throw new ClientError("POLICY_VIOLATION", `${what}. To accept that, use ottla queue redrive`, false)
   }
 
   #jobOf(letter: DeadLetter, jobId: string, topic: string): ProducerRecord {

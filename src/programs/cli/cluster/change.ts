@@ -6,19 +6,20 @@ import type { Reassignment, TopicPartition } from "../../../client/index.js"
 import { CommandError, NotFoundError, UsageError } from "../../command/errors.js"
 import { readLimited } from "../../command/limited-input.js"
 import type { ClusterState } from "../../../client/admin/cluster-state.js"
-import { brokerTimeoutMs, nameOf, readState } from "../../../client/admin/placement/read-state.js"
+import { nameOf, readState } from "../../../client/admin/placement/read-state.js"
 import { some } from "../../../client/admin/diagnosis/health.js"
-import { reassignAll } from "../../../client/admin/placement/reassign.js"
+import { hasBalancer, reassignAll } from "../../../client/admin/placement/reassign.js"
 import { expectBroker, expectNode } from "./members.js"
 import { carryOut, type MoveFlags } from "./moves.js"
 import { afterDrain, readMembers } from "./next-steps.js"
 import { nonLeaders } from "./non-leaders.js"
-import { cordon } from "../../../client/admin/placement/cordon.js"
+import { cordon, drainedBy } from "../../../client/admin/placement/cordon.js"
 import { freeShares, keepsFree, target } from "../../../client/admin/placement/layout.js"
 import { type Goal, type Move, planMoves } from "../../../client/admin/placement/plan.js"
 import { readUsage } from "../../../client/admin/placement/usage.js"
 import type { Session, CommandResult } from "./session.js"
 import { fitMoves } from "../../../client/admin/placement/room.js"
+import { cordonSetting } from "../../../core/config/cordoned-directories.js"
 import { usualReplicas } from "../../../core/base/min-isr.js"
 
 export async function balance(
@@ -129,7 +130,7 @@ export async function reassign(session: Session, flags: ReassignFlags): Promise<
     moves = await movesFor(session, state, { kind: "topic", topic, to, factor })
   }
   if (flags.dryRun) return { data: { dryRun: true, moves }, text: planText(moves) }
-  if (!setsOnlyFactor && (await hasBalancer(session, state)))
+  if (!setsOnlyFactor && (await hasBalancer(session.admin, state)))
     session.say("warning: the balancer is on, and undoes an uneven placement (ottla.balancer.enable)")
   const moved = await carryOut(session, state, moves, flags, isNamed)
   return { data: { moved }, text: [`${some(moved, "partition")} moved`] }
@@ -155,13 +156,6 @@ async function raiseMinimum({ admin }: Session): Promise<boolean> {
   const { error } = (await admin.incrementalAlterConfigs([{ ...cluster, changes: [{ name, value: "2" }] }]))[0]!
   if (error !== undefined) throw error
   return true
-}
-
-async function hasBalancer({ admin }: Session, { brokers }: ClusterState): Promise<boolean> {
-  const name = String(Math.min(...brokers.filter(({ fenced }) => !fenced).map(({ id }) => id)))
-  const resources = [{ type: "broker", name, keys: ["ottla.balancer.enable"] }] as const
-  const [described] = await admin.describeConfigs(resources, { timeout: brokerTimeoutMs })
-  return described?.error === undefined && described?.configs[0]?.value === "true"
 }
 
 async function listOrCancel(session: Session, flags: ReassignFlags): Promise<CommandResult> {
@@ -198,10 +192,12 @@ async function listOrCancel(session: Session, flags: ReassignFlags): Promise<Com
     }
   if (moving.length > 0) {
     say(`cancelling ${some(moving.length, "reassignment")}`)
-    if (await hasBalancer(session, state))
+    if (await hasBalancer(admin, state))
       say(
         "warning: the balancer starts its moves again. To stop it: ottla config set broker ottla.balancer.enable=false",
       )
+    for (const id of await drainedBy(admin, moving))
+      say(`broker ${id} stays cordoned. To end its drain: ottla config unset broker/${id} ${cordonSetting}`)
     await reassignAll(
       admin,
       moving.map(({ topic, partition }) => ({ topic, partition, replicas: null })),

@@ -5,10 +5,12 @@ import type { ClusterState, VoterState } from "../../../client/admin/cluster-sta
 import { brokerTimeoutMs, readHealth, readQuorum, readState } from "../../../client/admin/placement/read-state.js"
 import { dataCheckText } from "../../../client/admin/diagnosis/cluster-health.js"
 import { isUnderReplicated, some } from "../../../client/admin/diagnosis/health.js"
+import { isCordoned } from "../../../client/admin/placement/cordon.js"
 import { CommandError } from "../../command/errors.js"
 import type { Session, CommandResult } from "./session.js"
 import { nonLeaders } from "./non-leaders.js"
-import { stalledTranslatedMirrors, warningsOf } from "./warnings.js"
+import { warningsOf } from "../../../client/admin/diagnosis/cluster-warnings.js"
+import { stalledTranslatedMirrors } from "../../../services/mirror/warnings.js"
 
 /** Partitions or nodes that are listed for each problem. */
 const affectedMax = 10
@@ -69,6 +71,7 @@ export async function brokers({ admin }: Session): Promise<CommandResult> {
         outOfSync: state.partitions.filter((each) => each.replicas.includes(id) && !each.isr.includes(id)).length,
         bytes: dirs?.bytes ?? null,
         failedDirectories: dirs?.failed ?? [],
+        isCordoned: dirs?.isCordoned ?? null,
       }
     }),
   )
@@ -83,6 +86,7 @@ export async function brokers({ admin }: Session): Promise<CommandResult> {
       [
         row.state,
         reasons.get(row.id),
+        row.isCordoned && "cordoned",
         row.failedDirectories.length > 0 && `${row.failedDirectories.length} failed disks`,
       ]
         .filter(Boolean)
@@ -97,12 +101,12 @@ export async function brokers({ admin }: Session): Promise<CommandResult> {
 }
 
 /** Bytes in the log directories of a broker, and the failed ones. Undefined: the broker does not respond. */
-async function directoriesOf(admin: Admin, id: number): Promise<{ bytes: number; failed: string[] } | undefined> {
+async function directoriesOf(admin: Admin, id: number) {
   const [described] = await admin.describeLogDirs([id], { timeout: brokerTimeoutMs })
   if (described === undefined || described.error !== undefined) return undefined
   const bytes = described.directories.flatMap(({ replicas }) => replicas).reduce((sum, each) => sum + each.bytes, 0n)
   const failed = described.directories.filter(({ error }) => error !== undefined).map(({ path }) => path)
-  return { bytes: Number(bytes), failed }
+  return { bytes: Number(bytes), failed, isCordoned: isCordoned(described.directories) }
 }
 
 export async function quorum({ admin }: Session): Promise<CommandResult> {

@@ -1,13 +1,13 @@
 /** `ottla config get`, `set` and `unset`: show and change settings. */
+import { changesCleanup, switchesTieringOff } from "../../../client/admin/settings/cleanup-changes.js"
 import type { ConfigChange, ConfigResource } from "../../../client/index.js"
 import { NotFoundError, UsageError } from "../../command/errors.js"
 import type { OutputForm } from "../forms.js"
 import type { Io } from "../../command/io.js"
 import { printListing, printChanges } from "../output.js"
 import { runSession, type SessionFlags } from "../../command/session.js"
-import { confirmTieringOff, sayHowToTier, sayOverwritten, switchesTieringOff } from "../topic/consequences.js"
+import { confirmTieringOff, sayHowToTier, sayOverwritten } from "../topic/consequences.js"
 import { parseSetting } from "../units.js"
-import { changesCleanup } from "./cleanup-changes.js"
 import { confirmExpiry } from "./expiry.js"
 import { changesOf, differences, parseResource } from "./settings.js"
 
@@ -23,21 +23,26 @@ export interface SetFlags extends SessionFlags {
 }
 
 export const get = (io: Io, flags: GetFlags, target: string, names: readonly string[]): Promise<number> =>
-  runSession(io, flags, async ({ admin }) => {
+  runSession(io, flags, async ({ admin, say }) => {
     const resource = parseResource(target, names[0])
     const keys = names.length > 0 ? names : undefined
-    const [described] = await admin.describeConfigs([{ ...resource, keys }])
-    if (described!.error !== undefined) throw described!.error
-    const missing = names.find((name) => !described!.configs.some((entry) => entry.name === name))
+    const { describeSettings } = await import("../../../client/admin/settings/setting-facts.js")
+    const settings = await describeSettings(admin, resource, keys)
+    const missing = names.find((name) => !settings.some((entry) => entry.name === name))
     if (missing !== undefined) {
       const { meantSetting } = await import("./meant-setting.js")
       throw new NotFoundError(`${target} has no setting ${missing}${meantSetting(resource.type, missing)}`)
     }
     const isNode = resource.type === "broker" || resource.type === "broker-logger"
     const isOwn = (source: string) => source !== "default" && (isNode || source === resource.type)
-    const rows = described!.configs
+    for (const { name, ignored } of settings)
+      if (ignored !== undefined)
+        say(`the broker does not use the ${ignored.source} value ${name}=${ignored.value ?? "(secret)"}`)
+    const rows = settings
       .filter(({ source }) => flags.all || names.length > 0 || isOwn(source))
-      .map(({ synonyms: _, documentation: __, ...entry }) => ({ resource: target, ...entry }))
+      .map(({ name, value, source, isDefault, isSensitive, isReadOnly, type }) => {
+        return { resource: target, name, value, source, isDefault, isSensitive, isReadOnly, type }
+      })
     printListing(
       io,
       {

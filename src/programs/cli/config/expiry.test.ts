@@ -32,7 +32,7 @@ test("a user with rights on the topic alone is asked about what cannot be counte
       }
       assert.match(await said({ name: "retention.ms", value: "60000" }), /may let .* cannot be counted/)
       await root.createAcls([{ ...topic, operation: "describe" }])
-      assert.match(await said({ name: "retention.ms", value: "60000" }), /lets 1 record of t/)
+      assert.match(await said({ name: "retention.ms", value: "60000" }), /lets up to 1 record of t/)
       assert.match(await said({ name: "retention.ms", operation: "delete" }), /lets up to 2 records/)
       assert.match(await said({ name: "retention.bytes", value: "1000000" }), /lets up to 2 records/)
     },

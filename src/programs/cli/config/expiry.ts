@@ -1,27 +1,8 @@
-/**
- * Counts the stored records that a change of settings lets expire at once, and asks the user.
- *
- * It counts the offsets beyond the new limits. The broker deletes whole segments, so some of these records go later.
- * What cannot be counted is a reason to ask too.
- */
-import { ClientError, type ConfigChange, type ConfigResource } from "../../../client/index.js"
-import type { OffsetAt } from "../../../client/admin/records.js"
-import { nameOf } from "../../../client/admin/routing.js"
-import { plural } from "../../../core/base/format.js"
+/** Asks the user before a change of settings lets stored records expire, also if they cannot be counted. */
+import { expiryOf } from "../../../client/admin/settings/expiry.js"
+import type { ConfigChange, ConfigResource } from "../../../client/index.js"
 import type { Session } from "../../command/session.js"
 import { confirm } from "../confirm.js"
-import { changesCleanup, type StricterPartition, stricterPartitions } from "./cleanup-changes.js"
-
-const topicsNamedMax = 5
-
-/** From the most exact to the least. */
-const precisions = ["", "about ", "up to "] as const
-
-interface Expiring {
-  readonly topic: string
-  readonly records: number
-  readonly precision: (typeof precisions)[number]
-}
 
 /** The changes are valid. A dry run only prints the number. Errors: as `confirm`. */
 export async function confirmExpiry(
@@ -30,78 +11,9 @@ export async function confirmExpiry(
   changes: readonly ConfigChange[],
   { yes, dryRun }: { readonly yes: boolean; readonly dryRun: boolean },
 ): Promise<void> {
-  if ((yes && !dryRun) || !changesCleanup(resource, changes)) return
-  const effect = await stricterPartitions(session.admin, resource, changes)
-    .then((partitions) => expiringIn(session, partitions))
-    .then(effectOf, (error: unknown) => {
-      if (!(error instanceof ClientError)) throw error
-      return `may let stored records expire at once, which cannot be counted (${error.message})`
-    })
+  if (yes && !dryRun) return
+  const { effect } = await expiryOf(session.admin, resource, changes)
   if (effect === undefined) return
   if (dryRun) session.say(`this change ${effect}`)
   else await confirm(session.io, `This change ${effect}. Continue?`, yes)
-}
-
-function effectOf(all: readonly Expiring[]): string | undefined {
-  const hit = all.filter(({ records }) => records > 0)
-  if (hit.length === 0) return undefined
-  const precision = precisions.findLast((each) => hit.some(({ precision }) => precision === each))
-  const records = hit.reduce((sum, each) => sum + each.records, 0)
-  const topics = [...new Set(hit.map(({ topic }) => topic))].sort()
-  const others = topics.length > topicsNamedMax ? ` and ${plural(topics.length - topicsNamedMax, "more topic")}` : ""
-  return `lets ${precision}${plural(records, "record")} of ${topics.slice(0, topicsNamedMax).join(", ")}${others} expire at once`
-}
-
-/** Errors: those of the client. */
-async function expiringIn({ admin, env }: Session, partitions: readonly StricterPartition[]): Promise<Expiring[]> {
-  const nowMs = env.clock.wallMs()
-  /** By partition. Those without a position are not asked. */
-  const offsets = async (atOf: (each: StricterPartition) => OffsetAt | undefined): Promise<Map<string, number>> => {
-    const queries = partitions.flatMap((each) => {
-      const at = atOf(each)
-      return at === undefined ? [] : [{ topic: each.topic, partition: each.partition, at }]
-    })
-    const found = new Map<string, number>()
-    for (const each of await admin.listOffsets(queries)) {
-      if (each.error !== undefined) throw each.error
-      found.set(nameOf(each), Number(each.offset))
-    }
-    return found
-  }
-  const [starts, localStarts, ends, sizes] = await Promise.all([
-    offsets(() => "earliest"),
-    offsets(({ isTiered }) => (isTiered ? "earliestLocal" : undefined)),
-    offsets(() => "latest"),
-    sizesOf(admin, partitions),
-  ])
-  const kept = await offsets(({ retentionMs = Infinity }) =>
-    retentionMs < nowMs ? { timestamp: Math.ceil(nowMs - retentionMs) } : undefined,
-  )
-  return partitions.map((each): Expiring => {
-    const { topic, retentionMs, retentionBytes, compacts } = each
-    const name = nameOf(each)
-    const [start, end, bytes] = [starts.get(name)!, ends.get(name)!, sizes.get(name)]
-    const firstKept = kept.get(name) ?? start
-    const byTime = (firstKept < 0 ? end : firstKept) - start
-    if (compacts || retentionMs === undefined) return { topic, records: end - start, precision: "up to " }
-    if (retentionBytes === Infinity) return { topic, records: byTime, precision: "" }
-    // The records in the object store are taken to be as large as the local ones.
-    const localRecords = end - (localStarts.get(name) ?? start)
-    if (!bytes || localRecords === 0) return { topic, records: end - start, precision: "up to " }
-    const bySize = end - start - Math.floor((retentionBytes * localRecords) / bytes)
-    return { topic, records: Math.max(byTime, bySize), precision: bySize > byTime ? "about " : "" }
-  })
-}
-
-/** The local bytes of the partitions with a new limit of their size, as far as their leaders tell them. */
-async function sizesOf(
-  admin: Session["admin"],
-  partitions: readonly StricterPartition[],
-): Promise<Map<string, number>> {
-  const limited = partitions.filter(({ retentionBytes, leader }) => retentionBytes < Infinity && leader >= 0)
-  const sizes = new Map<string, number>()
-  for (const broker of await admin.describeLogDirs([...new Set(limited.map(({ leader }) => leader))]))
-    for (const replica of broker.error === undefined ? broker.directories.flatMap(({ replicas }) => replicas) : [])
-      sizes.set(nameOf(replica), Math.max(Number(replica.bytes), sizes.get(nameOf(replica)) ?? 0))
-  return sizes
 }

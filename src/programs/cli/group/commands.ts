@@ -121,7 +121,7 @@ const remove = defineCommand({
   docs: {
     brief: "Delete groups without members, including their offsets",
     fullDescription:
-      "Asks for confirmation on a terminal. Without a terminal it needs --yes.\nExample: ottla group delete billing --yes",
+      "A queue is deleted with its retry topics. Asks for confirmation on a terminal. Without a terminal it needs --yes.\nExample: ottla group delete billing --yes",
   },
   parameters: {
     flags: { ...listing, yes, dryRun },

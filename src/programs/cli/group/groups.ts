@@ -1,6 +1,7 @@
 /** `ottla group list`, `describe` and `delete`. */
 import { partitionsText } from "../../../core/base/partitions-text.js"
-import type { GroupDescription } from "../../../client/index.js"
+import { deleteGroupWith, retryTopicsToDelete } from "../../../client/admin/queue-deletion.js"
+import { ClientError, type GroupDescription } from "../../../client/index.js"
 import { confirm } from "../confirm.js"
 import type { OutputForm } from "../forms.js"
 import type { Io } from "../../command/io.js"
@@ -95,13 +96,23 @@ export function describedLines(
 export const remove = (io: Io, flags: DeleteFlags, groupIds: readonly string[]): Promise<number> =>
   runSession(io, flags, async ({ admin }) => {
     const { dryRun } = flags
-    if (!dryRun) await confirm(io, `Delete ${groupIds.join(", ")} with all offsets?`, flags.yes)
-    const results = dryRun ? await admin.describeGroups(groupIds) : await admin.deleteGroups(groupIds)
-    const changes = results.map(({ groupId, error }) => ({
+    const retryTopics = await Promise.all(groupIds.map((groupId) => retryTopicsToDelete(admin, groupId)))
+    const withTopics = (topics: readonly string[]) => (topics.length === 0 ? "" : `, with ${topics.join(", ")}`)
+    if (!dryRun)
+      await confirm(io, `Delete ${groupIds.join(", ")} with all offsets${withTopics(retryTopics.flat())}?`, flags.yes)
+    const errorOf = (groupId: string, index: number) =>
+      deleteGroupWith(admin, groupId, retryTopics[index]!).then(
+        () => undefined,
+        (error: unknown) => (error instanceof ClientError ? error : Promise.reject(error)),
+      )
+    const errors = dryRun
+      ? (await admin.describeGroups(groupIds)).map(({ error }) => error)
+      : await Promise.all(groupIds.map(errorOf))
+    const changes = groupIds.map((groupId, index) => ({
       name: groupId,
-      done: `group ${groupId} ${dryRun ? "would be" : "was"} deleted`,
+      done: `group ${groupId} ${dryRun ? "would be" : "was"} deleted${withTopics(retryTopics[index]!)}`,
       data: { dryRun },
-      error,
+      error: errors[index],
     }))
     return printChanges(io, changes, flags.output)
   })

@@ -1,5 +1,6 @@
 /** `ottla group seek` and `reset`: change the offsets from which a group continues. */
-import { UsageError } from "../../command/errors.js"
+import { redriveGroupText, redriveOwnerOf } from "../../../core/config/letter-topics.js"
+import { CommandError, UsageError } from "../../command/errors.js"
 import type { OutputForm } from "../forms.js"
 import type { Io } from "../../command/io.js"
 import { type Change, printChanges } from "../output.js"
@@ -23,6 +24,8 @@ export const seek = (io: Io, flags: SeekFlags, groupId: string): Promise<number>
     const position = parsePosition(flags.to, env.clock.wallMs())
     const [group] = await admin.describeGroups([groupId])
     const isShare = group!.error === undefined && group!.type === "share"
+    const owner = group!.error === undefined && group!.members.length === 0 ? redriveOwnerOf(groupId) : undefined
+    if (owner !== undefined) throw new CommandError(redriveGroupText(owner))
     const committed = await (isShare ? admin.listShareGroupOffsets : admin.listGroupOffsets)(groupId)
     if (topic === undefined && committed.length === 0) {
       if (group!.error !== undefined) throw group!.error
@@ -30,16 +33,16 @@ export const seek = (io: Io, flags: SeekFlags, groupId: string): Promise<number>
     }
     const partitions = topic === undefined ? committed : await partitionsOf({ admin }, topic, partition)
     const located = await locateTarget({ admin, env }, partitions, position)
+    const moves = await movesOf(admin, located, committed)
     const results = dryRun
       ? undefined
       : await (isShare ? admin.alterShareGroupOffsets : admin.alterGroupOffsets)(groupId, located)
-    const moves = movesOf(located, committed)
-    const changes = moves.map(({ before, skipped, ...each }, index): Change => {
+    const changes = moves.map(({ before, skipped, passed: { isLimit }, ...each }, index): Change => {
       const name = `${each.topic}-${each.partition}`
       return {
         name,
         done: `${name}: ${before ?? "(none)"} -> ${each.offset}${dryRun ? " (not done)" : ""}`,
-        data: { topic: each.topic, partition: each.partition, before, after: each.offset, skipped, dryRun },
+        data: { topic: each.topic, partition: each.partition, before, after: each.offset, skipped, isLimit, dryRun },
         error: results?.[index]?.error,
       }
     })

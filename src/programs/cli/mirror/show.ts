@@ -3,7 +3,7 @@ import type { OutputForm } from "../forms.js"
 import type { Io } from "../../command/io.js"
 import { jsonText, printLines, printListing } from "../output.js"
 import { runSession, type SessionFlags } from "../../command/session.js"
-import { allMirrors } from "../../../services/mirror/modes.js"
+import { mirrorsWithProblems } from "../../../services/mirror/warnings.js"
 import { mirrorsWith } from "./modes.js"
 import { mirrorCommand } from "./next-command.js"
 import { lossOf, statesText } from "../../../services/mirror/loss.js"
@@ -32,13 +32,14 @@ export const list = (io: Io, flags: ShowFlags): Promise<number> =>
     printListing(
       io,
       {
-        rows: await allMirrors(session),
+        rows: await mirrorsWithProblems(session),
         columns: [
           { head: "MIRROR", of: ({ name }) => name },
           { head: "MODE", of: ({ mode }) => mode },
           { head: "SOURCE", of: ({ source }) => source },
           { head: "TOPICS", of: ({ topics }) => String(topics) },
           { head: "PARTITIONS", of: ({ partitionsByState }) => statesText(partitionsByState) },
+          { head: "PROBLEM", of: ({ problem }) => problem ?? "" },
         ],
         nameOf: ({ name }) => name,
         none: "no mirrors",

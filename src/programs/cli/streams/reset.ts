@@ -83,7 +83,7 @@ export const reset = (io: Io, flags: ResetFlags, applicationId: string): Promise
     const partitions = (await Promise.all(sources.map((topic) => partitionsOf({ admin }, topic, undefined)))).flat()
     const located = await locateTarget({ admin, env }, partitions, position)
     const committed = await admin.listGroupOffsets(applicationId)
-    const moves = movesOf(located, committed)
+    const moves = await movesOf(admin, located, committed)
     const moving = `move ${sources.join(", ") || "no topic"} to ${flags.to}`
     const effect = moves.length === 0 ? "" : `${effectText(applicationId, moves, true)}. `
     const question = `${effect}Reset ${applicationId}: ${moving}, and delete ${deleted.join(", ") || "no topic"}?`
@@ -115,17 +115,26 @@ export const reset = (io: Io, flags: ResetFlags, applicationId: string): Promise
         say(`the topic ${copies} still has copies of the former offsets. Delete it: ${dropped.error.message}`)
       isComplete = [...moved, ...deletions].every(({ error }) => error === undefined)
       const changes: Change[] = [
-        ...moves.map(({ topic, partition, before, offset: after, skipped }, index) => {
+        ...moves.map(({ topic, partition, before, offset: after, skipped, passed }, index) => {
           const name = `${topic}-${partition}`
           return {
             ...{ name, done: `${name}: ${before ?? "(none)"} -> ${after}${note}` },
-            data: { action: "seek", topic, partition, before, after, skipped, dryRun },
+            data: { action: "seek", topic, partition, before, after, skipped, isLimit: passed.isLimit, dryRun },
             error: moved[index]?.error,
           }
         }),
         ...deleted.map((topic, index) => ({
           ...{ name: topic, done: `topic ${topic} ${dryRun ? "would be" : "was"} deleted` },
-          data: { action: "delete", topic, partition: null, before: null, after: null, skipped: null, dryRun },
+          data: {
+            action: "delete",
+            topic,
+            partition: null,
+            before: null,
+            after: null,
+            skipped: null,
+            isLimit: null,
+            dryRun,
+          },
           error: deletions[index]?.error,
         })),
       ]

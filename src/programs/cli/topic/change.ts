@@ -2,7 +2,9 @@
  * `ottla topic alter`, `delete` and `trim`: change topics, and delete topics or records after a confirmation.
  * `partitionsOf` returns the partitions of a topic for other commands too.
  */
+import { switchesTieringOff } from "../../../client/admin/settings/cleanup-changes.js"
 import { BrokerError, type ClientError } from "../../../client/index.js"
+import { sumOfCounts } from "../../../core/base/record-count.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { sayMeant } from "../config/configs.js"
 import { confirmExpiry } from "../config/expiry.js"
@@ -13,8 +15,8 @@ import type { Io } from "../../command/io.js"
 import { type Change, printChanges } from "../output.js"
 import { parsePosition } from "../position.js"
 import { runSession, type Session } from "../../command/session.js"
-import { locateTarget } from "../target.js"
-import { confirmTieringOff, mirrorsOfTopics, sayHowToTier, sayOverwritten, switchesTieringOff } from "./consequences.js"
+import { countedText, locateTarget, movesOf } from "../target.js"
+import { confirmTieringOff, mirrorsOfTopics, sayHowToTier, sayOverwritten } from "./consequences.js"
 import type { AlterFlags, DeleteFlags, TrimFlags } from "./topics.js"
 
 export const alter = (io: Io, flags: AlterFlags, name: string): Promise<number> =>
@@ -100,18 +102,19 @@ export const trim = (io: Io, flags: TrimFlags, topic: string): Promise<number> =
     const mirror = (await mirrorsOfTopics(admin, [topic])).get(topic)
     if (mirror !== undefined)
       throw new CommandError(`${topic} is read-only, because the mirror ${mirror} copies it. Trim it in the source`)
-    const records = located.reduce((sum, { offset, start }) => sum + (offset - start), 0n)
+    const moves = await movesOf(admin, located, [])
+    const records = countedText(sumOfCounts(moves.map(({ passed }) => passed)))
     const isSameTopic = async (): Promise<boolean> => (await idOfTopic()) === topicId
-    if (!dryRun) await confirm(io, `Delete ${records} records of ${topic}?`, flags.yes, isSameTopic)
+    if (!dryRun) await confirm(io, `Delete ${records} of ${topic}?`, flags.yes, isSameTopic)
     const results = dryRun
       ? undefined
       : await admin.deleteRecords(located.map((each) => ({ ...each, before: each.offset })))
-    const changes = located.map(({ partition, offset, start }, index): Change => {
+    const changes = moves.map(({ partition, offset, passed }, index): Change => {
       const name = `${topic}-${partition}`
       return {
         name,
-        done: `${name}: ${offset - start} records before ${offset} ${dryRun ? "would be" : "were"} deleted`,
-        data: { topic, partition, before: offset, records: offset - start, dryRun },
+        done: `${name}: ${countedText(passed)} before ${offset} ${dryRun ? "would be" : passed.records === 1 ? "was" : "were"} deleted`,
+        data: { topic, partition, before: offset, records: BigInt(passed.records), isLimit: passed.isLimit, dryRun },
         error: results?.[index]?.error,
       }
     })

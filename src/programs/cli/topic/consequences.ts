@@ -9,10 +9,6 @@ import type { Session } from "../../command/session.js"
 const settingOf = (configs: readonly ConfigEntry[], name: string): string | undefined =>
   configs.find((entry) => entry.name === name)?.value ?? undefined
 
-export const switchesTieringOff = (before: readonly ConfigEntry[], changes: readonly ConfigChange[]): boolean =>
-  settingOf(before, "remote.storage.enable") === "true" &&
-  changes.some(({ name, value }) => name === "remote.storage.enable" && value?.trim().toLowerCase() !== "true")
-
 /** Errors: as `confirm`. */
 export const confirmTieringOff = (io: Io, topic: string, yes: boolean): Promise<void> =>
   confirm(io, `Delete the records of ${topic} that are only in the object store?`, yes)

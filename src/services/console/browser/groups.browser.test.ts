@@ -72,7 +72,7 @@ test("exactly the offsets of the preview are committed, also if records arrive a
   await c.checkAccessibility()
   await c.client.producer().send({ topic, partition: 0, value: "late" })
   await dialog.getByRole("button", { name: "Move the offsets" }).click()
-  await c.page.getByText("The offsets of 2 partitions were moved.").waitFor()
+  await c.page.getByText("Moved the offsets of 1 partition. The group will skip 6 records").waitFor()
   assert.deepEqual(await offsets(), [10, 10])
 })
 

@@ -95,7 +95,7 @@ test(
     }
     await admin.alterPartitionReassignments([{ topic: "stuck", partition: 0, replicas: [2] }])
     await c.open("brokers?tab=moves+of+replicas")
-    await c.row("stuck-021").waitFor()
+    await c.row(/^stuck-02\d+ %/).waitFor()
     await c.checkAccessibility()
     await c.button("Cancel moves").click()
     await c.submit()

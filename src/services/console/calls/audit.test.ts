@@ -10,7 +10,7 @@ import { createAcls } from "../../../core/protocol/messages/create-acls.js"
 import { ConsoleCaller, consoleOn, loadAllCode } from "../fixtures/console-world.js"
 import { loadSqlCode } from "../../gateway/sql/sql-runs.js"
 import { handlers } from "../handlers.js"
-import type { Calls } from "../shared/calls.js"
+import type { ActionName, Calls } from "../shared/calls.js"
 
 await Promise.all([loadAllCode(), loadSqlCode()])
 
@@ -56,12 +56,10 @@ const query = { ...decoding, partition: null, isCommitted: false, contains: "", 
 const inputs: { readonly [N in keyof Calls]?: readonly Calls[N]["input"][] } = {
   "cluster.replicas": [{ broker: 1 }],
   "groups.describe": [{ group: "g" }],
-  "groups.planOffsets": [{ group: "g", to: { kind: "earliest" } }],
   "jobs.list": [{ group: "g", state: "ready" }],
   "letters.list": [{ group: "g" }],
   "load.charts": [{ of: "cluster", name: "", range: "live" }],
   "mirrors.describe": [{ name: "m" }],
-  "moves.plan": [],
   "records.describe": [{ topic: "open" }],
   "records.example": [],
   "records.get": [{ ...decoding, partition: 0, offset: 0 }],
@@ -138,12 +136,11 @@ test("dead letters and moves are changed with the user's own rights, and a refus
     assert.equal((await bob.call("moves.list", {}))?.mayChange, false)
     const letter = { group: "g", topic: "hidden", id: "0:0" }
     assert.equal((await bob.call("letters.list", { group: "g", topic: "hidden" })).rows, null)
-    const moves = [{ topic: "open", partition: 0, before: [1], replicas: [1] }]
     for (const [name, input] of Object.entries({
       "letters.redrive": letter,
       "letters.drop": letter,
-      "moves.start": { moves },
+      "moves.start": { kind: "balance" },
     }))
-      assert.equal((await bob.send(name, input)).status, 403, name)
+      assert.equal((await bob.attempt(name as ActionName, input)).status, 403, name)
     assert.match(JSON.stringify(await auditLines(t, "refusals")), /bob.*hidden.*moves\.start/)
   }))

@@ -6,7 +6,7 @@ import { describeLogDirs } from "../../../core/protocol/messages/describe-log-di
 import type { Handlers, UserClients } from "../handler.js"
 import { listBrokers } from "../load/brokers.js"
 import type { ClusterCalls, Replica } from "../shared/cluster.js"
-import { summaryOf } from "./cluster/summary.js"
+import { clusterWarnings, summaryOf } from "./cluster/summary.js"
 
 const broker = v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(2 ** 31 - 1))
 
@@ -26,6 +26,8 @@ export const clusterHandlers: Handlers<ClusterCalls> = {
 
   "cluster.describe": { kind: "read", input: v.strictObject({}), run: summaryOf },
 
+  "cluster.warnings": { kind: "read", input: v.strictObject({}), run: clusterWarnings },
+
   "cluster.disks": {
     kind: "read",
     input: v.strictObject({ broker: v.exactOptional(broker) }),
@@ -35,11 +37,12 @@ export const clusterHandlers: Handlers<ClusterCalls> = {
       const disksOf = async (id: number) => ({
         id,
         directories:
-          (await directoriesOf(user, id))?.map(({ logDir, errorCode, topics, totalBytes, usableBytes }) => {
+          (await directoriesOf(user, id))?.map(({ logDir, errorCode, isCordoned, topics, totalBytes, usableBytes }) => {
             const replicas = topics.flatMap(({ partitions }) => partitions)
             return {
               path: logDir,
               isOffline: errorCode !== Errors.NONE,
+              isCordoned,
               replicas: replicas.length,
               bytes: replicas.reduce((sum, { partitionSize }) => sum + partitionSize, 0),
               totalBytes: known(totalBytes),

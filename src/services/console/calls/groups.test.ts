@@ -106,7 +106,7 @@ for (const protocol of ["classic", "consumer"] as const) {
       await c.g.t.createTopic("new")
       await join(client, protocol, ["new"])
       assert.deepEqual(await titles(c), ["Topic without subscriber"])
-      await c.call("groups.deleteOffsets", { group: "g", topic: "t" })
+      await c.act("groups.deleteOffsets", { group: "g", topic: "t" })
       assert.deepEqual(await titles(c), ["Up to date"])
     }))
 }
@@ -155,14 +155,16 @@ test("an open transaction is named, and its marker is a lag with nothing to read
 test("a plan has the new offset of each partition inside its log, and changes nothing", () =>
   inWorld(async (c) => {
     const plan = async (move: Omit<OffsetMove, "group">) =>
-      (await c.call("groups.planOffsets", { group: "g", ...move })).map(({ after, skipped }) => `${after} ${skipped}`)
+      (await c.preview("groups.moveOffsets", { group: "g", ...move })).rows.map(
+        ({ after, skipped }) => `${after} ${skipped}`,
+      )
     const recentMs = c.g.t.clients.env.clock.wallMs() - 2900
     assert.deepEqual(await plan({ to: { kind: "earliest" } }), ["0 -4", "0 -10"])
     assert.deepEqual(await plan({ to: { kind: "latest" } }), ["10 6", "10 0"])
     assert.deepEqual(await plan({ to: { kind: "time", value: recentMs } }), ["8 4", "8 -2"])
     assert.deepEqual(await plan({ to: { kind: "shift", value: -5 } }), ["0 -4", "5 -5"])
     assert.deepEqual(await plan({ topic: "t", partitions: [0], to: { kind: "offset", value: 99 } }), ["10 6"])
-    const missing = await c.send("groups.planOffsets", {
+    const missing = await c.send("groups.moveOffsets.preview", {
       group: "g",
       topic: "t",
       partitions: [2],
@@ -179,36 +181,21 @@ test("a plan is refused for an offset after the end that is also a time, and for
       { kind: "offset", value: nowMs },
       { kind: "time", value: nowMs * 1000 },
     ] as const) {
-      const { status, text } = await c.send("groups.planOffsets", { group: "g", to })
+      const { status, text } = await c.send("groups.moveOffsets.preview", { group: "g", to })
       assert.deepEqual([status, /A time.*The end/.test(text)], [400, true], text)
     }
-  }))
-
-test("the offsets of a plan are not set in a topic that was created again", () =>
-  inWorld(async (c, client) => {
-    const planned = async () =>
-      (await c.call("groups.planOffsets", { group: "g", topic: "t", to: { kind: "latest" } })).map(
-        ({ topic, partition, topicId, after }) => ({ topic, partition, topicId, offset: after }),
-      )
-    const offsets = await planned()
-    await c.call("groups.setOffsets", { group: "g", offsets })
-    await client.admin().deleteTopics(["t"])
-    await c.g.t.createTopic("t", 2)
-    const { status, text } = await c.send("groups.setOffsets", { group: "g", offsets })
-    assert.deepEqual([status, /created again/.test(text)], [409, true], text)
-    assert.deepEqual(await client.admin().listGroupOffsets("g"), [])
   }))
 
 test("offsets are set and the group is deleted only without members", () =>
   inWorld(async (c, client) => {
     const consumer = await join(client)
-    const move = { group: "g", offsets: [{ topic: "t", partition: 0, offset: 9 }] }
-    assert.match((await c.send("groups.setOffsets", move)).text, /Stop them first/)
-    assert.notEqual((await c.send("groups.delete", { group: "g" })).status, 200)
+    const move = { group: "g", topic: "t", partitions: [0], to: { kind: "offset", value: 9 } } as const
+    assert.match((await c.attempt("groups.moveOffsets", move)).text, /Stop them first/)
+    assert.notEqual((await c.attempt("groups.delete", { group: "g" })).status, 200)
     await consumer.close()
-    await c.call("groups.setOffsets", move)
+    await c.act("groups.moveOffsets", move)
     assert.equal((await describe(c)).lag, 1)
-    await c.call("groups.delete", { group: "g" })
+    await c.act("groups.delete", { group: "g" })
     assert.equal((await c.send("groups.describe", { group: "g" })).status, 404)
   }))
 
@@ -309,7 +296,7 @@ test("a share group has the lag of its start offsets", () =>
       findings.map(({ title }) => title),
       ["No members"],
     )
-    await c.call("groups.deleteOffsets", { group: "jobs", topic: "t" })
+    await c.act("groups.deleteOffsets", { group: "jobs", topic: "t" })
     assert.deepEqual(await client.admin().listShareGroupOffsets("jobs"), [])
   }))
 

@@ -4,19 +4,18 @@ import { quickAdmin, withoutResult } from "../../../client/admin/diagnosis/inqui
 import type { Handlers, UserClients } from "../handler.js"
 import type { GroupCalls, ListedGroup } from "../shared/groups.js"
 import type { WithGaps } from "../shared/topics.js"
-import { describeGroup, findGroup } from "./groups/describe.js"
+import { describeGroup } from "./groups/describe.js"
 import { totalLag } from "../../../client/admin/diagnosis/facts.js"
 import { findingsOf } from "../../../client/admin/diagnosis/findings.js"
-import { gather, observationsOf } from "../../../client/admin/diagnosis/gather.js"
+import { gather } from "../../../client/admin/diagnosis/gather.js"
 import { openLettersOf } from "../../../client/admin/diagnosis/open-letters.js"
 import { letterFinding } from "../../../client/admin/diagnosis/job-findings.js"
-import { expectAllChanged, expectPlannedTopics, planOffsets } from "./groups/offsets.js"
+import { groupActions } from "./groups/offsets.js"
 import { groupListing } from "./listings.js"
-import { accepted, nameSchema, offsetSchema, partitionSchema } from "./requests.js"
+import { nameSchema } from "./requests.js"
 
 /** A list fetches records only where the lag can be the marker of a transaction. */
 const markerLagMax = 2
-const partitionsMax = 100_000
 
 /** By group. A queue whose jobs are all dead has no lag, but it is not up to date. Errors: ClientError. */
 async function letterReasons(
@@ -77,17 +76,6 @@ export async function listGroups(
 }
 
 const group = nameSchema
-const target = v.variant("kind", [
-  v.strictObject({ kind: v.picklist(["earliest", "latest"]) }),
-  v.strictObject({ kind: v.picklist(["time", "offset"]), value: offsetSchema }),
-  v.strictObject({ kind: v.literal("shift"), value: v.pipe(v.number(), v.safeInteger()) }),
-])
-const newOffset = v.strictObject({
-  topic: nameSchema,
-  partition: partitionSchema,
-  offset: offsetSchema,
-  topicId: v.optional(nameSchema),
-})
 
 export const groupHandlers: Handlers<GroupCalls> = {
   "groups.list": {
@@ -100,48 +88,5 @@ export const groupHandlers: Handlers<GroupCalls> = {
     input: v.strictObject({ group }),
     run: (clients, input) => describeGroup(clients, input.group),
   },
-  "groups.planOffsets": {
-    kind: "read",
-    input: v.strictObject({
-      group,
-      topic: v.optional(nameSchema),
-      partitions: v.optional(v.pipe(v.array(partitionSchema), v.maxLength(partitionsMax))),
-      to: target,
-    }),
-    run: planOffsets,
-  },
-  "groups.setOffsets": {
-    kind: "change",
-    input: v.strictObject({ group, offsets: v.pipe(v.array(newOffset), v.maxLength(partitionsMax)) }),
-    async run(clients, input) {
-      await expectPlannedTopics(clients, input.offsets)
-      const offsets = input.offsets.map(({ topic, partition, offset }) => ({
-        topic,
-        partition,
-        offset: BigInt(offset),
-      }))
-      const results = await clients.admin.alterGroupOffsets(input.group, offsets)
-      observationsOf(clients).clear()
-      return expectAllChanged(results)
-    },
-  },
-  "groups.deleteOffsets": {
-    kind: "change",
-    input: v.strictObject({ group, topic: nameSchema }),
-    async run(clients, input) {
-      const { admin } = clients
-      if ((await findGroup(clients, input.group)).type === "share")
-        return expectAllChanged(await admin.deleteShareGroupOffsets(input.group, [input.topic]))
-      const places = (await admin.listGroupOffsets(input.group)).filter(({ topic }) => topic === input.topic)
-      return expectAllChanged(await admin.deleteGroupOffsets(input.group, places))
-    },
-  },
-  "groups.delete": {
-    kind: "change",
-    input: v.strictObject({ group }),
-    async run({ admin }, input) {
-      accepted(await admin.deleteGroups([input.group]))
-      return null
-    },
-  },
+  ...groupActions,
 }

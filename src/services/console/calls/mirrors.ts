@@ -3,11 +3,13 @@ import * as v from "valibot"
 import { allows, readable } from "../../../client/admin/diagnosis/inquirer.js"
 import type { MirrorMode, Mirrors } from "../../../client/admin/mirror-types.js"
 import { lossOf, rowsOf, statesText } from "../../mirror/loss.js"
-import { allMirrors, type Destination, findMirrors } from "../../mirror/modes.js"
+import { type Destination, findMirrors } from "../../mirror/modes.js"
 import { registryTopic } from "../../mirror/translated/registry.js"
+import { mirrorsWithProblems } from "../../mirror/warnings.js"
 import type { Handlers, UserClients } from "../handler.js"
-import { type MirrorCalls, mirrorChanges } from "../shared/mirrors.js"
+import { changedStates, type MirrorCalls, mirrorChanges } from "../shared/mirrors.js"
 import { clusterAllows, topicOperations } from "./brokers.js"
+import { previewed } from "./previewed.js"
 import { nameSchema, refused } from "./requests.js"
 
 /** A change waits for this time until it has taken effect. */
@@ -39,7 +41,7 @@ export const mirrorHandlers: Handlers<MirrorCalls> = {
       else if (!destination.modes.includes("exact")) gaps.push("Exact mirrors need Describe on the cluster.")
       if (clients.hasSecurity && !destination.modes.includes("translated"))
         gaps.push(`There are no translated mirrors, or you may not read the topic ${registryTopic}.`)
-      return { rows: await allMirrors(destination), gaps }
+      return { rows: await mirrorsWithProblems(destination), gaps }
     },
   },
   "mirrors.describe": {
@@ -56,12 +58,17 @@ export const mirrorHandlers: Handlers<MirrorCalls> = {
       return { ...rest, partitions: rowsOf(mirroredTopics), loss: copied.length > 0 ? loss : null, mayChange }
     },
   },
-  "mirrors.change": {
-    kind: "change",
+  ...previewed("mirrors.change", {
     input: v.strictObject({ name: nameSchema, change: v.picklist(mirrorChanges) }),
-    async run(clients, { name, change }) {
+    async preview(clients, { name, change }) {
+      const { mirroredTopics } = await (await mirrorsWith(clients, name)).describe(name)
+      const rows = rowsOf(mirroredTopics).filter(({ state }) => state === changedStates[change])
+      const state = [...new Set(rows.map(({ topic }) => topic))].sort()
+      return { state, obstacle: rows.length === 0 ? `No partition is ${changedStates[change]}.` : undefined }
+    },
+    async apply(clients, { name, change }) {
       const mirrors = await mirrorsWith(clients, name)
       return statesText((await mirrors[change](name, { timeout: changeMsMax })).partitionsByState)
     },
-  },
+  }),
 }

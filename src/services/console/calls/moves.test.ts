@@ -6,17 +6,6 @@ import { consoleOn, inConsoleWorld, loadAllCode } from "../fixtures/console-worl
 
 await loadAllCode()
 
-test("a plan is refused if the replicas have changed since it was shown", () =>
-  inThreeNodes(async (t, admin) => {
-    const c = consoleOn(t.clients.env, t.addressOf(1))
-    await admin.createTopics([{ name: "t", partitions: 3, replicationFactor: 1 }])
-    const moves = await c.call("moves.plan", { kind: "topic", topic: "t", to: [2] })
-    await admin.alterPartitionReassignments([{ ...moves[0]!, replicas: [1, 2, 3] }])
-    await t.passTime(5000)
-    assert.equal((await c.send("moves.start", { moves })).status, 409)
-    await c.call("moves.start", { moves: moves.slice(1) })
-  }))
-
 test("moves do not start if their target has no room", () =>
   inThreeNodes(async (t, admin) => {
     const c = consoleOn(t.clients.env, t.addressOf(1))
@@ -24,18 +13,19 @@ test("moves do not start if their target has no room", () =>
     const client = new ClientCore(t.clients.env, { bootstrap: `${t.addressOf(1)}:9092` })
     await client.producer().send({ topic: "t", value: Buffer.alloc(500_000) })
     await client.close()
-    const moves = await c.call("moves.plan", { kind: "topic", topic: "t", to: [2] })
     const { disk } = t.of(2).machine
+    const goal = { kind: "topic", topic: "t", to: [2] } as const
+    const { state } = await c.preview("moves.start", goal)
     disk.options.capacityBytes = disk.usedBytes + 400_000
-    assert.equal((await c.send("moves.start", { moves })).status, 409)
+    assert.equal((await c.send("moves.start", { input: goal, state })).status, 409)
   }))
 
 test("a drain cordons its broker, so that it gets no new replicas", () =>
   inThreeNodes(async (t, admin) => {
     const c = consoleOn(t.clients.env, t.addressOf(1))
-    assert.match((await c.call("moves.start", { moves: [], drained: 3 }))!, /broker 3 is cordoned/)
+    assert.match((await c.act("moves.start", { kind: "drain", broker: 3 })).notes[0]!, /broker 3 is cordoned/)
     await admin.createTopics([{ name: "t", partitions: 6, replicationFactor: 2 }])
-    assert.deepEqual(await c.call("moves.plan", { kind: "drain", broker: 3 }), [])
+    assert.deepEqual((await c.preview("moves.start", { kind: "drain", broker: 3 })).state.moves, [])
   }))
 
 test("a read-only console changes no replicas, mirrors or dead letters", () =>
@@ -56,7 +46,7 @@ test("the reason for an impossible plan names no flag of a command", () =>
       { kind: "topic", topic: "missing", to: [1] },
       ...[1, 9].map((broker) => ({ kind: "drain", broker })),
     ]) {
-      const { status, text } = await c.send("moves.plan", goal)
+      const { status, text } = await c.send("moves.start.preview", goal)
       assert.equal(status, 409, text)
       assert.doesNotMatch(text, /--\w/)
     }

@@ -200,6 +200,6 @@ test("a letter of Kafka's kind without content is listed, and can be sent back",
     await c.g.t.passTime(1000)
     const { topic, rows } = await c.call("letters.list", { group: "q" })
     assert.deepEqual([topic, rows!.length, rows![0]!.isUnreadable, rows![0]!.isLost], ["dlq.q", 1, true, false])
-    await c.call("letters.redrive", { group: "q", topic })
+    await c.act("letters.redrive", { group: "q", topic })
     assert.equal(String((await queue.receive())[0]!.record.value), "a")
   }))

@@ -11,9 +11,8 @@ import {
 import { openLettersOf } from "../../../client/admin/diagnosis/open-letters.js"
 import type { OpenLetters } from "../../../client/admin/diagnosis/types.js"
 import { sumOfJobs } from "../../../client/admin/jobs.js"
-import { type DeadLetter, deadLetterTopicOf } from "../../../client/queue/dead-letters.js"
+import { deadLetterTopicOf } from "../../../client/queue/dead-letters.js"
 import { findLetters } from "../../../client/queue/find-letters.js"
-import { needsOrigin } from "../../../client/queue/redrive/omitted-content.js"
 import { progressTopicOf } from "../../../client/queue/redrive/progress.js"
 import { listSchedules } from "../../../client/schedule/stored-ticks.js"
 import { rulesText } from "../../../core/config/queue-rules.js"
@@ -25,20 +24,18 @@ import {
   type ListedQueue,
   type QueueCalls,
   type QueueJobs,
-  redrivenLettersMax,
   shownLettersMax,
 } from "../shared/queues.js"
-import type { Content } from "../shared/records.js"
 import type { WithGaps } from "../shared/topics.js"
 import { listGroups } from "./groups.js"
 import { findGroup } from "./groups/describe.js"
 import { listJobs } from "./jobs.js"
+import { letterActions, letterId, letterOf } from "./letters.js"
 import { groupListing } from "./listings.js"
 import { askOttla, nameSchema, offsetSchema, partitionSchema } from "./requests.js"
 
 /** Each queue costs requests to all its leaders, and a consumer for its letters. */
 const countedQueuesMax = 20
-const shownLengthMax = 500
 
 async function jobsOf({ admin }: UserClients, group: string, deadMax: number): Promise<QueueJobs | null> {
   const topics = await admin.describeJobs(group, { deadMax, timeout: answerMsMax }).catch(withoutResult)
@@ -86,22 +83,6 @@ async function countLetters(clients: UserClients): Promise<OpenLetters[]> {
   return openLettersOf(clients, groups, shownLettersMax)
 }
 
-function letterOf(letter: DeadLetter, value: Content | null): Letter {
-  const { id, record, origin, deliveryCount, message, cause, isUnreadable } = letter
-  return {
-    id,
-    place: { topic: record.topic, partition: record.partition, offset: Number(record.offset) },
-    origin: { ...origin, offset: Number(origin.offset) },
-    timestamp: record.timestamp,
-    deliveryCount,
-    message: message.slice(0, shownLengthMax),
-    cause: cause?.slice(0, shownLengthMax) ?? null,
-    value,
-    isUnreadable,
-    isLost: isUnreadable && !needsOrigin(letter),
-  }
-}
-
 async function listLetters(
   clients: UserClients,
   group: string,
@@ -139,7 +120,6 @@ async function listLetters(
 }
 
 const name = v.pipe(nameSchema, v.nonEmpty())
-const letterId = v.pipe(v.string(), v.regex(/^(0|[1-9]\d{0,8}):(0|[1-9]\d{0,14})$/))
 
 export const queueHandlers: Handlers<QueueCalls> = {
   "queues.list": { kind: "read", input: v.strictObject({}), run: listQueues },
@@ -159,18 +139,5 @@ export const queueHandlers: Handlers<QueueCalls> = {
     input: v.strictObject({ group: name, topic: v.optional(name), from: v.optional(letterId) }),
     run: (clients, { group, topic, from = "0:0" }) => listLetters(clients, group, topic, from),
   },
-  "letters.redrive": {
-    kind: "change",
-    input: v.strictObject({ group: name, topic: name, id: v.optional(name), includeOutdated: v.optional(v.boolean()) }),
-    run: ({ client }, { group, topic, id, includeOutdated }) =>
-      client
-        .deadLetters({ group, deadLetterTopic: topic })
-        .redrive({ ...(id === undefined ? { max: redrivenLettersMax } : { ids: [id] }), includeOutdated }),
-  },
-  "letters.drop": {
-    kind: "change",
-    input: v.strictObject({ group: name, topic: name, id: name }),
-    run: ({ client }, { group, topic, id }) =>
-      client.deadLetters({ group, deadLetterTopic: topic }).drop({ ids: [id] }),
-  },
+  ...letterActions,
 }

@@ -21,6 +21,8 @@ export function accepted<T extends { readonly error?: ClientError | undefined }>
 export const refused = (status: number, detail: string, remedy?: string): Problem =>
   new Problem({ status, slug: "refused", title: "The request is refused", detail, ...(remedy && { remedy }) })
 
+export const sentence = (text: string): string => `${text[0]!.toUpperCase()}${text.slice(1).replace(/\.$/, "")}.`
+
 /** Whether a later call can succeed without a change by a user. */
 export const isPassing = ({ code, retriable }: ClientError): boolean =>
   code === "BROKER_NOT_AVAILABLE" || (retriable && !code.startsWith("UNKNOWN_TOPIC_"))

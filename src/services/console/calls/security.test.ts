@@ -33,7 +33,7 @@ test("a new user does not replace one, and a new password adds no mechanism", ()
     const users = async () =>
       (await c.call("security.users", {})).rows.map(({ name, mechanisms }) => `${name} ${mechanisms}`)
     assert.deepEqual(await users(), ["new SCRAM-SHA-256,SCRAM-SHA-512", "old SCRAM-SHA-256"])
-    await c.call("security.deleteUser", { name: "new" })
+    await c.act("security.deleteUser", { name: "new" })
     assert.deepEqual(await users(), ["old SCRAM-SHA-256"])
   }))
 
@@ -58,10 +58,10 @@ test("the ACLs of a resource are those with its name, a prefix and *, and a dele
         .map((each) => each.resourceName)
         .sort()
     assert.deepEqual(await names(), ["*", "ord", "orders"])
-    await c.call("security.deleteAcl", all)
+    await c.act("security.deleteAcl", all)
     assert.deepEqual(await names(), ["ord", "orders"])
-    assert.equal((await c.send("security.deleteAcl", all)).status, 404)
-    assert.equal((await c.send("security.deleteAcl", { principal: "User:bob" })).status, 400)
+    assert.equal((await c.attempt("security.deleteAcl", all)).status, 409)
+    assert.equal((await c.attempt("security.deleteAcl", { principal: "User:bob" })).status, 400)
   }))
 
 test("ACLs that would never apply are refused", () =>
@@ -92,6 +92,9 @@ test("a quota is set and deleted, and the client that it throttles is listed", (
       (await c.call("security.throttled", {})).rows.map(({ limit }) => limit),
       [1000],
     )
-    await c.call("security.setQuota", { ...quota, limit: null })
+    const { limit: _, ...named } = quota
+    const raised = () => c.call("security.setQuota", { ...quota, limit: 2000 })
+    assert.deepEqual((await c.confirm("security.deleteQuota", named, raised)).outdated?.state, { limit: 2000 })
+    await c.act("security.deleteQuota", named)
     assert.deepEqual((await c.call("security.quotas", {})).rows, [])
   }))

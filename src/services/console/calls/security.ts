@@ -7,7 +7,8 @@ import { partsOf, type QuotaName, quotaKinds } from "../../../core/protocol/quot
 import type { OperationName, ResourceTypeName } from "../../../core/security/acl.js"
 import { operationsOf, subjectOf } from "../../../core/security/acl-rules.js"
 import type { Handlers, UserClients } from "../handler.js"
-import type { Acl, Listing, SecurityCalls, ThrottledClient } from "../shared/security.js"
+import type { Acl, Listing, Quota, SecurityCalls, ThrottledClient } from "../shared/security.js"
+import { isSame, previewed } from "./previewed.js"
 import { accepted, askOttla, hasCode, nameSchema, refused } from "./requests.js"
 import { clusterAllows } from "./brokers.js"
 
@@ -49,6 +50,12 @@ async function quotas(clients: UserClients) {
   )
 }
 
+async function setQuota({ admin }: UserClients, { entity, quota }: Omit<Quota, "limit">, limit: number | null) {
+  if (partsOf(entity).length === 0) throw refused(400, "a quota needs a user, a client id or an IP address")
+  accepted(await admin.alterQuotas([{ entity, values: { [quota]: limit } }]))
+  return null
+}
+
 /** A broker that does not respond is omitted, unless all fail. */
 async function throttled(clients: UserClients): Promise<ThrottledClient[]> {
   const brokers = await quickAdmin(clients).listThrottledClients()
@@ -87,6 +94,10 @@ const acl = v.strictObject({
   host: name,
 })
 const part = v.exactOptional(v.nullable(nameSchema))
+const quotaOf = {
+  entity: v.strictObject({ user: part, clientId: part, ip: part }),
+  quota: v.picklist(Object.keys(quotaKinds) as QuotaName[]),
+}
 
 export const securityHandlers: Handlers<SecurityCalls> = {
   "security.users": {
@@ -110,11 +121,14 @@ export const securityHandlers: Handlers<SecurityCalls> = {
       return null
     },
   },
-  "security.deleteUser": {
-    kind: "change",
+  ...previewed("security.deleteUser", {
     input: v.strictObject({ name }),
-    run: ({ admin }, user) => admin.deleteUser(user).then(() => null),
-  },
+    async preview(clients, input) {
+      const state = (await users(clients)).find((each) => each.name === input.name) ?? null
+      return { state, obstacle: state === null ? `There is no user ${input.name}.` : undefined }
+    },
+    apply: ({ admin }, user) => admin.deleteUser(user).then(() => null),
+  }),
   "security.acls": {
     kind: "read",
     input: v.strictObject({ resource: v.optional(v.strictObject({ type: resourceType, name })) }),
@@ -133,14 +147,17 @@ export const securityHandlers: Handlers<SecurityCalls> = {
       return null
     },
   },
-  "security.deleteAcl": {
-    kind: "change",
+  ...previewed("security.deleteAcl", {
     input: acl,
-    async run({ admin }, input) {
+    async preview(clients, input) {
+      const exists = (await quickAdmin(clients).describeAcls(input)).length > 0
+      return { state: { exists }, obstacle: exists ? undefined : "There is no such ACL." }
+    },
+    async apply({ admin }, input) {
       if (accepted(await admin.deleteAcls([input]))[0]!.deleted.length === 0) throw refused(404, "there is no such ACL")
       return null
     },
-  },
+  }),
   "security.quotas": {
     kind: "read",
     input: nothing,
@@ -148,17 +165,18 @@ export const securityHandlers: Handlers<SecurityCalls> = {
   },
   "security.setQuota": {
     kind: "change",
-    input: v.strictObject({
-      entity: v.strictObject({ user: part, clientId: part, ip: part }),
-      quota: v.picklist(Object.keys(quotaKinds) as QuotaName[]),
-      limit: v.nullable(v.pipe(v.number(), v.finite(), v.gtValue(0))),
-    }),
-    async run({ admin }, { entity, quota, limit }) {
-      if (partsOf(entity).length === 0) throw refused(400, "a quota needs a user, a client id or an IP address")
-      accepted(await admin.alterQuotas([{ entity, values: { [quota]: limit } }]))
-      return null
-    },
+    input: v.strictObject({ ...quotaOf, limit: v.pipe(v.number(), v.finite(), v.gtValue(0)) }),
+    run: (clients, { limit, ...quota }) => setQuota(clients, quota, limit),
   },
+  ...previewed("security.deleteQuota", {
+    input: v.strictObject(quotaOf),
+    async preview(clients, { entity, quota }) {
+      const isOwn = (each: Quota) => each.quota === quota && isSame(partsOf(each.entity), partsOf(entity))
+      const limit = (await quotas(clients)).find(isOwn)?.limit ?? null
+      return { state: { limit }, obstacle: limit === null ? "There is no such quota." : undefined }
+    },
+    apply: (clients, quota) => setQuota(clients, quota, null),
+  }),
   "security.throttled": {
     kind: "read",
     input: nothing,

@@ -32,7 +32,7 @@ test("an open transaction has its age and partitions, and can be aborted", () =>
       assert.deepEqual([listed!.id, listed!.state, Math.round(listed!.openMs! / 1000)], ["pay", "Ongoing", 5])
       const { partitions, timeoutMs } = await c.call("transactions.describe", { id: "pay" })
       assert.deepEqual([partitions, timeoutMs], [[{ topic: "t", partition: 0, startOffset: 1 }], 60_000])
-      await c.call("transactions.abort", { id: "pay" })
+      await c.act("transactions.abort", { id: "pay" })
     })
     await assert.rejects(running, { code: /FENCED|EPOCH/ })
     assert.equal((await c.call("transactions.list", {})).rows[0]!.openMs, null)
@@ -40,13 +40,13 @@ test("an open transaction has its age and partitions, and can be aborted", () =>
 
 test("an abort neither creates an id nor stops a producer without an open transaction", () =>
   inWorld(async (c, client) => {
-    assert.equal((await c.send("transactions.abort", { id: "pay" })).status, 404)
+    assert.equal((await c.attempt("transactions.abort", { id: "pay" })).status, 404)
     assert.equal((await c.g.t.metadata(null)).topics.length, 1)
     const producer = client.producer({ transactionalId: "pay" })
     const send = () => producer.transaction((transaction) => transaction.send({ topic: "t", value: "v" }))
     await send()
-    assert.equal((await c.send("transactions.abort", { id: "pay" })).status, 409)
-    assert.equal((await c.send("transactions.abort", { id: "other" })).status, 404)
+    assert.equal((await c.attempt("transactions.abort", { id: "pay" })).status, 409)
+    assert.equal((await c.attempt("transactions.abort", { id: "other" })).status, 404)
     await send()
   }))
 

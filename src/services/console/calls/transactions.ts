@@ -13,6 +13,7 @@ import type { WithGaps } from "../shared/topics.js"
 import type { HangingSearch, ListedTransaction, Transaction, TransactionCalls } from "../shared/transactions.js"
 import { accepted, hasCode, nameSchema, offsetSchema, partitionSchema, refused } from "./requests.js"
 import { clusterAllows } from "./brokers.js"
+import { previewed } from "./previewed.js"
 import { hasNone, transactionListing } from "./listings.js"
 
 const isOpen = ({ state }: { readonly state: string }): boolean => state === "Ongoing" || state.startsWith("Prepare")
@@ -112,16 +113,19 @@ const byId = v.strictObject({ id: nameSchema })
 export const transactionHandlers: Handlers<TransactionCalls> = {
   "transactions.list": { kind: "read", input: v.strictObject({}), run: list },
   "transactions.describe": { kind: "read", input: byId, run: (clients, { id }) => describe(clients, id) },
-  "transactions.abort": {
-    kind: "change",
+  ...previewed("transactions.abort", {
     input: byId,
-    async run(clients, { id }) {
+    async preview(clients, { id }) {
+      const { state, producerId, startedMs = null } = await find(clients, id)
       // The request would also stop a producer without an open transaction.
-      if ((await find(clients, id)).state !== "Ongoing") throw refused(409, `${id} has no open transaction`)
-      accepted(await clients.admin.fenceProducers([id]))
+      const obstacle = state === "Ongoing" ? undefined : `${id} has no open transaction.`
+      return { state: { producerId: Number(producerId), startedMs: obstacle ? null : startedMs }, obstacle }
+    },
+    async apply({ admin }, { id }) {
+      accepted(await admin.fenceProducers([id]))
       return null
     },
-  },
+  }),
   "transactions.findHanging": { kind: "read", input: v.strictObject({}), run: findHanging },
   "transactions.abortHanging": {
     kind: "change",

@@ -24,6 +24,23 @@ export interface Call<Input, Output> {
   readonly output: Output
 }
 
+/** What an action will do. The dialog shows it, and sends `state` back with the confirmation. */
+export interface Preview<State = unknown> {
+  readonly state: State
+  /** A sentence that says why the action is not possible, or would do nothing. */
+  readonly obstacle?: string | undefined
+}
+
+/** `outdated`: nothing was changed, and this is the new preview. */
+export type Confirmed<Shown, Result> = { readonly result: Result } | { readonly outdated: Shown }
+
+/** The two calls of an action that moves or deletes something. `calls/previewed.ts` answers them. */
+export type Previewed<Name extends string, Input, Shown extends Preview, Result = null> = Record<
+  `${Name}.preview`,
+  Call<Input, Shown>
+> &
+  Record<Name, Call<{ readonly input: Input; readonly state: Shown["state"] }, Confirmed<Shown, Result>>>
+
 export type Nothing = Record<string, never>
 
 /** The calls that act with the rights of a user. */
@@ -42,6 +59,13 @@ export type UserCalls = ClusterCalls &
   TransactionCalls
 
 export type Calls = UserCalls & SessionCalls
+
+type Confirmations<Name> = Name extends `${infer Action}.preview` ? Action : never
+export type ActionName = Confirmations<keyof Calls>
+export type PreviewName<N extends ActionName> = Extract<keyof Calls, `${N}.preview`>
+export type ActionInput<N extends ActionName> = Calls[N]["input"]["input"]
+export type PreviewOf<N extends ActionName> = Extract<Calls[N]["output"], { outdated: Preview }>["outdated"]
+export type ActionResult<N extends ActionName> = Extract<Calls[N]["output"], { result: unknown }>["result"]
 
 /** The body of a response to a call that has failed. */
 export interface Failure {

@@ -3,8 +3,8 @@ import type { Call, Nothing } from "./calls.js"
 
 export interface Broker {
   readonly id: number
-  /** `missing`: partitions name the broker, but the cluster does not list it. */
-  readonly state: "running" | "fenced" | "missing"
+  /** `missing`: partitions name the broker, but the cluster does not list it. `silent`: it does not respond. */
+  readonly state: "running" | "silent" | "fenced" | "missing"
   readonly address: string | null
   readonly rack: string | null
   readonly leaders: number
@@ -60,6 +60,8 @@ export interface ClusterSummary {
 export interface Directory {
   readonly path: string
   readonly isOffline: boolean
+  /** It gets no new replicas. */
+  readonly isCordoned: boolean
   readonly replicas: number
   readonly bytes: number
   readonly totalBytes: number | null
@@ -84,6 +86,8 @@ export interface Replica {
 export interface ClusterCalls {
   "cluster.id": Call<Nothing, string | null>
   "cluster.describe": Call<Nothing, ClusterSummary>
+  /** Those of `ottla cluster health` that the summary lacks. Null: the user may not read all settings. */
+  "cluster.warnings": Call<Nothing, readonly string[] | null>
   /** Of the running brokers. Null: the user may not describe the cluster. */
   "cluster.disks": Call<{ readonly broker?: number }, readonly BrokerDisks[] | null>
   "cluster.replicas": Call<{ readonly broker: number }, readonly Replica[]>

@@ -1,7 +1,7 @@
 /** Defines the calls for consumer groups. */
 import type { Finding, GroupEvent, GroupPartition, Member, Place } from "../../../client/admin/diagnosis/types.js"
 import type { TopicJobs } from "../../../client/admin/topic-jobs.js"
-import type { Call } from "./calls.js"
+import type { Call, Preview, Previewed } from "./calls.js"
 import type { WithGaps } from "./topics.js"
 
 export type { Finding, GroupEvent, GroupPartition, Member, Place }
@@ -57,27 +57,38 @@ export interface OffsetMove {
   readonly to: OffsetTarget
 }
 
-export interface PlannedOffset extends Place {
+export interface NewOffset extends Place {
   readonly topicId: string
+  /** Null: there is no committed offset. */
   readonly before: number | null
   readonly after: number
+}
+
+export interface PlannedOffset extends NewOffset {
   /** Negative: records that are read again. Deleted records do not count. Null: there is no committed offset. */
   readonly skipped: number | null
+  /** `skipped` may be nearer to 0. */
+  readonly isLimit: boolean
   readonly lag: number
 }
 
-export interface NewOffset extends Place {
-  readonly offset: number
-  /** That of the plan. If the topic has another one now, no offset is set. */
-  readonly topicId?: string | undefined
+export type OffsetsPreview = Preview<readonly NewOffset[]> & { readonly rows: readonly PlannedOffset[] }
+
+export type Commit = Place & { readonly offset: number }
+
+export interface DeletedGroup {
+  readonly type: string
+  readonly offsets: readonly Commit[]
+  /** Of a queue. They are deleted with it. */
+  readonly retryTopics: readonly string[]
+  /** The redrives of that group keep their progress in this one. */
+  readonly redriveOwner: string | null
 }
 
-export interface GroupCalls {
-  /** With `topic`: only the groups that read it, with their lag in this topic. */
-  "groups.list": Call<{ readonly topic?: string | undefined }, WithGaps<ListedGroup>>
-  "groups.describe": Call<{ readonly group: string }, Group>
-  "groups.planOffsets": Call<OffsetMove, readonly PlannedOffset[]>
-  "groups.setOffsets": Call<{ readonly group: string; readonly offsets: readonly NewOffset[] }, null>
-  "groups.deleteOffsets": Call<{ readonly group: string; readonly topic: string }, null>
-  "groups.delete": Call<{ readonly group: string }, null>
-}
+export type GroupCalls = Previewed<"groups.moveOffsets", OffsetMove, OffsetsPreview> &
+  Previewed<"groups.deleteOffsets", { readonly group: string; readonly topic: string }, Preview<readonly Commit[]>> &
+  Previewed<"groups.delete", { readonly group: string }, Preview<DeletedGroup>> & {
+    /** With `topic`: only the groups that read it, with their lag in this topic. */
+    "groups.list": Call<{ readonly topic?: string | undefined }, WithGaps<ListedGroup>>
+    "groups.describe": Call<{ readonly group: string }, Group>
+  }

@@ -1,12 +1,18 @@
 /** Defines the calls for the mirrors that copy other clusters into this one. */
 import type { MirrorDescription, MirroredPartition, MirrorSummary } from "../../../client/admin/mirror-types.js"
-import type { Call, Nothing } from "./calls.js"
+import type { Call, Nothing, Preview, Previewed } from "./calls.js"
 import type { WithGaps } from "./topics.js"
 
 export const mirrorChanges = ["pause", "resume", "recover"] as const
 export type MirrorChange = (typeof mirrorChanges)[number]
 
 export type MirrorPartition = MirroredPartition & { readonly topic: string }
+
+/** `problem` says why it may copy nothing. */
+export type ListedMirror = MirrorSummary & { readonly problem: string | null }
+
+/** A change is about the partitions in this state. */
+export const changedStates = { pause: "MIRRORING", resume: "PAUSED", recover: "FAILED" } as const
 
 export interface Mirror extends Omit<MirrorDescription, "mirroredTopics"> {
   readonly partitions: readonly MirrorPartition[]
@@ -15,9 +21,14 @@ export interface Mirror extends Omit<MirrorDescription, "mirroredTopics"> {
   readonly mayChange: boolean
 }
 
-export interface MirrorCalls {
-  "mirrors.list": Call<Nothing, WithGaps<MirrorSummary>>
-  "mirrors.describe": Call<{ readonly name: string }, Mirror>
-  /** Returns the numbers of partitions in each state afterwards. */
-  "mirrors.change": Call<{ readonly name: string; readonly change: MirrorChange }, string>
-}
+export type MirrorCalls =
+  /** The state has the changed topics, and the result the numbers of partitions in each state afterwards. */
+  Previewed<
+    "mirrors.change",
+    { readonly name: string; readonly change: MirrorChange },
+    Preview<readonly string[]>,
+    string
+  > & {
+    "mirrors.list": Call<Nothing, WithGaps<ListedMirror>>
+    "mirrors.describe": Call<{ readonly name: string }, Mirror>
+  }

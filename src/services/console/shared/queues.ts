@@ -1,7 +1,7 @@
 /** Defines the calls for queues, and for the dead letters of any group. */
 import type { OpenLetters } from "../../../client/admin/diagnosis/types.js"
 import type { ListedSchedule } from "../../../client/schedule/listed-schedule.js"
-import type { Call, Nothing } from "./calls.js"
+import type { Call, Nothing, Preview, Previewed } from "./calls.js"
 import type { ListedGroup, Place } from "./groups.js"
 import type { Content, ShownRecord } from "./records.js"
 import type { WithGaps } from "./topics.js"
@@ -55,9 +55,9 @@ export interface Letter {
   readonly origin: Place & { readonly offset: number }
   readonly timestamp: number
   readonly deliveryCount: number
-  /** Its start. */
+  /** A long one lacks its middle, and says so. */
   readonly message: string
-  /** The start of the causes of the error, one in each line. */
+  /** The causes of the error, one in each line. It is shortened as `message`. */
   readonly cause: string | null
   /** As in a list of records. */
   readonly value: Content | null
@@ -77,32 +77,51 @@ export interface Letters {
   readonly mayChange: boolean
 }
 
-interface Source {
+export interface Source {
   readonly group: string
   readonly topic: string
 }
 
-export interface QueueCalls {
-  "queues.list": Call<Nothing, WithGaps<ListedQueue>>
-  "schedules.list": Call<Nothing, readonly ListedSchedule[]>
-  "jobs.list": Call<{ readonly group: string; readonly state: JobState; readonly from?: JobPlace | undefined }, Jobs>
-  /** Of all groups and queues. */
-  "letters.count": Call<Nothing, readonly OpenLetters[]>
-  /** `from` is the id of a letter. */
-  "letters.list": Call<
-    { readonly group: string; readonly topic?: string | undefined; readonly from?: string | undefined },
-    Letters
-  >
-  /** Without `id`: the oldest letters. */
-  "letters.redrive": Call<
-    Source & { readonly id?: string | undefined; readonly includeOutdated?: boolean | undefined },
-    {
-      readonly sent: number
-      readonly unreadable: number
-      readonly outdated?: number
-      readonly replaced?: number
-      readonly cancelled?: number
-    }
-  >
-  "letters.drop": Call<Source & { readonly id: string }, { readonly dropped: number }>
+export interface RedriveCounts {
+  readonly sent: number
+  readonly unreadable: number
+  readonly outdated?: number
+  readonly replaced?: number
+  readonly cancelled?: number
 }
+
+export interface ChosenLetters {
+  readonly topicId: string
+  readonly ids: readonly string[]
+}
+
+export interface Redrive extends ChosenLetters {
+  readonly counts: RedriveCounts
+  /** The topics to which records are appended, so that all their groups get them again. */
+  readonly appendedTo: readonly string[]
+}
+
+/** `letter`: the one that `id` names, if it is open. */
+type LetterPreview<State> = Preview<State> & { readonly letter: Letter | null }
+
+/** Without `id`: the oldest letters. */
+export type RedriveInput = Source & { readonly id?: string | undefined; readonly includeOutdated?: boolean | undefined }
+
+export type QueueCalls = Previewed<"letters.redrive", RedriveInput, LetterPreview<Redrive>, RedriveCounts> &
+  Previewed<
+    "letters.drop",
+    Source & { readonly id: string },
+    LetterPreview<ChosenLetters>,
+    { readonly dropped: number }
+  > & {
+    "queues.list": Call<Nothing, WithGaps<ListedQueue>>
+    "schedules.list": Call<Nothing, readonly ListedSchedule[]>
+    "jobs.list": Call<{ readonly group: string; readonly state: JobState; readonly from?: JobPlace | undefined }, Jobs>
+    /** Of all groups and queues. */
+    "letters.count": Call<Nothing, readonly OpenLetters[]>
+    /** `from` is the id of a letter. */
+    "letters.list": Call<
+      { readonly group: string; readonly topic?: string | undefined; readonly from?: string | undefined },
+      Letters
+    >
+  }

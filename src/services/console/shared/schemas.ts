@@ -1,6 +1,6 @@
 /** Defines the calls for schemas. */
 import type { CompatibilityLevel, SchemaReference, SchemaType } from "../../../core/schema/terms.js"
-import type { Call, Nothing } from "./calls.js"
+import type { Call, Nothing, Preview, Previewed } from "./calls.js"
 
 /** Subjects in one call of `schemas.summaries`. */
 export const summariesMax = 200
@@ -54,22 +54,32 @@ export interface Verdict {
 type Named = { readonly subject: string }
 
 /** Texts in results are formatted. */
-export interface SchemaCalls {
-  "schemas.list": Call<Nothing, RegistrySettings & { readonly subjects: readonly string[] }>
-  "schemas.summaries": Call<{ readonly subjects: readonly string[] }, readonly SubjectSummary[]>
-  "schemas.subject": Call<Named, Subject>
-  "schemas.version": Call<VersionName, ShownVersion>
-  /** `context` is such as `:.test:`, or empty. Null: there is no such schema. */
-  "schemas.byId": Call<
-    { readonly id: number; readonly context: string },
-    (SchemaContent & { readonly versions: readonly VersionName[] }) | null
-  >
-  /** The versions that refer to a version. `more`: the schemas that are not listed. */
-  "schemas.referrers": Call<VersionName, { readonly versions: readonly VersionName[]; readonly more: number }>
-  "schemas.check": Call<Named & SchemaContent, Verdict>
-  "schemas.register": Call<Named & SchemaContent, { readonly id: number; readonly version: number | null }>
-  /** `subject` null: the whole registry. `level` null: the inherited level applies. */
-  "schemas.setCompatibility": Call<{ readonly subject: string | null; readonly level: CompatibilityLevel | null }, null>
-  /** Records with a deleted schema remain readable. `version` null: all versions. */
-  "schemas.delete": Call<Named & { readonly version: number | null }, null>
-}
+export type SchemaCalls =
+  /** Records with a deleted schema remain readable. `version` null: all versions. `id` is that of the last one. */
+  Previewed<
+    "schemas.delete",
+    Named & { readonly version: number | null },
+    Preview<{ readonly versions: readonly number[]; readonly id: number }>
+  > & {
+    "schemas.list": Call<Nothing, RegistrySettings & { readonly subjects: readonly string[] }>
+    "schemas.summaries": Call<{ readonly subjects: readonly string[] }, readonly SubjectSummary[]>
+    "schemas.subject": Call<Named, Subject>
+    "schemas.version": Call<VersionName, ShownVersion>
+    /** `context` is such as `:.test:`, or empty. Null: there is no such schema. */
+    "schemas.byId": Call<
+      { readonly id: number; readonly context: string },
+      (SchemaContent & { readonly versions: readonly VersionName[] }) | null
+    >
+    /** The versions that refer to a version. `more`: the schemas that are not listed. */
+    "schemas.referrers": Call<VersionName, { readonly versions: readonly VersionName[]; readonly more: number }>
+    "schemas.check": Call<Named & SchemaContent, Verdict>
+    "schemas.register": Call<
+      Named & SchemaContent,
+      { readonly id: number; readonly version: number | null; readonly isNew: boolean }
+    >
+    /** `subject` null: the whole registry. `level` null: the inherited level applies. */
+    "schemas.setCompatibility": Call<
+      { readonly subject: string | null; readonly level: CompatibilityLevel | null },
+      null
+    >
+  }

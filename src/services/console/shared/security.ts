@@ -1,7 +1,7 @@
 /** Defines the calls for users, ACLs and quotas. */
 import type { QuotaName } from "../../../core/protocol/quotas.js"
 import type { OperationName, ResourceTypeName } from "../../../core/security/acl.js"
-import type { Call, Nothing } from "./calls.js"
+import type { Call, Nothing, Preview, Previewed } from "./calls.js"
 
 export interface Listing<Row> {
   readonly rows: readonly Row[]
@@ -50,16 +50,15 @@ export interface ThrottledClient extends Quota {
   readonly lastThrottleMs: number
 }
 
-export interface SecurityCalls {
-  "security.users": Call<Nothing, Listing<ScramUser>>
-  "security.setPassword": Call<{ readonly name: string; readonly password: string; readonly isNew: boolean }, null>
-  "security.deleteUser": Call<{ readonly name: string }, null>
-  /** With `resource`: the ACLs that apply to it. */
-  "security.acls": Call<{ readonly resource?: Resource | undefined }, Listing<Acl>>
-  "security.createAcls": Call<{ readonly acls: readonly Acl[] }, null>
-  "security.deleteAcl": Call<Acl, null>
-  "security.quotas": Call<Nothing, Listing<Quota>>
-  /** The limit null deletes the quota. */
-  "security.setQuota": Call<Omit<Quota, "limit"> & { readonly limit: number | null }, null>
-  "security.throttled": Call<Nothing, Listing<ThrottledClient>>
-}
+export type SecurityCalls = Previewed<"security.deleteUser", { readonly name: string }, Preview<ScramUser | null>> &
+  Previewed<"security.deleteAcl", Acl, Preview<{ readonly exists: boolean }>> &
+  Previewed<"security.deleteQuota", Omit<Quota, "limit">, Preview<{ readonly limit: number | null }>> & {
+    "security.users": Call<Nothing, Listing<ScramUser>>
+    "security.setPassword": Call<{ readonly name: string; readonly password: string; readonly isNew: boolean }, null>
+    /** With `resource`: the ACLs that apply to it. */
+    "security.acls": Call<{ readonly resource?: Resource | undefined }, Listing<Acl>>
+    "security.createAcls": Call<{ readonly acls: readonly Acl[] }, null>
+    "security.quotas": Call<Nothing, Listing<Quota>>
+    "security.setQuota": Call<Quota, null>
+    "security.throttled": Call<Nothing, Listing<ThrottledClient>>
+  }

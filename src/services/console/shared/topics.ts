@@ -1,5 +1,6 @@
 /** Defines the calls for topics. */
-import type { Call, Nothing } from "./calls.js"
+import type { RecordCount } from "../../../core/base/record-count.js"
+import type { Call, Nothing, Preview, Previewed } from "./calls.js"
 import type { SettingCalls } from "./settings.js"
 
 export interface ListedTopic {
@@ -72,22 +73,36 @@ export interface NewTopic {
 
 type Named = { readonly name: string }
 
-/** A change returns when all brokers know it. */
-export interface TopicCalls extends SettingCalls {
-  "topics.list": Call<Nothing, { readonly topics: readonly ListedTopic[]; readonly mayCreate: boolean }>
-  /** `name` null: all topics. */
-  "topics.usage": Call<{ readonly name: string | null }, WithGaps<TopicUsage>>
-  /** Null: there is no such topic. */
-  "topics.describe": Call<Named, DescribedTopic | null>
-  "topics.partitions": Call<Named, WithGaps<PartitionRow>>
-  "topics.defaults": Call<Nothing, TopicDefaults>
-  "topics.create": Call<NewTopic, null>
-  /** `partitions` is the new total. */
-  "topics.addPartitions": Call<Named & { readonly partitions: number }, null>
-  /** `only` null: all records of all partitions. */
-  "topics.deleteRecords": Call<
-    Named & { readonly only: { readonly partition: number; readonly before: number } | null },
-    null
-  >
-  "topics.delete": Call<Named, null>
+/** The records before this are deleted. `value` is a time, or an offset of the partition. */
+export type TrimTarget =
+  | { readonly kind: "latest" }
+  | { readonly kind: "time"; readonly value: number }
+  | { readonly kind: "offset"; readonly partition: number; readonly value: number }
+
+export interface Trim {
+  readonly topicId: string
+  /** The new start of each partition that loses something. */
+  readonly starts: readonly { readonly partition: number; readonly offset: number }[]
 }
+
+type TopicPreview = Preview<{ readonly topicId: string; readonly partitions: number }>
+
+/** A change returns when all brokers know it. */
+export type TopicCalls = SettingCalls /** `partitions` is the new total. */ &
+  Previewed<"topics.addPartitions", Named & { readonly partitions: number }, TopicPreview> &
+  Previewed<
+    "topics.deleteRecords",
+    Named & { readonly before: TrimTarget },
+    Preview<Trim> & { readonly count: RecordCount },
+    RecordCount
+  > &
+  Previewed<"topics.delete", Named, TopicPreview> & {
+    "topics.list": Call<Nothing, { readonly topics: readonly ListedTopic[]; readonly mayCreate: boolean }>
+    /** `name` null: all topics. */
+    "topics.usage": Call<{ readonly name: string | null }, WithGaps<TopicUsage>>
+    /** Null: there is no such topic. */
+    "topics.describe": Call<Named, DescribedTopic | null>
+    "topics.partitions": Call<Named, WithGaps<PartitionRow>>
+    "topics.defaults": Call<Nothing, TopicDefaults>
+    "topics.create": Call<NewTopic, null>
+  }

@@ -1,5 +1,5 @@
 /** Defines the calls for transactions. */
-import type { Call, Nothing } from "./calls.js"
+import type { Call, Nothing, Preview, Previewed } from "./calls.js"
 import type { Place } from "./groups.js"
 import type { WithGaps } from "./topics.js"
 
@@ -38,10 +38,13 @@ export interface HangingSearch {
   readonly mayAbort: boolean
 }
 
-export interface TransactionCalls {
+export type TransactionCalls = Previewed<
+  "transactions.abort",
+  { readonly id: string },
+  Preview<{ readonly producerId: number; readonly startedMs: number | null }>
+> & {
   "transactions.list": Call<Nothing, WithGaps<ListedTransaction>>
   "transactions.describe": Call<{ readonly id: string }, Transaction>
-  "transactions.abort": Call<{ readonly id: string }, null>
   "transactions.findHanging": Call<Nothing, HangingSearch>
   "transactions.abortHanging": Call<TransactionInPartition, null>
 }

@@ -1,9 +1,10 @@
 /** Shows the login, or the navigation and the page that the address names. */
 import type { ComponentChildren } from "preact"
-import { useEffect, useErrorBoundary, useRef } from "preact/hooks"
+import { useEffect, useErrorBoundary, useMemo, useRef } from "preact/hooks"
 import type { Access } from "../shared/session.js"
 import { AccessContext, ClusterName } from "./kit/access.js"
 import { call, useCall, whenLoggedOut } from "./kit/api.js"
+import { keepForLogin, restoreAfterLogin } from "./kit/kept.js"
 import { Failed, Loaded, Page } from "./kit/layout.js"
 import { Notices } from "./kit/notices.js"
 import { href, useLocation } from "./kit/router.js"
@@ -24,6 +25,9 @@ export function App() {
 }
 
 function Console({ access }: { readonly access: Access }) {
+  // Before the first page reads its values.
+  useMemo(() => restoreAfterLogin(access.user), [access.user])
+  useEffect(() => whenLoggedOut(() => keepForLogin(access.user)), [access.user])
   const [first = "", name] = useLocation().path
   const section = sections.find(({ path }) => path === first)
   // Behind a forwarded port, all clusters have the same address.

@@ -359,7 +359,7 @@ function clusterGroupRoutes(services: Services): Route[] {
       query: noParameters,
       tag: "Administrate",
       summary: "Delete a group",
-      description: "Deletes its offsets too. The group must not have members.",
+      description: "Deletes its offsets too, and the retry topics of a queue. The group must not have members.",
       params: groupParams,
       answers: { 204: { description: "The group is deleted." } },
       problems: {

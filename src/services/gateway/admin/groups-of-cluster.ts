@@ -2,6 +2,7 @@
  * Lists, describes and deletes groups of the cluster for the routes, and finds the protocol of new members.
  * An incomplete list is an error.
  */
+import { deleteGroupWith, retryTopicsToDelete } from "../../../client/admin/queue-deletion.js"
 import type { Admin } from "../../../client/admin/admin.js"
 import type { GroupDescription } from "../../../client/admin/groups.js"
 import type { ClientError } from "../../../client/errors.js"
@@ -83,9 +84,9 @@ export async function protocolToJoin(admin: Admin, group: string): Promise<"clas
 
 /** Errors: Problem 404, BrokerError. */
 export async function deleteGroup(admin: Admin, group: string): Promise<void> {
-  const [deleted] = await admin.deleteGroups([group])
-  if (deleted!.error === undefined) return
-  throw isAbsent(deleted!.error) ? unknownGroup(group) : deleted!.error
+  await deleteGroupWith(admin, group, await retryTopicsToDelete(admin, group)).catch((error: ClientError) => {
+    throw isAbsent(error) ? unknownGroup(group) : error
+  })
 }
 
 export const unknownGroup = (group: string): Problem =>

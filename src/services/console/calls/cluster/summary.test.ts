@@ -51,5 +51,9 @@ test("the summary names what a stopped broker causes, and a lost quorum does not
     const beganMs = t.world.nowMs
     const lost = await c.call("cluster.describe", {})
     assert.match(lost.problems[0]!.text, /^The metadata quorum does not respond/)
+    assert.deepEqual(
+      lost.brokers.map(({ state }) => state),
+      ["running", "silent", "fenced"],
+    )
     assert.ok(t.world.nowMs - beganMs < 7000, `${t.world.nowMs - beganMs} ms`)
   }))

@@ -6,12 +6,24 @@ import {
   type VoterState,
 } from "../../../../client/admin/cluster-state.js"
 import { dataCheckText, diagnoseCluster, type NodeProblem } from "../../../../client/admin/diagnosis/cluster-health.js"
+import { warningsOf } from "../../../../client/admin/diagnosis/cluster-warnings.js"
 import type { Problem } from "../../../../client/admin/diagnosis/health.js"
-import { answerMsMax, metadataOf, type TopicMetadata } from "../../../../client/admin/diagnosis/inquirer.js"
+import {
+  allows,
+  answerMsMax,
+  metadataOf,
+  quickAdmin,
+  type TopicMetadata,
+} from "../../../../client/admin/diagnosis/inquirer.js"
+import { readState } from "../../../../client/admin/placement/read-state.js"
 import { ClientError } from "../../../../client/errors.js"
+import type { OperationName } from "../../../../core/security/acl.js"
+import { registryTopic } from "../../../mirror/translated/registry.js"
+import { stalledTranslatedMirrors } from "../../../mirror/warnings.js"
 import type { UserClients } from "../../handler.js"
 import type { Broker, ClusterSummary, HealthProblem, Quorum, QuorumNode } from "../../shared/cluster.js"
 import { clusterAllows, isInternal } from "../brokers.js"
+import { sentence } from "../requests.js"
 import { partitionStates } from "./partition-states.js"
 
 const namedTopicsMax = 10
@@ -29,8 +41,9 @@ interface VisibleState extends ClusterState {
 export async function summaryOf(user: UserClients): Promise<ClusterSummary> {
   const health = await diagnoseCluster(user.admin, () => readVisible(user), answerMsMax)
   const { clusterId, topics, read } = health.state
+  const silent = health.problems.flatMap((each) => ("node" in each && each.kind === "silent-broker" ? each.node : []))
   const hasQuorum = "voters" in read
-  const brokers = brokersOf(health.state)
+  const brokers = brokersOf(health.state, silent)
   const found = health.problems
     .filter(({ kind }) => kind !== "fenced-broker")
     .filter(({ kind }) => kind !== "no-quorum" || hasQuorum || "isSilent" in read)
@@ -54,6 +67,22 @@ export async function summaryOf(user: UserClients): Promise<ClusterSummary> {
         : sentence(health.balancer),
     dataCheck: checked === undefined ? null : sentence(checked),
   }
+}
+
+/** It reads the settings of all brokers and topics, so a page asks less often than for the summary. */
+export async function clusterWarnings(user: UserClients): Promise<string[] | null> {
+  const [{ topics }, ...rights] = await Promise.all([
+    metadataOf(user, null, true),
+    clusterAllows(user, "describe"),
+    clusterAllows(user, "describeConfigs"),
+  ])
+  const may = (topic: TopicMetadata, operation: OperationName) => allows(topic.topicAuthorizedOperations, operation)
+  if (rights.includes(false) || !topics.every((each) => may(each, "describeConfigs"))) return null
+  const admin = quickAdmin(user)
+  const state = await readState(admin, { acceptHidden: true })
+  const seesMirrors = topics.some((each) => each.name === registryTopic && may(each, "read"))
+  const mirrors = seesMirrors ? await stalledTranslatedMirrors(user.client, state) : []
+  return [...(await warningsOf(admin, state)), ...mirrors].map((text) => `Warning: ${text}`)
 }
 
 async function readVisible(user: UserClients): Promise<VisibleState> {
@@ -84,11 +113,14 @@ async function readQuorum({ admin }: UserClients): Promise<ReadQuorum> {
   }
 }
 
-function brokersOf({ brokers: listed, partitions }: ClusterState): Broker[] {
+function brokersOf({ brokers: listed, partitions }: ClusterState, silent: readonly number[]): Broker[] {
   const brokers = new Map<number, { -readonly [K in keyof Broker]: Broker[K] }>()
   const counts = { leaders: 0, replicas: 0 }
-  for (const { id, host, port, rack, fenced } of listed)
-    brokers.set(id, { id, state: fenced ? "fenced" : "running", address: addressOf({ host, port }), rack, ...counts })
+  for (const { id, host, port, rack, fenced } of listed) {
+    // Without a quorum, nobody fences a broker that has stopped.
+    const state = fenced ? "fenced" : silent.includes(id) ? "silent" : "running"
+    brokers.set(id, { id, state, address: addressOf({ host, port }), rack, ...counts })
+  }
   for (const { leader, replicas } of partitions)
     for (const id of replicas) {
       if (!brokers.has(id)) brokers.set(id, { id, state: "missing", address: null, rack: null, ...counts })
@@ -103,7 +135,7 @@ const addressOf = ({ host, port }: { readonly host: string; readonly port: numbe
 
 /** Brokers before Apache Kafka 4.0 do not list fenced brokers, so both states are one problem. */
 function brokerProblems(brokers: readonly Broker[]): HealthProblem[] {
-  const ids = brokers.filter(({ state }) => state !== "running").map(({ id }) => id)
+  const ids = brokers.filter(({ state }) => state === "fenced" || state === "missing").map(({ id }) => id)
   if (ids.length === 0) return []
   const text =
     ids.length === 1
@@ -123,8 +155,6 @@ function nodeProblemOf({ node, text }: NodeProblem, isSevere: boolean, brokers: 
     isOfQuorum: !isBroker,
   }
 }
-
-const sentence = (text: string): string => `${text[0]!.toUpperCase()}${text.slice(1)}.`
 
 function problemOf({ kind, text, affected }: Problem): HealthProblem {
   const isOfQuorum = kind === "no-quorum" || kind === "quorum-lag"

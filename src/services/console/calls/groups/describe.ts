@@ -66,7 +66,8 @@ export async function describeGroup(clients: UserClients, groupId: string): Prom
     events: facts.events ?? null,
     jobs: (await counting) ?? null,
     tasks: tasks ?? null,
-    mayMoveOffsets: may("read") && ["classic", "consumer", "streams"].includes(facts.type),
+    mayMoveOffsets:
+      may("read") && facts.redriveOwner === undefined && ["classic", "consumer", "streams"].includes(facts.type),
     mayDelete: may("delete"),
   }
 }

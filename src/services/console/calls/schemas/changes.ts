@@ -5,18 +5,22 @@ import { SchemaRegistryError } from "../../../../client/schema/errors.js"
 import { compatibilityLevels } from "../../../../core/schema/compatibility.js"
 import type { Handlers } from "../../handler.js"
 import type { SchemaCalls } from "../../shared/schemas.js"
+import { previewed } from "../previewed.js"
 import { newSchema, schemaNumber, subject } from "./inputs.js"
 
-export const changeHandlers: Handlers<Pick<SchemaCalls, `schemas.${"register" | "setCompatibility" | "delete"}`>> = {
+export const changeHandlers: Handlers<
+  Pick<SchemaCalls, `schemas.${"register" | "setCompatibility" | "delete" | "delete.preview"}`>
+> = {
   "schemas.register": {
     kind: "change",
     input: newSchema,
     async run({ registry }, input) {
       const schema = { schemaType: input.type, schema: input.text, references: input.references }
+      const versions = await registry.versions(input.subject).catch(withoutResult)
       const id = await registry.register(input.subject, schema)
       // The schema is registered, even if the user may not read the subject.
       const found = await registry.lookUp(input.subject, schema).catch(withoutResult)
-      return { id, version: found?.version ?? null }
+      return { id, version: found?.version ?? null, isNew: found === undefined || !versions?.includes(found.version) }
     },
   },
   "schemas.setCompatibility": {
@@ -32,13 +36,18 @@ export const changeHandlers: Handlers<Pick<SchemaCalls, `schemas.${"register" | 
       return null
     },
   },
-  "schemas.delete": {
-    kind: "change",
+  ...previewed("schemas.delete", {
     input: v.strictObject({ subject, version: v.nullable(schemaNumber) }),
-    async run({ registry }, input) {
+    async preview({ registry }, input) {
+      const versions =
+        input.version === null ? (await registry.versions(input.subject)).sort((a, b) => a - b) : [input.version]
+      // After a permanent deletion, another schema can get the same version.
+      return { state: { versions, id: (await registry.version(input.subject, versions.at(-1))).id } }
+    },
+    async apply({ registry }, input) {
       if (input.version === null) await registry.deleteSubject(input.subject)
       else await registry.deleteVersion(input.subject, input.version)
       return null
     },
-  },
+  }),
 }

@@ -1,4 +1,4 @@
-/** Answers the calls that create, extend and delete topics, and delete their records. */
+/** Answers the calls that create, extend and delete topics. */
 import * as v from "valibot"
 import {
   answerMsMax,
@@ -9,12 +9,12 @@ import {
   type TopicMetadata,
   withoutResult,
 } from "../../../../client/admin/diagnosis/inquirer.js"
-import { accept } from "../../../../client/admin/routing.js"
-import { badField } from "../../../../core/http/problem.js"
+import { plural } from "../../../../core/base/format.js"
 import { Errors } from "../../../../core/protocol/errors.js"
 import { createTopics } from "../../../../core/protocol/messages/create-topics.js"
 import { metadata } from "../../../../core/protocol/messages/metadata.js"
 import type { Handlers, UserClients } from "../../handler.js"
+import { previewed } from "../previewed.js"
 import { accepted } from "../requests.js"
 import type { TopicCalls } from "../../shared/topics.js"
 import { untilBrokersShow } from "../brokers.js"
@@ -47,7 +47,15 @@ async function untilPartitions(clients: UserClients, topic: string, count: numbe
     .catch(withoutResult)
 }
 
-type Changes = Pick<TopicCalls, `topics.${"defaults" | "create" | "addPartitions" | "deleteRecords" | "delete"}`>
+async function stateOf(clients: UserClients, name: string) {
+  const { topicId, partitions } = accepted(await quickAdmin(clients).describeTopics([name]))[0]!
+  return { topicId, partitions: partitions.length }
+}
+
+type Changes = Pick<
+  TopicCalls,
+  "topics.defaults" | "topics.create" | `topics.${"addPartitions" | "delete"}${"" | ".preview"}`
+>
 
 export const changeHandlers: Handlers<Changes> = {
   "topics.defaults": {
@@ -84,49 +92,27 @@ export const changeHandlers: Handlers<Changes> = {
       return null
     },
   },
-  "topics.addPartitions": {
-    kind: "change",
+  ...previewed("topics.addPartitions", {
     input: v.strictObject({ name: protocolText, partitions: whole(1, partitionsMax) }),
-    async run(clients, { name, partitions }) {
+    async preview(clients, { name, partitions }) {
+      const state = await stateOf(clients, name)
+      const obstacle = `The topic has ${plural(state.partitions, "partition")}. Enter a higher number.`
+      return { state, obstacle: partitions > state.partitions ? undefined : obstacle }
+    },
+    async apply(clients, { name, partitions }) {
       accepted(await clients.admin.createPartitions([{ name, count: partitions }]))
       await untilPartitions(clients, name, partitions)
       return null
     },
-  },
-  "topics.deleteRecords": {
-    kind: "change",
-    input: v.strictObject({
-      name: protocolText,
-      only: v.nullable(
-        v.strictObject({ partition: whole(0, partitionsMax), before: whole(0, Number.MAX_SAFE_INTEGER) }),
-      ),
-    }),
-    async run(clients, { name: topic, only }) {
-      const [found] = (await metadataOf(clients, [topic])).topics
-      accept(found!.errorCode, `topic ${topic}`)
-      const results = await clients.admin.deleteRecords(
-        only === null
-          ? found!.partitions.map(({ partitionIndex }) => ({ topic, partition: partitionIndex, before: "latest" }))
-          : [{ topic, partition: only.partition, before: BigInt(only.before) }],
-      )
-      const code = results[0]?.error?.code
-      if (code === "OFFSET_OUT_OF_RANGE")
-        throw badField("only.before", "the offset is after the end of the partition", "give a lower offset")
-      if (code === "POLICY_VIOLATION")
-        throw badField("name", "records of a compacted topic cannot be deleted", "add delete to its cleanup.policy")
-      accepted(results)
-      return null
-    },
-  },
-  "topics.delete": {
-    kind: "change",
+  }),
+  ...previewed("topics.delete", {
     input: v.strictObject({ name: protocolText }),
-    async run(clients, { name }) {
-      const [old] = (await metadataOf(clients, [name])).topics
+    preview: async (clients, { name }) => ({ state: await stateOf(clients, name) }),
+    async apply(clients, { name }, old) {
       accepted(await clients.admin.deleteTopics([name]))
       // A client may create the topic again at once.
-      await untilTopic(clients, name, ({ errorCode, topicId }) => errorCode !== Errors.NONE || topicId !== old?.topicId)
+      await untilTopic(clients, name, ({ errorCode, topicId }) => errorCode !== Errors.NONE || topicId !== old.topicId)
       return null
     },
-  },
+  }),
 }

@@ -47,7 +47,11 @@ test("the ACLs decide which topics, parts and actions a user gets", async () => 
     gaps: ["Sizes need the right Describe on the cluster."],
   })
   await reader("topics.describe", { name: "secret" }, 403)
-  await reader("topics.delete", { name }, 403)
+  await reader(
+    "topics.delete",
+    { input: { name }, state: (await reader("topics.delete.preview", { name })).state },
+    403,
+  )
 
   assert.equal((await owner("topics.list", {})).mayCreate, true)
   assert.equal((await owner("topics.defaults", {})).partitions, null)
@@ -56,7 +60,7 @@ test("the ACLs decide which topics, parts and actions a user gets", async () => 
 
   const subject = "shop-orders-value"
   const registered = await owner("schemas.register", { subject, type: "AVRO", text: '"int"', references: [] })
-  assert.deepEqual(registered, { id: 1, version: null })
+  assert.deepEqual(registered, { id: 1, version: null, isNew: true })
   const [ofOwner, ofReader] = [
     await owner("schemas.subject", { subject }),
     await reader("schemas.subject", { subject }),

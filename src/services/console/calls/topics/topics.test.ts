@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { batchOf } from "../../../../programs/node/fixtures/broker-world.js"
 import { ClientCore } from "../../../../client/core.js"
 import { GatewayWorld } from "../../../gateway/fixtures/gateway-world.js"
 import { Gateway } from "../../../gateway/gateway.js"
@@ -42,7 +43,7 @@ test("the records of a topic are its ends minus its starts", () =>
     const name = "__proto__"
     await produce(c, name, 0, 5)
     await produce(c, name, 1, 2)
-    await c.call("topics.deleteRecords", { name, only: { partition: 0, before: 3 } })
+    await c.act("topics.deleteRecords", { name, before: { kind: "offset", partition: 0, value: 3 } })
     const { rows } = await c.call("topics.partitions", { name })
     assert.deepEqual(
       rows.map(({ start, end }) => `${start}-${end}`),
@@ -54,7 +55,7 @@ test("the records of a topic are its ends minus its starts", () =>
       rows: [{ name, records: 4, bytes, cleanupPolicy: "delete", retentionMs: 60_000, retentionBytes: -1 }],
       gaps: [],
     })
-    await c.call("topics.deleteRecords", { name, only: null })
+    await c.act("topics.deleteRecords", { name, before: { kind: "latest" } })
     assert.equal((await c.call("topics.usage", { name })).rows[0]!.records, 0)
   }))
 
@@ -76,15 +77,17 @@ test("a refused change says why", () =>
   inConsoleWorld(async (c) => {
     await c.call("topics.create", topic("t", 2))
     await c.call("topics.create", { ...topic("table"), settings: [["cleanup.policy", "compact"]] })
+    const records = [{ key: Buffer.from("k"), value: null }]
+    await c.g.t.produce(batchOf([], { records }), { topic: "table" })
     for (const [call, input, reason] of [
       ["topics.create", topic("t"), /already exists/],
       ["topics.create", topic("u", 1, 3), /replicat/i],
       ["topics.addPartitions", { name: "t", partitions: 1 }, /2 partition/],
-      ["topics.deleteRecords", { name: "t", only: { partition: 0, before: 1 } }, /after the end/],
-      ["topics.deleteRecords", { name: "table", only: null }, /compacted/],
+      ["topics.deleteRecords", { name: "t", before: { kind: "offset", partition: 0, value: 1 } }, /after the end/],
+      ["topics.deleteRecords", { name: "table", before: { kind: "latest" } }, /compacted/],
       ["topics.delete", { name: "u" }, /no topic u/],
     ] as const) {
-      const { status, text } = await c.send(call, input)
+      const { status, text } = await (call === "topics.create" ? c.send(call, input) : c.attempt(call, input))
       assert.ok(status >= 400 && status < 500, text)
       assert.match(text, reason)
     }
@@ -107,9 +110,9 @@ test("after a change, a broker that learns of it late does not show the old stat
       }
       await late(() => c.call("topics.create", topic(name, 1, 1)))
       assert.deepEqual(await counts(), [1])
-      await late(() => c.call("topics.addPartitions", { name, partitions: 2 }))
+      await late(() => c.act("topics.addPartitions", { name, partitions: 2 }))
       assert.deepEqual(await counts(), [2])
-      await late(() => c.call("topics.delete", { name }))
+      await late(() => c.act("topics.delete", { name }))
       assert.deepEqual(await counts(), [undefined])
     }
   }))

@@ -1,12 +1,13 @@
 /** Dialogs, and the forms of actions that change the cluster. Each form shows the equivalent command. */
 import type { ComponentChildren } from "preact"
-import { useId, useLayoutEffect, useRef, useState } from "preact/hooks"
-import type { Failure } from "../../shared/calls.js"
+import { useContext, useId, useLayoutEffect, useRef, useState } from "preact/hooks"
+import type { ActionInput, ActionName, ActionResult, Confirmed, Failure, PreviewOf } from "../../shared/calls.js"
 import { useAccess } from "./access.js"
-import { failureOf, reloadAll } from "./api.js"
+import { call, failureOf, type Result, reloadAll, useFixedCall } from "./api.js"
 import { Command } from "./command.js"
-import { TextField } from "./fields.js"
-import { Failed } from "./layout.js"
+import { Button, TextField } from "./fields.js"
+import { discard, KeptScope } from "./kept.js"
+import { Failed, Loaded } from "./layout.js"
 import { announce } from "./notices.js"
 import { currentPlace, setParams, useLocation } from "./router.js"
 
@@ -82,6 +83,11 @@ export interface ActionProps {
 export function Action({ id, title, isAllowed, button, isWide, children }: ActionProps) {
   const isOpen = useLocation().query.get("action") === id
   if (!useMayChange(isAllowed)) return null
+  const scope = dialogInAddress()
+  const onClose = (): void => {
+    discard(scope)
+    closeAction()
+  }
   return (
     <>
       {button !== "none" && (
@@ -90,8 +96,8 @@ export function Action({ id, title, isAllowed, button, isWide, children }: Actio
         </button>
       )}
       {isOpen && (
-        <Dialog title={title} isWide={isWide} onClose={closeAction}>
-          {children}
+        <Dialog title={title} isWide={isWide} onClose={onClose}>
+          <KeptScope.Provider value={scope}>{children}</KeptScope.Provider>
         </Dialog>
       )}
     </>
@@ -100,7 +106,7 @@ export function Action({ id, title, isAllowed, button, isWide, children }: Actio
 
 function dialogInAddress(): string {
   const { path, query } = currentPlace()
-  return JSON.stringify([path, query.get("action"), query.get("row")])
+  return JSON.stringify([path, query.get("action"), query.get("row"), query.get("record")])
 }
 
 /** The result ends the watch, and says whether the present dialog has been open all the time. */
@@ -117,6 +123,8 @@ function watchDialog(): () => boolean {
 
 export interface Outcome {
   readonly text: string
+  /** The action has found nothing to do, or has done only a part. */
+  readonly isShort?: boolean | undefined
   /** Changes the address. It is not called if the user has left the dialog. */
   readonly leave?: (() => void) | undefined
 }
@@ -128,27 +136,37 @@ export interface ActionFormProps {
   readonly command: string
   /** The change destroys something, and the user must type this name. */
   readonly confirm?: string | undefined
-  readonly isDisabled?: boolean
+  /** A sentence that says why the form cannot be sent. */
+  readonly obstacle?: string | undefined
   /** Resolves with a sentence about the result. Then the dialog closes and all data is loaded again. */
   run(): Promise<string | Outcome>
   readonly children?: ComponentChildren
 }
 
-export function ActionForm({ submit, command, confirm, isDisabled, run, children }: ActionFormProps) {
+/** It would confirm a new preview unseen. */
+function ignoreHeldEnter(event: KeyboardEvent): void {
+  if (event.key === "Enter" && event.repeat && !(event.target instanceof HTMLTextAreaElement)) event.preventDefault()
+}
+
+export function ActionForm({ submit, command, confirm, run, children, ...rest }: ActionFormProps) {
+  const scope = useContext(KeptScope)!
   const [typed, setTyped] = useState("")
   const [isRunning, setRunning] = useState(false)
   const [error, setError] = useState<Failure>()
-  const isBlocked = isDisabled === true || isRunning || (confirm !== undefined && typed !== confirm)
+  const unconfirmed = confirm !== undefined && typed !== confirm ? "The name is not typed yet." : undefined
+  const obstacle = isRunning ? "The action is running." : (rest.obstacle ?? unconfirmed)
   const onSubmit = async (event: Event) => {
     event.preventDefault()
-    if (isBlocked) return
+    if (obstacle !== undefined) return
     setRunning(true)
+    setError(undefined)
     const hasStayed = watchDialog()
     try {
       const result = await run()
-      const { text, leave }: Outcome = typeof result === "string" ? { text: result } : result
-      announce(text)
+      const { text, isShort, leave }: Outcome = typeof result === "string" ? { text: result } : result
+      announce(text, isShort ? "warn" : "good")
       if (hasStayed()) {
+        discard(scope)
         // First, so that the Back button does not open the dialog again.
         closeAction()
         leave?.()
@@ -163,7 +181,7 @@ export function ActionForm({ submit, command, confirm, isDisabled, run, children
     }
   }
   return (
-    <form class="stack" onSubmit={onSubmit}>
+    <form class="stack" onSubmit={onSubmit} onKeyDown={ignoreHeldEnter}>
       {children}
       {confirm !== undefined && (
         <TextField label="Type the name to confirm" hint={confirm} value={typed} onChange={setTyped} />
@@ -173,9 +191,55 @@ export function ActionForm({ submit, command, confirm, isDisabled, run, children
         <Command line={command} />
       </div>
       {error && <Failed error={error} />}
-      <button type="submit" class={confirm === undefined ? "primary" : "danger"} aria-disabled={isBlocked}>
+      <Button type="submit" class={confirm === undefined ? "primary" : "danger"} obstacle={obstacle}>
         {submit}
-      </button>
+      </Button>
     </form>
+  )
+}
+
+export interface PreviewFormProps<N extends ActionName> extends Omit<ActionFormProps, "command" | "run"> {
+  readonly action: N
+  /** A text says what the user must still enter. */
+  readonly input: ActionInput<N> | string
+  readonly command: string | ((preview: PreviewOf<N> | undefined) => string)
+  /** Shows what the action will do, after the children. */
+  show?(preview: PreviewOf<N>): ComponentChildren
+  done(result: ActionResult<N>, preview: PreviewOf<N>): string | Outcome
+}
+
+const outdatedText = "nothing was changed, because the preview was out of date. Check the new one, and confirm again"
+
+/** The form of an action that moves or deletes something. The server applies its preview, or returns a new one. */
+export function PreviewForm<N extends ActionName>(props: PreviewFormProps<N>) {
+  const { action, input, command, show, done, children, ...rest } = props
+  const isComplete = typeof input !== "string"
+  const loaded = useFixedCall(`${action}.preview`, (isComplete ? input : undefined) as never) as Result<PreviewOf<N>>
+  const [renewed, setRenewed] = useState<{ readonly of: unknown; readonly preview: PreviewOf<N> }>()
+  const preview = renewed !== undefined && renewed.of === loaded.data ? renewed.preview : loaded.data
+  const missing = !isComplete ? input : loaded.error ? "There is no preview." : "The preview is loading."
+  const run = async (): Promise<string | Outcome> => {
+    const answer = (await call(action, { input, state: preview!.state } as never)) as Confirmed<
+      PreviewOf<N>,
+      ActionResult<N>
+    >
+    if ("result" in answer) return done(answer.result, preview!)
+    setRenewed({ of: loaded.data, preview: answer.outdated })
+    throw new Error(outdatedText)
+  }
+  return (
+    <ActionForm
+      {...rest}
+      command={typeof command === "string" ? command : command(preview)}
+      obstacle={rest.obstacle ?? (preview === undefined ? missing : preview.obstacle)}
+      run={run}
+    >
+      {children}
+      {isComplete && (
+        <div class="stack tight preview" aria-live="polite">
+          <Loaded result={{ ...loaded, data: preview }}>{(shown) => show?.(shown)}</Loaded>
+        </div>
+      )}
+    </ActionForm>
   )
 }

@@ -86,17 +86,32 @@ const retryMs = 3000
 /** The usual `everyMs` of a page. */
 export const refreshMs = 5000
 
+/** A preview waits this long for the next key. */
+const typingMs = 200
+
 /**
  * The result of a call. With `everyMs`, the call is repeated while the tab is visible. It is also repeated while the
  * server or the cluster is not available. `input` undefined: there is no call.
  */
-export function useCall<N extends CallName>(name: N, input: InputOf<N> | undefined, everyMs?: number) {
+export const useCall = <N extends CallName>(name: N, input: InputOf<N> | undefined, everyMs?: number) =>
+  useResult(name, input, everyMs, false)
+
+/** For what the user confirms: the result is never an earlier one, and changes only with the input. */
+export const useFixedCall = <N extends CallName>(name: N, input: InputOf<N> | undefined) =>
+  useResult(name, input, undefined, true)
+
+function useResult<N extends CallName>(
+  name: N,
+  input: InputOf<N> | undefined,
+  everyMs: number | undefined,
+  isFixed: boolean,
+) {
   const body = JSON.stringify(input)
   const key = `${name} ${body}`
   const [state, setState] = useState<{ key: string; data?: unknown; error?: Failure }>()
   const [round, setRound] = useState(0)
   const reload = useCallback(() => setRound((count) => count + 1), [])
-  useEffect(() => on("changed", reload), [reload])
+  useEffect(() => (isFixed ? undefined : on("changed", reload)), [reload, isFixed])
   // An ordinary effect would start the call only after the browser has drawn the page.
   useLayoutEffect(() => {
     if (body === undefined) return
@@ -114,7 +129,7 @@ export function useCall<N extends CallName>(name: N, input: InputOf<N> | undefin
       try {
         const { body: data, workMs } = await send(name, JSON.parse(body), { signal, isPoll })
         if (signal.aborted) return
-        remember(key, data)
+        if (!isFixed) remember(key, data)
         setState({ key, data })
         lastWorkMs = [...lastWorkMs.slice(1), workMs]
         const pauseMs = Math.min(pauseMsMax, Math.min(...lastWorkMs) * pauseFactor)
@@ -124,14 +139,18 @@ export function useCall<N extends CallName>(name: N, input: InputOf<N> | undefin
         const { status } = error as CallError
         const isPassing = status === 0 || status >= 429
         if (!isPassing) lastResults.delete(key)
-        setState({ key, data: lastResults.get(key), error: failureOf(error) })
+        // A page that lost its data in an outage would also lose what the user has typed into it.
+        const dataOf = (shown: typeof state) => (isPassing && shown?.key === key ? shown.data : lastResults.get(key))
+        setState((shown) => ({ key, data: dataOf(shown), error: failureOf(error) }))
         if (isPassing || (everyMs !== undefined && status === 404)) later(retryMs)
       }
     }
-    void load(false)
+    if (isFixed && state !== undefined) timer = setTimeout(() => load(false), typingMs)
+    else void load(false)
     return () => {
       leaving.abort()
       clearTimeout(timer)
+      if (isFixed) setState({ key: "" })
     }
   }, [name, body, key, everyMs, round])
   const { data, error } = state?.key === key ? state : { data: lastResults.get(key), error: undefined }

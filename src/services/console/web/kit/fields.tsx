@@ -1,4 +1,4 @@
-/** Fields of forms, each with its label and an optional hint. */
+/** Fields of forms, each with its label and an optional hint, and their buttons. */
 import type { ComponentChildren } from "preact"
 import { useId, useState } from "preact/hooks"
 
@@ -105,6 +105,36 @@ export function Select<T extends string>(
         </select>
       )}
     </Labelled>
+  )
+}
+
+export interface ButtonProps {
+  readonly type?: "button" | "submit"
+  readonly class?: string
+  /** A sentence that says why the button is disabled. */
+  readonly obstacle: string | undefined
+  readonly onClick?: () => void
+  readonly children: ComponentChildren
+}
+
+/** A button that can be disabled, and then gives its reason. It keeps the focus. */
+export function Button({ type = "button", obstacle, onClick, children, ...rest }: ButtonProps) {
+  const id = useId()
+  const isDisabled = obstacle !== undefined
+  const onOwnClick = (event: MouseEvent): void => {
+    // The first click may have brought a new preview, which the second one would confirm unseen.
+    if (isDisabled || event.detail > 1) event.preventDefault()
+    else onClick?.()
+  }
+  return (
+    <div class={type === "submit" ? "row submit" : "row"}>
+      <button {...rest} type={type} aria-disabled={isDisabled} aria-describedby={id} onClick={onOwnClick}>
+        {children}
+      </button>
+      <span id={id} class="muted obstacle" aria-live="polite">
+        {obstacle}
+      </span>
+    </div>
   )
 }
 

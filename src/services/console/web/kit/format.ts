@@ -2,6 +2,7 @@
 import { orDash } from "../../../../core/base/format.js"
 import { typedTime } from "../../shared/typed-time.js"
 
+export { recordsText } from "../../../../core/base/record-count.js"
 export { bytesText, countText, durationText, plural, rateText } from "../../../../core/base/format.js"
 
 const offsetMs = (date: Date): number => -date.getTimezoneOffset() * 60_000
@@ -11,6 +12,9 @@ export const timeText = orDash((ms) => {
   const local = new Date(ms + offsetMs(new Date(ms)))
   return Number.isNaN(local.getTime()) ? String(ms) : local.toISOString().replace("T", " ").slice(0, -1)
 })
+
+/** The last time that a date can have. */
+export const timeMsMax = 8.64e15
 
 /** See `typedTime`. The result for a text such as `1h` changes with each call. */
 export const parseTime = (text: string): number | undefined => typedTime(text, Date.now())

@@ -5,7 +5,8 @@ import type { Failure } from "../../shared/calls.js"
 import { ClusterName } from "./access.js"
 import type { Result } from "./api.js"
 import { timeText, timeZone } from "./format.js"
-import { href, useLocation } from "./router.js"
+import { keep, kept, pageScope } from "./kept.js"
+import { href, type Params, useLocation } from "./router.js"
 
 interface Parent {
   readonly children?: ComponentChildren
@@ -54,18 +55,26 @@ export function Section({ title, actions, children }: Omit<PageProps, "kind">) {
   )
 }
 
-/** Shows one of the tabs. The parameter `tab` has its title in lower case; the first tab is the default. */
+/**
+ * Shows one of the tabs. The parameter `tab` has its title in lower case; the first tab is the default. A tab opens
+ * with the parameters that it had last, such as a search, but without a dialog.
+ */
 export function Tabs({ tabs }: { readonly tabs: Readonly<Record<string, () => ComponentChildren>> }) {
   const { path, query } = useLocation()
   const titles = Object.keys(tabs)
   const shown = titles.find((title) => title.toLowerCase() === query.get("tab")) ?? titles[0]!
+  const scope = pageScope()
+  keep(scope, `tab ${shown}`, { ...Object.fromEntries(query), action: undefined, row: undefined })
   return (
     <>
       <nav class="tabs" aria-label="Parts of this page">
         {titles.map((title, index) => (
           <a
             key={title}
-            href={href(path, { tab: index === 0 ? undefined : title.toLowerCase() })}
+            href={href(path, {
+              ...(kept(scope, `tab ${title}`) as Params),
+              tab: index === 0 ? undefined : title.toLowerCase(),
+            })}
             aria-current={title === shown ? "page" : undefined}
           >
             {title}

@@ -3,7 +3,7 @@ import { useEffect, useState } from "preact/hooks"
 
 interface Notice {
   readonly text: string
-  readonly tone: "good" | "bad"
+  readonly tone: "good" | "warn" | "bad"
 }
 
 const shownMs = 6000

@@ -32,12 +32,16 @@ const replicaColumns: readonly Column<Replica>[] = [
   { title: "Directory", value: ({ directory }) => directory },
 ]
 
-export function Replicas({ broker }: Props) {
+export function Replicas({ broker, isCordoned }: Props & { readonly isCordoned: boolean }) {
   const ottla = useOttla()
   const empty = (
     <Empty title="This broker has no partitions">
-      <p>New topics will use it. This command shows how to move existing partitions to it:</p>
-      <Command line={ottla(["cluster", "balance"], [], ["--dry-run"])} />
+      {!isCordoned && (
+        <>
+          <p>New topics will use it. This command shows how to move existing partitions to it:</p>
+          <Command line={ottla(["cluster", "balance"], [], ["--dry-run"])} />
+        </>
+      )}
     </Empty>
   )
   return (

@@ -7,7 +7,7 @@ import { href } from "../../kit/router.js"
 import { Charts } from "../charts/charts.js"
 import { Settings } from "../settings/settings.js"
 import { Clients, Directories, Replicas } from "./broker-tabs.js"
-import { BrokerState, controllerOf } from "./parts.js"
+import { BrokerState, controllerOf, cordonSetting, disksRefreshMs, diskUse } from "./parts.js"
 
 export function BrokerPage({ name }: { readonly name: string }) {
   const cluster = useCall("cluster.describe", {}, refreshMs)
@@ -30,6 +30,7 @@ export function BrokerPage({ name }: { readonly name: string }) {
 
 function Details({ broker, controller }: { readonly broker: Broker; readonly controller: number | null }) {
   const { id, state, address, rack, leaders, replicas } = broker
+  const { isCordoned } = diskUse(useCall("cluster.disks", { broker: id }, disksRefreshMs).data)
   return (
     <>
       <Facts
@@ -47,10 +48,15 @@ function Details({ broker, controller }: { readonly broker: Broker; readonly con
           This broker does not serve clients. Start it, or read its log to find out why it cannot reach the controller.
         </Note>
       )}
+      {isCordoned && (
+        <Note tone="warn">
+          This broker is cordoned, so it gets no new replicas. To end that, reset {cordonSetting} in its settings.
+        </Note>
+      )}
       <Tabs
         tabs={{
           Charts: () => <Charts of="broker" name={String(id)} />,
-          Partitions: () => <Replicas broker={id} />,
+          Partitions: () => <Replicas broker={id} isCordoned={isCordoned} />,
           Directories: () => <Directories broker={id} />,
           Clients: () => <Clients broker={id} />,
           Settings: () => <Settings type="broker" name={String(id)} />,

@@ -14,19 +14,22 @@ import { TieredTopics } from "./tiers.js"
 type Row = Broker & Partial<BrokerLoad> & ReturnType<typeof diskUse> & { readonly isController: boolean }
 
 const columns: readonly Column<Row>[] = [
-  { title: "Broker", width: 6.5, value: ({ id }) => id, show: ({ id }) => <BrokerLink id={id} /> },
+  { title: "Broker", width: 6, value: ({ id }) => id, show: ({ id }) => <BrokerLink id={id} /> },
   {
     title: "State",
     width: 11.5,
-    value: ({ state, isController }) => (isController ? `${state}, controller` : state),
-    show: ({ state, isController }) => (
+    wraps: true,
+    value: ({ state, isController, isCordoned }) =>
+      [state, isController && "controller", isCordoned && "cordoned"].filter(Boolean).join(", "),
+    show: ({ state, isController, isCordoned }) => (
       <>
-        <BrokerState state={state} /> {isController && <Badge>controller</Badge>}
+        <BrokerState state={state} /> {isController && <Badge>controller</Badge>}{" "}
+        {isCordoned && <Badge tone="warn">cordoned</Badge>}
       </>
     ),
   },
-  { title: "Address", width: 10.5, value: ({ address }) => address },
-  { title: "Rack", width: 5, value: ({ rack }) => rack },
+  { title: "Address", width: 9.5, value: ({ address }) => address },
+  { title: "Rack", width: 4, value: ({ rack }) => rack },
   { title: "Leaders", isNumber: true, width: 5.5, value: (row) => row.leaders, show: (row) => countText(row.leaders) },
   {
     title: "Replicas",
@@ -39,7 +42,7 @@ const columns: readonly Column<Row>[] = [
   {
     title: "Disk used",
     isNumber: true,
-    width: 7,
+    width: 6.5,
     value: (row) => row.percent,
     show: (row) => percentText(row.percent),
   },

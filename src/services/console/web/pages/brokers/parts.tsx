@@ -6,6 +6,8 @@ import { href } from "../../kit/router.js"
 /** Sizes change slowly, and a broker needs time to add them up. */
 export const disksRefreshMs = 15_000
 
+export const cordonSetting = "cordoned.log.dirs"
+
 export const BrokerLink = ({ id }: { readonly id: number }) => <a href={href(["brokers", id])}>Broker {id}</a>
 
 export const BrokerState = ({ state }: Pick<Broker, "state">) => (
@@ -25,6 +27,7 @@ export function diskUse(disks: readonly BrokerDisks[] | null | undefined) {
   const all = disks?.flatMap(({ directories }) => directories ?? []) ?? []
   const percents = all.map(usedPercent).filter((percent) => percent !== null)
   return {
+    isCordoned: all.length > 0 && all.every((each) => each.isCordoned),
     bytes: all.length === 0 ? null : all.reduce((sum, { bytes }) => sum + bytes, 0),
     percent: percents.length === 0 ? null : Math.max(...percents),
   }

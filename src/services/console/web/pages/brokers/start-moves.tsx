@@ -1,12 +1,12 @@
 /** Has the form that shows a plan for moves of replicas, and starts it. */
 import { useState } from "preact/hooks"
-import { type MoveGoal, type PlannedMove, startedMovesMax } from "../../../shared/moves.js"
-import { ActionForm } from "../../kit/action.js"
-import { call, useCall } from "../../kit/api.js"
+import type { MoveGoal, MovePlan, MoveResult, PlannedMove } from "../../../shared/moves.js"
+import { PreviewForm } from "../../kit/action.js"
 import { useOttla } from "../../kit/command.js"
-import { Select, TextField } from "../../kit/fields.js"
+import { Button, Select, TextField } from "../../kit/fields.js"
 import { plural } from "../../kit/format.js"
-import { Loaded, Note } from "../../kit/layout.js"
+import { useKept } from "../../kit/kept.js"
+import { Note } from "../../kit/layout.js"
 import { type Column, Rows } from "../../kit/table.js"
 import { placeKey } from "../groups/group-tabs.js"
 
@@ -30,43 +30,58 @@ function goalOf(kind: Kind, topic: string, ids: readonly number[]): MoveGoal | u
   return topic !== "" && ids.length > 0 ? { kind, topic, to: ids } : undefined
 }
 
-function Preview({ moves }: { readonly moves: readonly PlannedMove[] }) {
-  if (moves.length === 0) return <Note>There is nothing to move.</Note>
+const undoneText =
+  "The balancer is on, and soon undoes a placement that is uneven. To keep it, reset ottla.balancer.enable."
+
+function Preview({ moves, isUndone, goal }: MovePlan & { readonly goal: MoveGoal }) {
   return (
     <>
-      <Note tone={moves.length > startedMovesMax ? "warn" : undefined}>
+      <p>
         The plan moves {plural(moves.length, "partition")}.
-        {moves.length > startedMovesMax &&
-          ` The console starts the first ${startedMovesMax}. The command continues until all are moved.`}
-      </Note>
-      <Rows label="Plan" rows={moves} columns={columns} keyOf={placeKey} />
+        {goal.kind === "drain" && ` Broker ${goal.broker} will be cordoned, so that it gets no new replicas.`}
+      </p>
+      {isUndone && <Note tone="warn">{undoneText}</Note>}
+      {moves.length > 0 && <Rows label="Plan" rows={moves} columns={columns} keyOf={placeKey} />}
     </>
   )
 }
 
+export const resultText = (verb: string, { moves, notes }: MoveResult): string =>
+  `${verb}: ${[plural(moves, "move"), ...notes].join("; ")}.`
+
 export function StartMoves() {
   const ottla = useOttla()
-  const [kind, setKind] = useState<Kind>("balance")
-  const [topic, setTopic] = useState("")
-  const [brokers, setBrokers] = useState("")
+  const [kind, setKind] = useKept<Kind>("kind", "balance")
+  const [topic, setTopic] = useKept("topic", "")
+  const [brokers, setBrokers] = useKept("brokers", "")
   // A plan reads the state of the whole cluster, so typing does not ask for one.
   const [planned, setPlanned] = useState<string>()
   const ids = /^\d{1,10}(?:[, ]+\d{1,10})*$/.test(brokers) ? brokers.split(/[, ]+/).map(Number) : []
   const goal = goalOf(kind, topic, ids)
   const isShown = goal !== undefined && planned === JSON.stringify(goal)
-  const plan = useCall("moves.plan", isShown ? goal : undefined)
-  const moves = plan.data?.slice(0, startedMovesMax) ?? []
+  const missing =
+    goal !== undefined
+      ? undefined
+      : kind === "drain"
+        ? "Enter the id of one broker."
+        : "Enter a topic and the ids of brokers."
   const words = {
     balance: ["balance"],
     drain: ["drain", ids[0] ?? "ID"],
     topic: ["reassign", "--topic", topic || "TOPIC", "--to", ids.join() || "IDS"],
   }
-  const run = async (): Promise<string> => {
-    const note = await call("moves.start", { moves, ...(goal?.kind === "drain" && { drained: goal.broker }) })
-    return `Started: ${plural(moves.length, "move")}${note === null ? "." : `; ${note}`}`
-  }
   return (
-    <ActionForm submit="Start" command={ottla(["cluster", words[kind]])} isDisabled={moves.length === 0} run={run}>
+    <PreviewForm
+      action="moves.start"
+      input={isShown ? goal : "The plan is not shown yet."}
+      submit="Start"
+      command={ottla(["cluster", words[kind]])}
+      show={({ state }) => <Preview {...state} goal={goal!} />}
+      done={(result, { state: { isUndone } }) => ({
+        text: `${resultText("Started", result)}${isUndone ? ` ${undoneText}` : ""}`,
+        isShort: isUndone,
+      })}
+    >
       <Select<Kind>
         label="Goal"
         value={kind}
@@ -79,16 +94,11 @@ export function StartMoves() {
         <TextField isName label="Brokers" hint="Their ids, such as 1, 2, 3." value={brokers} onChange={setBrokers} />
       )}
       {kind === "drain" && <TextField isName label="Broker" hint="Its id." value={brokers} onChange={setBrokers} />}
-      <div class="row">
-        <button
-          type="button"
-          disabled={goal === undefined}
-          onClick={() => (isShown ? plan.reload() : setPlanned(JSON.stringify(goal)))}
-        >
+      {!isShown && (
+        <Button obstacle={missing} onClick={() => setPlanned(JSON.stringify(goal))}>
           Show the plan
-        </button>
-      </div>
-      {isShown && <Loaded result={plan}>{(all) => <Preview moves={all} />}</Loaded>}
-    </ActionForm>
+        </Button>
+      )}
+    </PreviewForm>
   )
 }

@@ -1,14 +1,15 @@
 /** The actions of a group's page, and the forms that delete a group or its offsets of a topic. */
 import { useState } from "preact/hooks"
-import type { Group } from "../../../shared/groups.js"
-import { Action, ActionForm } from "../../kit/action.js"
-import { call } from "../../kit/api.js"
+import type { Commit, DeletedGroup, Group } from "../../../shared/groups.js"
+import { Action, PreviewForm } from "../../kit/action.js"
 import { useOttla } from "../../kit/command.js"
 import { Select } from "../../kit/fields.js"
 import { Note } from "../../kit/layout.js"
 import { href, navigate } from "../../kit/router.js"
+import { type Column, Rows } from "../../kit/table.js"
+import { placeColumns, placeKey } from "./group-tabs.js"
 import { option, useKafkaTool } from "./kafka-tool.js"
-import { MoveOffsets, StopMembers } from "./move-offsets.js"
+import { MoveOffsets, membersObstacle } from "./move-offsets.js"
 
 interface Props {
   readonly group: Group
@@ -40,45 +41,72 @@ export function GroupActions({ group }: Props) {
   )
 }
 
+const commitColumns: readonly Column<Commit>[] = [
+  ...placeColumns,
+  { title: "Offset", value: ({ offset }) => offset, isNumber: true },
+]
+
+const Commits = ({ rows }: { readonly rows: readonly Commit[] }) =>
+  rows.length === 0 ? null : <Rows label="Deleted offsets" rows={rows} columns={commitColumns} keyOf={placeKey} />
+
 function DeleteOffsets({ group, topics }: Props & { readonly topics: readonly string[] }) {
   const isRead = (name: string) => group.partitions.some((each) => each.topic === name && each.memberId !== null)
   const [topic, setTopic] = useState(() => topics.find((name) => !isRead(name)) ?? topics[0]!)
   const tool = useKafkaTool(group.type === "share" ? "share-groups" : "consumer-groups")
   return (
-    <ActionForm
+    <PreviewForm
+      action="groups.deleteOffsets"
+      input={{ group: group.id, topic }}
       submit="Delete the offsets"
       command={tool(["--delete-offsets", option("group", group.id), option("topic", topic)])}
       confirm={topic}
-      isDisabled={isRead(topic)}
-      run={async () => {
-        await call("groups.deleteOffsets", { group: group.id, topic })
-        return `The offsets of ${topic} were deleted.`
-      }}
+      obstacle={isRead(topic) ? "Members of the group read this topic. Stop them first." : undefined}
+      show={({ state }) => <Commits rows={state} />}
+      done={() => `The offsets of ${topic} were deleted.`}
     >
       <Select label="Topic" value={topic} onChange={setTopic} options={topics} />
       <p>The records stay. A member that reads the topic again starts as its setting auto.offset.reset says.</p>
-      {isRead(topic) && <Note tone="warn">Members of the group read this topic. Stop them first.</Note>}
-    </ActionForm>
+    </PreviewForm>
+  )
+}
+
+function Deleted({ type, offsets, retryTopics, redriveOwner }: DeletedGroup) {
+  return (
+    <>
+      <p>
+        This deletes the group with {type === "share" ? "the state of all its jobs" : "all its committed offsets"}. The
+        records stay.
+      </p>
+      {retryTopics.length > 0 && (
+        <Note tone="warn">
+          It also deletes {retryTopics.join(", ")}, with the copies of the jobs that were sent back.
+        </Note>
+      )}
+      {redriveOwner !== null && (
+        <Note tone="warn">
+          These offsets mark the closed dead letters of {redriveOwner}. If a redrive had no right to its topic for
+          progress, its letters are open again.
+        </Note>
+      )}
+      <Commits rows={offsets} />
+    </>
   )
 }
 
 function DeleteGroup({ group }: Props) {
   return (
-    <ActionForm
+    <PreviewForm
+      action="groups.delete"
+      input={{ group: group.id }}
       submit="Delete the group"
       command={useOttla()(["group", "delete"], [group.id], ["--yes"])}
       confirm={group.id}
-      isDisabled={group.state !== "Empty"}
-      run={async () => {
-        await call("groups.delete", { group: group.id })
-        return { text: `The group ${group.id} was deleted.`, leave: () => navigate(href(["groups"])) }
-      }}
-    >
-      <p>
-        This deletes the group with {group.type === "share" ? "the state of all its jobs" : "all its committed offsets"}
-        . The records stay.
-      </p>
-      <StopMembers group={group} />
-    </ActionForm>
+      obstacle={membersObstacle(group)}
+      show={({ state }) => <Deleted {...state} />}
+      done={(_, { state: { retryTopics } }) => ({
+        text: `The group ${group.id} was deleted${retryTopics.length > 0 ? `, with ${retryTopics.join(", ")}` : ""}.`,
+        leave: () => navigate(href(["groups"])),
+      })}
+    />
   )
 }

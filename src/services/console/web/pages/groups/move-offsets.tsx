@@ -1,13 +1,14 @@
 /** The form that moves the offsets of a group. It commits exactly the offsets of its preview. */
-import { useMemo, useState } from "preact/hooks"
+import { useMemo } from "preact/hooks"
 import { rangesText } from "../../../../../core/base/partitions-text.js"
-import type { Group, OffsetMove, OffsetTarget, PlannedOffset } from "../../../shared/groups.js"
-import { ActionForm } from "../../kit/action.js"
-import { call, useCall } from "../../kit/api.js"
+import { sumOfCounts } from "../../../../../core/base/record-count.js"
+import type { Group, OffsetMove, OffsetsPreview, OffsetTarget, PlannedOffset } from "../../../shared/groups.js"
+import { PreviewForm } from "../../kit/action.js"
 import { useOttla } from "../../kit/command.js"
 import { Select, TextField } from "../../kit/fields.js"
-import { countText, parseTime, plural, timeZone } from "../../kit/format.js"
-import { Loaded, Note, Time } from "../../kit/layout.js"
+import { countText, parseTime, plural, recordsText, timeMsMax, timeZone } from "../../kit/format.js"
+import { useKept } from "../../kit/kept.js"
+import { Time } from "../../kit/layout.js"
 import { type Column, Rows } from "../../kit/table.js"
 import { placeColumns, placeKey } from "./group-tabs.js"
 import { option, useKafkaTool } from "./kafka-tool.js"
@@ -30,9 +31,6 @@ const valueFields = {
   offset: { label: "Offset", hint: "The next record to read. It is limited to the start and the end of a partition." },
   shift: { label: "Records", hint: "1 skips one record in each partition. -10 reads ten records again." },
 }
-
-/** The last time that a date can have. */
-const timeMsMax = 8.64e15
 
 function targetOf(kind: Kind, text: string): OffsetTarget | undefined {
   if (kind === "earliest" || kind === "latest") return { kind }
@@ -57,55 +55,56 @@ function partitionsOf(text: string): number[] | undefined {
 
 function useCommand({ group, topic, partitions, to }: Omit<OffsetMove, "to"> & { to: OffsetTarget | undefined }) {
   const [ottla, tool] = [useOttla(), useKafkaTool("consumer-groups")]
-  if (to?.kind === "shift") {
+  const seek = (position: string | number, name: string | undefined, chosen: readonly number[] | undefined) => {
+    const scope = name !== undefined && [option("topic", name), chosen && ["-p", rangesText(chosen)]]
+    return ottla(["group", "seek"], [group], ["--to", position, scope])
+  }
+  return ({ rows }: Pick<OffsetsPreview, "rows"> = { rows: [] }): string => {
+    if (to?.kind !== "shift") {
+      const position =
+        to?.kind === "time" ? `@${new Date(to.value).toISOString()}` : to?.kind === "offset" ? to.value : to?.kind
+      return seek(position ?? "POSITION", topic, partitions)
+    }
+    // Kafka's tool counts offsets, and not all of them are records.
+    if (rows.some(({ before, after, skipped }) => after - before! !== skipped))
+      return rows.map((row) => seek(row.after, row.topic, [row.partition])).join(" && ")
     const scope = topic === undefined ? "--all-topics" : option("topic", partitions ? `${topic}:${partitions}` : topic)
     return tool(["--reset-offsets", option("group", group), scope, option("shift-by", to.value), "--execute"])
   }
-  const position =
-    to?.kind === "time" ? `@${new Date(to.value).toISOString()}` : to?.kind === "offset" ? to.value : to?.kind
-  const scope = topic !== undefined && [option("topic", topic), partitions && ["-p", rangesText(partitions)]]
-  return ottla(["group", "seek"], [group], ["--to", position ?? "POSITION", scope])
 }
 
-export function StopMembers({ group: { state, members } }: { readonly group: Group }) {
-  if (state === "Empty") return null
-  return (
-    <Note tone="warn">
-      The group has {members === null ? "members" : plural(members.length, "member")}. Stop all consumers of the group
-      first. The brokers refuse this change until they have left.
-    </Note>
-  )
-}
+/** The brokers refuse a change until the members have left. */
+export const membersObstacle = ({ state, members }: Group): string | undefined =>
+  state === "Empty"
+    ? undefined
+    : `The group has ${members === null ? "members" : plural(members.length, "member")}. Stop all consumers of the group first.`
 
 export function MoveOffsets({ group }: { readonly group: Group }) {
-  const [kind, setKind] = useState<Kind>("earliest")
-  const [value, setValue] = useState("")
-  const [topic, setTopic] = useState(group.topics.length === 1 ? group.topics[0]! : "")
-  const [chosen, setChosen] = useState("")
+  const [kind, setKind] = useKept<Kind>("kind", "earliest")
+  const [value, setValue] = useKept("value", "")
+  const [topic, setTopic] = useKept("topic", group.topics.length === 1 ? group.topics[0]! : "")
+  const [chosen, setChosen] = useKept("chosen", "")
   const hasChoice = topic !== "" && chosen.trim() !== ""
   const scope = { group: group.id, topic: topic || undefined, partitions: hasChoice ? partitionsOf(chosen) : undefined }
   const target = useMemo(() => targetOf(kind, value), [kind, value])
   const hasWrongChoice = hasChoice && scope.partitions === undefined
   const to = hasWrongChoice ? undefined : target
-  const plan = useCall("groups.planOffsets", to && { ...scope, to })
-  const planned = plan.error === undefined ? (plan.data ?? []) : []
+  const missing = hasWrongChoice
+    ? "Write the partitions as 0,2-4."
+    : `Enter ${kind === "time" ? "a time" : "a whole number without separators"} to see the preview.`
   return (
-    <ActionForm
+    <PreviewForm
+      action="groups.moveOffsets"
+      input={to === undefined ? missing : { ...scope, to }}
       submit="Move the offsets"
       command={useCommand({ ...scope, to })}
-      isDisabled={group.state !== "Empty" || planned.length === 0}
-      run={async () => {
-        const offsets = planned.map(({ topic: name, partition, topicId, after }) => ({
-          topic: name,
-          partition,
-          topicId,
-          offset: after,
-        }))
-        await call("groups.setOffsets", { group: group.id, offsets })
-        return `The offsets of ${plural(offsets.length, "partition")} were moved.`
+      obstacle={membersObstacle(group)}
+      show={({ rows }) => rows.length > 0 && <Preview rows={rows} />}
+      done={(_, { rows }) => {
+        const moved = rows.filter(({ before, after }) => before !== after)
+        return `Moved the offsets of ${plural(moved.length, "partition")}. The group will skip ${sumText(rows, 1)} and read ${sumText(rows, -1)} again.`
       }}
     >
-      <StopMembers group={group} />
       <div class="row fields">
         <Select<Kind> label="Move to" value={kind} onChange={setKind} options={kinds} />
         <Select label="Topic" value={topic} onChange={setTopic} options={[["", "All topics"], ...group.topics]} />
@@ -121,24 +120,21 @@ export function MoveOffsets({ group }: { readonly group: Group }) {
           This is <Time ms={to.value} withNumber />.
         </p>
       )}
-      {to === undefined ? (
-        <p class="muted">
-          {hasWrongChoice
-            ? "Write the partitions as 0,2-4"
-            : `Enter ${kind === "time" ? "a time" : "a whole number without separators"}`}{" "}
-          to see the preview.
-        </p>
-      ) : (
-        <Loaded result={plan}>{(rows) => <Preview rows={rows} />}</Loaded>
-      )}
-    </ActionForm>
+    </PreviewForm>
   )
 }
 
-function effectText({ skipped }: PlannedOffset): string {
+function effectText({ before, after, skipped, isLimit }: PlannedOffset): string {
   if (skipped === null) return "first commit"
-  if (skipped === 0) return "no change"
-  return skipped > 0 ? `skips ${countText(skipped)}` : `reads ${countText(-skipped)} again`
+  if (skipped === 0) return before === after ? "no change" : "none"
+  const count = `${isLimit ? "up to " : ""}${countText(Math.abs(skipped))}`
+  return skipped > 0 ? `skips ${count}` : `reads ${count} again`
+}
+
+/** `sign` 1: the skipped records. -1: those that are read again. */
+function sumText(rows: readonly PlannedOffset[], sign: number): string {
+  const counts = rows.map(({ skipped, isLimit }) => ({ records: sign * (skipped ?? 0), isLimit }))
+  return recordsText(sumOfCounts(counts.filter(({ records }) => records > 0)))
 }
 
 const columns: readonly Column<PlannedOffset>[] = [
@@ -150,15 +146,12 @@ const columns: readonly Column<PlannedOffset>[] = [
 ]
 
 function Preview({ rows }: { readonly rows: readonly PlannedOffset[] }) {
-  if (rows.length === 0) return <p>The group has no committed offsets. Choose a topic.</p>
-  const sum = (sign: number) => rows.reduce((all, { skipped }) => all + Math.max(0, sign * (skipped ?? 0)), 0)
   return (
-    <div class="stack tight preview">
-      <p aria-live="polite">
-        The group will skip <strong>{plural(sum(1), "record")}</strong> and read{" "}
-        <strong>{plural(sum(-1), "record")}</strong> again.
+    <>
+      <p>
+        The group will skip <strong>{sumText(rows, 1)}</strong> and read <strong>{sumText(rows, -1)}</strong> again.
       </p>
       <Rows label="Preview" rows={rows} columns={columns} keyOf={placeKey} />
-    </div>
+    </>
   )
 }

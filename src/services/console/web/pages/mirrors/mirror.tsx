@@ -1,8 +1,14 @@
 /** Shows one mirror, beginning with what is lost if its source fails now. */
-import type { MirrorState, MirrorTask } from "../../../../../client/admin/mirror-types.js"
-import { type Mirror, type MirrorChange, type MirrorPartition, mirrorChanges } from "../../../shared/mirrors.js"
-import { Action, ActionForm } from "../../kit/action.js"
-import { call, refreshMs, useCall } from "../../kit/api.js"
+import type { MirrorTask } from "../../../../../client/admin/mirror-types.js"
+import {
+  changedStates,
+  type Mirror,
+  type MirrorChange,
+  type MirrorPartition,
+  mirrorChanges,
+} from "../../../shared/mirrors.js"
+import { Action, PreviewForm } from "../../kit/action.js"
+import { refreshMs, useCall } from "../../kit/api.js"
 import { minor, numberColumn } from "../../kit/columns.js"
 import { Command, useOttla } from "../../kit/command.js"
 import { durationText, plural } from "../../kit/format.js"
@@ -15,11 +21,10 @@ interface Props {
   readonly mirror: Mirror
 }
 
-/** A change is offered if a partition is in the state `from`. */
-const changes: Readonly<Record<MirrorChange, { title: string; from: MirrorState; text: string }>> = {
-  pause: { title: "Pause", from: "MIRRORING", text: "No records are copied until you resume, so the lag grows." },
-  resume: { title: "Resume", from: "PAUSED", text: "All paused topics are copied again." },
-  recover: { title: "Recover", from: "FAILED", text: "The failed partitions are tried again." },
+const changes: Readonly<Record<MirrorChange, { title: string; text: string }>> = {
+  pause: { title: "Pause", text: "No records are copied until you resume, so the lag grows." },
+  resume: { title: "Resume", text: "All paused topics are copied again." },
+  recover: { title: "Recover", text: "The failed partitions are tried again." },
 }
 
 const partitionColumns: readonly Column<MirrorPartition>[] = [
@@ -55,13 +60,19 @@ const taskFact = ({ task, sinceSuccessMs: ms }: MirrorTask): [string, string] =>
 
 function Change({ mirror: { name, mayChange, partitionsByState }, change }: Props & { readonly change: MirrorChange }) {
   const ottla = useOttla()
-  const { title, from, text } = changes[change]
-  const run = async (): Promise<string> => `Partitions of ${name}: ${await call("mirrors.change", { name, change })}.`
+  const { title, text } = changes[change]
   return (
-    <Action id={change} title={title} isAllowed={mayChange && (partitionsByState[from] ?? 0) > 0}>
-      <ActionForm submit={title} command={ottla(["mirror", change], [name])} run={run}>
+    <Action id={change} title={title} isAllowed={mayChange && (partitionsByState[changedStates[change]] ?? 0) > 0}>
+      <PreviewForm
+        action="mirrors.change"
+        input={{ name, change }}
+        submit={title}
+        command={ottla(["mirror", change], [name])}
+        show={({ state }) => state.length > 0 && <p>Topics: {state.join(", ")}.</p>}
+        done={(states) => `Partitions of ${name}: ${states}.`}
+      >
         <p>{text}</p>
-      </ActionForm>
+      </PreviewForm>
     </Action>
   )
 }
@@ -109,7 +120,7 @@ function Details({ mirror }: Props) {
         facts={{
           Source: source,
           Mode: mode,
-          Partitions: <States mirror={mirror} />,
+          Partitions: <States mirror={{ ...mirror, problem: mirror.sourceProblem ?? troubled?.problem ?? null }} />,
           ...Object.fromEntries(tasks.map(taskFact)),
         }}
       />

@@ -1,5 +1,6 @@
 /** Lists the mirrors that copy other clusters into this one. */
 import { type MirrorState, type MirrorSummary, mirrorStates } from "../../../../../client/admin/mirror-types.js"
+import type { ListedMirror } from "../../../shared/mirrors.js"
 import { refreshMs, useCall } from "../../kit/api.js"
 import { minor, numberColumn } from "../../kit/columns.js"
 import { Command, useOttla } from "../../kit/command.js"
@@ -15,16 +16,16 @@ export const toneOf = (state: MirrorState): Tone | undefined =>
 const statesOf = ({ partitionsByState: counts }: MirrorSummary): [MirrorState, string][] =>
   mirrorStates.filter((state) => counts[state]).map((state) => [state, `${countText(counts[state])} ${state}`])
 
-export function States({ mirror }: { readonly mirror: MirrorSummary }) {
+export function States({ mirror }: { readonly mirror: ListedMirror }) {
   const badges = statesOf(mirror).map(([state, text]) => (
-    <Badge key={state} tone={toneOf(state)}>
+    <Badge key={state} tone={mirror.problem !== null && state === "MIRRORING" ? "warn" : toneOf(state)}>
       {text}
     </Badge>
   ))
   return <>{badges.length > 0 ? badges : "none"}</>
 }
 
-const columns: readonly Column<MirrorSummary>[] = [
+const columns: readonly Column<ListedMirror>[] = [
   { title: "Mirror", value: ({ name }) => name, show: ({ name }) => <a href={href(["mirrors", name])}>{name}</a> },
   {
     title: "Partitions",
@@ -34,6 +35,7 @@ const columns: readonly Column<MirrorSummary>[] = [
         .join(", "),
     show: (row) => <States mirror={row} />,
   },
+  { title: "Problem", value: ({ problem }) => problem, wraps: true },
   { title: "Source", value: ({ source }) => source, isMinor: true },
   { title: "Mode", value: ({ mode }) => mode, width: 8, isMinor: true },
   minor(numberColumn("Topics", ({ topics }) => topics)),

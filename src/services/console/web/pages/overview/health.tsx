@@ -1,10 +1,14 @@
 /** Says what is wrong in the cluster, with links to the affected brokers and topics. */
 import type { BrokerDisks, ClusterSummary, HealthProblem } from "../../../shared/cluster.js"
+import { useCall } from "../../kit/api.js"
 import { countText } from "../../kit/format.js"
 import { Note } from "../../kit/layout.js"
 import { href } from "../../kit/router.js"
 import { BrokerLink, usedPercent } from "../brokers/parts.js"
 import { diskFreeShareMin } from "../../../../../core/base/thresholds.js"
+
+/** Each call reads the settings of all brokers and topics. */
+const warningsRefreshMs = 30_000
 
 function diskProblems({ id, directories }: BrokerDisks): HealthProblem[] {
   const problem = (isSevere: boolean, text: string) => [
@@ -25,6 +29,7 @@ export function Health({
   readonly summary: ClusterSummary
   readonly disks: readonly BrokerDisks[]
 }) {
+  const warnings = useCall("cluster.warnings", {}, warningsRefreshMs).data
   const running = disks.filter(({ id }) => summary.brokers.some((each) => each.id === id && each.state === "running"))
   // A node that reports its own problems also names the remedy.
   const unnamed = running.filter(({ id }) => !summary.problems.some(({ brokers }) => brokers.includes(id)))
@@ -42,6 +47,14 @@ export function Health({
       {problems.map((problem) => (
         <Problem key={problem.text} {...problem} />
       ))}
+      {warnings?.map((text) => (
+        <Note key={text} tone="warn">
+          {text}
+        </Note>
+      ))}
+      {warnings === null && (
+        <p class="muted">Warnings about settings need DescribeConfigs on the cluster and its topics.</p>
+      )}
       {summary.balancer !== null && <Note>{summary.balancer}</Note>}
       {summary.dataCheck !== null && <Note>{summary.dataCheck}</Note>}
     </section>

@@ -1,13 +1,14 @@
 /** Has the forms that send dead letters back and drop them. */
-import { useState } from "preact/hooks"
 import type { Group } from "../../../shared/groups.js"
-import { redrivenLettersMax } from "../../../shared/queues.js"
-import { ActionForm } from "../../kit/action.js"
-import { call } from "../../kit/api.js"
+import { type Letter, type Redrive as Planned, type RedriveCounts, redrivenLettersMax } from "../../../shared/queues.js"
+import { PreviewForm } from "../../kit/action.js"
 import { useOttla } from "../../kit/command.js"
 import { Checkbox } from "../../kit/fields.js"
 import { countText, plural } from "../../kit/format.js"
-import { Note } from "../../kit/layout.js"
+import { useKept } from "../../kit/kept.js"
+import { Facts, Note, Time } from "../../kit/layout.js"
+import { ContentLine } from "../records/list.js"
+import { placeText } from "./jobs.js"
 
 interface Props {
   readonly group: Group
@@ -16,58 +17,90 @@ interface Props {
   readonly id?: string
 }
 
+function LetterFacts({ letter }: { readonly letter: Letter | null }) {
+  if (letter === null) return null
+  const { id, timestamp, origin, message, value, isUnreadable } = letter
+  return (
+    <>
+      <Facts facts={{ Letter: id, Time: <Time ms={timestamp} />, Origin: placeText(origin) }} />
+      <p>Reason: {message}</p>
+      <p>Value: {isUnreadable ? "(no content)" : <ContentLine content={value} />}</p>
+    </>
+  )
+}
+
+const unsentTexts = ({ unreadable, outdated = 0, replaced = 0, cancelled = 0 }: RedriveCounts): string[] =>
+  [
+    unreadable > 0 && `Closed without content: ${countText(unreadable)}.`,
+    outdated > 0 && `Closed because their keys have newer values: ${countText(outdated)}.`,
+    replaced > 0 && `Closed because other jobs have their keys: ${countText(replaced)}.`,
+    cancelled > 0 && `Closed because they are cancelled: ${countText(cancelled)}.`,
+  ].flatMap((text) => text || [])
+
+function Route({ ids, counts, appendedTo }: Planned) {
+  if (ids.length === 0) return null
+  return (
+    <>
+      <p>
+        The group gets <strong>up to {plural(counts.sent, "record")}</strong> again, each job once.{" "}
+        {unsentTexts(counts).join(" ")}
+        {ids.length === redrivenLettersMax && " One action takes no more letters."}
+      </p>
+      {appendedTo.length > 0 ? (
+        <Note tone="warn">
+          Records are appended to {appendedTo.join(", ")}.{" "}
+          <strong>All other groups that read there get them again too.</strong>
+        </Note>
+      ) : (
+        counts.sent > 0 && <p>They go through its retry topic, so no other group gets them.</p>
+      )}
+    </>
+  )
+}
+
 export function Redrive({ group, topic, id }: Props) {
   const ottla = useOttla()
-  const [includeOutdated, setIncludeOutdated] = useState(false)
+  const [includeOutdated, setIncludeOutdated] = useKept("includeOutdated", false)
   const chosen = id === undefined ? ["--max", redrivenLettersMax] : ["--id", id]
   const flags = ["--dead-letter-topic", topic, chosen, includeOutdated ? ["--include-outdated"] : []]
-  const run = async (): Promise<string> => {
-    const result = await call("letters.redrive", { group: group.id, topic, id, includeOutdated })
-    const { sent, unreadable, outdated = 0, replaced = 0, cancelled = 0 } = result
-    return [
-      `Sent back: ${plural(sent, "record")}.`,
-      unreadable > 0 && `Without content: ${countText(unreadable)}.`,
-      outdated > 0 && `Skipped because their keys have newer values: ${countText(outdated)}.`,
-      replaced > 0 && `Skipped because other jobs have their keys: ${countText(replaced)}.`,
-      cancelled > 0 && `Skipped because they are cancelled: ${countText(cancelled)}.`,
-    ]
-      .filter(Boolean)
-      .join(" ")
-  }
   return (
-    <ActionForm submit="Send back" command={ottla(["queue", "redrive"], [group.id], flags)} run={run}>
-      <p>
-        {id === undefined
-          ? `The group gets its open dead letters again, at most ${countText(redrivenLettersMax)}. The filter of the table does not apply.`
-          : `The group gets the dead letter ${id} again.`}
-      </p>
-      <Note tone={group.type === "share" ? undefined : "warn"}>
-        {group.type === "share"
-          ? "Ottla's workers get each record once, through a retry topic. If the group cannot read one, the records are appended to their own topics, where all groups get them."
-          : "The records are appended to their own topics, where all groups get them."}
-      </Note>
+    <PreviewForm
+      action="letters.redrive"
+      input={{ group: group.id, topic, id, includeOutdated }}
+      submit="Send back"
+      command={ottla(["queue", "redrive"], [group.id], flags)}
+      show={({ state, letter }) => (
+        <>
+          <LetterFacts letter={letter} />
+          <Route {...state} />
+        </>
+      )}
+      done={(counts) => ({
+        text: [`Sent back: ${plural(counts.sent, "record")}.`, ...unsentTexts(counts)].join(" "),
+        isShort: counts.sent === 0 || unsentTexts(counts).length > 0,
+      })}
+    >
+      {id === undefined && <p>This takes the letters that are open now. The filter of the table does not apply.</p>}
       <p>
         A letter is closed without being sent if its unique job is replaced or cancelled, or if it would replace a newer
         value in a compacted topic.
       </p>
       <Checkbox label="Send outdated letters too" value={includeOutdated} onChange={setIncludeOutdated} />
-    </ActionForm>
+    </PreviewForm>
   )
 }
 
 export function Drop({ group, topic, id }: Required<Props>) {
-  const ottla = useOttla()
-  const run = async (): Promise<string> =>
-    `Dropped: ${plural((await call("letters.drop", { group: group.id, topic, id })).dropped, "dead letter")}.`
   return (
-    <ActionForm
+    <PreviewForm
+      action="letters.drop"
+      input={{ group: group.id, topic, id }}
       submit="Drop"
-      command={ottla(["queue", "drop"], [group.id], ["--dead-letter-topic", topic, "--id", id])}
-      run={run}
+      command={useOttla()(["queue", "drop"], [group.id], ["--dead-letter-topic", topic, "--id", id])}
+      show={({ letter }) => <LetterFacts letter={letter} />}
+      done={({ dropped }) => ({ text: `Dropped: ${plural(dropped, "dead letter")}.`, isShort: dropped === 0 })}
     >
-      <p>
-        The letter {id} cannot be sent back afterwards. Its record stays in {topic} until retention deletes it.
-      </p>
-    </ActionForm>
+      <p>The letter cannot be sent back afterwards. Its record stays in {topic} until retention deletes it.</p>
+    </PreviewForm>
   )
 }

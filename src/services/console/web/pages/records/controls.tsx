@@ -3,6 +3,7 @@ import { useState } from "preact/hooks"
 import type { RecordFormat } from "../../../shared/records.js"
 import { Select, TextField } from "../../kit/fields.js"
 import { parseTime, timeText, timeZone } from "../../kit/format.js"
+import { useKept } from "../../kit/kept.js"
 import { type Params, setParams, useLocation } from "../../kit/router.js"
 import { useIsNarrow } from "../../kit/table.js"
 import type { View } from "./view.js"
@@ -43,7 +44,7 @@ const examples = [
 /** A change of the address replaces the typed text. */
 function useTyped(name: string, shown = (text: string) => text) {
   const applied = useLocation().query.get(name) ?? ""
-  const [typed, setTyped] = useState<{ readonly applied: string; readonly text: string }>()
+  const [typed, setTyped] = useKept<{ readonly applied: string; readonly text: string } | undefined>(name, undefined)
   if (typed !== undefined && typed.applied !== applied) setTyped(undefined)
   const value = typed?.applied === applied ? typed.text : shown(applied)
   return { value, onChange: (text: string) => setTyped({ applied, text }) }

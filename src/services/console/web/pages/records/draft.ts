@@ -17,6 +17,8 @@ export interface Fields {
 }
 
 export interface PartDraft extends Fields {
+  /** It was null until the user typed into it. */
+  readonly wasNull?: true | undefined
   readonly original?: {
     readonly fields: Fields
     readonly payload: Payload | null
@@ -76,6 +78,14 @@ export const draftOf = (topic: string, { partition, key, value, headers, stored,
   value: partOf(stored.value, value, schemas.value),
   headers: headers.map(({ name, value }, id) => ({ id, name, value: partOf(stored.headers[id]!, value, null) })),
 })
+
+/** Typing into a part that is null makes it text, and erasing that text makes it null again. */
+export function withText(part: PartDraft, text: string): PartDraft {
+  if (part.form === "null") return { ...part, text, form: "text", wasNull: true }
+  return part.wasNull && text === "" ? { ...withForm(part, "null"), text } : { ...part, text }
+}
+
+export const withForm = (part: PartDraft, form: Fields["form"]): PartDraft => ({ ...part, form, wasNull: undefined })
 
 export const isUnchanged = ({ original, ...fields }: PartDraft): boolean =>
   original !== undefined && JSON.stringify(fields) === JSON.stringify(original.fields)

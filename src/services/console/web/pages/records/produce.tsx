@@ -5,9 +5,20 @@ import { ActionForm, type Outcome } from "../../kit/action.js"
 import { type CallError, call, failureOf, useCall } from "../../kit/api.js"
 import { CopyButton } from "../../kit/command.js"
 import { Select, TextArea, TextField } from "../../kit/fields.js"
+import { useKept } from "../../kit/kept.js"
 import { Note } from "../../kit/layout.js"
 import { useRecordCommands } from "./commands.js"
-import { type Draft, draftOf, emptyDraft, emptyPart, isUnchanged, type PartDraft, recordOf } from "./draft.js"
+import {
+  type Draft,
+  draftOf,
+  emptyDraft,
+  emptyPart,
+  isUnchanged,
+  type PartDraft,
+  recordOf,
+  withForm,
+  withText,
+} from "./draft.js"
 import { GatewayHint } from "./gateway-hint.js"
 import { indented } from "./text.js"
 import { wholeOf } from "./view.js"
@@ -53,7 +64,7 @@ export interface ProduceFormProps {
 
 export function ProduceForm({ topic, original, onProduced, leave }: ProduceFormProps) {
   const [initial] = useState(() => (original ? draftOf(topic, original) : emptyDraft(topic)))
-  const [draft, setDraft] = useState(initial)
+  const [draft, setDraft] = useKept("record", initial)
   const change = (changes: Partial<Draft>) => setDraft((before) => ({ ...before, ...changes }))
   const changeKey = (key: PartDraft) => change({ key, ...(draft.isPartitionCopied && { partition: "" }) })
   const subjects = useCall("records.subjects", draft.topic === "" ? undefined : { topic: draft.topic }).data
@@ -74,7 +85,7 @@ export function ProduceForm({ topic, original, onProduced, leave }: ProduceFormP
     return { text, leave }
   }
   return (
-    <ActionForm submit="Produce" command={commands?.ottla ?? commands?.curl ?? ""} isDisabled={!!refusal} run={run}>
+    <ActionForm submit="Produce" command={commands?.ottla ?? commands?.curl ?? ""} obstacle={refusal} run={run}>
       <div class="row fields">
         {original && (
           <TextField
@@ -109,7 +120,6 @@ export function ProduceForm({ topic, original, onProduced, leave }: ProduceFormP
         onChange={(value) => change({ value })}
       />
       <HeaderFields headers={draft.headers} onChange={(headers) => change({ headers })} />
-      {refusal && <Note tone="warn">{refusal}</Note>}
       {commands && (
         <div class="row">
           <CopyButton label="Copy as curl" text={commands.curl} />
@@ -119,13 +129,6 @@ export function ProduceForm({ topic, original, onProduced, leave }: ProduceFormP
     </ActionForm>
   )
 }
-
-/** Typing into a part that is null makes it text. */
-const withText = (part: PartDraft, text: string): PartDraft => ({
-  ...part,
-  text,
-  form: part.form === "null" ? "text" : part.form,
-})
 
 const textOf = ({ form, text }: PartDraft): string => (form === "null" ? "" : text)
 
@@ -140,7 +143,7 @@ interface PartProps {
 }
 
 function PartFields({ name, topic, rows, hasSubject, part, onChange }: PartProps) {
-  const field = <K extends "form" | "subject" | "version" | "messageName">(key: K) => ({
+  const field = <K extends "subject" | "version" | "messageName">(key: K) => ({
     value: part[key],
     onChange: (value: PartDraft[K]) => onChange({ ...part, [key]: value }),
   })
@@ -176,7 +179,12 @@ function PartFields({ name, topic, rows, hasSubject, part, onChange }: PartProps
           value={textOf(part)}
           onChange={(text) => onChange(withText(part, text))}
         />
-        <Select<PartDraft["form"]> label={`${name} format`} options={allForms} {...field("form")} />
+        <Select<PartDraft["form"]>
+          label={`${name} format`}
+          options={allForms}
+          value={part.form}
+          onChange={(form) => onChange(withForm(part, form))}
+        />
       </div>
       {hasSubject && part.form === "text" && (
         <Note tone="warn">
@@ -217,7 +225,7 @@ function HeaderFields({ headers, onChange }: Pick<Draft, "headers"> & { onChange
               label={`${label} format`}
               options={plainForms}
               value={value.form}
-              onChange={(form) => change({ value: { ...value, form } })}
+              onChange={(form) => change({ value: withForm(value, form) })}
             />
             <button type="button" aria-label={`Remove ${label}`} onClick={() => onChange(headers.toSpliced(index, 1))}>
               Remove

@@ -6,7 +6,8 @@ import { commandLine } from "../../../shared/shell.js"
 import { ActionForm } from "../../kit/action.js"
 import { CallError, call, failureOf } from "../../kit/api.js"
 import { Command } from "../../kit/command.js"
-import { Select, TextArea, TextField } from "../../kit/fields.js"
+import { Button, Select, TextArea, TextField } from "../../kit/fields.js"
+import { useKept } from "../../kit/kept.js"
 import { Failed, Note } from "../../kit/layout.js"
 import { href, navigate } from "../../kit/router.js"
 import { useSchemaCommand } from "./command.js"
@@ -36,9 +37,15 @@ function VerdictNote({ verdict: { isCompatible, version, level, breaks } }: { re
 /** The state and the fields of a schema that the user writes. */
 function useDraft(subject: string, initial: SchemaContent | undefined) {
   const schemaCommand = useSchemaCommand()
-  const [type, setType] = useState(initial?.type ?? "AVRO")
-  const [text, setText] = useState(initial?.text ?? "")
-  const [referencesText, setReferences] = useState(initial?.references.map(referenceLine).join("\n") ?? "")
+  // The tab Check and the dialog Register edit the same draft.
+  const of = initial === undefined ? "dialog" : "page"
+  const [type, setType] = useKept("type", initial?.type ?? "AVRO", of)
+  const [text, setText] = useKept("schema", initial?.text ?? "", of)
+  const [referencesText, setReferences] = useKept(
+    "references",
+    initial?.references.map(referenceLine).join("\n") ?? "",
+    of,
+  )
   const [checked, setChecked] = useState<{ key: string; verdict?: Verdict; error?: Failure }>()
   const lines = referencesText.split("\n").flatMap((line) => line.trim() || [])
   const references = lines.flatMap((line) => {
@@ -48,7 +55,11 @@ function useDraft(subject: string, initial: SchemaContent | undefined) {
   const input = { subject, type, text, references }
   const key = JSON.stringify(input)
   const hasBadReference = references.length < lines.length
-  const isComplete = subject !== "" && text.trim() !== "" && !hasBadReference
+  const obstacle = [
+    subject === "" && "Enter the subject.",
+    text.trim() === "" && "Enter the schema.",
+    hasBadReference && "Correct the references.",
+  ].find((each) => each !== false)
   const check = (): Promise<void> =>
     call("schemas.check", input).then(
       (verdict) => setChecked({ key, verdict }),
@@ -84,16 +95,14 @@ function useDraft(subject: string, initial: SchemaContent | undefined) {
         hint="One in each line, as name=subject@version. Most schemas have none."
       />
       {hasBadReference && <Note tone="bad">Write each reference as name=subject@version.</Note>}
-      <div class="row">
-        <button type="button" aria-disabled={!isComplete} onClick={() => isComplete && check()}>
-          Check compatibility
-        </button>
-      </div>
+      <Button obstacle={obstacle} onClick={check}>
+        Check compatibility
+      </Button>
       <div aria-live="polite">{verdict && <VerdictNote verdict={verdict} />}</div>
       {error && <Failed error={error} />}
     </>
   )
-  return { input, isComplete, check, commandOf, fields }
+  return { input, obstacle, check, commandOf, fields }
 }
 
 export function CheckSchema({ subject, latest }: { readonly subject: string; readonly latest: SchemaContent }) {
@@ -109,8 +118,8 @@ export function CheckSchema({ subject, latest }: { readonly subject: string; rea
 
 /** Without `subject`, the user chooses it. */
 export function RegisterSchema(props: { readonly subject?: string; readonly latest?: SchemaContent | undefined }) {
-  const [subject, setSubject] = useState(props.subject ?? "")
-  const { input, isComplete, check, commandOf, fields } = useDraft(subject, props.latest)
+  const [subject, setSubject] = useKept("subject", props.subject ?? "")
+  const { input, obstacle, check, commandOf, fields } = useDraft(subject, props.latest)
   const explained = async (error: unknown): Promise<never> => {
     if (!(error instanceof CallError) || error.status !== 409) throw error
     await check()
@@ -120,11 +129,12 @@ export function RegisterSchema(props: { readonly subject?: string; readonly late
     <ActionForm
       submit="Register"
       command={commandOf("register")}
-      isDisabled={!isComplete}
+      obstacle={obstacle}
       run={async () => {
-        const { id, version } = await call("schemas.register", input).catch(explained)
+        const { id, version, isNew } = await call("schemas.register", input).catch(explained)
         return {
-          text: `${subject} has the schema${version === null ? "" : ` as version ${version}`} with id ${id}.`,
+          text: `${isNew ? `${subject} has` : `Nothing was registered: ${subject} already has`} the schema${version === null ? "" : ` as version ${version}`} with id ${id}.`,
+          isShort: !isNew,
           leave: () => navigate(href(["schemas", subject], { version: version ?? undefined })),
         }
       }}

@@ -1,9 +1,10 @@
 /** The forms that set the compatibility, and delete a version or a subject. */
-import { useState } from "preact/hooks"
+import { rangesText } from "../../../../../core/base/partitions-text.js"
 import { type CompatibilityLevel, compatibilityLevels } from "../../../../../core/schema/terms.js"
-import { ActionForm } from "../../kit/action.js"
+import { ActionForm, PreviewForm } from "../../kit/action.js"
 import { call } from "../../kit/api.js"
 import { Select } from "../../kit/fields.js"
+import { useKept } from "../../kit/kept.js"
 import { Note } from "../../kit/layout.js"
 import { href, navigate } from "../../kit/router.js"
 import { useSchemaCommand } from "./command.js"
@@ -23,7 +24,7 @@ export function SetCompatibility(props: {
 }) {
   const { subject } = props
   const schemaCommand = useSchemaCommand()
-  const [level, setLevel] = useState<CompatibilityLevel | "">(props.level ?? "BACKWARD")
+  const [level, setLevel] = useKept<CompatibilityLevel | "">("level", props.level ?? "BACKWARD")
   const inherited = subject === null ? [] : [["", "As in the registry"] as const]
   return (
     <ActionForm
@@ -59,21 +60,25 @@ export function DeleteSchema({ subject, version }: DeleteProps) {
   const schemaCommand = useSchemaCommand()
   const what = version === null ? `The subject ${subject}` : `Version ${version} of ${subject}`
   return (
-    <ActionForm
+    <PreviewForm
+      action="schemas.delete"
+      input={{ subject, version }}
       submit="Delete"
       confirm={subject}
       command={schemaCommand("delete", [subject], [version !== null && ["--version", version], "--yes"])}
-      run={async () => {
-        await call("schemas.delete", { subject, version })
-        return {
-          text: `${what} was deleted.`,
-          leave: () => navigate(href(version === null ? ["schemas"] : ["schemas", subject])),
-        }
-      }}
+      show={({ state: { versions, id } }) => (
+        <p>
+          {version === null ? `Versions: ${rangesText(versions)}. The latest` : "It"} has the schema id {id}.
+        </p>
+      )}
+      done={() => ({
+        text: `${what} was deleted.`,
+        leave: () => navigate(href(version === null ? ["schemas"] : ["schemas", subject])),
+      })}
     >
       <Note tone="warn">
         {what} will be deleted. Producers that look up this schema then fail. Stored records remain readable.
       </Note>
-    </ActionForm>
+    </PreviewForm>
   )
 }

@@ -3,8 +3,7 @@ import type { ComponentChildren } from "preact"
 import { useMemo } from "preact/hooks"
 import { principalOf } from "../../../../../core/security/acl-rules.js"
 import type { Acl, Listing } from "../../../shared/security.js"
-import { ActionForm } from "../../kit/action.js"
-import { call } from "../../kit/api.js"
+import { PreviewForm } from "../../kit/action.js"
 import { useOttla } from "../../kit/command.js"
 import { Badge, Note } from "../../kit/layout.js"
 import { type Column, Table } from "../../kit/table.js"
@@ -98,14 +97,13 @@ function useDeleteCommand(acl: Acl): string {
 
 function DeleteAcl({ acl }: { readonly acl: Acl }) {
   return (
-    <ActionForm
+    <PreviewForm
+      action="security.deleteAcl"
+      input={acl}
       submit="Delete the ACL"
       command={useDeleteCommand(acl)}
       confirm={acl.principal}
-      run={async () => {
-        await call("security.deleteAcl", acl)
-        return "The ACL was deleted."
-      }}
+      done={() => "The ACL was deleted."}
     >
       <p>
         This deletes the rule: <strong>{aclText(acl)}</strong>
@@ -113,6 +111,6 @@ function DeleteAcl({ acl }: { readonly acl: Acl }) {
       {(acl.patternType === "prefixed" || acl.resourceName === "*") && (
         <Note tone="warn">It applies to all resources with the name {patternText(acl)}.</Note>
       )}
-    </ActionForm>
+    </PreviewForm>
   )
 }

@@ -1,5 +1,4 @@
 /** The form that adds the ACLs of a producer, of a consumer, or for chosen operations. */
-import { useState } from "preact/hooks"
 import { clusterResource, type OperationName, subjectResource } from "../../../../../core/security/acl.js"
 import { principalOf, roles } from "../../../../../core/security/acl-rules.js"
 import type { Acl } from "../../../shared/security.js"
@@ -8,6 +7,7 @@ import { call } from "../../kit/api.js"
 import { useOttla } from "../../kit/command.js"
 import { Checkbox, Select, TextField } from "../../kit/fields.js"
 import { plural } from "../../kit/format.js"
+import { useKept } from "../../kit/kept.js"
 import { option } from "../groups/kafka-tool.js"
 import { aclText, type Kind, kinds, operationsOfKind, operationText } from "./acl-text.js"
 
@@ -49,12 +49,12 @@ export function AddAcls({
 }
 
 function Form({ topic }: { readonly topic: string }) {
-  const [user, setUser] = useState("")
-  const [choice, setChoice] = useState<Choice>("producer")
-  const [kind, setKind] = useState<Kind>("topic")
-  const [names, setNames] = useState<Partial<Record<Kind, string>>>({ topic })
-  const [checked, setChecked] = useState<readonly OperationName[]>([])
-  const [hostText, setHost] = useState("")
+  const [user, setUser] = useKept("user", "")
+  const [choice, setChoice] = useKept<Choice>("choice", "producer")
+  const [kind, setKind] = useKept<Kind>("kind", "topic")
+  const [names, setNames] = useKept<Partial<Record<Kind, string>>>("names", { topic })
+  const [checked, setChecked] = useKept<readonly OperationName[]>("checked", [])
+  const [hostText, setHost] = useKept("hostText", "")
   const role = choice === "producer" || choice === "consumer" ? choice : undefined
   const chosen = operationsOfKind(kind).filter((operation) => checked.includes(operation))
   const rules = (role === undefined ? [[kind, chosen]] : Object.entries(roles[role])) as [Kind, OperationName[]][]
@@ -79,7 +79,15 @@ function Form({ topic }: { readonly topic: string }) {
     <ActionForm
       submit="Add the ACLs"
       command={useOttla()(["acl", permission], [user.trim() || "USER"], flags)}
-      isDisabled={acls.length === 0}
+      obstacle={
+        acls.length > 0
+          ? undefined
+          : user.trim() === ""
+            ? "Enter a user."
+            : given.length === 0
+              ? "Enter the name of a resource."
+              : "Choose an operation."
+      }
       run={async () => {
         await call("security.createAcls", { acls })
         return `${plural(acls.length, "ACL")} ${acls.length === 1 ? "was" : "were"} added.`

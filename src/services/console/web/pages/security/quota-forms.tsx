@@ -1,14 +1,14 @@
 /** The forms that set and delete a quota. */
-import { useState } from "preact/hooks"
 import { sizeBytes } from "../../../../../core/base/units.js"
 import { entityText, partsOf, type QuotaName, quotaKinds } from "../../../../../core/protocol/quotas.js"
 import type { Quota, QuotaEntity } from "../../../shared/security.js"
 import type { Words } from "../../../shared/shell.js"
-import { ActionForm } from "../../kit/action.js"
+import { ActionForm, PreviewForm } from "../../kit/action.js"
 import { call } from "../../kit/api.js"
 import { useOttla } from "../../kit/command.js"
 import { Select, TextField } from "../../kit/fields.js"
 import { bytesText, rateText } from "../../kit/format.js"
+import { useKept } from "../../kit/kept.js"
 import { option } from "../groups/kafka-tool.js"
 
 const hints: Readonly<Record<QuotaName, string>> = {
@@ -40,10 +40,10 @@ type Scope = keyof typeof scopes
 
 /** `present`: only the limit of this quota is changed. */
 export function SetQuota({ present }: { readonly present?: Quota }) {
-  const [scope, setScope] = useState<Scope>("A user")
-  const [names, setNames] = useState({ user: "", clientId: "", ip: "" })
-  const [chosen, setChosen] = useState<QuotaName>("producer_byte_rate")
-  const [text, setText] = useState(String(present?.limit ?? ""))
+  const [scope, setScope] = useKept<Scope>("scope", "A user")
+  const [names, setNames] = useKept("names", { user: "", clientId: "", ip: "" })
+  const [chosen, setChosen] = useKept<QuotaName>("chosen", "producer_byte_rate")
+  const [text, setText] = useKept("text", String(present?.limit ?? ""))
   const typed = { ...names, user: names.user.replace(/^User:/, "") }
   const entity: QuotaEntity =
     present?.entity ?? Object.fromEntries(scopes[scope].map((part) => [part, typed[part].trim() || null]))
@@ -57,7 +57,7 @@ export function SetQuota({ present }: { readonly present?: Quota }) {
     <ActionForm
       submit="Set the quota"
       command={useOttla()(["quota", "set"], [`${quota}=${limit ?? "LIMIT"}`], entityFlags(entity))}
-      isDisabled={limit === undefined}
+      obstacle={limit === undefined ? `Enter a limit above 0, such as ${isBytes(quota) ? "1.5MB" : "1.5"}.` : undefined}
       run={async () => {
         await call("security.setQuota", { entity, quota, limit: limit! })
         return `The ${quota} of ${entityText(entity)} is ${limitText(quota, limit!)}.`
@@ -89,20 +89,22 @@ export function SetQuota({ present }: { readonly present?: Quota }) {
   )
 }
 
-export function DeleteQuota({ present: { entity, quota, limit } }: { readonly present: Quota }) {
+export function DeleteQuota({ present: { entity, quota } }: { readonly present: Quota }) {
   return (
-    <ActionForm
+    <PreviewForm
+      action="security.deleteQuota"
+      input={{ entity, quota }}
       submit="Delete the quota"
       command={useOttla()(["quota", "delete"], [quota], entityFlags(entity))}
-      run={async () => {
-        await call("security.setQuota", { entity, quota, limit: null })
-        return `The ${quota} of ${entityText(entity)} was deleted.`
-      }}
-    >
-      <p>
-        This deletes the {quota} of {entityText(entity)}, which is {limitText(quota, limit)}. A more general quota then
-        applies, if there is one.
-      </p>
-    </ActionForm>
+      show={({ state: { limit } }) =>
+        limit !== null && (
+          <p>
+            This deletes the {quota} of {entityText(entity)}, which is {limitText(quota, limit)}. A more general quota
+            then applies, if there is one.
+          </p>
+        )
+      }
+      done={() => `The ${quota} of ${entityText(entity)} was deleted.`}
+    />
   )
 }

@@ -2,10 +2,11 @@
 import { useState } from "preact/hooks"
 import type { ScramUser } from "../../../shared/security.js"
 import { useAccess } from "../../kit/access.js"
-import { Action, ActionForm } from "../../kit/action.js"
+import { Action, ActionForm, PreviewForm } from "../../kit/action.js"
 import { call, refreshMs, useCall } from "../../kit/api.js"
 import { Command, useOttla } from "../../kit/command.js"
 import { TextField } from "../../kit/fields.js"
+import { useKept } from "../../kit/kept.js"
 import { Empty, Note } from "../../kit/layout.js"
 import { href } from "../../kit/router.js"
 import { type Column, Table } from "../../kit/table.js"
@@ -79,7 +80,7 @@ function OwnUser({ name }: { readonly name: string }) {
 
 /** `of` undefined: the user is new. */
 function Password({ of }: { readonly of?: string }) {
-  const [typed, setTyped] = useState("")
+  const [typed, setTyped] = useKept("typed", "")
   const [password, setPassword] = useState("")
   const [repeated, setRepeated] = useState("")
   const isNew = of === undefined
@@ -89,7 +90,10 @@ function Password({ of }: { readonly of?: string }) {
     <ActionForm
       submit={isNew ? "Create the user" : "Change the password"}
       command={useOttla()(["user", isNew ? "create" : "password"], [name || "NAME"])}
-      isDisabled={name === "" || password === "" || password !== repeated}
+      obstacle={[
+        name === "" && "Enter a name.",
+        (password === "" || password !== repeated) && "Enter the same password twice.",
+      ].find((each) => each !== false)}
       run={async () => {
         await call("security.setPassword", { name, password, isNew })
         return isNew
@@ -117,17 +121,17 @@ function Password({ of }: { readonly of?: string }) {
 
 function DeleteUser({ name }: { readonly name: string }) {
   return (
-    <ActionForm
+    <PreviewForm
+      action="security.deleteUser"
+      input={{ name }}
       submit="Delete the user"
       command={useOttla()(["user", "delete"], [name], ["--yes"])}
       confirm={name}
-      run={async () => {
-        await call("security.deleteUser", { name })
-        return `The user ${name} was deleted.`
-      }}
+      show={({ state }) => state && <p>It has passwords for {state.mechanisms.join(" and ")}.</p>}
+      done={() => `The user ${name} was deleted.`}
     >
       <p>The user can no longer log in. Its ACLs and quotas stay.</p>
       <OwnUser name={name} />
-    </ActionForm>
+    </PreviewForm>
   )
 }

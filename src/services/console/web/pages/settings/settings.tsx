@@ -7,13 +7,11 @@ import { Checkbox } from "../../kit/fields.js"
 import { Badge, Empty, Facts, Loaded } from "../../kit/layout.js"
 import { hrefWith, setParams, useParam } from "../../kit/router.js"
 import { type Column, Table } from "../../kit/table.js"
-import { ChangeSetting, ResetSetting } from "./change-setting.js"
+import { ChangeSetting, ResetSetting, scopeTexts } from "./change-setting.js"
 import { valueText } from "./readable.js"
 
 const sourceTexts: Readonly<Record<SettingSource, string>> = {
-  topic: "this topic",
-  broker: "this broker",
-  cluster: "all brokers",
+  ...scopeTexts,
   file: "broker's file",
   default: "default",
 }
@@ -21,8 +19,7 @@ const sourceTexts: Readonly<Record<SettingSource, string>> = {
 const shownValue = ({ name, value, isSecret }: Setting): string => (isSecret ? "(secret)" : valueText(name, value))
 const shownDefault = ({ name, inherited }: Setting): string => valueText(name, inherited)
 
-function Buttons({ setting, isOwn }: { readonly setting: Setting; readonly isOwn: boolean }) {
-  if (setting.isReadOnly) return <span class="muted">read-only</span>
+function Buttons({ setting }: { readonly setting: Setting }) {
   const button = (verb: string) => (
     <button
       type="button"
@@ -35,8 +32,14 @@ function Buttons({ setting, isOwn }: { readonly setting: Setting; readonly isOwn
   )
   return (
     <>
-      {button("Change")}
-      {isOwn && button("Reset")}
+      {setting.readOnlyBecause === null ? (
+        button("Change")
+      ) : (
+        <span class="muted" title={setting.readOnlyBecause}>
+          read-only{" "}
+        </span>
+      )}
+      {setting.stored !== null && button("Reset")}
     </>
   )
 }
@@ -45,7 +48,7 @@ function columnsOf(type: SettingsOwner["type"], mayChange: boolean): Column<Sett
   const actions: Column<Setting> = {
     title: "Actions",
     width: 11.5,
-    show: (setting) => <Buttons setting={setting} isOwn={setting.source === type} />,
+    show: (setting) => <Buttons setting={setting} />,
   }
   return [
     {
@@ -75,7 +78,10 @@ function Details({ setting }: { readonly setting: Setting }) {
         facts={{ Value: shownValue(setting), Source: sourceTexts[setting.source], Default: shownDefault(setting) }}
       />
       <p>{setting.description}</p>
-      {setting.isReadOnly && <p class="muted">It can be changed only in the broker's file, with a restart.</p>}
+      {setting.readOnlyBecause !== null && <p class="muted">It is read-only here: {setting.readOnlyBecause}.</p>}
+      {setting.isStoredIgnored && (
+        <p class="muted">The broker does not use the value that is stored for {scopeTexts[setting.stored!]}.</p>
+      )}
     </Dialog>
   )
 }
@@ -90,10 +96,10 @@ export function Settings({ type, name }: SettingsOwner) {
   const [described] = useParam("setting")
   const columns = useMemo(() => columnsOf(type, mayChange), [type, mayChange])
   const rows = useMemo(() => {
-    const rank = ({ source }: Setting) => (source === type ? 0 : source === "default" ? 2 : 1)
+    const rank = ({ source, stored }: Setting) => (stored === type ? 0 : source === "default" ? 2 : 1)
     return (all ?? []).filter((each) => changed === "" || rank(each) < 2).sort((a, b) => rank(a) - rank(b))
   }, [all, type, changed])
-  const edited = all?.find((each) => !each.isReadOnly && each.name === action.replace(/^\w+:/, ""))
+  const edited = all?.find((each) => each.name === action.replace(/^\w+:/, ""))
   const detailed = all?.find((each) => each.name === described)
   return (
     <Loaded result={result}>

@@ -1,6 +1,7 @@
 /** Shows the page with an editor for SQL, its live results and the running queries. */
-import { useRef, useState } from "preact/hooks"
+import { useRef } from "preact/hooks"
 import { Checkbox } from "../../kit/fields.js"
+import { useKept } from "../../kit/kept.js"
 import { Page, Section } from "../../kit/layout.js"
 import { Queries } from "./queries.js"
 import { Results } from "./results.js"
@@ -14,12 +15,9 @@ const switches = [
   { label: "Use schemas", name: "ottla.schema", value: "true" },
 ]
 
-/** The text stays while the user visits other pages. */
-const draft = { text: "" }
-
 export function SqlPage() {
   const editor = useRef<HTMLTextAreaElement>(null)
-  const [text, setText] = useState(draft.text)
+  const [text, setText] = useKept("text", "")
   const { output, settings, setSettings, run, stop } = useRunning()
   const submit = async (): Promise<void> => {
     const area = editor.current!
@@ -36,10 +34,7 @@ export function SqlPage() {
     event.preventDefault()
     void submit()
   }
-  const onInput = (): void => {
-    draft.text = editor.current!.value
-    setText(draft.text)
-  }
+  const onInput = (): void => setText(editor.current!.value)
   const set = (name: string, value: string, isOn: boolean): void => {
     const { [name]: _, ...others } = settings
     setSettings(isOn ? { ...others, [name]: value } : others)

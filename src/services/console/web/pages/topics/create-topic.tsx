@@ -1,5 +1,4 @@
 /** The form that creates a topic. An empty field means the default of the cluster. */
-import { useState } from "preact/hooks"
 import { isValidTopicName } from "../../../../../core/base/ids.js"
 import { typedValue } from "../../../shared/setting-values.js"
 import { ActionForm } from "../../kit/action.js"
@@ -7,6 +6,7 @@ import { call, useCall } from "../../kit/api.js"
 import { useOttla } from "../../kit/command.js"
 import { Select, TextArea, TextField } from "../../kit/fields.js"
 import { plural } from "../../kit/format.js"
+import { useKept } from "../../kit/kept.js"
 import { Note } from "../../kit/layout.js"
 import { href, navigate } from "../../kit/router.js"
 import { cleanupPolicies } from "../settings/change-setting.js"
@@ -36,12 +36,12 @@ const defaultText = (value: string | number | null | undefined): string => `Defa
 export function CreateTopic({ initialName = "" }: { readonly initialName?: string }) {
   const ottla = useOttla()
   const defaults = useCall("topics.defaults", {}).data
-  const [name, setName] = useState(initialName)
-  const [partitions, setPartitions] = useState("")
-  const [replicas, setReplicas] = useState("")
-  const [policy, setPolicy] = useState("")
-  const [retention, setRetention] = useState("")
-  const [others, setOthers] = useState("")
+  const [name, setName] = useKept("name", initialName)
+  const [partitions, setPartitions] = useKept("partitions", "")
+  const [replicas, setReplicas] = useKept("replicas", "")
+  const [policy, setPolicy] = useKept("policy", "")
+  const [retention, setRetention] = useKept("retention", "")
+  const [others, setOthers] = useKept("others", "")
   const inherited = new Map(defaults?.settings)
   const retentionMs = inherited.get("retention.ms") ?? null
   const { settings, problems } = parseSettings([
@@ -65,7 +65,7 @@ export function CreateTopic({ initialName = "" }: { readonly initialName?: strin
     <ActionForm
       submit="Create"
       command={ottla(["topic", "create"], [name || "NAME"], flags)}
-      isDisabled={name === "" || problems.length > 0}
+      obstacle={problems.length > 0 ? "Correct the fields first." : name === "" ? "Enter a name." : undefined}
       run={async () => {
         await call("topics.create", { name, partitions: countOf(partitions), replicas: countOf(replicas), settings })
         return { text: `The topic ${name} was created.`, leave: () => navigate(href(["topics", name])) }

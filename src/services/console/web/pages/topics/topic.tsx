@@ -1,4 +1,5 @@
 /** The page of one topic. It has only the tabs that the user may see. */
+import { useState } from "preact/hooks"
 import { isValidTopicName } from "../../../../../core/base/ids.js"
 import type { DescribedTopic } from "../../../shared/topics.js"
 import { Action } from "../../kit/action.js"
@@ -74,10 +75,16 @@ function Topic({ topic }: { readonly topic: DescribedTopic }) {
 
 export function TopicPage({ name }: { readonly name: string }) {
   const result = useCall("topics.describe", { name }, refreshMs)
+  // A list of records is read once, so it starts again when records are deleted.
+  const [trims, setTrims] = useState(0)
   return (
-    <Page kind="Topic" title={name} actions={result.data && <TopicActions topic={result.data} />}>
+    <Page
+      kind="Topic"
+      title={name}
+      actions={result.data && <TopicActions topic={result.data} onTrimmed={() => setTrims(trims + 1)} />}
+    >
       <Loaded result={result}>
-        {(topic) => (topic === null ? <Missing name={name} /> : <Topic key={topic.id} topic={topic} />)}
+        {(topic) => (topic === null ? <Missing name={name} /> : <Topic key={`${topic.id} ${trims}`} topic={topic} />)}
       </Loaded>
     </Page>
   )

@@ -1,7 +1,7 @@
 /** The page of one transactional id, with its open transaction. */
 import type { Transaction } from "../../../shared/transactions.js"
-import { Action, ActionForm } from "../../kit/action.js"
-import { call, refreshMs, useCall } from "../../kit/api.js"
+import { Action, PreviewForm } from "../../kit/action.js"
+import { refreshMs, useCall } from "../../kit/api.js"
 import { useOttla } from "../../kit/command.js"
 import { durationText } from "../../kit/format.js"
 import { Badge, Empty, Facts, Loaded, Note, Page, Section, Time } from "../../kit/layout.js"
@@ -28,20 +28,26 @@ export function TransactionPage({ name }: { readonly name: string }) {
   const result = useCall("transactions.describe", { id: name }, refreshMs)
   const abort = (
     <Action id="abort" title="Abort" button="danger" isAllowed={result.data?.state === "Ongoing"}>
-      <ActionForm
+      <PreviewForm
+        action="transactions.abort"
+        input={{ id: name }}
         submit="Abort the transaction"
         command={useOttla()(["transaction", "abort"], [name], ["--yes"])}
         confirm={name}
-        run={async () => {
-          await call("transactions.abort", { id: name })
-          return `The transaction of ${name} was aborted.`
-        }}
+        show={({ state: { startedMs } }) =>
+          startedMs !== null && (
+            <p>
+              The transaction began at <Time ms={startedMs} />.
+            </p>
+          )
+        }
+        done={() => `The transaction of ${name} was aborted.`}
       >
         <p>
-          Readers of committed records will skip the records of the transaction that is open then. Its producer gets an
-          error and must be created again.
+          Readers of committed records will skip the records of this transaction. Its producer gets an error and must be
+          created again.
         </p>
-      </ActionForm>
+      </PreviewForm>
     </Action>
   )
   return (

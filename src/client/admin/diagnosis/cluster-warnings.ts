@@ -1,23 +1,18 @@
 /**
  * Returns warnings about risks in a cluster that works: settings without effect, settings that differ between brokers,
- * too few replicas, and translated mirrors that copy nothing. The nodes report all other warnings as conditions.
+ * and too few replicas. The nodes report all other warnings as conditions.
  *
  * A warning does not make a cluster unhealthy: correcting a settings file needs a restart, and a restart needs a
  * healthy cluster.
  */
 import type { BrokerId } from "../../../core/base/ids.js"
-import type { Admin, ConfigEntry } from "../../../client/index.js"
+import type { Admin } from "../admin.js"
+import type { ConfigEntry } from "../configs.js"
 import { topicConfigText } from "../../../core/config/config-layers.js"
 import { configTables } from "../../../core/config/config-tables.js"
 import { overruledSettings, overruledText } from "../../../core/config/overruled.js"
-import type { ClusterState } from "../../../client/admin/cluster-state.js"
-import { brokerTimeoutMs } from "../../../client/admin/placement/read-state.js"
-import { ClientError } from "../../../client/errors.js"
-import { resultWithin } from "../../../core/env/waiting.js"
-import { conditionsOf } from "../../../services/mirror/translated/condition.js"
-import { TranslatedMirrors } from "../../../services/mirror/translated/mirrors.js"
-import { registryTopic } from "../../../services/mirror/translated/registry.js"
-import type { ClientCore } from "../../../client/core.js"
+import type { ClusterState } from "../cluster-state.js"
+import { brokerTimeoutMs } from "../placement/read-state.js"
 
 /** Topics that are listed for each warning. */
 const topicsNamedMax = 10
@@ -44,25 +39,6 @@ export async function warningsOf(admin: Admin, state: ClusterState): Promise<str
     ...configs.flatMap(ineffective),
     ...contradictions(configs),
   ]
-}
-
-/** No broker knows these mirrors. Their runners report the same as `ottla_condition`. */
-export async function stalledTranslatedMirrors(
-  client: ClientCore,
-  { partitions }: Pick<ClusterState, "partitions">,
-): Promise<string[]> {
-  if (!partitions.some(({ topic }) => topic === registryTopic)) return []
-  const unknown = (why: string) => [`the state of the translated mirrors cannot be read: ${why}`]
-  const reading = new TranslatedMirrors(client).describeAll().then(
-    (mirrors) => mirrors.flatMap(conditionsOf).map(({ text, remedy }) => `${text}. Remedy: ${remedy}`),
-    (error: unknown) => {
-      if (!(error instanceof ClientError)) throw error
-      return error.code.endsWith("_AUTHORIZATION_FAILED") ? [] : unknown(error.message)
-    },
-  )
-  return (
-    (await resultWithin(client.cluster.env.timers, brokerTimeoutMs, reading)) ?? unknown("their topics do not respond")
-  )
 }
 
 export function tooFewReplicas({ partitions, brokers }: ClusterState): string[] {

@@ -1,8 +1,8 @@
 /** Finds the partitions that would keep less after a change of the settings of a topic or of brokers. */
-import type { ConfigChange, ConfigEntry, ConfigResource } from "../../../client/index.js"
-import type { TopicPartition } from "../../../client/admin/routing.js"
+import type { ConfigChange, ConfigEntry, ConfigResource } from "../configs.js"
+import type { TopicPartition } from "../routing.js"
 import { type BrokerLayers, type ConfigValues, topicConfigText } from "../../../core/config/config-layers.js"
-import type { Session } from "../../command/session.js"
+import type { Admin } from "../admin.js"
 
 const topicKeys = ["retention.ms", "retention.bytes", "cleanup.policy", "remote.storage.enable"]
 const brokerKeys = ["ms", "minutes", "hours", "bytes"]
@@ -27,9 +27,14 @@ export interface StricterPartition extends TopicPartition, Cleanup {
 export const changesCleanup = ({ type }: ConfigResource, changes: readonly ConfigChange[]): boolean =>
   changes.some(({ name }) => (type === "topic" ? topicKeys : type === "broker" ? brokerKeys : []).includes(name))
 
+/** The records that are only in the object store are then deleted. */
+export const switchesTieringOff = (before: readonly ConfigEntry[], changes: readonly ConfigChange[]): boolean =>
+  before.some(({ name, value }) => name === "remote.storage.enable" && value === "true") &&
+  changes.some(({ name, value }) => name === "remote.storage.enable" && value?.trim().toLowerCase() !== "true")
+
 /** The changes are valid. Errors: those of the client. */
 export async function stricterPartitions(
-  admin: Session["admin"],
+  admin: Admin,
   resource: ConfigResource,
   changes: readonly ConfigChange[],
 ): Promise<StricterPartition[]> {
@@ -81,7 +86,7 @@ const layersIn = (configs: readonly ConfigEntry[]): BrokerLayers => ({
 })
 
 /** Undefined: the broker does not tell them. */
-async function layersOf(admin: Session["admin"], id: number): Promise<BrokerLayers | undefined> {
+async function layersOf(admin: Admin, id: number): Promise<BrokerLayers | undefined> {
   const resource = { type: "broker", name: String(id), keys: brokerKeys } as const
   const [described] = await admin.describeConfigs([resource], { includeSynonyms: true })
   return described!.error === undefined ? layersIn(described!.configs) : undefined

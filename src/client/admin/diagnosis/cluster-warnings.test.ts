@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { broker, cluster, partition } from "./fixtures/states.js"
-import { contradictions, fewCopiesOfOffsets, ineffective, noneToSpare, tooFewReplicas } from "./warnings.js"
+import { broker, cluster, partition } from "../../../programs/cli/cluster/fixtures/states.js"
+import { contradictions, fewCopiesOfOffsets, ineffective, noneToSpare, tooFewReplicas } from "./cluster-warnings.js"
 
 test("a topic with fewer replicas than its min.insync.replicas is reported with the remedy", () => {
   assert.deepEqual(tooFewReplicas(cluster()), [])
