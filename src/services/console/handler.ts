@@ -7,6 +7,7 @@ import type { Producer } from "../../client/producer/producer.js"
 import type { RegistryClient } from "../../client/schema/registry-client.js"
 import type { Env } from "../../core/env/env.js"
 import type { Histories } from "./load/histories.js"
+import type { KeptScans } from "./records/kept-scans.js"
 import type { Call } from "./shared/calls.js"
 import type { UserSql } from "./shared/sql.js"
 import type { CallerAudit } from "../../core/security/audit.js"
@@ -31,6 +32,7 @@ export interface UserClients {
 /** What all users of a console share. */
 export interface Shared {
   readonly histories: Histories
+  readonly scans: KeptScans
 }
 
 export interface Handler<Input, Output> {

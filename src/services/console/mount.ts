@@ -36,7 +36,7 @@ export class ConsoleMount implements Mount<MountedAnswer> {
 
   async answer(request: MountedRequest): Promise<MountedAnswer> {
     const { ConsoleServer } = await loadConsoleCode()
-    this.#server ??= new ConsoleServer(this.env, this.options, { histories: this.#recording.histories() })
+    this.#server ??= new ConsoleServer(this.env, this.options, this.#recording.histories())
     return this.#server.answer(request)
   }
 

@@ -13,6 +13,7 @@ import { isPassing } from "./calls/requests.js"
 import type { Handler, Shared } from "./handler.js"
 import { handlers } from "./handlers.js"
 import type { ConsoleOptions } from "./options.js"
+import { KeptScans } from "./records/kept-scans.js"
 import { workHeader } from "./shared/calls.js"
 import { checkSameOrigin, loginSchema, Users } from "./users.js"
 
@@ -23,13 +24,15 @@ const refusal = (status: number, detail: string, remedy?: string): Problem =>
 
 export class ConsoleServer {
   readonly #users: Users
+  readonly #shared: Shared
 
   constructor(
     private readonly env: Env,
     private readonly options: ConsoleOptions,
-    private readonly shared: Shared,
+    histories: Shared["histories"],
   ) {
     this.#users = new Users(env, options)
+    this.#shared = { histories, scans: new KeptScans(env) }
   }
 
   /** Errors: Problem, or any other error. */
@@ -64,7 +67,7 @@ export class ConsoleServer {
       if (handler.kind === "change" && this.options.isReadOnly) throw refusal(403, "the console is read-only")
       const input = check(handler.input, parseJson(await request.body()), "body")
       const beganMs = this.env.clock.monotonicMs()
-      const output = await handler.run(clients, input, this.shared)
+      const output = await handler.run(clients, input, this.#shared)
       return callAnswer(output, { [workHeader]: (this.env.clock.monotonicMs() - beganMs).toFixed(1) })
     } catch (error) {
       if (handler.kind === "change" && error instanceof Problem && error.status === 403)

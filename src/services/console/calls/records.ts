@@ -37,7 +37,7 @@ const query = {
 const start = v.variant("from", [
   v.strictObject({ from: v.picklist(["newest", "oldest"]) }),
   v.strictObject({ from: v.literal("offset"), offset }),
-  v.strictObject({ from: v.literal("time"), time: offset }),
+  v.strictObject({ from: v.literal("time"), time: offset, until: v.optional(offset) }),
 ])
 
 const cursor = v.pipe(
@@ -89,7 +89,7 @@ export const recordHandlers: Handlers<RecordCalls> = {
       limit: whole(1, pageRecordsMax),
       isComplete: v.optional(v.boolean()),
     }),
-    run: readPage,
+    run: (clients, input, { scans }) => readPage(clients, input, scans),
   },
   "records.tail": {
     kind: "read",

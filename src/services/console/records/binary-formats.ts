@@ -76,13 +76,21 @@ export const binaryDecoders: Readonly<Record<BinaryFormat, typeof internal>> = {
   streams: (bytes) => streamValueJson(bytes)!,
 }
 
+let lastTopic = { name: "", hasStreamValues: false }
+
+/** A search asks for each record. */
+function hasStreamValues(name: string): boolean {
+  if (name !== lastTopic.name) lastTopic = { name, hasStreamValues: isOfStreamApplication(name) }
+  return lastTopic.hasStreamValues
+}
+
 /** For a part that is not null. Undefined: it has none of these formats. */
 export function binaryFormatOf(record: ConsumerRecord, part: Part, chosen: RecordFormat): BinaryFormat | undefined {
   if (chosen === "integer" || chosen === "uuid") return chosen
   if (chosen !== "auto") return undefined
   if (internalTopics.has(record.topic)) return "internal"
   const bytes = record[part]!
-  if (isOfStreamApplication(record.topic) && streamValueJson(bytes) !== undefined) return "streams"
+  if (hasStreamValues(record.topic) && streamValueJson(bytes) !== undefined) return "streams"
   // A larger count looks like the id of a schema.
   const isCount = bytes.length === 8 && bytes.readUIntBE(0, 5) === 0 && schemaIn(record, part) === undefined
   return isCount ? "integer" : undefined

@@ -45,7 +45,7 @@ export function bytesOf({ key, value, headers }: ConsumerRecord): number {
   return bytes
 }
 
-const batchesOf = ({ records }: FetchedPartition): Buffer => (records as Buffer | null) ?? Buffer.alloc(0)
+export const batchesOf = ({ records }: FetchedPartition): Buffer => (records as Buffer | null) ?? Buffer.alloc(0)
 
 export const hasBytes = (fetched: FetchedPartition): boolean => batchesOf(fetched).length > 0
 

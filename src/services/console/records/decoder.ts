@@ -50,7 +50,7 @@ function compactStart(json: string, lengthMax: number): string {
   return compactJson(json.slice(0, at))
 }
 
-function plainContent(bytes: Buffer, format: RecordFormat, lengthMax: number, isExact: boolean): Content {
+export function plainContent(bytes: Buffer, format: RecordFormat, lengthMax: number, isExact: boolean): Content {
   const hex = (): Content => ({ form: "hex", text: bytes.toString("hex", 0, Math.min(bytes.length, lengthMax)) })
   const isAuto = format === "auto" || format === "schema"
   if (format === "hex" || format === "integer" || format === "uuid") return hex()
@@ -69,6 +69,12 @@ const cut = (content: Content, lengthMax: number): Content =>
   content.text.length <= lengthMax
     ? content
     : { ...content, text: content.text.slice(0, lengthMax).replace(/[\ud800-\udbff]$/, ""), isCut: true }
+
+export const shownHeaders = (headers: ConsumerRecord["headers"], lengthMax: number): ShownRecord["headers"] =>
+  headers.map(({ key, value }) => ({
+    name: key.slice(0, lengthMax),
+    value: value && cut(plainContent(value, "auto", lengthMax, true), lengthMax),
+  }))
 
 export class Decoder {
   readonly #schemas: Readonly<Record<Part, SchemaDecoder>>
@@ -105,10 +111,7 @@ export class Decoder {
       bytes: bytesOf(record),
       key: await this.#content(record, "key", lengthMax, purpose),
       value: await this.#content(record, "value", lengthMax, purpose),
-      headers: record.headers.slice(0, headersMax).map(({ key, value }) => ({
-        name: key.slice(0, headerLengthMax),
-        value: value && cut(plainContent(value, "auto", headerLengthMax, true), headerLengthMax),
-      })),
+      headers: shownHeaders(record.headers.slice(0, headersMax), headerLengthMax),
     }
   }
 

@@ -13,10 +13,11 @@ import type {
 } from "../shared/records.js"
 import { whyNotComplete } from "./bounds.js"
 import { Decoder } from "./decoder.js"
-import { filterOf } from "./filter/filter.js"
+import { filterOf, inTimeRange } from "./filter/filter.js"
+import type { KeptScans } from "./kept-scans.js"
 import { Problems } from "./problems.js"
 import { offsetsOf, partitionsOf, rangesOf } from "./ranges.js"
-import { Scan } from "./scan.js"
+import { Scan, type ScanResult } from "./scan.js"
 
 const tailRecordsMax = 100
 
@@ -24,33 +25,26 @@ const tailRecordsMax = 100
 class Reading {
   readonly problems = new Problems()
   readonly #decoder: Decoder
-  readonly #filter: ReturnType<typeof filterOf>
+  readonly filter: ReturnType<typeof filterOf>
 
   constructor(
     private readonly clients: UserClients,
-    private readonly query: RecordQuery,
+    query: RecordQuery,
   ) {
     this.#decoder = new Decoder(clients, query)
-    this.#filter = filterOf(query, this.#decoder)
+    this.filter = filterOf(query, this.#decoder)
   }
 
-  async scan(cursor: readonly Remaining[], isBackward: boolean, limit: number): Promise<Scan> {
-    const { clients, query, problems } = this
-    const scan = new Scan(clients.lookup, cursor, { query, isBackward, limit, filter: this.#filter, problems })
-    await scan.run()
-    return scan
-  }
-
-  async findings(scan: Scan, isComplete = false): Promise<Findings> {
+  async findings(result: ScanResult, isComplete = false): Promise<Findings> {
     const records: ShownRecord[] = []
-    for (const record of scan.records) {
+    for (const record of result.records) {
       const reason = isComplete ? whyNotComplete(record) : undefined
       const start = Number(record.offset)
       if (reason !== undefined) this.problems.unreadable(record.partition, { start, end: start + 1, reason })
       else records.push(await this.#decoder.shown(record, isComplete ? "export" : "list"))
       await this.clients.env.longWork.step()
     }
-    return { ...scan.counters, records, problems: this.problems.sentences }
+    return { ...result.counters, records, problems: this.problems.sentences }
   }
 }
 
@@ -66,13 +60,32 @@ async function open({ lookup }: UserClients, input: ReadInput, problems: Problem
   })
 }
 
+/** The partitions in which an open transaction hides records from a reader of committed ones. */
+async function heldPartitions({ lookup }: UserClients, query: RecordQuery): Promise<number[]> {
+  if (!query.isCommitted) return []
+  const partitions = await partitionsOf(lookup, query)
+  const wanted = partitions.map((partition) => ({ topic: query.topic, partition }))
+  // In this order, a record that arrives between the requests does not look hidden.
+  const ends = await lookup.offsetsAt(wanted, latestTimestamp)
+  const stable = await lookup.offsetsAt(wanted, latestTimestamp, "read_committed")
+  return partitions.filter((_, index) => (stable[index] ?? Number.POSITIVE_INFINITY) < (ends[index] ?? 0))
+}
+
 /** Records that are stored after the first call are not read. Errors: Problem, ClientError. */
-export async function readPage(clients: UserClients, input: ReadInput): Promise<RecordPage> {
-  const reading = new Reading(clients, input)
-  const cursor = input.cursor ?? (await open(clients, input, reading.problems))
-  const scan = await reading.scan(cursor, input.start.from === "newest", input.limit)
-  const findings = await reading.findings(scan, input.isComplete)
-  return { ...findings, cursor: scan.cursor, opened: input.cursor === null ? cursor : null }
+export async function readPage(clients: UserClients, input: ReadInput, kept: KeptScans): Promise<RecordPage> {
+  const { cursor: given, limit, ...query } = input
+  const { start, isComplete = false } = query
+  const reading = new Reading(clients, query)
+  const { problems } = reading
+  const filter = start.from === "time" ? inTimeRange(start, reading.filter) : reading.filter
+  const held = given === null ? await heldPartitions(clients, query) : []
+  const cursor = given ?? (await open(clients, input, problems))
+  const options = { query, isBackward: start.from === "newest", isLong: filter !== undefined || isComplete }
+  const scan = kept.take(clients, JSON.stringify([query, cursor])) ?? new Scan(clients.lookup, cursor, options)
+  const findings = await reading.findings(await scan.run({ limit, filter, problems }), isComplete)
+  const next = scan.cursor
+  if (options.isLong && next.length > 0) kept.keep(clients, JSON.stringify([query, next]), scan)
+  return { ...findings, cursor: next, opened: given === null ? cursor : null, heldPartitions: held }
 }
 
 /** It reads backward from the end, so its work does not depend on the number of new records. Errors: as `readPage`. */
@@ -81,7 +94,7 @@ export async function readTail(
   input: RecordQuery & { readonly cursor: TailCursor | null },
 ): Promise<TailPage> {
   const reading = new Reading(clients, input)
-  const { problems } = reading
+  const { problems, filter } = reading
   const beganMs = clients.env.clock.monotonicMs()
   const partitions = await partitionsOf(clients.lookup, input)
   const ends = await offsetsOf(clients.lookup, input, partitions, latestTimestamp)
@@ -99,11 +112,12 @@ export async function readTail(
     else if (start !== null && start < end) added.push([partition, start, end, null, 0])
     else cursor[partition] = end
   }
-  const scan = await reading.scan(added, true, tailRecordsMax)
-  scan.flush()
+  const scan = new Scan(clients.lookup, added, { query: input, isBackward: true, isLong: filter !== undefined })
+  const result = await scan.run({ limit: tailRecordsMax, filter, problems })
+  scan.flush(result)
   for (const [partition, , end] of added)
     if (input.cursor === null || !problems.unavailablePartitions.has(partition)) cursor[partition] = end
   const skipped = input.cursor === null ? 0 : scan.cursor.reduce((sum, [, start, end]) => sum + end - start, 0)
-  const findings = await reading.findings(scan)
+  const findings = await reading.findings(result)
   return { ...findings, cursor, skipped, workMs: clients.env.clock.monotonicMs() - beganMs }
 }

@@ -1,13 +1,15 @@
 /**
- * Keeps what a scan knows about one partition: the offsets that remain, and the matches that were found ahead.
+ * Keeps what a scan knows about one partition: the offsets that remain, the batches that were fetched ahead, and the
+ * matches that were found ahead.
  *
  * Invariant: the range and the counters never pass a match that is not returned yet. So a later call can continue
  * from `remaining`, and counts no record twice.
  */
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import type { Remaining } from "../shared/records.js"
-import { bytesOf, type Chunk, type Range } from "./chunk.js"
+import { batchesOf, bytesOf, type Chunk, type Range } from "./chunk.js"
 import type { RecordFilter } from "./filter/filter.js"
+import type { Piece } from "./pieces.js"
 import type { Env } from "../../../core/env/env.js"
 
 export class Counters {
@@ -26,13 +28,25 @@ export class Counters {
 
 /** A match, and the records between it and the next match. */
 interface Match {
-  readonly record: ConsumerRecord
+  record: ConsumerRecord
   readonly counters: Counters
 }
 
 /** Decoded at once. */
 export const chunkRecordsMax = 20_000
 const spanGrowthMax = 8
+/** The memory of a match, without its content. */
+const matchBytes = 400
+
+const copyOf = (bytes: Buffer | null): Buffer | null => bytes && Buffer.from(bytes)
+
+/** A record is a view of its whole batch, and the copy is not. */
+const detached = (record: ConsumerRecord): ConsumerRecord => ({
+  ...record,
+  key: copyOf(record.key),
+  value: copyOf(record.value),
+  headers: record.headers.map(({ key, value }) => ({ key, value: copyOf(value) })),
+})
 
 export class PartitionScan implements Range {
   readonly partition: number
@@ -42,7 +56,10 @@ export class PartitionScan implements Range {
   time: number | null
   span: number
   failedFetches = 0
-  /** The next one is the last. */
+  /** About the memory of the matches. */
+  matchesBytes = 0
+  /** The next one is the last, also of the matches. */
+  #pieces: Piece[] = []
   #matches: Match[] = []
   /** Where the range begins, or for a backward scan ends, when all matches are returned. */
   #afterMatches = 0
@@ -51,7 +68,6 @@ export class PartitionScan implements Range {
   constructor(
     remaining: Remaining,
     private readonly isBackward: boolean,
-    private readonly counters: Counters,
   ) {
     ;[this.partition, this.start, this.end, this.time, this.span] = remaining
   }
@@ -66,6 +82,29 @@ export class PartitionScan implements Range {
 
   get hasMatch(): boolean {
     return this.#matches.length > 0
+  }
+
+  /** The fetched batches with the next offsets, limited to the offsets that remain. */
+  get piece(): Piece | undefined {
+    const next = this.#pieces.at(-1)
+    return next && { ...next, start: Math.max(this.start, next.start), end: Math.min(this.end, next.end) }
+  }
+
+  /** `pieces` are in the order of their offsets. */
+  addPieces(pieces: Piece[]): void {
+    this.#pieces = this.isBackward ? pieces : pieces.reverse()
+  }
+
+  /** Keeps the next pieces, up to this size. Returns their size. */
+  keepPieces(bytesMax: number): number {
+    let bytes = 0
+    const dropped = this.#pieces.findLastIndex(({ fetched }) => {
+      const isOver = bytes + batchesOf(fetched).length > bytesMax
+      if (!isOver) bytes += batchesOf(fetched).length
+      return isOver
+    })
+    this.#pieces.splice(0, dropped + 1)
+    return bytes
   }
 
   /** The offsets for the next fetch. */
@@ -86,30 +125,27 @@ export class PartitionScan implements Range {
     return undefined
   }
 
-  /** `room`: how many such chunks fit into a response. The span grows quickly where compaction has left few records. */
-  adaptSpan({ start, end, records }: Chunk, room: number): void {
-    const growth = Math.min(spanGrowthMax, room / 2, chunkRecordsMax / records.length)
-    this.span = Math.min(this.end, Math.ceil((end - start) * Math.max(1, growth)))
+  /** `room`: how many such ranges fit into a response. The span grows quickly where compaction has left few records. */
+  adaptSpan({ start, end }: Range, room: number): void {
+    this.span = Math.min(this.end, Math.ceil((end - start) * Math.max(1, Math.min(spanGrowthMax, room / 2))))
   }
 
-  /** Looks for up to `matchesMax` matches, with a filter only until `endMs`. Returns their size. */
+  /** Looks for matches until they need `bytesMax` of memory, and with a filter only until `endMs`. */
   async search(
     chunk: Chunk,
     filter: RecordFilter | undefined,
-    matchesMax: number,
+    { bytesMax, endMs }: { readonly bytesMax: number; readonly endMs: number },
     { clock, longWork }: Env,
-    endMs: number,
-  ): Promise<number> {
+    passed: Counters,
+  ): Promise<void> {
     const matches: Match[] = []
-    let { counters } = this
-    let matchedBytes = 0
+    let counters = passed
     let last: ConsumerRecord | undefined
+    let isLate = false
+    this.matchesBytes = 0
     this.#afterMatches = this.isBackward ? chunk.start : chunk.end
     for (const record of this.isBackward ? chunk.records.toReversed() : chunk.records) {
-      if (
-        matches.length >= matchesMax ||
-        (filter !== undefined && last !== undefined && clock.monotonicMs() >= endMs)
-      ) {
+      if (isLate || this.matchesBytes >= bytesMax) {
         this.#afterMatches = this.#before(record)
         break
       }
@@ -120,7 +156,7 @@ export class PartitionScan implements Range {
       if (result === true) {
         counters = new Counters()
         matches.push({ record, counters })
-        matchedBytes += bytes
+        this.matchesBytes += bytes + matchBytes
       } else if (result !== false) {
         counters.failedRecords++
         counters.firstFailure ??= `partition ${this.partition}, offset ${record.offset}: ${result.reason}`
@@ -128,17 +164,21 @@ export class PartitionScan implements Range {
       counters.scannedRecords++
       counters.scannedBytes += bytes
       const pause = longWork.step()
-      if (pause !== undefined) await pause
+      if (pause === undefined) continue
+      await pause
+      isLate = filter !== undefined && clock.monotonicMs() >= endMs
     }
+    if (matches.length < chunk.records.length) for (const match of matches) match.record = detached(match.record)
     this.#matches = matches.reverse()
     this.#lastTime = last?.timestamp ?? this.time
+    const { start, end } = this.#pieces.at(-1)!
+    if (this.isBackward ? this.#afterMatches <= start : this.#afterMatches >= end) this.#pieces.pop()
     this.#advance()
-    return matchedBytes
   }
 
-  take(): ConsumerRecord {
+  take(passed: Counters): ConsumerRecord {
     const { record, counters } = this.#matches.pop()!
-    this.counters.add(counters)
+    passed.add(counters)
     this.#advance()
     return record
   }
@@ -148,6 +188,7 @@ export class PartitionScan implements Range {
   }
 
   #advance(): void {
+    if (!this.hasMatch) this.matchesBytes = 0
     const next = this.#matches.at(-1)?.record
     this[this.isBackward ? "end" : "start"] = next === undefined ? this.#afterMatches : this.#before(next)
     this.time = next?.timestamp ?? this.#lastTime

@@ -3,6 +3,9 @@
  *
  * The records of one partition stay in the order of their offsets. A record is returned only when no other partition
  * can have an earlier one (backward: a later one), provided that times increase within each partition.
+ *
+ * Batches are fetched for many partitions at once, and decoded piece by piece when a partition has no match left. So a
+ * scan that is run again decodes each record once, and a new one from its cursor repeats one piece of each partition.
  */
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import { BrokerError } from "../../../client/errors.js"
@@ -12,55 +15,66 @@ import type { RecordQuery, Remaining } from "../shared/records.js"
 import { bytesOf, chunkOf, extentOf, hasBytes } from "./chunk.js"
 import type { RecordFilter } from "./filter/filter.js"
 import { chunkRecordsMax, Counters, PartitionScan } from "./partition-scan.js"
+import { piecesOf } from "./pieces.js"
 import type { Problems } from "./problems.js"
 import { attemptsMax, isolationOf, pauseAfterFailure, rangesOf } from "./ranges.js"
 
 export interface ScanOptions {
   readonly query: RecordQuery
   readonly isBackward: boolean
+  /** It reads many records, so it reads further ahead than one run needs. */
+  readonly isLong: boolean
+}
+
+/** What belongs to one call. */
+export interface Run {
   readonly limit: number
   readonly filter: RecordFilter | undefined
   readonly problems: Problems
 }
 
-/** After this time no further fetch begins. The work for one response has the same limit, however late it arrives. */
+export class ScanResult {
+  readonly counters = new Counters()
+  readonly records: ConsumerRecord[] = []
+  /** Of `records`. */
+  resultBytes = 0
+  /** Of the responses and the matches. */
+  usedBytes = 0
+
+  constructor(readonly run: Run) {}
+
+  get isFull(): boolean {
+    return this.records.length >= this.run.limit || this.resultBytes >= resultBytesMax
+  }
+}
+
+/** After this time no further step begins. The tests of one piece have the same limit, however late they begin. */
 const scanMsMax = 300
 /** For one response of one broker. */
 const fetchBytesMax = 4 << 20
 const partitionBytesMin = 2 << 10
-/** Without a filter, few records of each partition are needed. */
+/** For a list, few records of each partition are needed. */
 const plainPartitionBytesMax = 256 << 10
+/** The offsets of the first backward read of a long scan. */
+const longSpanMin = 1000
 /** A call ends when it has received or keeps this much. */
 const callBytesMax = 64 << 20
 /** The same for the records that it returns. */
 const resultBytesMax = 16 << 20
-
-/** What the partitions of one fetch share. */
-interface Round {
-  /** No partition has got any bytes. */
-  readonly isEmpty: boolean
-  readonly matchesMax: number
-  readonly partitionBytesMax: number
-  readonly endMs: number
-}
+/** What all partitions together have ahead: matches, and between two runs also batches. */
+const aheadBytesMax = { matches: 32 << 20, batches: 16 << 20 }
 
 export class Scan {
-  readonly counters = new Counters()
-  readonly records: ConsumerRecord[] = []
   /** The partition with the next record is the last. */
   #scans: PartitionScan[]
   #partitionBytesMin = partitionBytesMin
-  #usedBytes = 0
-  #resultBytes = 0
 
   constructor(
     private readonly lookup: Lookup,
     cursor: readonly Remaining[],
     private readonly options: ScanOptions,
   ) {
-    this.#scans = cursor.map((each) => new PartitionScan(each, options.isBackward, this.counters))
-    const firstSpan = Math.ceil(options.limit / cursor.length)
-    for (const scan of this.#scans) scan.span ||= firstSpan
+    this.#scans = cursor.map((each) => new PartitionScan(each, options.isBackward))
     this.#sort()
   }
 
@@ -68,29 +82,37 @@ export class Scan {
     return this.#scans.map((scan) => scan.remaining)
   }
 
-  /** Each call makes progress. Errors: ClientError. */
-  async run(): Promise<void> {
-    const { env } = this.lookup
-    const endMs = env.clock.monotonicMs() + scanMsMax
-    while (this.#scans.length > 0 && !this.#isFull) {
-      await this.#load()
+  /** Each run makes progress. Errors: ClientError; do not run it again then. */
+  async run(run: Run): Promise<ScanResult> {
+    const { clock, longWork } = this.lookup.env
+    const result = new ScanResult(run)
+    const endMs = clock.monotonicMs() + scanMsMax
+    const firstSpan = this.options.isLong ? longSpanMin : Math.ceil(run.limit / this.#scans.length)
+    for (const scan of this.#scans) scan.span ||= firstSpan
+    for (this.#merge(result); this.#scans.length > 0 && !result.isFull; ) {
+      if (this.#scans.at(-1)!.piece === undefined) await this.#fetch(result)
+      await this.#search(result)
       this.#sort()
-      this.#merge()
-      await env.longWork.step()
-      if (env.clock.monotonicMs() >= endMs || this.#usedBytes >= callBytesMax) return
+      this.#merge(result)
+      await longWork.step()
+      if (clock.monotonicMs() >= endMs || result.usedBytes >= callBytesMax) break
     }
+    return result
   }
 
-  /** Also returns the matches that wait for other partitions. For a scan that is not continued. */
-  flush(): void {
+  /** Also adds the matches that wait for other partitions. For a scan that is not continued. */
+  flush(result: ScanResult): void {
     const waiting = this.#scans.filter((scan) => !scan.hasMatch)
     this.#scans = this.#scans.filter((scan) => scan.hasMatch)
-    for (this.#merge(); this.#scans.length > 0 && !this.#isFull; this.#merge()) waiting.push(this.#scans.pop()!)
+    for (this.#merge(result); this.#scans.length > 0 && !result.isFull; this.#merge(result))
+      waiting.push(this.#scans.pop()!)
     this.#scans = this.#scans.concat(waiting)
   }
 
-  get #isFull(): boolean {
-    return this.records.length >= this.options.limit || this.#resultBytes >= resultBytesMax
+  /** Drops the batches that are too far ahead. Returns about the memory that it still needs. */
+  shrink(): number {
+    const share = aheadBytesMax.batches / this.#scans.length
+    return this.#scans.reduce((sum, scan) => sum + scan.matchesBytes + scan.keepPieces(share), 0)
   }
 
   /** Positive: `a` is read before `b`. With equal times, a match does not wait for a fetch. */
@@ -104,13 +126,13 @@ export class Scan {
     this.#scans = this.#scans.filter((scan) => !scan.isDone).sort(this.#compare)
   }
 
-  #merge(): void {
+  #merge(result: ScanResult): void {
     const scans = this.#scans
-    while (scans.at(-1)?.hasMatch && !this.#isFull) {
+    while (scans.at(-1)?.hasMatch && !result.isFull) {
       const scan = scans.pop()!
-      const record = scan.take()
-      this.records.push(record)
-      this.#resultBytes += bytesOf(record)
+      const record = scan.take(result.counters)
+      result.records.push(record)
+      result.resultBytes += bytesOf(record)
       if (scan.isDone) continue
       let [low, high] = [0, scans.length]
       while (low < high) {
@@ -123,20 +145,19 @@ export class Scan {
   }
 
   /** Fetches the partitions that were not read yet, or else those with the next records. */
-  async #load(): Promise<void> {
-    const { query, limit, filter } = this.options
-    const missing = limit - this.records.length
+  async #fetch(result: ScanResult): Promise<void> {
+    const { query, isBackward, isLong } = this.options
     const unread = this.#scans.filter((scan) => scan.time === null)
-    const next = filter === undefined ? this.#scans.slice(-missing) : this.#scans
-    const scans = (unread.length > 0 ? unread : next.filter((scan) => !scan.hasMatch)).reverse()
-    const share = Math.min(Math.floor(fetchBytesMax / scans.length), filter ? fetchBytesMax : plainPartitionBytesMax)
-    const partitionBytesMax = Math.max(this.#partitionBytesMin, share)
+    const next = isLong ? this.#scans : this.#scans.slice(result.records.length - result.run.limit)
+    const scans = (unread.length > 0 ? unread : next).filter((scan) => !scan.hasMatch && !scan.piece).reverse()
+    const share = Math.floor(fetchBytesMax / (isLong ? this.#scans : scans).length)
+    const partitionBytesMax = Math.max(
+      this.#partitionBytesMin,
+      isLong ? share : Math.min(share, plainPartitionBytesMax),
+    )
     const wanted = scans.map(({ partition, wanted: { start } }) => ({ partition, offset: start }))
     const limits = { maxBytes: fetchBytesMax, partitionBytesMax, isolation: isolationOf(query) }
     const all = await this.lookup.fetchMany(query.topic, wanted, limits)
-    const { env } = this.lookup
-    const endMs = env.clock.monotonicMs() + scanMsMax
-    const matchesMax = Math.min(missing, Math.ceil(chunkRecordsMax / scans.length))
     const failed: PartitionScan[] = []
     const isEmpty = ![...all.values()].some(hasBytes)
     let [usefulBytes, withoutBatch] = [0, 0]
@@ -147,49 +168,56 @@ export class Scan {
         continue
       }
       scan.failedFetches = 0
-      const bytes = await this.#read(scan, fetched, { isEmpty, matchesMax, partitionBytesMax, endMs })
-      if (bytes === undefined) withoutBatch++
-      usefulBytes += bytes ?? 0
-      if (
-        usefulBytes > 0 &&
-        ((filter !== undefined && env.clock.monotonicMs() >= endMs) || this.#usedBytes >= callBytesMax)
-      )
-        break
+      // An empty response is not caused by the size of batches: the offsets have none.
+      const extent = extentOf(fetched, scan.wanted) ?? (isEmpty ? { ...scan.wanted, bytes: 0 } : undefined)
+      if (extent === undefined) withoutBatch++
+      usefulBytes += extent?.bytes ?? 0
+      const range = extent && scan.usable(extent)
+      if (range === undefined) continue
+      scan.addPieces(piecesOf(fetched, range))
+      if (isBackward) scan.adaptSpan(range, partitionBytesMax / extent!.bytes)
+      await this.lookup.env.longWork.step()
     }
+    result.usedBytes += usefulBytes
     if (withoutBatch > 0 && usefulBytes < fetchBytesMax / 2)
       this.#partitionBytesMin = Math.min(fetchBytesMax, partitionBytesMax * 4)
-    if (failed.length > 0) await this.#recover(failed)
+    if (failed.length > 0) await this.#recover(failed, result.run.problems)
   }
 
-  /** Returns the size of the batches that were needed. Undefined: no batch has fitted into the response. */
-  async #read(scan: PartitionScan, fetched: FetchedPartition, round: Round): Promise<number | undefined> {
-    const { query, isBackward, filter, problems } = this.options
+  /** Searches one piece of each partition that has no match, those with the next records first. */
+  async #search(result: ScanResult): Promise<void> {
+    const { query, isBackward, isLong } = this.options
+    const { limit, filter, problems } = result.run
     const { env } = this.lookup
-    const { wanted } = scan
-    // An empty response is not caused by the size of batches: the offsets have none.
-    const extent = extentOf(fetched, wanted) ?? (round.isEmpty ? { ...wanted, bytes: 0 } : undefined)
-    if (extent === undefined) return undefined
-    const range = scan.usable(extent)
-    this.#usedBytes += extent.bytes
-    if (range === undefined) return extent.bytes
-    const recordsMax = filter === undefined ? round.matchesMax : chunkRecordsMax
-    const chunk = await chunkOf(fetched, range, { ...query, isBackward, recordsMax, longWork: env.longWork })
-    for (const each of chunk.unreadable) problems.unreadable(scan.partition, each)
-    if (isBackward) scan.adaptSpan(chunk, round.partitionBytesMax / extent.bytes)
-    const matchedBytes = await scan.search(chunk, filter, round.matchesMax, env, round.endMs)
-    this.#usedBytes += Math.max(0, matchedBytes - extent.bytes)
-    return extent.bytes
+    const endMs = env.clock.monotonicMs() + scanMsMax
+    const scans = this.#scans.filter((scan) => !scan.hasMatch && scan.piece).reverse()
+    const listedMax = Math.min(limit - result.records.length, Math.ceil(chunkRecordsMax / scans.length))
+    const rules = { ...query, isBackward, recordsMax: isLong ? chunkRecordsMax : listedMax, longWork: env.longWork }
+    const bytesMax = aheadBytesMax.matches / this.#scans.length
+    for (const scan of scans) {
+      const { fetched, ...range } = scan.piece!
+      const chunk = await chunkOf(fetched, range, rules)
+      for (const each of chunk.unreadable) problems.unreadable(scan.partition, each)
+      await scan.search(chunk, filter, { bytesMax, endMs: env.clock.monotonicMs() + scanMsMax }, env, result.counters)
+      result.usedBytes += scan.matchesBytes
+      if ((isLong && env.clock.monotonicMs() >= endMs) || result.usedBytes >= callBytesMax) return
+    }
   }
 
   /** The leader may have moved, or the wanted offsets may have been deleted. */
-  async #recover(failed: readonly PartitionScan[]): Promise<void> {
-    const { query, problems } = this.options
+  async #recover(failed: readonly PartitionScan[], problems: Problems): Promise<void> {
     await pauseAfterFailure(this.lookup)
     const partitions = failed.map((scan) => scan.partition)
-    const ranges = await rangesOf(this.lookup, query, partitions)
+    const ranges = await rangesOf(this.lookup, this.options.query, partitions)
     for (const [index, scan] of failed.entries()) {
       const range = ranges[index]
       if (range !== undefined && ++scan.failedFetches < attemptsMax) {
+        const gone = [
+          { start: scan.start, end: Math.min(scan.end, range.start) },
+          { start: Math.max(scan.start, range.end), end: scan.end },
+        ]
+        for (const each of gone)
+          if (each.start < each.end) problems.unreadable(scan.partition, { ...each, reason: "deleted in the meantime" })
         scan.start = Math.max(scan.start, range.start)
         scan.end = Math.min(scan.end, range.end)
         continue

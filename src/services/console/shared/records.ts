@@ -9,6 +9,8 @@ export type BinaryFormat = "integer" | "uuid" | "internal" | "streams"
 export const pageRecordsMax = 1000
 export const filterLengthMax = 2000
 export const columnsMax = 20
+/** The last sentence of a list of problems that has reached its limit. */
+export const furtherProblems = "Further offsets are skipped."
 
 export interface Decoding {
   readonly keyFormat: RecordFormat
@@ -31,7 +33,8 @@ export interface RecordQuery extends Decoding {
 export type Start =
   | { readonly from: "newest" | "oldest" }
   | { readonly from: "offset"; readonly offset: number }
-  | { readonly from: "time"; readonly time: number }
+  /** Only records with a timestamp from `time` up to, but not including, `until`. */
+  | { readonly from: "time"; readonly time: number; readonly until?: number | undefined }
 
 /**
  * The offsets of a partition that are still to be read, without `end`. `time` is about that of the next record, if it
@@ -93,6 +96,8 @@ export interface RecordPage extends Findings {
   readonly cursor: readonly Remaining[]
   /** For the first call: the cursor with which it began. */
   readonly opened: readonly Remaining[] | null
+  /** For the first call: the partitions that are read only up to an open transaction. */
+  readonly heldPartitions: readonly number[]
 }
 
 /** The next offset of each partition, by its index. Null: not known; it continues at its end. */

@@ -80,3 +80,41 @@ test("decimals and times are compared by their exact values", () => {
   ]
   for (const where of holding) assert.equal(result(where, value), true, where)
 })
+
+test("a time is never compared by its characters with one that is written in another way", () => {
+  const value = '{"at":"2027-01-03T12:30:00+01:00","local":"2027-01-03T12:30"}'
+  for (const test of ['> "2027-01-03 23:00"', '== "2027-01-03 12:30"', '!= "2027-01-03 12:30"', "in [value.local]"])
+    assert.match(`${result(`value.at ${test}`, value)}`, /only one of the two times has a zone/)
+  for (const text of ["2027-01-03 9:00", "23:00", "03.01.2027"])
+    assert.match(`${result(`value.at > "${text}"`, value)}`, /a time is compared with a text/)
+  assert.equal(result('value.at < "2027-01-03 23:00+01:00" && value.local < "2027-01-03 23:00"', value), true)
+  for (const where of ['timestamp > timestamp("2027-01-06 12:00")', 'timestamp != "2027-01-06 12:00"'])
+    assert.throws(() => result(where), /needs its zone/)
+})
+
+test("a text is found in each form in which the pages show a record", () => {
+  const has = (contains: string, value: string | Buffer) => {
+    const headers = [{ key: "trace", value: Buffer.of(0, 255) }]
+    const record = { topic: "t", partition: 0, offset: 0n, timestamp: 0, key: null, headers, value: Buffer.from(value) }
+    return filterOf({ ...query, contains }, withoutSchemas)!(record)
+  }
+  const python = String.raw`{"customer": "Bj\u00f6rn", "url": "http:\/\/a"}`
+  const found: [string, string | Buffer][] = [
+    ["Björn", python],
+    [String.raw`Bj\u00f6rn`, python],
+    ["http://a", python],
+    ['"status":"failed"', '{"status": "failed"}'],
+    ['"status": "failed"', '{"status":"failed"}'],
+    ["de ad", Buffer.of(1, 0xde, 0xad)],
+    ["a␊b", "a\nb"],
+    ["trace=0x00ff", ""],
+  ]
+  for (const [text, value] of found) assert.equal(has(text, value), true, text)
+  const missing = [
+    ["Björn", String.raw`Bj\u00f6rn`],
+    ["a,b", '{"x": "a, b"}'],
+    ["61", "a"],
+  ] as const
+  for (const [text, value] of missing) assert.equal(has(text, value), false, text)
+  assert.equal(result('valueAsText.contains("Björn")', python), true)
+})

@@ -6,7 +6,7 @@
  */
 import { Decimal } from "../../../../core/schema/typed/decimal.js"
 import { Failure } from "../schemas.js"
-import { isNumeric, millisecondsOf, nearest, numberOf, numeric, order } from "./numbers.js"
+import { isNumeric, millisecondsOf, mixedZones, nearest, numberOf, numeric, order } from "./numbers.js"
 import { textSearch } from "./text-search.js"
 
 /** Undefined: it is not defined for such arguments. */
@@ -26,9 +26,10 @@ const textual = (value: unknown): string | undefined =>
   typeof value === "string" ? value : isNumeric(value) || typeof value === "boolean" ? String(value) : undefined
 
 /** Lists and objects cannot be compared with each other. */
-function equals(a: unknown, b: unknown): boolean | undefined {
+function equals(a: unknown, b: unknown): boolean | Failure | undefined {
   if (isContainer(a) && isContainer(b)) return undefined
-  return a === b || order(a, b) === 0
+  const sign = a === b ? 0 : order(a, b)
+  return sign === mixedZones ? sign : sign === 0
 }
 
 const then = <T, R>(value: T | undefined, convert: (value: T) => R): R | undefined =>
@@ -37,7 +38,7 @@ const then = <T, R>(value: T | undefined, convert: (value: T) => R): R | undefin
 const ordered =
   (holds: (order: number) => boolean): Operation =>
   (a, b) =>
-    then(order(a, b), holds)
+    then(order(a, b), (sign) => (sign instanceof Failure ? sign : holds(sign)))
 
 const onTexts =
   (result: (a: string, b: string) => unknown): Operation =>
@@ -56,8 +57,11 @@ const arithmetic =
     return numberOf(String(exact(Decimal.from(x), Decimal.from(y))))
   }
 
-function isIn(item: unknown, all: unknown): boolean | undefined {
-  if (Array.isArray(all)) return all.some((each) => equals(each, item))
+function isIn(item: unknown, all: unknown): boolean | Failure | undefined {
+  if (Array.isArray(all)) {
+    const results = all.map((each) => equals(each, item))
+    return results.includes(true) || (results.find((each) => each instanceof Failure) ?? false)
+  }
   return isMap(all) ? then(textual(item), (name) => Object.hasOwn(all, name)) : undefined
 }
 
@@ -66,7 +70,7 @@ const containsText = onTexts((a, b) => textSearch(b)(a))
 export const binaryOperations = new Map<string, Operation>(
   Object.entries<Operation>({
     "==": equals,
-    "!=": (a, b) => then(equals(a, b), (isEqual) => !isEqual),
+    "!=": (a, b) => then(equals(a, b), (isEqual) => (isEqual instanceof Failure ? isEqual : !isEqual)),
     "<": ordered((sign) => sign < 0),
     "<=": ordered((sign) => sign <= 0),
     ">": ordered((sign) => sign > 0),
@@ -95,7 +99,9 @@ export const binaryOperations = new Map<string, Operation>(
   }),
 )
 
-const noTimestamp = new Failure('timestamp needs a text such as "2026-01-31T10:00:00Z"')
+export const noTimestamp = new Failure(
+  'a timestamp needs its zone, as in "2026-01-31 10:00+01:00" or "2026-01-31T10:00Z"',
+)
 
 function truncated(value: unknown): unknown {
   const number = numeric(value)

@@ -2,6 +2,7 @@
 import { Decimal } from "../../../../core/schema/typed/decimal.js"
 import { type ExactNumber, exactNumber } from "../../../../core/schema/typed/json.js"
 import { TimeOfDay, Timestamp } from "../../../../core/schema/typed/times.js"
+import { Failure } from "../schemas.js"
 
 /** Longer numbers are not exact. */
 const numberLengthMax = 100
@@ -36,16 +37,24 @@ export function numeric(value: unknown): ExactNumber | undefined {
 
 const signOf = <T>(a: T, b: T): number => (a < b ? -1 : a > b ? 1 : 0)
 
-/** One time has many texts, which differ in their zone and their digits. */
-function textOrder(a: string, b: string): number {
-  const y = timeOf(b)
-  const x = y && timeOf(a)
-  if (x instanceof Timestamp && y instanceof Timestamp && x.isLocal === y.isLocal) return x.compare(y)
-  return x instanceof TimeOfDay && y instanceof TimeOfDay ? x.compare(y) : signOf(a, b)
+export const mixedZones = new Failure('only one of the two times has a zone, such as "+01:00" or "Z"')
+const noTime = new Failure('a time is compared with a text that is not written like "2026-01-31 10:00+01:00"')
+
+/** The start of a date is in order with the texts of times. */
+const dateStart = /^\d{4}(?:-\d\d){0,2}$|^$/
+
+/** One time has many texts, which differ in their zone and their digits. So its characters give no order. */
+function textOrder(a: string, b: string): number | Failure {
+  const [x, y] = [timeOf(a), timeOf(b)]
+  if (x instanceof Timestamp && y instanceof Timestamp) return x.isLocal === y.isLocal ? x.compare(y) : mixedZones
+  if (x instanceof TimeOfDay && y instanceof TimeOfDay) return x.compare(y)
+  return (x instanceof Timestamp && !dateStart.test(b)) || (y instanceof Timestamp && !dateStart.test(a))
+    ? noTime
+    : signOf(a, b)
 }
 
 /** Undefined: they have no order. */
-export function order(a: unknown, b: unknown): number | undefined {
+export function order(a: unknown, b: unknown): number | Failure | undefined {
   if (typeof a === "string" && typeof b === "string") return textOrder(a, b)
   const [x, y] = [numeric(a), numeric(b)]
   if (x === undefined || y === undefined) return undefined

@@ -7,9 +7,9 @@ import { closestName } from "../../../../core/base/closest-name.js"
 import { loadRe2js } from "../../../../core/base/re2.js"
 import { patternSize } from "../../../../core/schema/json/patterns.js"
 import { Failure } from "../schemas.js"
-import { binaryOperations, isMap, type Operation, typeOf, unaryOperations } from "./functions.js"
-import { isSlow } from "./numbers.js"
-import { type Expression, ExpressionError, parse } from "./syntax.js"
+import { binaryOperations, isMap, noTimestamp, type Operation, typeOf, unaryOperations } from "./functions.js"
+import { isSlow, numeric } from "./numbers.js"
+import { type Expression, ExpressionError } from "./syntax.js"
 
 /** For one record: some tens of milliseconds. A step is one operation, one item, or 16 characters. */
 const stepsMax = 1_000_000
@@ -61,8 +61,10 @@ class Compiler {
     const operation =
       name === "matches" ? this.#matcher(call) : (binaryOperations.get(name) ?? unaryOperations.get(name))
     if (operation === undefined) throw unknown(call, functionNames)
-    if (args.length === (unaryOperations.has(name) ? 1 : 2)) return this.#applied(name, operation, first, second)
-    throw new ExpressionError(at, `write it as ${unaryOperations.has(name) ? `${name}(x)` : `x.${name}(y)`}`)
+    if (args.length !== (unaryOperations.has(name) ? 1 : 2))
+      throw new ExpressionError(at, `write it as ${unaryOperations.has(name) ? `${name}(x)` : `x.${name}(y)`}`)
+    checkLiterals(call, operation)
+    return this.#applied(name, operation, first, second)
   }
 
   #list(items: readonly Evaluate[]): unknown {
@@ -141,6 +143,17 @@ class Compiler {
   }
 }
 
+/** Refuses a time that would fail for each record, or match none. */
+function checkLiterals({ name, args }: Call, operation: Operation): void {
+  const literal = args.find((each) => each.kind === "literal")
+  if (typeof literal?.value !== "string") return
+  const isWithTime =
+    /^[=!<>]/.test(name) && args.some((each) => each.kind === "name" && /^timestamp(Ms)?$/.test(each.name))
+  const isTime = name === "timestamp" ? operation(literal.value, undefined) !== noTimestamp : true
+  if (!isTime || (isWithTime && numeric(literal.value) === undefined))
+    throw new ExpressionError(literal.at, noTimestamp.reason)
+}
+
 const functionNames = [...binaryOperations.keys(), ...unaryOperations.keys(), "matches", "has", "exists", "all"].filter(
   (name) => /^\w{3}/.test(name),
 )
@@ -187,9 +200,9 @@ function field(target: unknown, name: unknown): unknown {
 }
 
 /** `names` return the values for the present record, or a Failure. Errors: ExpressionError. */
-export function compile(source: string, names: Names): () => boolean | Failure {
+export function compile(expression: Expression, names: Names): () => boolean | Failure {
   const compiler = new Compiler()
-  const evaluate = compiler.compile(parse(source), names)
+  const evaluate = compiler.compile(expression, names)
   return () => {
     compiler.stepsLeft = stepsMax
     const result = evaluate()

@@ -151,3 +151,13 @@ export function parse(source: string): Expression {
   parser.expect("")
   return expression
 }
+
+/** The fields of `name` that the expression reads. Undefined: it also uses the whole value. */
+export function fieldsOf(expression: Expression, name: string): string[] | undefined {
+  if (expression.kind !== "call") return expression.kind === "name" && expression.name === name ? undefined : []
+  const [target, field] = expression.args
+  const isField = expression.name === "." && target?.kind === "name" && target.name === name
+  if (isField && field?.kind === "literal" && typeof field.value === "string") return [field.value]
+  const all = expression.args.map((each) => fieldsOf(each, name))
+  return all.every((each) => each !== undefined) ? [...new Set(all.flat())] : undefined
+}

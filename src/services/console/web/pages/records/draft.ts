@@ -4,7 +4,8 @@
  * Invariant: a part of a copy whose fields are unchanged has the stored bytes.
  */
 import type { Content, NewRecord, Payload, RecordDetail, SchemaPlace } from "../../../shared/records.js"
-import { binaryOfHex, hexOf, indented, spacedHex, utf8Of } from "./text.js"
+import { indented, spacedHex } from "../../../shared/shown-text.js"
+import { binaryOfHex, hexOf, utf8Of } from "./text.js"
 import { wholeOf } from "./view.js"
 
 export interface Fields {

@@ -1,6 +1,6 @@
 /** Shows indented JSON with colours, with buttons that fold its parts and that make a field a column of the list. */
 import { useMemo, useState } from "preact/hooks"
-import { visibleLine, visibleLines } from "./text.js"
+import { visibleLine, visibleLines } from "../../../shared/shown-text.js"
 
 /** A longer text is shown without buttons and colours. */
 const linesMax = 3000

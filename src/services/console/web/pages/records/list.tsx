@@ -1,12 +1,12 @@
 /** The table of records, and the notes about records that were left out. */
 import type { ComponentChildren } from "preact"
 import type { Content, ShownRecord } from "../../../shared/records.js"
+import { headersLine, spacedHex, visibleLine } from "../../../shared/shown-text.js"
 import { bytesText, plural } from "../../kit/format.js"
 import { Badge, Failed, Note, Time } from "../../kit/layout.js"
 import { hrefWith, useLocation } from "../../kit/router.js"
 import { type Column, Rows } from "../../kit/table.js"
 import type { Found } from "./reading.js"
-import { spacedHex, visibleLine } from "./text.js"
 import { recordId } from "./view.js"
 
 /** Null and empty look different from all data. */
@@ -27,11 +27,6 @@ export function ContentLine({ content, visible = visibleLine }: ContentLineProps
     </>
   )
 }
-
-const headersLine = ({ headers }: ShownRecord): string =>
-  headers
-    .map(({ name, value }) => (value === null ? name : `${name}=${value.form === "hex" ? "0x" : ""}${value.text}`))
-    .join(", ")
 
 /** A text is shown without its quotes, unless it has escapes. */
 const fieldColumn = (path: string, index: number): Column<ShownRecord> => ({
@@ -62,7 +57,7 @@ const columnsOf = (paths: readonly string[], openId: string | null): readonly Co
   { title: "Key", width: 11, isMinor: true, show: ({ key }) => <ContentLine content={key} /> },
   ...paths.map(fieldColumn),
   { title: "Value", show: ({ value }) => <ContentLine content={value} /> },
-  { title: "Headers", width: 10, isMinor: true, value: (record) => visibleLine(headersLine(record)) },
+  { title: "Headers", width: 10, isMinor: true, value: (record) => visibleLine(headersLine(record.headers)) },
   { title: "Size", isNumber: true, width: 5.5, isMinor: true, show: ({ bytes }) => bytesText(bytes) },
 ]
 

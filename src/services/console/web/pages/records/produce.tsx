@@ -9,7 +9,7 @@ import { Note } from "../../kit/layout.js"
 import { useRecordCommands } from "./commands.js"
 import { type Draft, draftOf, emptyDraft, emptyPart, isUnchanged, type PartDraft, recordOf } from "./draft.js"
 import { GatewayHint } from "./gateway-hint.js"
-import { indented } from "./text.js"
+import { indented } from "../../../shared/shown-text.js"
 import { wholeOf } from "./view.js"
 
 const plainForms = [
