@@ -38,6 +38,8 @@ import { askOttla, nameSchema, offsetSchema, partitionSchema } from "./requests.
 
 /** Each queue costs requests to all its leaders, and a consumer for its letters. */
 const countedQueuesMax = 20
+/** A page of complete letters ends when it has so many characters. */
+const wholeLengthMax = 16 << 20
 const shownLengthMax = 500
 
 async function jobsOf({ admin }: UserClients, group: string, deadMax: number): Promise<QueueJobs | null> {
@@ -102,11 +104,17 @@ function letterOf(letter: DeadLetter, value: Content | null): Letter {
   }
 }
 
+async function wholeOf({ message, cause, record }: DeadLetter, decoder: Decoder): Promise<Letter["whole"]> {
+  const value = await decoder.exportedValue(record)
+  return { reason: cause ? `${message}\n${cause}` : message, value: value?.text ?? null }
+}
+
 async function listLetters(
   clients: UserClients,
   group: string,
   named: string | undefined,
   from: string,
+  isComplete: boolean,
 ): Promise<Letters> {
   const { described } = await findGroup(clients, group)
   const maySearch = allows(described?.details.authorizedOperations ?? 0, "describeConfigs")
@@ -127,13 +135,18 @@ async function listLetters(
   ])
   const decoder = new Decoder(clients, { keyFormat: "auto", valueFormat: "auto" })
   const rows: Letter[] = []
-  for (const letter of found.slice(0, shownLettersMax))
-    rows.push(letterOf(letter, await decoder.listedValue(letter.record)))
+  let length = 0
+  for (const letter of found.slice(0, shownLettersMax)) {
+    if (length >= wholeLengthMax) break
+    const whole = isComplete ? await wholeOf(letter, decoder) : undefined
+    length += (whole?.reason.length ?? 0) + (whole?.value?.length ?? 0)
+    rows.push({ ...letterOf(letter, await decoder.listedValue(letter.record)), ...(whole && { whole }) })
+  }
   return {
     topic,
     otherTopic,
     rows,
-    next: found[shownLettersMax]?.id ?? null,
+    next: found[rows.length]?.id ?? null,
     mayChange: written.some((each) => allows(each.topicAuthorizedOperations, "write")),
   }
 }
@@ -156,8 +169,14 @@ export const queueHandlers: Handlers<QueueCalls> = {
   "letters.count": { kind: "read", input: v.strictObject({}), run: countLetters },
   "letters.list": {
     kind: "read",
-    input: v.strictObject({ group: name, topic: v.optional(name), from: v.optional(letterId) }),
-    run: (clients, { group, topic, from = "0:0" }) => listLetters(clients, group, topic, from),
+    input: v.strictObject({
+      group: name,
+      topic: v.optional(name),
+      from: v.optional(letterId),
+      isComplete: v.optional(v.boolean()),
+    }),
+    run: (clients, { group, topic, from = "0:0", isComplete = false }) =>
+      listLetters(clients, group, topic, from, isComplete),
   },
   "letters.redrive": {
     kind: "change",

@@ -119,6 +119,10 @@ export class Decoder {
     return this.#content(record, "value", listed.lengthMax, "list")
   }
 
+  exportedValue(record: ConsumerRecord): Promise<Content | null> {
+    return this.#content(record, "value", Number.POSITIVE_INFINITY, "export")
+  }
+
   async #content(record: ConsumerRecord, part: Part, lengthMax: number, purpose: Purpose): Promise<Content | null> {
     const bytes = record[part]
     if (bytes === null) return null

@@ -40,7 +40,7 @@ export class KeptScans {
 
   /** Removes the scan, so that only one call uses it. */
   take(owner: object, key: string): Scan | undefined {
-    const kept = this.#all.values().find((each) => each.owner === owner && each.key === key)
+    const kept = [...this.#all].find((each) => each.owner === owner && each.key === key)
     if (kept !== undefined) this.#remove(kept)
     return kept?.scan
   }

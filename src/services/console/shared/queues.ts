@@ -61,6 +61,8 @@ export interface Letter {
   readonly cause: string | null
   /** As in a list of records. */
   readonly value: Content | null
+  /** With `isComplete`: the texts without a cut. The value is the stored text, the JSON of its schema, or hex. */
+  readonly whole?: { readonly reason: string; readonly value: string | null }
   readonly isUnreadable: boolean
   /** It has no content, and a redrive does not look for its record either. */
   readonly isLost: boolean
@@ -90,7 +92,12 @@ export interface QueueCalls {
   "letters.count": Call<Nothing, readonly OpenLetters[]>
   /** `from` is the id of a letter. */
   "letters.list": Call<
-    { readonly group: string; readonly topic?: string | undefined; readonly from?: string | undefined },
+    {
+      readonly group: string
+      readonly topic?: string | undefined
+      readonly from?: string | undefined
+      readonly isComplete?: boolean | undefined
+    },
     Letters
   >
   /** Without `id`: the oldest letters. */

@@ -33,6 +33,7 @@ function on(name: "changed" | "logged-out", listener: () => void): () => void {
 }
 
 export const whenLoggedOut = (listener: () => void) => on("logged-out", listener)
+export const whenChanged = (listener: () => void) => on("changed", listener)
 
 async function send(name: CallName, input: unknown, { signal, isPoll }: CallOptions) {
   const headers = { "content-type": "application/json", ...(isPoll && { [pollHeader]: "1" }) }

@@ -3,11 +3,13 @@
  *
  * `Table` adds a filter, sorting and export to `Rows`, and keeps the filter and the order in the address.
  */
-import type { ComponentChildren } from "preact"
+import { type ComponentChildren, isValidElement, toChildArray } from "preact"
 import { useEffect, useMemo, useState } from "preact/hooks"
 import { type Cell, csvOf } from "../../shared/csv.js"
+import type { AllPages, AllRows } from "./all-pages.js"
 import { download } from "./download.js"
-import { countText } from "./format.js"
+import { countText, plural, timeText } from "./format.js"
+import { Failed, Note, Time } from "./layout.js"
 import { useParam } from "./router.js"
 
 export interface Column<Row> {
@@ -157,6 +159,8 @@ export interface TableProps<Row> extends RowsProps<Row> {
   readonly empty: ComponentChildren
   /** Further controls beside the filter. They are also shown without rows. */
   readonly tools?: ComponentChildren
+  /** If `rows` is one page of a longer list. The filter, the order and the export then use all pages. */
+  readonly pages?: AllPages<Row>
 }
 
 const collator = new Intl.Collator("en", { numeric: true })
@@ -167,26 +171,57 @@ function compare(a: Cell, b: Cell): number {
   return typeof a === "string" ? collator.compare(a, String(b)) : Number(a) - Number(b)
 }
 
+/** The text of a cell, without what other components than `Time` add. */
+function shownText(content: ComponentChildren): string {
+  return toChildArray(content)
+    .map((child) => {
+      if (!isValidElement(child)) return String(child)
+      return child.type === Time
+        ? timeText((child.props as { ms?: number | null }).ms)
+        : shownText(child.props.children)
+    })
+    .join("")
+}
+
+/** The filter finds a value, such as 1200, and also what the cell shows, such as 1.2 kB. */
+const searchedText = <Row,>(columns: readonly Column<Row>[], row: Row): string =>
+  columns
+    .map(({ value, show }) => (value ? `${value(row) ?? ""}\n${shownText(show?.(row))}` : ""))
+    .join("\n")
+    .toLowerCase()
+
+function PagesNote({ all: { rows, state, error } }: { readonly all: AllRows<unknown> }) {
+  if (state === "complete") return null
+  if (state === "reading") return <p class="muted">Reading all pages: {plural(rows.length, "row")} …</p>
+  return (
+    <>
+      <Note tone="warn">The filter, the order and the export have only the first {plural(rows.length, "row")}.</Note>
+      {error && <Failed error={error} />}
+    </>
+  )
+}
+
 /** Define `columns` outside the component or with `useMemo`: new columns or rows are filtered and sorted again. */
-export function Table<Row>({ id, sort: initialSort, empty, tools, ...props }: TableProps<Row>) {
-  const { label, rows: all, columns } = props
+export function Table<Row>({ id, sort: initialSort, empty, tools, pages, ...props }: TableProps<Row>) {
+  const { label, columns } = props
+  const all = pages?.shown?.rows ?? props.rows
+  const hasRows = all.length + props.rows.length > 0
   const prefix = id === undefined ? "" : `${id}.`
   const [filter, setFilter] = useParam(`${prefix}q`)
   const [sort, setSort] = useParam(`${prefix}sort`, initialSort)
   const [title, isDescending] = [sort.replace(/^-/, ""), sort.startsWith("-")]
-  const rows = useMemo(() => {
+  const texts = useMemo(() => new Map<Row, string>(), [all, columns])
+  const chosen = (some: readonly Row[]): readonly Row[] => {
     const words = filter.toLowerCase().split(/\s+/).filter(Boolean)
     const matches = (row: Row) => {
-      const text = columns
-        .map(({ value }) => value?.(row) ?? "")
-        .join("\n")
-        .toLowerCase()
+      const text = texts.get(row) ?? texts.set(row, searchedText(columns, row)).get(row)!
       return words.every((word) => text.includes(word))
     }
-    const found = words.length === 0 ? all : all.filter(matches)
+    const found = words.length === 0 ? some : some.filter(matches)
     const value = columns.find((column) => column.title === title)?.value
     return value ? found.toSorted((a, b) => compare(value(a), value(b)) * (isDescending ? -1 : 1)) : found
-  }, [all, columns, filter, title, isDescending])
+  }
+  const rows = useMemo(() => chosen(all), [all, columns, filter, title, isDescending])
   const sortBy = (next: string) => {
     const isNumber = columns.find((column) => column.title === next)?.isNumber === true
     setSort((next === title ? !isDescending : isNumber) ? `-${next}` : next)
@@ -196,17 +231,24 @@ export function Table<Row>({ id, sort: initialSort, empty, tools, ...props }: Ta
   const lineOf = (row: Row) =>
     JSON.stringify(Object.fromEntries(exported.map((each) => [each.title, each.value!(row)])))
   const exports = {
-    CSV: () => download(`${label}.csv`, [csvOf([exported.map((each) => each.title), ...rows.map(cellsOf)])]),
-    "JSON lines": () =>
+    CSV: (name: string, some: readonly Row[]) =>
+      download(`${name}.csv`, [csvOf([exported.map((each) => each.title), ...some.map(cellsOf)])]),
+    "JSON lines": (name: string, some: readonly Row[]) =>
       download(
-        `${label}.jsonl`,
-        rows.map((row) => `${lineOf(row)}\n`),
+        `${name}.jsonl`,
+        some.map((row) => `${lineOf(row)}\n`),
       ),
+  }
+  const save = async (write: (typeof exports)["CSV"]): Promise<void> => {
+    if (pages === undefined) return write(label, rows)
+    const read = await pages.read()
+    if (read === undefined || read.state === "failed") return
+    write(read.state === "complete" ? label : `${label}-incomplete`, chosen(read.rows))
   }
   return (
     <div class="stack tight">
       <div class="row">
-        {all.length > 0 && (
+        {hasRows && (
           <input
             type="search"
             aria-label={`Filter ${label}`}
@@ -216,21 +258,28 @@ export function Table<Row>({ id, sort: initialSort, empty, tools, ...props }: Ta
           />
         )}
         {tools}
-        {all.length > 0 && (
+        {hasRows && (
           <div class="row end">
             <span class="muted" aria-live={filter === "" ? "off" : "polite"}>
               {rows.length < all.length && `${countText(rows.length)} of `}
               {countText(all.length)} {all.length === 1 ? "row" : "rows"}
             </span>
-            {Object.entries(exports).map(([form, save]) => (
-              <button key={form} type="button" class="quiet" aria-label={`Export ${label} as ${form}`} onClick={save}>
+            {Object.entries(exports).map(([form, write]) => (
+              <button
+                key={form}
+                type="button"
+                class="quiet"
+                aria-label={`Export ${label} as ${form}`}
+                onClick={() => save(write)}
+              >
                 {form}
               </button>
             ))}
           </div>
         )}
       </div>
-      {all.length === 0 ? empty : <Rows {...props} rows={rows} order={{ title, isDescending, sortBy }} />}
+      {pages?.last && <PagesNote all={pages.last} />}
+      {hasRows ? <Rows {...props} rows={rows} order={{ title, isDescending, sortBy }} /> : empty}
     </div>
   )
 }

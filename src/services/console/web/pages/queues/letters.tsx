@@ -3,7 +3,8 @@ import { useState } from "preact/hooks"
 import type { Group } from "../../../shared/groups.js"
 import type { Letter, Letters } from "../../../shared/queues.js"
 import { Action, useMayChange } from "../../kit/action.js"
-import { refreshMs, useCall } from "../../kit/api.js"
+import { useAllPages } from "../../kit/all-pages.js"
+import { call, refreshMs, useCall } from "../../kit/api.js"
 import { TextField } from "../../kit/fields.js"
 import { Empty, Loaded, Note, Time } from "../../kit/layout.js"
 import { hrefWith, setParams, useParam } from "../../kit/router.js"
@@ -29,7 +30,7 @@ const columns: readonly Column<Letter>[] = [
   {
     title: "Reason",
     wraps: true,
-    value: ({ message }) => message,
+    value: ({ message, cause, whole }) => whole?.reason ?? `${message}\n${cause ?? ""}`.trimEnd(),
     show: ({ message, cause }) => (
       <>
         {message}
@@ -40,7 +41,7 @@ const columns: readonly Column<Letter>[] = [
   {
     title: "Value",
     isMinor: true,
-    value: ({ value }) => value?.text ?? null,
+    value: ({ value, whole }) => whole?.value ?? value?.text ?? null,
     show: ({ value, isUnreadable }) => (isUnreadable ? "(no content)" : <ContentLine content={value} />),
   },
   {
@@ -68,8 +69,16 @@ const withButtons: readonly Column<Letter>[] = [
 
 function LetterTable({ group, letters }: { readonly group: Group; readonly letters: Letters }) {
   const { topic, otherTopic, next } = letters
-  const rows = letters.rows ?? []
-  const isAllowed = useMayChange(letters.mayChange) && rows.length > 0
+  const page = letters.rows ?? []
+  const pages = useAllPages(
+    async (from, signal) => {
+      const read = await call("letters.list", { group: group.id, topic, from, isComplete: true }, { signal })
+      return { rows: read.rows ?? [], next: read.next }
+    },
+    `${topic} ${page.map(keyOf)}`,
+  )
+  const rows = pages.shown?.rows ?? page
+  const isAllowed = useMayChange(letters.mayChange) && rows.length + page.length > 0
   const none = useParam("from")[0] === "" ? "There are no open dead letters" : "This page has no open dead letters"
   const empty = (
     <Empty title={letters.rows === null ? "No dead letters were found" : none}>
@@ -93,13 +102,14 @@ function LetterTable({ group, letters }: { readonly group: Group; readonly lette
       )}
       <Table
         label="Dead letters"
-        rows={rows}
+        rows={page}
+        pages={pages}
         columns={isAllowed ? withButtons : columns}
         keyOf={keyOf}
         empty={empty}
         tools={tools}
       />
-      <Pager next={next} />
+      {pages.shown === undefined && <Pager next={next} />}
       <RowAction id="redrive-one" title="Send a dead letter back" isAllowed={isAllowed} rows={rows} keyOf={keyOf}>
         {({ id }) => <Redrive group={group} topic={topic} id={id} />}
       </RowAction>

@@ -49,6 +49,18 @@ function useTyped(name: string, shown = (text: string) => text) {
   return { value, onChange: (text: string) => setTyped({ applied, text }) }
 }
 
+/** `param` is a number if it can be, because the reader of a link may be in another zone. */
+function useTypedTime(name: string) {
+  const field = useTyped(name, (text) => (/^\d{1,16}$/.test(text) ? timeText(parseTime(text)) : text))
+  const applied = useLocation().query.get(name) ?? ""
+  const ms = parseTime(field.value)
+  return {
+    field,
+    ms,
+    param: () => (field.value === timeText(Number(applied)) ? applied : (parseTime(field.value) ?? field.value)),
+  }
+}
+
 interface ControlsProps {
   readonly view: View
   readonly partitions: number | undefined
@@ -58,22 +70,24 @@ interface ControlsProps {
 export function Controls({ view: { from, query }, partitions, onRepeat }: ControlsProps) {
   const partition = useTyped("partition")
   const offset = useTyped("offset")
-  const time = useTyped("time", (text) => (/^\d{1,16}$/.test(text) ? timeText(parseTime(text)) : text))
+  const time = useTypedTime("time")
+  const until = useTypedTime("until")
   const contains = useTyped("contains")
   const where = useTyped("where")
   const columns = useTyped("columns")
-  const appliedTime = useLocation().query.get("time") ?? ""
   const apply = (changes: Params) => {
     const { from: next = from } = changes
-    // A link has the time as a number, because its reader may be in another zone.
-    const ms = time.value === timeText(Number(appliedTime)) ? appliedTime : (parseTime(time.value) ?? time.value)
     const texts = {
       partition: partition.value.trim(),
       contains: contains.value,
       where: where.value,
       columns: columns.value,
     }
-    const start = { offset: next === "offset" ? offset.value : undefined, time: next === "time" ? ms : undefined }
+    const start = {
+      offset: next === "offset" ? offset.value : undefined,
+      time: next === "time" ? time.param() : undefined,
+      until: next === "time" ? until.param() : undefined,
+    }
     setParams({ ...texts, ...start, ...changes }, true)
   }
   const onSubmit = (event: Event) => {
@@ -87,7 +101,12 @@ export function Controls({ view: { from, query }, partitions, onRepeat }: Contro
     onChange: (format: RecordFormat) => apply({ [name]: format === "auto" ? undefined : format }),
   })
   const isNarrow = useIsNarrow()
-  const understood = from === "time" ? parseTime(time.value) : undefined
+  const understood = [
+    time.ms !== undefined && timeText(time.ms),
+    until.ms !== undefined && `before ${timeText(until.ms)}`,
+  ]
+    .filter(Boolean)
+    .join(", ")
   const choices = (
     <>
       <div class="short">
@@ -118,7 +137,8 @@ export function Controls({ view: { from, query }, partitions, onRepeat }: Contro
       <div class="row">
         <Select label="Show" options={viewNames} value={from} onChange={(next) => apply({ from: next })} />
         {from === "offset" && <TextField label="Offset" pattern="\s*\d{1,15}\s*" {...offset} />}
-        {from === "time" && <TextField label={`Time (${timeZone})`} placeholder="2026-01-31 10:00" {...time} />}
+        {from === "time" && <TextField label={`Time (${timeZone})`} placeholder="2026-01-31 10:00" {...time.field} />}
+        {from === "time" && <TextField label="Before" placeholder="No end" {...until.field} />}
         <div class="row filters">
           <TextField label="Contains" placeholder="Text in the key, value or headers" {...contains} />
           {!isNarrow && expression}
@@ -130,7 +150,7 @@ export function Controls({ view: { from, query }, partitions, onRepeat }: Contro
           More options{hasOptions && " (in use)"}
         </button>
       </div>
-      {understood !== undefined && <p class="muted">{`Understood as ${timeText(understood)} ${timeZone}`}</p>}
+      {from === "time" && understood !== "" && <p class="muted">{`Understood as ${understood} ${timeZone}`}</p>}
       {isOpen && (
         <div class="card stack tight">
           <div class="row fields">{choices}</div>

@@ -1,7 +1,8 @@
 /** Exports the records of a list or a search. It reads them again, because the page has only the start of each. */
 import { useEffect, useRef, useState } from "preact/hooks"
 import type { Failure } from "../../../shared/calls.js"
-import { pageRecordsMax, type RecordQuery, type Remaining, type Start } from "../../../shared/records.js"
+import { exportLengthMax, exportRecords, exportRecordsMax, type Selection } from "../../../shared/record-export.js"
+import type { RecordQuery, Start } from "../../../shared/records.js"
 import { Dialog } from "../../kit/action.js"
 import { call, failureOf } from "../../kit/api.js"
 import { download } from "../../kit/download.js"
@@ -10,17 +11,13 @@ import { bytesText, countText, plural } from "../../kit/format.js"
 import { Failed, Note } from "../../kit/layout.js"
 import { exportForms } from "./export-text.js"
 
-/** The file is in the memory of the browser until it is saved. */
-const exportRecordsMax = 100_000
-const exportLengthMax = 200e6
-
 interface ExportProps {
   readonly query: RecordQuery
   readonly start: Start
-  /** Where the list has begun. Null: at the present end. */
-  readonly cursor: readonly Remaining[] | null
-  /** The number of records that the page has found. */
-  readonly count: number
+  /** The records that the page has found. */
+  readonly found: Selection & { readonly count: number }
+  /** Also those that it has not read yet. */
+  readonly all: Selection
 }
 
 export function ExportButton(props: ExportProps) {
@@ -41,37 +38,34 @@ export function ExportButton(props: ExportProps) {
 
 interface Progress {
   readonly count: number
-  readonly problems: readonly string[]
   /** Undefined: it is running. */
-  readonly ending?: string
+  readonly lacks?: readonly string[]
 }
 
-interface Job extends ExportProps {
+interface Job extends Pick<ExportProps, "query" | "start"> {
+  readonly selection: Selection
   readonly form: keyof typeof exportForms
   readonly signal: AbortSignal
   isStopped(): boolean
   report(progress: Progress): void
 }
 
-async function save({ query, start, form, signal, ...job }: Job): Promise<void> {
+async function save({ query, start, selection, form, signal, isStopped, report }: Job): Promise<void> {
   const parts = [exportForms[form].start]
-  const problems = new Set<string>()
-  let { cursor } = job
-  let [count, length] = [0, 0]
-  while (cursor?.length !== 0 && count < job.count && length < exportLengthMax && !job.isStopped()) {
-    job.report({ count, problems: [...problems] })
-    const limit = Math.min(pageRecordsMax, job.count - count)
-    const page = await call("records.read", { ...query, start, cursor, limit, isComplete: true }, { signal })
-    parts.push(exportForms[form].textOf(query.topic, page.records))
-    for (const problem of page.problems) problems.add(problem)
-    cursor = page.cursor
-    count += page.records.length
-    length += parts.at(-1)!.length
-  }
-  download(`${query.topic}.${form}`, parts)
-  const isAtLimit = cursor?.length !== 0 && (count >= exportRecordsMax || length >= exportLengthMax)
-  const ending = isAtLimit ? " The export has reached its limit; ottla cat has no limit." : ""
-  job.report({ count, problems: [...problems], ending })
+  let count = 0
+  report({ count })
+  const lacks = await exportRecords(selection, {
+    isStopped,
+    read: (cursor, limit) => call("records.read", { ...query, start, cursor, limit, isComplete: true }, { signal }),
+    write(records) {
+      parts.push(exportForms[form].textOf(query.topic, records))
+      count += records.length
+      report({ count })
+      return parts.at(-1)!.length
+    },
+  })
+  download(`${query.topic}${lacks.length > 0 ? "-incomplete" : ""}.${form}`, parts)
+  report({ count, lacks })
 }
 
 const formNames = [
@@ -87,36 +81,41 @@ function ExportForm(props: ExportProps) {
   const [leaving] = useState(() => new AbortController())
   const isStopped = useRef(false)
   useEffect(() => () => leaving.abort(), [leaving])
-  const isRunning = progress !== undefined && progress.ending === undefined
-  const found = Math.min(props.count, exportRecordsMax)
+  const isRunning = progress !== undefined && progress.lacks === undefined
   const onSubmit = (event: Event) => {
     event.preventDefault()
-    isStopped.current = isRunning
     if (isRunning) return
+    isStopped.current = false
     setError(undefined)
-    const count = amount === "all" ? exportRecordsMax : found
-    const job = { ...props, count, form, signal: leaving.signal, report: setProgress }
+    const job = { ...props, selection: props[amount], form, signal: leaving.signal, report: setProgress }
     save({ ...job, isStopped: () => isStopped.current }).catch((thrown) => {
       setProgress(undefined)
       setError(failureOf(thrown))
     })
   }
   const amounts = [
-    ["found", `The ${props.cursor === null ? "newest" : "first"} ${plural(found, "record")}`],
+    ["found", `The ${props.found.only ? "shown" : "first"} ${plural(props.found.count, "record")}`],
     ["all", `All, up to ${countText(exportRecordsMax)} records or ${bytesText(exportLengthMax)}`],
   ] as const
   return (
     <form class="stack" onSubmit={onSubmit}>
       <Select<typeof amount> label="Records" options={amounts} value={amount} onChange={setAmount} />
       <Select<typeof form> label="Format" options={formNames} value={form} onChange={setForm} />
+      <div class="row">
+        <button type="submit" class="primary" aria-disabled={isRunning}>
+          Save the file
+        </button>
+        {isRunning && (
+          <button type="button" onClick={() => (isStopped.current = true)}>
+            Stop and save
+          </button>
+        )}
+      </div>
       <p role="status" aria-live={isRunning ? "off" : "polite"}>
-        {progress && `${isRunning ? "Read" : "Saved"}: ${plural(progress.count, "record")}.${progress.ending ?? ""}`}
+        {progress && `${isRunning ? "Read" : "Saved"}: ${plural(progress.count, "record")}.`}
       </p>
-      {progress?.problems[0] && <Note tone="warn">{progress.problems.join(" ")}</Note>}
+      {progress?.lacks?.[0] && <Note tone="warn">The file is incomplete. {progress.lacks.join(" ")}</Note>}
       {error && <Failed error={error} />}
-      <button type="submit" class="primary">
-        {isRunning ? "Stop and save" : "Save the file"}
-      </button>
     </form>
   )
 }

@@ -1,7 +1,16 @@
 /** Repeats the calls for a list, a search or a live view, and adds up their results. */
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks"
 import type { Failure } from "../../../shared/calls.js"
-import type { Findings, RecordQuery, Remaining, ShownRecord, Start, TailCursor } from "../../../shared/records.js"
+import {
+  type Findings,
+  furtherProblems,
+  type RecordPage,
+  type RecordQuery,
+  type Remaining,
+  type ShownRecord,
+  type Start,
+  type TailCursor,
+} from "../../../shared/records.js"
 import { type CallError, call, failureOf } from "../../kit/api.js"
 import { isSearch } from "./view.js"
 
@@ -33,6 +42,9 @@ const problemsMax = 20
 /** Records after which reading waits for the user. */
 const steps = { list: 100, search: 1000 }
 
+const limited = (problems: readonly string[]): readonly string[] =>
+  problems.length > problemsMax ? [...new Set([...problems.slice(0, problemsMax), furtherProblems])] : problems
+
 const added = (before: Found, page: Findings, records: readonly ShownRecord[]): Found => ({
   records,
   count: before.count + page.records.length,
@@ -40,7 +52,7 @@ const added = (before: Found, page: Findings, records: readonly ShownRecord[]): 
   scannedBytes: before.scannedBytes + page.scannedBytes,
   failedRecords: before.failedRecords + page.failedRecords,
   firstFailure: before.firstFailure ?? page.firstFailure,
-  problems: [...new Set([...before.problems, ...page.problems])].slice(-problemsMax),
+  problems: limited([...new Set([...before.problems, ...page.problems])]),
   hasBegun: true,
 })
 
@@ -51,13 +63,14 @@ export const offsetsIn = (cursor: readonly Remaining[] | null): number =>
 
 export interface Listed extends Found {
   readonly cursor: readonly Remaining[] | null
-  readonly opened: readonly Remaining[] | null
+  /** The response to the first call. */
+  readonly first: Pick<RecordPage, "opened" | "problems" | "heldPartitions"> | null
 }
 
 /** The component needs a new key for another query. */
 export function useList(query: RecordQuery, start: Start) {
   const step = isSearch(query) ? steps.search : steps.list
-  const [found, setFound] = useState<Listed>({ ...nothing, cursor: null, opened: null })
+  const [found, setFound] = useState<Listed>({ ...nothing, cursor: null, first: null })
   /** The count at which reading ends. 0: it is stopped. */
   const [wanted, setWanted] = useState(step)
   const isRunning = found.count < wanted && found.cursor?.length !== 0
@@ -72,7 +85,7 @@ export function useList(query: RecordQuery, start: Start) {
         const page = await call("records.read", input, { signal })
         if (signal.aborted) return
         const sum = added(before, page, [...before.records, ...page.records].slice(-listRecordsMax))
-        setFound((latest.current = { ...sum, cursor: page.cursor, opened: before.opened ?? page.opened }))
+        setFound((latest.current = { ...sum, cursor: page.cursor, first: before.first ?? page }))
       }
     }
     read().catch((error) => {

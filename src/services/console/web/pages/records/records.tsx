@@ -1,6 +1,7 @@
 /** The records of a topic: lists, searches and the live view, and the panel for one record. */
 import type { ComponentChildren } from "preact"
 import { useMemo, useState } from "preact/hooks"
+import { cursorAround, heldSentences, passedOf } from "../../../shared/record-export.js"
 import type { RecordQuery, ShownRecord, Start } from "../../../shared/records.js"
 import { Action } from "../../kit/action.js"
 import { useCall } from "../../kit/api.js"
@@ -19,10 +20,10 @@ import { isSearch, viewOf } from "./view.js"
 
 export function TopicRecords({ topic }: { readonly topic: string }) {
   const { query: params } = useLocation()
-  const timeTyped = params.get("time")?.trim() ?? ""
+  const [timeTyped = "", untilTyped = ""] = ["time", "until"].map((name) => params.get(name)?.trim())
   // A time such as 1h must not move while the page is open.
-  const time = useMemo(() => parseTime(timeTyped), [timeTyped])
-  const view = viewOf(topic, params, time)
+  const [time, until] = useMemo(() => [timeTyped, untilTyped].map(parseTime), [timeTyped, untilTyped])
+  const view = viewOf(topic, params, { time, until })
   const { from, query, start } = view
   const { partitions, mayWrite = false } = useCall("records.describe", { topic }).data ?? {}
   const [round, setRound] = useState(0)
@@ -44,7 +45,9 @@ export function TopicRecords({ topic }: { readonly topic: string }) {
     <>
       <Controls view={view} partitions={partitions} onRepeat={repeat} />
       {start === undefined && from === "offset" && <NoOffset typed={params.get("offset")?.trim() ?? ""} />}
-      {start === undefined && from === "time" && <NoTime typed={timeTyped} />}
+      {start === undefined && from === "time" && (
+        <NoTime typed={untilTyped !== "" && until === undefined ? untilTyped : timeTyped} />
+      )}
       {from === "live" && <LiveRecords key={key} query={query} actions={produce} panel={panel} />}
       {from !== "live" && start && (
         <StoredRecords key={key} query={query} start={start} actions={produce} panel={panel} />
@@ -90,7 +93,10 @@ function StoredRecords({ query, start, actions, panel }: RecordsProps & { readon
   const { found, isRunning, stop, more } = useList(query, start)
   const isDone = found.cursor?.length === 0
   const searches = isSearch(query)
-  const share = isDone ? 1 : 1 - offsetsIn(found.cursor) / offsetsIn(found.opened) || 0
+  const { opened = null, problems = [], heldPartitions = [] } = found.first ?? {}
+  const held = heldSentences(heldPartitions)
+  const passed = () => passedOf(opened!, found.cursor!, start.from === "newest")
+  const share = isDone ? 1 : 1 - offsetsIn(found.cursor) / offsetsIn(opened) || 0
   const state = isDone ? "finished" : isRunning ? "searching" : "stopped"
   return (
     <div class="stack tight" aria-busy={isRunning && !found.hasBegun}>
@@ -108,10 +114,18 @@ function StoredRecords({ query, start, actions, panel }: RecordsProps & { readon
           </button>
         )}
         <div class="row end">
-          {found.count > 0 && <ExportButton query={query} start={start} cursor={found.opened} count={found.count} />}
+          {found.count > 0 && (
+            <ExportButton
+              query={query}
+              start={start}
+              found={{ cursor: passed(), count: found.count, lacks: problems }}
+              all={{ cursor: opened, lacks: [...problems, ...held] }}
+            />
+          )}
           {actions}
         </div>
       </div>
+      {held.length > 0 && <p class="muted">{held}</p>}
       <RecordList found={found} paths={query.columns} panel={panel(found.records)} />
       {isDone && found.count === 0 && <NoRecords query={query} start={start} />}
     </div>
@@ -126,6 +140,7 @@ function liveState({ error, isRefused, hasBegun, isPartial }: ReturnType<typeof 
 function LiveRecords({ query, actions, panel }: RecordsProps) {
   const [isPaused, setPaused] = useState(false)
   const found = useTail(query, isPaused)
+  const { records } = found
   const start = { from: "newest" } as const
   const state = isPaused ? "paused" : liveState(found)
   return (
@@ -140,7 +155,14 @@ function LiveRecords({ query, actions, panel }: RecordsProps) {
           {found.skipped > 0 && `, ${plural(found.skipped, "offset")} skipped to stay at the end`}
         </span>
         <div class="row end">
-          {found.count > 0 && <ExportButton query={query} start={start} cursor={null} count={found.records.length} />}
+          {found.count > 0 && (
+            <ExportButton
+              query={query}
+              start={start}
+              found={{ cursor: cursorAround(records), only: records, count: records.length, lacks: [] }}
+              all={{ cursor: null, lacks: [] }}
+            />
+          )}
           {actions}
         </div>
       </div>
@@ -156,6 +178,12 @@ function NoRecords({ query, start }: { readonly query: RecordQuery; readonly sta
     return (
       <Empty title="No record matches">
         <p>Change the search. Upper and lower case are different.</p>
+      </Empty>
+    )
+  if (start.from === "time" && start.until !== undefined)
+    return (
+      <Empty title="There are no records between these times">
+        <p>Enter an earlier start or a later end.</p>
       </Empty>
     )
   if (start.from === "offset" || start.from === "time")

@@ -16,14 +16,23 @@ const oneOf = <T extends string>(values: readonly [T, ...T[]], text: string | nu
 export const wholeOf = (text: string | null | undefined): number | undefined =>
   /^\d{1,15}$/.test(text?.trim() ?? "") ? Number(text) : undefined
 
-function startOf(from: View["from"], params: URLSearchParams, time: number | undefined): Start | undefined {
+/** The values of the parameters with these names. Undefined: it is missing or invalid. */
+type Times = Readonly<Record<"time" | "until", number | undefined>>
+
+function timeRange(params: URLSearchParams, { time, until }: Times): Start | undefined {
+  const isGiven = (name: string): boolean => (params.get(name) ?? "").trim() !== ""
+  if (until === undefined) return time === undefined || isGiven("until") ? undefined : { from: "time", time }
+  return time === undefined && isGiven("time") ? undefined : { from: "time", time: time ?? 0, until }
+}
+
+function startOf(from: View["from"], params: URLSearchParams, times: Times): Start | undefined {
   const offset = wholeOf(params.get("offset"))
   if (from === "offset") return offset === undefined ? undefined : { from, offset }
-  if (from === "time") return time === undefined ? undefined : { from, time }
+  if (from === "time") return timeRange(params, times)
   return { from: from === "live" ? "newest" : from }
 }
 
-export function viewOf(topic: string, params: URLSearchParams, time: number | undefined): View {
+export function viewOf(topic: string, params: URLSearchParams, times: Times): View {
   const from = oneOf(views, params.get("from"))
   const query = {
     topic,
@@ -42,7 +51,7 @@ export function viewOf(topic: string, params: URLSearchParams, time: number | un
     keyFormat: oneOf(recordFormats, params.get("key")),
     valueFormat: oneOf(recordFormats, params.get("value")),
   }
-  return { from, query, start: startOf(from, params, time) }
+  return { from, query, start: startOf(from, params, times) }
 }
 
 export const isSearch = ({ contains, where }: RecordQuery): boolean => contains !== "" || where.trim() !== ""

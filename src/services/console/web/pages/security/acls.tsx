@@ -7,7 +7,7 @@ import { refreshMs, useCall } from "../../kit/api.js"
 import { Command, useOttla } from "../../kit/command.js"
 import { Checkbox } from "../../kit/fields.js"
 import { Badge, Empty } from "../../kit/layout.js"
-import { useChoice } from "../../kit/router.js"
+import { hrefWith, useChoice, useParam } from "../../kit/router.js"
 import { type Column, Table } from "../../kit/table.js"
 import { AclTable } from "./acl-table.js"
 import { kindOf, kindText, operationsOfKind, operationText, patternText } from "./acl-text.js"
@@ -17,12 +17,20 @@ import { Listed } from "./listed.js"
 export function Acls() {
   const result = useCall("security.acls", {}, refreshMs)
   const [view, setView] = useChoice("view", ["list", "matrix"])
-  const empty = (
-    <Empty title="There are no ACLs">
-      <p>Usually only super users have rights then. To let a user produce:</p>
-      <Command line={useOttla()(["acl", "allow"], ["alice"], ["--producer", "--topic", "orders"])} />
-    </Empty>
+  const [principal] = useParam("principal")
+  const rows = useMemo(
+    () => result.data?.rows?.filter((acl) => principal === "" || acl.principal === principal) ?? [],
+    [result.data, principal],
   )
+  const empty =
+    principal !== "" ? (
+      <Empty title={`No ACL names ${principal}`} />
+    ) : (
+      <Empty title="There are no ACLs">
+        <p>Usually only super users have rights then. To let a user produce:</p>
+        <Command line={useOttla()(["acl", "allow"], ["alice"], ["--producer", "--topic", "orders"])} />
+      </Empty>
+    )
   return (
     <Listed result={result} what="ACLs" needs="describe">
       {(listing) => (
@@ -35,10 +43,16 @@ export function Acls() {
               onChange={(isOn) => setView(isOn ? "matrix" : "list")}
             />
           </div>
+          {principal !== "" && (
+            <p>
+              These ACLs name {principal}. Those of User:* apply too.{" "}
+              <a href={hrefWith({ principal: undefined })}>Show all ACLs</a>
+            </p>
+          )}
           {view === "list" ? (
-            <AclTable listing={listing} empty={empty} />
+            <AclTable listing={{ ...listing, rows }} empty={empty} />
           ) : (
-            <Matrix acls={listing.rows} empty={empty} />
+            <Matrix acls={rows} empty={empty} />
           )}
         </>
       )}

@@ -19,7 +19,7 @@ const columns: readonly Column<ScramUser>[] = [
   { title: "Mechanisms", value: ({ mechanisms }) => mechanisms.join(", ") },
   {
     title: "Rights",
-    show: ({ name }) => <a href={href(["security"], { tab: "acls", q: `User:${name}` })}>ACLs</a>,
+    show: ({ name }) => <a href={href(["security"], { tab: "acls", principal: `User:${name}` })}>ACLs</a>,
     width: 6,
   },
 ]
