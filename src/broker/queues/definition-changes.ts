@@ -3,7 +3,7 @@
  *
  * A worker only adds topics and raises the attempts, so different workers of a group do not undo each other.
  */
-import { defaultDeadLetterTopic, lettersSetting } from "../../core/config/letter-topics.js"
+import { defaultDeadLetterTopic, letterFunctionSetting, lettersSetting } from "../../core/config/letter-topics.js"
 import type { ConfigOverrides, MetadataImage } from "../metadata/image.js"
 import {
   attemptsSetting,
@@ -59,6 +59,10 @@ export function withWorker(
   }
   for (const { name } of topics) names.add(name)
   wanted.set(topicsSetting, [...names].join())
+  if (!request.isRepeated || !own.has(topicsSetting)) {
+    if (request.choosesLetterTopics) wanted.set(letterFunctionSetting, "true")
+    else if (request.deadLetterTopic !== "" && own.has(letterFunctionSetting)) wanted.set(letterFunctionSetting, "")
+  }
   if (request.attempts > Number(own.get(attemptsSetting) ?? 0)) wanted.set(attemptsSetting, String(request.attempts))
   if (!own.has(topicsSetting) && !own.has(isolationSetting) && !request.keepsIsolation)
     wanted.set(isolationSetting, "read_committed")

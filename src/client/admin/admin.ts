@@ -177,6 +177,11 @@ export class Admin {
    * @internal
    */
   readonly listOffsetsOfGroups = this.#method(groupOffsets.listOffsetsOfGroups)
+  /**
+   * Returns the partitions whose offsets wait for the end of a transaction.
+   * @internal
+   */
+  readonly listPendingOffsets = this.#method(groupOffsets.listPendingOffsets)
 
   // Transactions
 

@@ -83,6 +83,47 @@ export async function listOffsetsOfGroups(
   return results(items, outcomes)
 }
 
+/**
+ * The partitions whose offsets an open transaction may change (KIP-447): of `places`, or else of those with a commit.
+ * Errors: ClientError.
+ */
+export async function listPendingOffsets(
+  routing: Routing,
+  groupId: string,
+  places: readonly TopicPartition[] | undefined,
+  options: CallOptions = {},
+): Promise<TopicPartition[]> {
+  const [result] = await routing.byCoordinator([{ groupId }], routing.begin(options), async (nodeId, _, call) => {
+    const wanted = places && byTopic(places)
+    const known = wanted && (await routing.topics([...wanted.keys()], call)).topics
+    const topics = known?.map(({ name, topicId }) => ({
+      name: name!,
+      topicId,
+      partitionIndexes: wanted!.get(name!)!.map(({ partition }) => partition),
+    }))
+    const groups = [{ groupId, memberId: null, memberEpoch: -1, topics: topics ?? null }]
+    const request = { groupId: "", topics: [], groups, requireStable: true }
+    const group = (await routing.node(nodeId, offsetFetch, request, call)).groups[0]!
+    const pending = group.topics.flatMap(({ name, topicId, partitions }) =>
+      partitions.flatMap(({ errorCode, partitionIndex: partition }) =>
+        errorCode === Errors.UNSTABLE_OFFSET_COMMIT ? { name, topicId, partition } : [],
+      ),
+    )
+    const names = await namesOf(
+      routing,
+      [...new Set(pending.flatMap(({ name, topicId }) => (name ? [] : topicId)))],
+      call,
+    )
+    const found = pending.map(({ name, topicId, partition }) => ({
+      topic: name || (names.get(topicId) ?? ""),
+      partition,
+    }))
+    return [outcome(group.errorCode, `the offsets of group ${groupId}`, found)]
+  })
+  if (result!.error !== undefined) throw result!.error
+  return result!.value
+}
+
 function offsetsOf(
   { groupId, errorCode, topics }: FetchedGroup,
   names: ReadonlyMap<string, string>,

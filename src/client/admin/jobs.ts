@@ -49,17 +49,23 @@ export async function describeJobs(
   })
   let letters: Promise<Letters | undefined> | undefined
   let rules: QueueRules | undefined
+  let hasUnknownDead = false
+  const ask = async (nodeId: number, batch: Readonly<typeof places>) => {
+    const partitions = batch.map(({ topic, partition }) => ({ topicId: topicIds.get(topic)!, partition }))
+    const answer = await routing.node(nodeId, describeApi, { groupId, partitions }, call)
+    if (answer.errorCode !== Errors.NONE) throw new BrokerError(answer.errorCode, what)
+    rules ??= queueRulesOf((setting) => answer.rules.find(({ name }) => name === setting)?.value)
+    hasUnknownDead ||= answer.choosesLetterTopics
+    const queue = { group: groupId, deadLetterTopic: answer.deadLetterTopic ?? undefined }
+    if (countLetters !== undefined && deadMax > 0)
+      letters ??= lettersWithin(routing, call, deadMax, (limits) => countLetters(queue, limits))
+    return answer.partitions.map((each) => outcome(each.errorCode, what, each))
+  }
+  // Dead letters outlast the topics of their jobs.
+  if (places.length === 0 && deadMax > 0)
+    await routing.byCoordinator([{ groupId }], call, async (nodeId) => [{ value: await ask(nodeId, []) }])
   const [outcomes, earlier] = await Promise.all([
-    routing.byLeader(places, call, async (nodeId, batch) => {
-      const partitions = batch.map(({ topic, partition }) => ({ topicId: topicIds.get(topic)!, partition }))
-      const answer = await routing.node(nodeId, describeApi, { groupId, partitions }, call)
-      if (answer.errorCode !== Errors.NONE) throw new BrokerError(answer.errorCode, what)
-      rules ??= queueRulesOf((setting) => answer.rules.find(({ name }) => name === setting)?.value)
-      const queue = { group: groupId, deadLetterTopic: answer.deadLetterTopic ?? undefined }
-      if (countLetters !== undefined && deadMax > 0)
-        letters ??= lettersWithin(routing, call, deadMax, (limits) => countLetters(queue, limits))
-      return answer.partitions.map((each) => outcome(each.errorCode, what, each))
-    }),
+    routing.byLeader(places, call, ask),
     describeDeliveries(routing, groupId, options).catch(unknown),
   ])
   // Counting the jobs has made the leaders read their keys.
@@ -68,14 +74,16 @@ export async function describeJobs(
   const nowMs = routing.cluster.env.clock.wallMs()
   const ended = new Map(deliveries?.map((each) => [each.topic, each]))
   const all = places.map(({ topic, partition }, at) => ({ topic, jobs: jobsOf(partition, outcomes[at]!, nowMs) }))
-  return [...byTopic(all)].map(([topic, own]) => {
-    const partitions = own.map(({ jobs }) => jobs)
+  const ofTopics = byTopic(all)
+  return [...new Set([...ofTopics.keys(), ...(dead?.counts.keys() ?? [])])].sort().map((topic) => {
+    const partitions = ofTopics.get(topic)?.map(({ jobs }) => jobs) ?? []
     const { deleted = 0, replaced = 0, cancelled = 0, cancellations = 0 } = ended.get(topic) ?? {}
     return {
       topic,
       ...sumOfJobs(partitions),
       dead: dead === undefined ? null : (dead.counts.get(topic) ?? 0),
-      hasMoreDead: dead?.hasMore === true,
+      hasMoreDead: dead?.hasMore === true || hasUnknownDead,
+      ...(hasUnknownDead && { hasUnknownDead }),
       deleted,
       partitions,
       ...(rules && { rules }),

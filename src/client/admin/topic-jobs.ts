@@ -31,10 +31,13 @@ export interface TopicJobs extends JobCounts {
   readonly topic: string
   /** Letters that are neither sent back nor dropped. Null: they cannot be read. */
   readonly dead: number | null
-  /** The count of letters has ended at `deadMax` or at the time limit. */
+  /** The count of letters has ended at `deadMax` or at the time limit, or `hasUnknownDead` is set. */
   readonly hasMoreDead: boolean
+  /** A function of the workers chooses the topics of dead letters, and the brokers do not know them. */
+  readonly hasUnknownDead?: true
   /** Unfinished jobs that the log has deleted. Each broker counts from its start. */
   readonly deleted: number
+  /** Empty: the queue has only dead letters of this topic, for example because it is deleted. */
   readonly partitions: readonly PartitionJobs[]
   /** Absent: the queue has no unique jobs, no limit and no pause. */
   readonly rules?: QueueRules

@@ -24,6 +24,8 @@ export interface QueueDefinition {
   readonly retryTopics?: readonly string[] | undefined
   /** Undefined: the one that the queue has, at first `GROUP.dead-letters`. */
   readonly deadLetterTopic?: string | undefined
+  /** A function of the worker chooses the topics of dead letters. */
+  readonly choosesLetterTopics?: boolean | undefined
   /** The brokers allow the highest number that a worker has named, and one more delivery. */
   readonly attempts?: number | undefined
   /** The program has chosen an isolation level. Otherwise a new queue becomes `read_committed`. */
@@ -64,6 +66,7 @@ async function defineQueue(
     groupId,
     topics: [...new Set([...topics, ...retryTopics])].map((name) => ({ name, fromStart: isFromStart(name) })),
     deadLetterTopic,
+    choosesLetterTopics: definition.choosesLetterTopics === true,
     isRepeated,
     attempts: Math.min(attempts, queueAttemptsMax),
     keepsIsolation: keepsIsolation === true,

@@ -186,7 +186,8 @@ export class QueueRun implements Taker {
       if (typeof topic === "string")
         await step(() => ensureDeadLetterTopic(admin, topic, config.topics, mayCreate, signal, this.parts.env.log))
       const deadLetterTopic = typeof topic === "string" ? topic : undefined
-      const defined = await step(() => definer.define({ deadLetterTopic, attempts: this.#attempts.count }))
+      const letters = { deadLetterTopic, choosesLetterTopics: deadLetterTopic === undefined }
+      const defined = await step(() => definer.define({ ...letters, attempts: this.#attempts.count }))
       if (defined === undefined) this.#gate.oneByOne = this.#concurrency
       await unlessAborted({ signal }, join)
       member.attempts = this.#attempts

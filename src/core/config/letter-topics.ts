@@ -25,6 +25,8 @@ const strengths: Readonly<Record<string, (value: string) => number>> = {
 
 /** The setting of a group with the topic that its newest worker or consumer has named. */
 export const lettersSetting = "ottla.queue.dead.letter.topic"
+/** It is "true" if a function of the newest worker chooses the topics. */
+export const letterFunctionSetting = "ottla.queue.dead.letter.function"
 
 /** Between the group and the topic in the name of a retry topic. */
 export const retryInfix = ".redriven."

@@ -75,7 +75,11 @@ export class Users {
     const session = this.#sessions.find(request, request.header(pollHeader) === undefined)
     if (session === undefined && (this.options.password !== undefined || !isFromThisMachine(request)))
       throw unauthenticated("a login is needed")
-    const user = await this.#admit(request, session?.authorization)
+    const user = await this.#admit(request, session?.authorization).catch((error: unknown) => {
+      // The same credentials can become valid again. A request without an address is refused for its closed connection.
+      if (isUnauthenticated(error) && request.address !== "") this.#sessions.end(request)
+      throw error
+    })
     if (session === undefined) return user
     return { ...user, name: user.name ?? "" }
   }
@@ -122,5 +126,6 @@ export class Users {
 function authorizationOf(login: LoginInput): string | undefined {
   if (login.method === "password") return undefined
   if (login.method === "token") return `Bearer ${login.token.trim()}`
+  if (login.user.includes(":")) return `Plain ${Buffer.from(`\0${login.user}\0${login.password}`).toString("base64")}`
   return `Basic ${Buffer.from(`${login.user}:${login.password}`).toString("base64")}`
 }

@@ -9,7 +9,7 @@ const notes: Readonly<Record<DropReason, ((count: number) => string) | undefined
   "null key": (count) =>
     dropped(
       count,
-      "without a key. A table needs records with keys, and GROUP BY and joins need values that are not NULL",
+      "without a key, or with NULL in GROUP BY or in the columns of a join. Only a table needs records with keys",
     ),
   "null value": (count) => dropped(count, "without a value. Only a table reads such a record, as a deletion"),
   late: (count) => `closed windows have refused ${plural(count, "late record")}. A longer GRACE PERIOD accepts them`,

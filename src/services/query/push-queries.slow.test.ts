@@ -44,3 +44,15 @@ test("a push query does not wait for a writer that was terminated", () =>
     assert.match(t.notes, /the query that writes PAGES does not run/)
     assert.ok(t.broker.world.nowMs - startMs < 10_000)
   }))
+
+test("a query that groups by a missing field with the name key is told about ROWKEY", () =>
+  inServiceWorld(async (t) => {
+    await t.admin.createTopics([{ name: "plain", partitions: 1 }])
+    await using producer = t.clients.admin.producer()
+    await producer.send({ topic: "plain", key: "a", value: '{"n":1}' })
+    await t.sql("SELECT key, COUNT(*) FROM plain GROUP BY key")
+    assert.match(
+      t.notes,
+      /has the field key, so it is NULL\. The key of a record is ROWKEY\n.*or with NULL in GROUP BY/s,
+    )
+  }))

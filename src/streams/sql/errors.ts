@@ -47,3 +47,6 @@ export function advice(name: string, names: readonly string[], listedMax = liste
   if (closest !== undefined) return `. Did you mean ${names[upper.indexOf(closest)]}?`
   return names.length > 0 && names.length <= listedMax ? `. Use one of ${names.join(", ")}` : ""
 }
+
+/** For all places where a statement can run. */
+export const schemasAdvice = `SET 'ottla.schema' = 'true' ("Use schemas" in the console, or ottla query --schema)`

@@ -2,6 +2,7 @@
 import { isUtf8 } from "node:buffer"
 import { isPlain } from "../../core/schema/json/exact-json.js"
 import { parseJson as parseExactly, printJson } from "../../core/schema/typed/json.js"
+import { schemasAdvice } from "./errors.js"
 import { numberOfJson } from "./numbers.js"
 import { unitsOf } from "./times.js"
 import { digitsOf, type Type, types } from "./types.js"
@@ -24,7 +25,7 @@ export function checkDepth(value: unknown): void {
 export class BinaryDataError extends Error {
   constructor() {
     super(
-      "it is not JSON. For the format of the schema registry use --schema, and for Java's numbers VALUE_FORMAT = 'KAFKA'",
+      `it is not JSON. For the format of the schema registry use ${schemasAdvice}, and for Java's numbers VALUE_FORMAT = 'KAFKA'`,
     )
   }
 }

@@ -12,7 +12,7 @@ import {
   undeclared,
   withUncheckedKeys,
 } from "./definitions.js"
-import { advice, SqlError, unsupported } from "./errors.js"
+import { advice, SqlError, unsupported, schemasAdvice } from "./errors.js"
 import { canonicalNumber, doubleOf } from "./numbers.js"
 import { parse } from "./parser.js"
 import { type ShownQuery, shownQuery, type SqlRow, type WrittenQuery, writtenQuery } from "./queries.js"
@@ -101,11 +101,11 @@ class Compiler implements Program {
       const read = version < 3 ? withUncheckedKeys(definition) : definition
       const source = sources.get(definition) ?? (found ? withSchemas(at, read, found) : read)
       if (source.key.schema && registry === undefined)
-        throw new SqlError(at, "its keys have the format of the schema registry. Use ottla query --schema")
+        throw new SqlError(at, `its keys have the format of the schema registry. Use ${schemasAdvice}`)
       if ((source.hasSchema || source.value.schema) && decodeSchema === undefined)
         throw new SqlError(
           at,
-          "its values have the format of the schema registry. Use --schema, or decodeSchema in a program",
+          `its values have the format of the schema registry. Use ${schemasAdvice}, or decodeSchema in a program`,
         )
       sources.set(definition, source)
       return source
@@ -129,7 +129,7 @@ class Compiler implements Program {
       insert?.target,
     )
     if (query.schemas.length > 0 && registry === undefined)
-      throw unsupported(name, "a result with a schema without ottla query --schema", "Use JSON")
+      throw unsupported(name, "a result with a schema while schemas are off", `Use JSON, or ${schemasAdvice}`)
     if (query.sources.some((source) => source.schemas === undefined && schemas?.get(source.topic)?.value))
       onWarning?.(
         `${name.name} was created without the types of its schemas, and continues so. Its decimals, times and keys can be wrong. DROP it and create it again`,

@@ -10,6 +10,11 @@ export const quoteAdvice = ({ source, start }: Token): string =>
 /** A query that writes a topic has no end, so it warns after this number of values without the field. */
 const missesMax = 100
 
+/** Other tools have these names for the parts of a record. */
+const recordColumns = new Map(
+  Object.entries({ KEY: "ROWKEY", PARTITION: "ROWPARTITION", OFFSET: "ROWOFFSET", TIMESTAMP: "ROWTIME" }),
+)
+
 /** What the records have shown about a field that is not declared. */
 export class Sighting {
   #needsNote = true
@@ -48,6 +53,8 @@ export class Sighting {
   }
 
   get #hint(): string {
+    const own = recordColumns.get(this.at.name)
+    if (own !== undefined) return `. The ${this.at.name.toLowerCase()} of a record is ${own}`
     return advice(this.at.text, this.#names) + quoteAdvice(this.at)
   }
 }

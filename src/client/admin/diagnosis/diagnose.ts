@@ -5,10 +5,11 @@ import { eventText, generationWord } from "../group-events.js"
 import type { GroupExplanation } from "../groups.js"
 import { nameOf } from "../routing.js"
 import type { GroupFacts } from "./facts.js"
-import { findingsOf } from "./findings.js"
+import { findingsOf, heldByOffsets } from "./findings.js"
 import { gather, type KnownGroup } from "./gather.js"
 import { type Inquirer, quickAdmin, readable, withoutResult } from "./inquirer.js"
 import { type LetterReader, openLettersOf } from "./open-letters.js"
+import { transactionsWithOffsets } from "./pending-offsets.js"
 import type { Finding, Place } from "./types.js"
 
 const countedLettersMax = 1_000
@@ -25,10 +26,21 @@ export async function diagnose(
     explaining,
     lettersOf(clients, group, counting).catch(withoutResult),
   ])
-  const facts = explanation === undefined ? gathered! : explained(gathered!, explanation)
+  const known = explanation === undefined ? gathered! : explained(gathered!, explanation)
+  const facts = (await withPendingOffsets(clients, group.groupId, known).catch(withoutResult)) ?? known
   const blocked = facts.partitions.filter(({ isBlocked }) => isBlocked)
   const transactionalIds = await transactionsIn(clients, blocked).catch(withoutResult)
   return { facts, findings: findingsOf({ ...facts, transactionalIds, letters }) }
+}
+
+async function withPendingOffsets(clients: Inquirer, groupId: string, facts: GroupFacts): Promise<GroupFacts> {
+  if (facts.type === "share" || facts.partitions.every(({ next }) => next === null)) return facts
+  const pending = new Set((await quickAdmin(clients).listPendingOffsets(groupId, facts.partitions)).map(nameOf))
+  const partitions = facts.partitions.map((each) => ({ ...each, hasPendingOffset: pending.has(nameOf(each)) }))
+  // A running application with transactions has pending offsets most of the time.
+  if (heldByOffsets({ partitions }).length === 0) return { ...facts, partitions }
+  const offsetTransactionIds = await transactionsWithOffsets(clients, groupId).catch(withoutResult)
+  return { ...facts, partitions, offsetTransactionIds }
 }
 
 /** The counts of a queue's jobs include its dead letters. */
@@ -64,8 +76,9 @@ function explained(facts: GroupFacts, { groupType, members, events, topics }: Gr
       const commit = commitOf.get(nameOf(each))
       if (commit?.committedOffset !== (each.committed ?? -1)) return each
       const lagMs = each.lagMs ?? (commit.lag > 0 && commit.lagMs >= 0 ? commit.lagMs : null)
-      const waitingMs = Math.min(facts.nowMs - commit.commitTimestampMs, lagMs ?? 0, quietMs)
-      return { ...each, lagMs, stalledMs: Math.max(each.stalledMs, each.memberId === null ? 0 : waitingMs) }
+      const unmovedMs = Math.min(facts.nowMs - commit.commitTimestampMs, lagMs ?? 0)
+      const stalledMs = Math.max(each.stalledMs, each.memberId === null ? 0 : Math.min(unmovedMs, quietMs))
+      return { ...each, lagMs, stalledMs, unmovedMs: Math.max(each.unmovedMs ?? 0, unmovedMs) }
     }),
     events: events.toReversed().map((event) => ({
       atMs: event.timestampMs,

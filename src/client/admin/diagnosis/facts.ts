@@ -12,6 +12,10 @@ export interface PartitionFacts extends GroupPartition {
   readonly isBlocked: boolean
   /** For at least this time, the member has committed nothing although records were waiting. */
   readonly stalledMs: number
+  /** For at least this time, the same record has been the first unread one, with any members or none. */
+  readonly unmovedMs?: number
+  /** An open transaction has a new offset for it. A member that asks for its offsets waits until that ends. */
+  readonly hasPendingOffset?: boolean
 }
 
 /** Records of the whole group in the last `overMs`. */
@@ -41,6 +45,8 @@ export interface GroupFacts {
   readonly events?: readonly GroupEvent[] | undefined
   /** Of the transactions that block partitions. */
   readonly transactionalIds?: readonly string[] | undefined
+  /** Of the transactions that can have the pending offsets. */
+  readonly offsetTransactionIds?: readonly string[] | undefined
   /** Of a share group, if the brokers count them. */
   readonly jobs?: readonly TopicJobs[] | undefined
   /** Of a group without `jobs`. */

@@ -7,7 +7,7 @@ import { needlesslyIdle } from "../../../core/assignment/idle-members.js"
 import { partitionsText } from "../../../core/base/partitions-text.js"
 import { countText, durationText, plural, rateText } from "../../../core/base/format.js"
 import { gatherAdvice, httpClientId } from "../../../core/protocol/member-mark.js"
-import { behindTitle, type Finding, type Place } from "./types.js"
+import { behindTitle, type Finding, type Member, type Place } from "./types.js"
 import type { GroupFacts, PartitionFacts, Trend } from "./facts.js"
 import { jobFindings, letterFinding } from "./job-findings.js"
 
@@ -21,7 +21,10 @@ export const trendMsMin = 10_000
 const noiseMs = 6000
 /** The start of a group causes several rebalances at once, so those within `burstMs` count as one. */
 const rebalances = { countMin: 3, withinMs: 600_000, burstMs: 20_000 }
-const restarts = { countMin: 3, withinMs: 600_000 }
+/** Members that end without leaving are removed only after their session, so they restart rarely. */
+const restarts = { countMin: 3, lostCountMin: 2, withinMs: 600_000 }
+/** Usual members send a heartbeat every 3 or 5 s. */
+const silentMsMin = 12_000
 const skew = { lagMin: 100, shareMin: 0.8 }
 const namesMax = 5
 const placesLengthMax = 200
@@ -61,6 +64,18 @@ const isAfterEnd = ({ committed, end }: PartitionFacts): boolean =>
 const isStalled = (each: PartitionFacts): boolean =>
   isBehind(each) && each.committed !== null && !each.isBlocked && each.stalledMs >= stalledMsMin
 
+/** The partitions that stand still behind a pending offset. A member waits for the offsets of all its partitions. */
+export function heldByOffsets({ partitions }: Pick<GroupFacts, "partitions">): PartitionFacts[] {
+  const pending = partitions.filter(({ hasPendingOffset }) => hasPendingOffset)
+  const owners = new Set(pending.map(({ memberId }) => memberId))
+  return partitions.filter(
+    (each) =>
+      isBehind(each) &&
+      Math.max(each.stalledMs, each.unmovedMs ?? 0) >= stalledMsMin &&
+      (each.hasPendingOffset || (each.memberId !== null && owners.has(each.memberId))),
+  )
+}
+
 /**
  * Divides the stalled partitions. Some clients read one partition after the other, so a partition only waits if its
  * member advances through old records of another one.
@@ -71,7 +86,8 @@ function stalls({ partitions }: GroupFacts): { stuck: PartitionFacts[]; waiting:
   const advances = (each: PartitionFacts): boolean =>
     isBehind(each) && each.committed !== null && !each.isBlocked && each.stalledMs < normalLagMs && hasBacklog(each)
   const busy = new Set(partitions.filter(advances).map(({ memberId }) => memberId))
-  const found = partitions.filter(isStalled)
+  const held = new Set(heldByOffsets({ partitions }))
+  const found = partitions.filter((each) => isStalled(each) && !held.has(each))
   return {
     stuck: found.filter(({ memberId }) => !busy.has(memberId)),
     waiting: found.filter(({ memberId }) => busy.has(memberId)),
@@ -88,7 +104,7 @@ function unsubscribed(group: GroupFacts): PartitionFacts[] {
 function unexplained(group: GroupFacts): PartitionFacts[] {
   if (isRebalancing(group)) return []
   if (group.state === "Empty" && !keepsCommitting(group)) return []
-  const left = new Set([...unsubscribed(group), ...stalls(group).stuck])
+  const left = new Set([...unsubscribed(group), ...stalls(group).stuck, ...heldByOffsets(group)])
   return group.partitions.filter(
     (each) => isBehind(each) && each.committed !== null && !each.isBlocked && !left.has(each),
   )
@@ -120,16 +136,58 @@ const afterEnd: Rule = ({ partitions }) => {
   return found.length > 0 && { title: "Offset after the end", tone: "warn", text }
 }
 
-/** Empty unless members have gone and joined again several times. A broker keeps only the last events. */
-function restartsText({ events = [], nowMs }: GroupFacts): string {
-  const changes = events
-    .filter(
-      ({ type, atMs }) => /^member-(joined|left|missed-deadline)$/.test(type) && nowMs - atMs <= restarts.withinMs,
-    )
-    .map(({ type }) => type === "member-joined")
-  const count = changes.filter((isJoin, at) => isJoin && changes[at + 1] === false).length
-  if (count < restarts.countMin) return ""
-  return ` Members have gone and joined again at least ${count} times in the last ${durationText(restarts.withinMs)}. The application may fail at the first unread record: read its log.`
+interface Restart {
+  readonly agoMs: number
+  /** The member before it has ended without leaving. */
+  readonly isAfterLoss: boolean
+}
+
+const isSilent = ({ sinceHeartbeatMs }: Member): boolean => (sinceHeartbeatMs ?? 0) >= silentMsMin
+
+/** The joins that follow the end of a member, the newest first. A broker keeps only the last events. */
+function restartsOf({ events = [], nowMs }: GroupFacts): Restart[] {
+  const changes = events.filter(
+    ({ type, atMs }) => /^member-(joined|left|missed-deadline)$/.test(type) && nowMs - atMs <= restarts.withinMs,
+  )
+  return changes.flatMap(({ type, atMs }, at) => {
+    const before = changes[at + 1]?.type ?? "member-joined"
+    if (type !== "member-joined" || before === "member-joined") return []
+    return { agoMs: nowMs - atMs, isAfterLoss: before === "member-missed-deadline" }
+  })
+}
+
+const areRepeated = (some: readonly Restart[]): boolean =>
+  some.length >= restarts.countMin || some.filter(({ isAfterLoss }) => isAfterLoss).length >= restarts.lostCountMin
+
+/** The partitions whose first unread record has outlasted several restarts, if no transaction explains that. */
+function suspectsOf(group: GroupFacts): PartitionFacts[] {
+  const all = restartsOf(group)
+  if (!areRepeated(all)) return []
+  const explained = new Set([...heldByOffsets(group), ...unsubscribed(group)])
+  return group.partitions.filter(
+    (each) =>
+      isBehind(each) &&
+      !(each.isBlocked || each.hasPendingOffset || explained.has(each)) &&
+      areRepeated(all.filter(({ agoMs }) => agoMs <= (each.unmovedMs ?? 0))),
+  )
+}
+
+/** Empty unless members have gone and joined again several times. */
+function restartsText(group: GroupFacts): string {
+  const all = restartsOf(group)
+  if (!areRepeated(all)) return ""
+  const cause =
+    suspectsOf(group).length > 0
+      ? "The application may fail at the first unread record: read its log."
+      : "Read the log of the application."
+  return ` Members have gone and joined again at least ${all.length} times in the last ${durationText(restarts.withinMs)}. ${cause}`
+}
+
+/** The rule for a group without members says the same. */
+const restarting: Rule = (group) => {
+  const found = group.state === "Empty" ? [] : suspectsOf(group)
+  const text = restartsText(group).trim()
+  return found.length > 0 && { title: "Members restart", tone: "warn", text, records: oldestRecordsOf(found) }
 }
 
 const noMembers: Rule = (group) => {
@@ -141,9 +199,15 @@ const noMembers: Rule = (group) => {
   }
   const lag = lagOf(partitions)
   if (lag === 0) return { title: "No members", tone: null, text: "No consumer is connected to this group." }
+  const suspects = suspectsOf(group)
   const age = oldestMs(partitions) > 0 ? ` The oldest is ${durationText(oldestMs(partitions))} old.` : ""
   const text = `No consumer is connected to this group. ${plural(lag, "record")} ${lag === 1 ? "is" : "are"} waiting.${age}${restartsText(group) || " Start the application, or read its log to find out why it has stopped."}`
-  return { title: "No members", tone: "warn", text, records: oldestRecordsOf(partitions) }
+  return {
+    title: "No members",
+    tone: "warn",
+    text,
+    records: oldestRecordsOf(suspects.length > 0 ? suspects : partitions),
+  }
 }
 
 const rebalancing: Rule = (group) => {
@@ -173,7 +237,12 @@ const stalled: Rule = (group) => {
   const found = stalls(group).stuck.sort((a, b) => b.stalledMs - a.stalledMs)
   if (found.length === 0 || isRebalancing(group)) return false
   const owners = new Set(found.map(({ memberId }) => memberId))
-  const names = (group.members ?? []).filter(({ id }) => owners.has(id)).map(({ name, host }) => `${name} at ${host}`)
+  const members = (group.members ?? []).filter(({ id }) => owners.has(id))
+  const names = members.map(({ name, host }) => `${name} at ${host}`)
+  if (members.length > 0 && members.every((each) => isSilent(each) && each.clientId !== httpClientId)) {
+    const text = `There is no heartbeat from ${listed(names)} for at least ${durationText(silentMsMin)}. Nobody reads ${placesText(found)} until the session ends. Read the log of the application.`
+    return { title: "A member is silent", tone: "warn", text }
+  }
   const isLong = found[0]!.stalledMs >= stuckMsMin
   const sentences = [
     `${names.length === 1 ? "The member" : "The members"} ${listed(names)} ${names.length === 1 ? "has" : "have"} not advanced in ${placesText(found)} for at least ${durationText(found.at(-1)!.stalledMs)}, with a lag of ${plural(lagOf(found), "record")}.`,
@@ -199,6 +268,21 @@ const openTransaction: Rule = ({ partitions, transactionalIds = [] }) => {
   return found.length > 0 && { title: "Open transaction", tone: isLong ? "warn" : null, text, transactionalIds }
 }
 
+const pendingOffsets: Rule = (group) => {
+  const found = heldByOffsets(group)
+  const { offsetTransactionIds: ids } = group
+  const which = (ids?.length ?? 0) > 1 ? " It is one of the named transactions." : ""
+  const text = `An open transaction has new offsets of the group. A member that starts in ${placesText(found)} and reads committed records waits until it ends. If its producer has died, the coordinator aborts it at its time limit.${which}`
+  return (
+    found.length > 0 && {
+      title: "Offsets in an open transaction",
+      tone: "warn",
+      text,
+      ...(ids && { transactionalIds: ids }),
+    }
+  )
+}
+
 const noSubscription: Rule = (group) => {
   const found = unsubscribed(group)
   const topics = [...new Set(found.map(({ topic }) => topic))]
@@ -207,7 +291,7 @@ const noSubscription: Rule = (group) => {
 }
 
 const noCommit: Rule = (group) => {
-  const left = new Set(unsubscribed(group))
+  const left = new Set([...unsubscribed(group), ...heldByOffsets(group)])
   const found = group.partitions.filter((each) => isBehind(each) && each.committed === null && !left.has(each))
   const text = `The group has no committed offset in ${placesText(found)}, so the lag counts from the first record. A member that has started at the end will not read these records.`
   return found.length > 0 && { title: "No commit yet", tone: null, text, records: recordsOf(found) }
@@ -233,7 +317,7 @@ const speed: Rule = (group) => {
   const trend = trendOf(group)
   if (trend === undefined) {
     const text = `The lag is ${plural(lag, "record")}. Watch it for ${durationText(trendMsMin)} to see whether it grows.`
-    return { title: behindTitle, tone: null, text: text + restartsText(group), records: oldestRecordsOf(found) }
+    return { title: behindTitle, tone: null, text, records: oldestRecordsOf(found) }
   }
   const { produced, committed, overMs } = trend
   const rates = `In the last ${durationText(overMs)}, producers wrote ${perSecond(produced, trend)} records per second, and the group committed ${perSecond(committed, trend)}.`
@@ -246,7 +330,7 @@ const speed: Rule = (group) => {
     return { title: "Slower than the producers", tone: "warn", text: `${rates} The lag grows.` }
   const text = `${rates} The lag of ${plural(lag, "record")} does not clearly fall.`
   if (committed > 0) return { title: behindTitle, tone: "warn", text }
-  return { title: behindTitle, tone: "warn", text: text + restartsText(group), records: oldestRecordsOf(found) }
+  return { title: behindTitle, tone: "warn", text, records: oldestRecordsOf(found) }
 }
 
 const onePartition: Rule = (group) => {
@@ -305,6 +389,8 @@ const rules: readonly Rule[] = [
   withoutLeader,
   lostRecords,
   noMembers,
+  restarting,
+  pendingOffsets,
   rebalancing,
   stalled,
   repeatedRebalances,

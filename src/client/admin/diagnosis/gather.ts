@@ -161,8 +161,9 @@ export async function gather(clients: Inquirer, groups: readonly KnownGroup[], s
     for (const each of jobs === undefined ? [] : single)
       if (each.lag !== null) Object.assign(each, { lag: Math.max(0, each.lag - delayedOf(each)) })
     const key = `${scope.topic ?? ""}/${groupId}`
-    const { trend, stalledMs } = observationsOf(clients).observe(key, single, clock.monotonicMs())
-    for (const [at, each] of single.entries()) Object.assign(each, { stalledMs: stalledMs[at]! })
+    const { trend, stalledMs, unmovedMs } = observationsOf(clients).observe(key, single, clock.monotonicMs())
+    for (const [at, each] of single.entries())
+      Object.assign(each, { stalledMs: stalledMs[at]!, unmovedMs: unmovedMs[at]! })
     return {
       type:
         type === "share" || type === "streams" || /^(consumer)?$/.test(protocolType) ? type || "classic" : protocolType,

@@ -6,6 +6,7 @@ import type { TopicJobs } from "../topic-jobs.js"
 import { deadLettersTitle, type Finding, type OpenLetters, storedRulesTitle } from "./types.js"
 
 const placesMax = 5
+const lettersUnknownTitle = "Dead letters unknown"
 /** A ready job that has waited this long shows a lack of workers. */
 const waitingMsMin = 15_000
 
@@ -31,6 +32,11 @@ export function jobFindings(jobs: readonly TopicJobs[], hasMembers: boolean): Fi
   if (dead > 0) {
     const text = `Failed and not sent back: ${jobs[0]!.hasMoreDead ? "at least " : ""}${plural(dead, "job")}. ottla queue peek shows the reasons.`
     findings.push({ title: deadLettersTitle, tone: "warn", text })
+  }
+  if (jobs[0]?.hasUnknownDead === true) {
+    const text =
+      "A function of the workers chooses the topics of dead letters, so they are not all counted. ottla queue peek --dead-letter-topic shows those of one topic."
+    findings.push({ title: lettersUnknownTitle, tone: null, text })
   }
   const records = partitions
     .flatMap(({ topic, partition, firstUnfinishedOffset: offset }) =>
@@ -58,7 +64,7 @@ function ruleFindings(jobs: readonly TopicJobs[]): Finding[] {
 
 export function letterFinding({ topic, count, hasMore }: OpenLetters): Finding {
   if (count === 0)
-    return { title: "Dead letters unknown", tone: null, text: `The dead letters in ${topic} could not be counted.` }
+    return { title: lettersUnknownTitle, tone: null, text: `The dead letters in ${topic} could not be counted.` }
   const text = `Failed and not sent back: ${hasMore ? "at least " : ""}${plural(count, "record")} in ${topic}. ottla queue peek shows the reasons.`
   return { title: deadLettersTitle, tone: "warn", text }
 }
@@ -70,7 +76,7 @@ function progressOf(jobs: readonly TopicJobs[], hasMembers: boolean): Finding {
   const retries = retrying === 0 ? "" : ` (${countText(retrying)} of them retrying)`
   const text = `Jobs: ${countText(ready)} ready, ${countText(delayed)} delayed${retries}, ${countText(running)} running.${age}${doubt}`
   if (!hasMembers)
-    return { title: "No members", tone: ready > 0 ? "warn" : null, text: `No worker is connected. ${text}` }
+    return { title: "No members", tone: ready + retrying > 0 ? "warn" : null, text: `No worker is connected. ${text}` }
   const isClear = jobs.every(({ partitions }) => partitions.every(({ obstacle }) => obstacle === null))
   const isWaiting = (oldestReadyAgeMs ?? 0) >= waitingMsMin
   const errors = "The log of the workers has the errors."

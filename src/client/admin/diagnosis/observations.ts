@@ -13,6 +13,8 @@ const sampleMsMin = 2000
 interface Seen extends Pick<GroupPartition, "committed" | "end" | "memberId"> {
   /** Since when this member has this committed offset and a lag. */
   readonly sinceMs: number | undefined
+  /** The same with any members. */
+  readonly unmovedSinceMs: number | undefined
 }
 
 /** The counts are sums since the first observation. */
@@ -33,6 +35,7 @@ export interface Observed {
   readonly trend: Trend | undefined
   /** For each partition. */
   readonly stalledMs: readonly number[]
+  readonly unmovedMs: readonly number[]
 }
 
 export class Observations {
@@ -46,12 +49,16 @@ export class Observations {
     let { produced = 0, committed: advanced = 0 } = before?.last ?? {}
     let samples = before !== undefined && atMs - before.last.atMs <= gapMsMax ? before.samples : []
     const seen = new Map<string, Seen>()
+    const unmovedMs: number[] = []
     const stalledMs = partitions.map((each) => {
       const { committed, end, memberId, next } = each
       const old = before?.partitions.get(nameOf(each))
       const isSame = old?.committed === committed && old.memberId === memberId
       const sinceMs = next !== null && memberId !== null ? ((isSame ? old.sinceMs : undefined) ?? atMs) : undefined
-      seen.set(nameOf(each), { committed, end, memberId, sinceMs })
+      const unmovedSinceMs =
+        next === null ? undefined : ((old?.committed === committed ? old.unmovedSinceMs : undefined) ?? atMs)
+      unmovedMs.push(atMs - (unmovedSinceMs ?? atMs))
+      seen.set(nameOf(each), { committed, end, memberId, sinceMs, unmovedSinceMs })
       const isRead = memberId !== null || !isReadByMembers
       if (isRead && committed !== null && end !== null && old && old.committed !== null && old.end !== null) {
         // The offsets were moved, or the members have left.
@@ -80,7 +87,7 @@ export class Observations {
       committed: advanced - first.committed,
       advances: advances - first.advances,
     }
-    return { trend, stalledMs }
+    return { trend, stalledMs, unmovedMs }
   }
 
   /** After a user has changed the offsets, which is no progress of the group. */

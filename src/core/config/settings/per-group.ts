@@ -94,6 +94,10 @@ export const perGroupSettings = [
     valid: "[0,...,1000]",
     internal: true,
   }),
+  live("ottla.queue.dead.letter.function", "boolean", "false", {
+    text: "A function of the newest worker chooses the topics of dead letters, so their count is only a lower limit.",
+    internal: true,
+  }),
   live("ottla.queue.dead.letter.topic", "string", "", {
     text: "The dead-letter topic that a worker has named last. Only workers change where the dead letters of their topics go.",
     internal: true,

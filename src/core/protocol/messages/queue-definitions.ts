@@ -25,6 +25,8 @@ export const defineQueue = api({
     keepsIsolation: bool(),
     // 0 or more: the broker changes nothing, and responds when it has the metadata up to this offset
     awaitedOffset: int64({ default: -1 }),
+    // a function of the worker chooses the topics of its dead letters
+    choosesLetterTopics: bool({ taggedVersions: "0+", tag: 0 }),
   },
   response: {
     errorCode: int16(),

@@ -2,7 +2,7 @@
  * SettleJobs and DescribeJobs: change and count the jobs of a queue at the leaders of their partitions. Only Ottla has
  * them.
  */
-import { array, int16, int32, int64, int8, string, uuid } from "../field.js"
+import { array, bool, int16, int32, int64, int8, string, uuid } from "../field.js"
 import { api } from "../message.js"
 
 /** `renew` also gives the lock to the sender's member. `giveBack`: the job was not started, so it loses no attempt. */
@@ -88,5 +88,7 @@ export const describeJobs = api({
     }),
     // the group's settings for unique jobs, limits and pauses
     rules: array({ name: string(), value: string() }, { taggedVersions: "0+", tag: 0 }),
+    // a function of the workers chooses the topics of dead letters
+    choosesLetterTopics: bool({ taggedVersions: "0+", tag: 1 }),
   },
 })

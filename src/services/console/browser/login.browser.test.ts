@@ -45,6 +45,9 @@ securedTest("a shared link opens after the login, and ACLs make the console read
   await c.page.getByRole("link", { name: "open", exact: true }).waitFor()
   assert.doesNotMatch(await c.page.innerText("main"), /hidden/)
 
+  await c.page.route("**/session.logout", (route) => route.abort(), { times: 1 })
+  await c.page.getByRole("button", { name: "Log out bob" }).click()
+  await c.page.getByText("You are still logged in").waitFor()
   await c.page.getByRole("button", { name: "Log out bob" }).click()
   await logIn(c, "admin", "admin-secret")
   await c.page.getByRole("link", { name: "hidden", exact: true }).click()

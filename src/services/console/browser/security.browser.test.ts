@@ -126,3 +126,19 @@ securedTest("the form and the shown command each delete one ACL, also if its nam
   await c.page.getByText("The ACL was deleted.").waitFor()
   assert.deepEqual(await left(), [])
 })
+
+securedTest("a user's link shows only its own ACLs, and a user with a colon in its name can log in", async (c) => {
+  const name = unique("team:shop")
+  const right = { operation: "read", resourceType: "topic", resourceName: "t" } as const
+  await c.client.admin().createAcls([name, `${name}2`].map((user) => ({ ...right, principal: `User:${user}` })))
+  await logIn(c)
+  await createUser(c, name, "secret")
+  await c.row(name).getByRole("link", { name: "ACLs" }).click()
+  await c.page.getByRole("link", { name: "Show all ACLs" }).waitFor()
+  assert.equal(await c.row("User:").count(), 1)
+  await press(c, "Log out admin")
+  await fill(c, "User", name)
+  await fill(c, "Password", "secret")
+  await press(c, "Log in")
+  await c.button(`Log out ${name}`).waitFor()
+})

@@ -8,9 +8,11 @@ import {
   readable,
   withoutResult,
 } from "../../../client/admin/diagnosis/inquirer.js"
+import { jobFindings } from "../../../client/admin/diagnosis/job-findings.js"
 import { openLettersOf } from "../../../client/admin/diagnosis/open-letters.js"
 import type { OpenLetters } from "../../../client/admin/diagnosis/types.js"
 import { sumOfJobs } from "../../../client/admin/jobs.js"
+import type { TopicJobs } from "../../../client/admin/topic-jobs.js"
 import { type DeadLetter, deadLetterTopicOf } from "../../../client/queue/dead-letters.js"
 import { findLetters } from "../../../client/queue/find-letters.js"
 import { needsOrigin } from "../../../client/queue/redrive/omitted-content.js"
@@ -19,6 +21,7 @@ import { listSchedules } from "../../../client/schedule/stored-ticks.js"
 import { rulesText } from "../../../core/config/queue-rules.js"
 import type { Handlers, UserClients } from "../handler.js"
 import { Decoder } from "../records/decoder.js"
+import type { ListedGroup } from "../shared/groups.js"
 import {
   type Letter,
   type Letters,
@@ -42,9 +45,23 @@ const countedQueuesMax = 20
 const wholeLengthMax = 16 << 20
 const shownLengthMax = 500
 
-async function jobsOf({ admin }: UserClients, group: string, deadMax: number): Promise<QueueJobs | null> {
-  const topics = await admin.describeJobs(group, { deadMax, timeout: answerMsMax }).catch(withoutResult)
-  if (!topics?.every(({ partitions }) => partitions.every(({ isCounted }) => isCounted))) return null
+type Counted = Pick<ListedQueue, "jobs"> & Partial<Pick<ListedQueue, "reason">>
+
+/** The counts explain more than the lag, which is 0 for jobs behind a transaction or with a delay. */
+async function countedOf({ admin }: UserClients, { id, members }: ListedGroup, deadMax: number): Promise<Counted> {
+  const topics = await admin.describeJobs(id, { deadMax, timeout: answerMsMax }).catch(withoutResult)
+  if (topics === undefined) return { jobs: null }
+  const jobs = jobsOf(topics)
+  const problems = jobFindings(topics, members !== 0).filter(({ tone }) => tone === "warn" || tone === "bad")
+  const worst = problems.find(({ tone }) => tone === "bad") ?? problems[0]
+  return {
+    jobs: jobs && deadMax === 0 ? { ...jobs, dead: null } : jobs,
+    ...(worst && { reason: { title: worst.title, tone: worst.tone } }),
+  }
+}
+
+function jobsOf(topics: readonly TopicJobs[]): QueueJobs | null {
+  if (!topics.every(({ partitions }) => partitions.every(({ isCounted }) => isCounted))) return null
   const { ready, delayed, retrying, running } = sumOfJobs(topics)
   const dead = topics.some((each) => each.dead === null) ? null : topics.reduce((sum, each) => sum + each.dead!, 0)
   const rules = topics[0]?.rules && { rules: rulesText(topics[0].rules) }
@@ -65,10 +82,10 @@ async function listQueues(clients: UserClients): Promise<WithGaps<ListedQueue>> 
   const counted = groups
     .toSorted((a, b) => (b.lag ?? 0) - (a.lag ?? 0))
     .slice(0, countedQueuesMax)
-    .map(({ id }) => ({ id, topic: deadLetterTopicOf(id) }))
+    .map((group) => ({ ...group, topic: deadLetterTopicOf(group.id) }))
   const withLetters = new Set(clients.hasSecurity ? await readable(clients, counted) : counted)
   const counts = await askOttla(clients, () =>
-    Promise.all(counted.map((each) => jobsOf(clients, each.id, withLetters.has(each) ? shownLettersMax : 0))),
+    Promise.all(counted.map((each) => countedOf(clients, each, withLetters.has(each) ? shownLettersMax : 0))),
   )
   const jobs = new Map(counts?.map((each, at) => [counted[at]!.id, each]))
   const notes = [...gaps]
@@ -77,7 +94,7 @@ async function listQueues(clients: UserClients): Promise<WithGaps<ListedQueue>> 
     notes.push(
       `This list counts the jobs of the ${countedQueuesMax} longest queues. Open another queue to count its jobs.`,
     )
-  return { rows: groups.map((each) => ({ ...each, jobs: jobs.get(each.id) ?? null })), gaps: notes }
+  return { rows: groups.map((each) => ({ ...each, jobs: null, ...jobs.get(each.id) })), gaps: notes }
 }
 
 async function countLetters(clients: UserClients): Promise<OpenLetters[]> {

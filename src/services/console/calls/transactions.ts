@@ -4,7 +4,8 @@ import {
   findHangingTransactions,
   seesAllTransactionalIds,
 } from "../../../client/admin/diagnosis/hanging-transactions.js"
-import { allows, metadataOf, quickAdmin, readable } from "../../../client/admin/diagnosis/inquirer.js"
+import { allows, metadataOf, quickAdmin, readable, withoutResult } from "../../../client/admin/diagnosis/inquirer.js"
+import { hasOffsets, offsetsTest } from "../../../client/admin/diagnosis/pending-offsets.js"
 import { nameOf } from "../../../client/admin/routing.js"
 import type { TransactionDescription } from "../../../client/admin/transactions.js"
 import type { Handlers, UserClients } from "../handler.js"
@@ -13,7 +14,10 @@ import type { WithGaps } from "../shared/topics.js"
 import type { HangingSearch, ListedTransaction, Transaction, TransactionCalls } from "../shared/transactions.js"
 import { accepted, hasCode, nameSchema, offsetSchema, partitionSchema, refused } from "./requests.js"
 import { clusterAllows } from "./brokers.js"
-import { hasNone, transactionListing } from "./listings.js"
+import { groupListing, hasNone, transactionListing } from "./listings.js"
+
+/** Each costs up to two requests. */
+const askedGroupsMax = 100
 
 const isOpen = ({ state }: { readonly state: string }): boolean => state === "Ongoing" || state.startsWith("Prepare")
 
@@ -39,6 +43,23 @@ async function find(clients: UserClients, id: string): Promise<TransactionDescri
   return accepted(results)[0]!
 }
 
+/** The groups that have a pending offset, and their coordinator in a partition of the transaction. */
+async function groupsOf(clients: UserClients, found: TransactionDescription): Promise<string[]> {
+  const admin = quickAdmin(clients)
+  const mayHave = await offsetsTest(clients)
+  const ids = (await groupListing(clients)).rows
+    .flatMap(({ groupId, type }) => (type !== "share" && mayHave?.(found, groupId) ? groupId : []))
+    .slice(0, askedGroupsMax)
+  const withPending = (await admin.describeGroupDetails(ids)).map(async (group) => {
+    // Partitions without a commit must be named.
+    const assigned = group.error === undefined ? group.members.flatMap(({ assignment }) => assignment) : []
+    for (const places of assigned.length > 0 ? [undefined, assigned] : [undefined])
+      if ((await admin.listPendingOffsets(group.groupId, places)).length > 0) return group.groupId
+    return []
+  })
+  return (await Promise.all(withPending)).flat()
+}
+
 async function describe(clients: UserClients, id: string): Promise<Transaction> {
   const found = await find(clients, id)
   const { state, producerId, producerEpoch, coordinator, timeoutMs, startedMs = null } = found
@@ -59,6 +80,7 @@ async function describe(clients: UserClients, id: string): Promise<Transaction> 
     timeoutMs,
     startedMs,
     openMs,
+    groups: isOpen(found) && hasOffsets(found) ? ((await groupsOf(clients, found).catch(withoutResult)) ?? []) : null,
     partitions,
   }
 }

@@ -17,6 +17,8 @@ export interface Transaction extends ListedTransaction {
   readonly producerEpoch: number
   readonly timeoutMs: number
   readonly startedMs: number | null
+  /** The groups whose offsets it can have. Null: it has no offsets. Empty: their group is not known. */
+  readonly groups: readonly string[] | null
   /** `startOffset`: its first record there. Null: there is none, or the user may not read the topic. */
   readonly partitions: readonly (Place & { readonly startOffset: number | null })[]
 }

@@ -3,12 +3,12 @@ import type { ComponentChildren } from "preact"
 import { useEffect, useErrorBoundary, useRef } from "preact/hooks"
 import type { Access } from "../shared/session.js"
 import { AccessContext, ClusterName } from "./kit/access.js"
-import { call, useCall, whenLoggedOut } from "./kit/api.js"
+import { useCall, whenLoggedOut } from "./kit/api.js"
 import { Failed, Loaded, Page } from "./kit/layout.js"
 import { Notices } from "./kit/notices.js"
 import { href, useLocation } from "./kit/router.js"
 import { ThemeChoice } from "./kit/theme.js"
-import { Login } from "./login.js"
+import { Login, logOut } from "./login.js"
 import { sections } from "./sections.js"
 
 export function App() {
@@ -59,7 +59,7 @@ function Console({ access }: { readonly access: Access }) {
           {access.isReadOnly && <span class="badge warn">read-only</span>}
           <ThemeChoice />
           {access.user !== null && (
-            <button type="button" onClick={() => call("session.logout", {}).finally(() => location.reload())}>
+            <button type="button" onClick={logOut}>
               Log out{access.user && ` ${access.user}`}
             </button>
           )}

@@ -5,8 +5,16 @@ import type { LoginInput, LoginMethod } from "../shared/session.js"
 import { call, failureOf } from "./kit/api.js"
 import { Select, TextField } from "./kit/fields.js"
 import { Failed, Page } from "./kit/layout.js"
+import { announce } from "./kit/notices.js"
 
 const methodNames = { user: "Kafka user", token: "Token (OAuth)", password: "Password of the console" } as const
+
+/** After a failure the session is still valid, so the page stays and says that. */
+export const logOut = (): Promise<void> =>
+  call("session.logout", {}).then(
+    () => location.reload(),
+    (thrown) => announce(`You are still logged in: ${failureOf(thrown).detail}.`, "bad"),
+  )
 
 export function Login({ methods }: { readonly methods: readonly LoginMethod[] }) {
   const [method, setMethod] = useState(methods[0])

@@ -22,14 +22,21 @@ export const digestOf = (text: string): string => createHash("sha256").update(te
 
 /** Undefined: the header is malformed or has another scheme. */
 export function parseCredentials(header: string): Credentials | undefined {
-  const [, scheme, value] = /^(basic|bearer) +([\w.~+/-]+=*)$/i.exec(header) ?? []
+  const [, scheme, value] = /^(basic|plain|bearer) +([\w.~+/-]+=*)$/i.exec(header) ?? []
   if (value === undefined) return undefined
-  return scheme!.toLowerCase() === "basic" ? basic(Buffer.from(value, "base64").toString()) : bearer(value)
+  const form = passwordForms[scheme!.toLowerCase()]
+  return form === undefined ? bearer(value) : withPassword(Buffer.from(value, "base64").toString(), form)
 }
 
-function basic(text: string): Credentials | undefined {
-  const [, username, password] = /^([^:]+):(.+)$/s.exec(text) ?? []
-  if (username === undefined || password === undefined || text.includes("\0")) return undefined
+/** By scheme. Basic cannot have a colon in the name of a user, so Plain has the message of SASL's PLAIN (RFC 4616). */
+const passwordForms: Readonly<Record<string, RegExp>> = {
+  basic: /^([^:\0]+):([^\0]+)$/,
+  plain: /^\0([^\0]+)\0([^\0]+)$/,
+}
+
+function withPassword(text: string, form: RegExp): Credentials | undefined {
+  const [, username, password] = form.exec(text) ?? []
+  if (username === undefined || password === undefined) return undefined
   const mayBeToken = /^[\w-]{22}:[A-Za-z0-9+/]{86}==$/.test(text)
   return {
     owner: digestOf(`basic ${text}`),

@@ -4,14 +4,22 @@ import { refreshMs, useCall } from "../../kit/api.js"
 import { minor, numberColumn } from "../../kit/columns.js"
 import { Command, useOttla } from "../../kit/command.js"
 import { countText } from "../../kit/format.js"
-import { Empty, Loaded, Page } from "../../kit/layout.js"
+import { Badge, Empty, Loaded, Page } from "../../kit/layout.js"
 import { href } from "../../kit/router.js"
 import { type Column, Table } from "../../kit/table.js"
 import { Gaps } from "../topics/parts.js"
 import { Schedules } from "./schedules.js"
 
+const hasProblem = ({ reason }: ListedQueue): boolean => reason.tone === "warn" || reason.tone === "bad"
+
 const columns: readonly Column<ListedQueue>[] = [
   { title: "Queue", value: ({ id }) => id, show: ({ id }) => <a href={href(["queues", id])}>{id}</a> },
+  {
+    title: "Problem",
+    value: (queue) => (hasProblem(queue) ? queue.reason.title : ""),
+    show: (queue) => hasProblem(queue) && <Badge tone={queue.reason.tone ?? undefined}>{queue.reason.title}</Badge>,
+    width: 12,
+  },
   numberColumn("Lag", ({ lag }) => lag),
   numberColumn("Ready", ({ jobs }) => jobs?.ready ?? null),
   minor(numberColumn("Delayed", ({ jobs }) => jobs && jobs.delayed - jobs.retrying)),
@@ -27,7 +35,7 @@ const columns: readonly Column<ListedQueue>[] = [
           href={href(["queues", id], { tab: "dead letters" })}
         >{`${jobs.dead}${jobs.hasMoreDead ? "+" : ""}`}</a>
       ) : (
-        countText(jobs?.dead)
+        countText(jobs?.dead) + (jobs?.dead === 0 && jobs.hasMoreDead ? "+" : "")
       ),
     isNumber: true,
   },
@@ -39,6 +47,7 @@ const columns: readonly Column<ListedQueue>[] = [
 /** The lag is only a substitute for counts that are missing. */
 function columnsFor(rows: readonly ListedQueue[]): Column<ListedQueue>[] {
   const isShown: Record<string, boolean> = {
+    Problem: rows.some(hasProblem),
     Lag: rows.some(({ jobs }) => jobs === null),
     Rules: rows.some(({ jobs }) => jobs?.rules !== undefined),
   }

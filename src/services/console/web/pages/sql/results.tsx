@@ -1,11 +1,11 @@
 /** Shows the results and the notes of a SQL text. */
 import { useState } from "preact/hooks"
 import { isTimeColumn } from "../../../../../streams/sql/time-columns.js"
+import { columnsMax, type Output, type Result } from "../../../shared/sql-output.js"
 import { Checkbox } from "../../kit/fields.js"
 import { countText, plural } from "../../kit/format.js"
-import { Time } from "../../kit/layout.js"
+import { Note, Time } from "../../kit/layout.js"
 import { type Column, Rows } from "../../kit/table.js"
-import { columnsMax, type Output, type Result, rowsMax } from "./running.js"
 
 type Row = readonly [key: string | number, cells: ReadonlyMap<string, string | null>]
 
@@ -29,11 +29,16 @@ function ResultTable({ result, label }: { readonly result: Result; readonly labe
     <div class="stack sql-result">
       <div class="row spread">
         <span class="muted">
-          {result.isCut ? `Only the last ${countText(rowsMax)} rows` : plural(rows.length, "row")}
+          {result.cut === "stream" ? `Only the last ${countText(rows.length)} rows` : plural(rows.length, "row")}
           {columns.length === columnsMax && `, at most ${columnsMax} columns`}
         </span>
         <Checkbox label="Last row first" value={isReversed} onChange={setReversed} />
       </div>
+      {result.cut === "table" && (
+        <Note tone="warn">
+          The result has more rows, and any of them can be missing here. Narrow it with WHERE or HAVING.
+        </Note>
+      )}
       <Rows label={label} rows={isReversed ? rows.reverse() : rows} columns={columns} keyOf={([key]) => key} />
     </div>
   )

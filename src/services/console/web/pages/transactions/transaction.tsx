@@ -51,8 +51,22 @@ export function TransactionPage({ name }: { readonly name: string }) {
   )
 }
 
+function Groups({ ids }: { readonly ids: readonly string[] }) {
+  if (ids.length === 0) return <>an unknown group</>
+  return (
+    <span class="row">
+      {ids.map((id) => (
+        <a key={id} href={href(["groups", id])}>
+          Group {id}
+        </a>
+      ))}
+    </span>
+  )
+}
+
 function Details({ transaction }: { readonly transaction: Transaction }) {
-  const { state, openMs, startedMs, timeoutMs, producerId, producerEpoch, coordinator, partitions } = transaction
+  const { state, openMs, startedMs, timeoutMs, producerId, producerEpoch, coordinator, groups, partitions } =
+    transaction
   const empty = (
     <Empty title="No partition is in an open transaction">
       <p>Partitions appear here while the producer writes to them.</p>
@@ -72,6 +86,8 @@ function Details({ transaction }: { readonly transaction: Transaction }) {
           "Open for": openMs === null ? undefined : durationText(openMs),
           Started: startedMs === null ? undefined : <Time ms={startedMs} />,
           "Time limit": durationText(timeoutMs),
+          [groups !== null && groups.length > 1 ? "Offsets of one or more of" : "Offsets of"]:
+            groups === null ? undefined : <Groups ids={groups} />,
           "Producer id": producerId,
           "Producer epoch": producerEpoch,
           Coordinator: <a href={href(["brokers", coordinator])}>Broker {coordinator}</a>,
