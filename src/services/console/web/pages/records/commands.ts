@@ -68,7 +68,7 @@ function bodyOf({ key, value, headers, partition }: NewRecord): string {
   )
   return `{${[
     ...membersOf(key, memberNames.key),
-    ...membersOf(value, memberNames.value),
+    ...(value === null ? ['"value":null'] : membersOf(value, memberNames.value)),
     ...(list.length > 0 ? [`"headers":${JSON.stringify(list)}`] : []),
     ...(partition === null ? [] : [`"partition":${partition}`]),
   ].join(",")}}`
