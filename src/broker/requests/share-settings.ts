@@ -9,7 +9,7 @@ import { attemptsSetting, isYoungerThanQueue, type NamedPartition, topicsSetting
 import type { ConfigView } from "./config-view.js"
 import { groupNumber } from "./group-settings.js"
 import { kafkaLetterTopic } from "../../core/config/kafka-letters.js"
-import { lettersSetting } from "../../core/config/letter-topics.js"
+import { letterFunctionSetting, lettersSetting } from "../../core/config/letter-topics.js"
 import { type QueueRules, queueRulesOf } from "../../core/config/queue-rules.js"
 
 export type ShareOffsetReset =
@@ -30,7 +30,7 @@ export interface ShareSettings {
   /** `share.auto.offset.reset` */
   readonly offsetReset: ShareOffsetReset
   /** Undefined: the group is no queue, and behaves as in Kafka. */
-  readonly queue: { readonly deadLetterTopic: string | undefined } | undefined
+  readonly queue: { readonly deadLetterTopic: string | undefined; readonly choosesLetterTopics?: boolean } | undefined
   readonly rules?: QueueRules | undefined
   /** `errors.deadletterqueue.topic.name` */
   readonly kafkaLetterTopic?: string | undefined
@@ -60,6 +60,7 @@ function settingsOf(configs: ConfigView, own: ReadonlyMap<string, string>): Shar
   const isQueue = own.get(topicsSetting) !== undefined
   const attempts = isQueue ? Number(text(attemptsSetting)) : 0
   const rules = isQueue ? queueRulesOf(text) : undefined
+  const choosesLetterTopics = text(letterFunctionSetting) === "true"
   const letterTopic = kafkaLetterTopic(own)
   return {
     lockMs: groupNumber(configs, own, "share.record.lock.duration.ms"),
@@ -69,7 +70,7 @@ function settingsOf(configs: ConfigView, own: ReadonlyMap<string, string>): Shar
     isolation:
       rules?.unique || text("share.isolation.level") === "read_committed" ? "read_committed" : "read_uncommitted",
     offsetReset: offsetResetOf(text("share.auto.offset.reset")),
-    queue: isQueue ? { deadLetterTopic: own.get(lettersSetting) } : undefined,
+    queue: isQueue ? { deadLetterTopic: own.get(lettersSetting), choosesLetterTopics } : undefined,
     ...(rules && { rules }),
     ...(letterTopic && { kafkaLetterTopic: letterTopic }),
   }

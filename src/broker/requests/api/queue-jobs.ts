@@ -4,7 +4,6 @@
  * Behaviour: each partition succeeds or fails separately. Both work without a session, and load the state if
  *            necessary. SettleJobs responds when its outcomes are stored.
  */
-import { letterFunctionSetting } from "../../../core/config/letter-topics.js"
 import { ruleSettings } from "../../../core/config/queue-rules.js"
 import { groupOverrides } from "../../metadata/queues.js"
 import { Errors } from "../../../core/protocol/errors.js"
@@ -62,6 +61,6 @@ export const describeJobsHandler = handler(describeJobs, async (services, reques
   const deadLetterTopic = queue?.deadLetterTopic ?? kafkaLetterTopic ?? null
   const own = groupOverrides(services.image(), groupId)
   const rules = Object.values(ruleSettings).flatMap((name) => (own.has(name) ? { name, value: own.get(name)! } : []))
-  const choosesLetterTopics = own.get(letterFunctionSetting) === "true"
+  const choosesLetterTopics = queue?.choosesLetterTopics === true
   return { errorCode: Errors.NONE, deadLetterTopic, choosesLetterTopics, rules, partitions: results }
 })

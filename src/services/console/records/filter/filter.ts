@@ -132,16 +132,17 @@ function textTest(text: string, candidate: Candidate, { formats }: Decoder): () 
   const search = new ShownSearch(text)
   const isInPart = (part: Part): boolean | Failure => {
     const bytes = candidate.record[part]
-    if (bytes === null || search.isInBytes(bytes)) return bytes !== null
+    if (bytes === null) return false
+    const stored = search.inBytes(bytes)
+    if (stored === "yes") return true
     const decoded = candidate.schemaText(part)
     if (typeof decoded === "string") return search.isInJson(decoded)
     if (decoded instanceof TooLarge) return decoded
-    if (!search.mayBeHex && !search.mayBeShownBy(bytes)) return false
+    if (!search.mayBeHex && stored === "no") return false
     // Such a part is not shown as JSON, and its start tells whether it is shown as hex.
     if (bytes.length > decodedBytesMax)
       return search.mayBeHex && plainContent(bytes, formats[part], 400, false).form === "hex" && tooLarge
-    const isExact = !search.mayBeShownBy(bytes)
-    return search.isIn(plainContent(bytes, formats[part], whole, isExact))
+    return search.isIn(plainContent(bytes, formats[part], whole, stored === "no"))
   }
   return () => {
     const { record } = candidate
@@ -153,7 +154,12 @@ function textTest(text: string, candidate: Candidate, { formats }: Decoder): () 
     }
     if (record.headers.length === 0) return otherwise
     if (record.headers.length > headersMax) return largeHeaders
-    if (record.headers.some(({ key, value }) => search.isInText(key) || search.isInBytes(value))) return true
+    if (
+      record.headers.some(
+        ({ key, value }) => search.isInText(key) || (value !== null && search.inBytes(value) === "yes"),
+      )
+    )
+      return true
     if (hasLargeHeaders(record)) return largeHeaders
     return search.isInLine(headersLine(shownHeaders(record.headers, whole))) || otherwise
   }

@@ -2,40 +2,48 @@
 import { compactJson } from "../../../../core/http/json-text.js"
 import type { Content } from "../../shared/records.js"
 import { indented, spacedHex, visibleLine } from "../../shared/shown-text.js"
-import { bytesSearch, textSearch } from "./text-search.js"
+import { textSearch } from "./text-search.js"
 
-const backslash = 0x5c
+/** With one character for each byte. The engine searches such a text faster than a buffer. */
+const binaryOf = (text: string): string => Buffer.from(text).toString("latin1")
+
+/** A quick check looks for so many words of the text. */
+const tokensMax = 4
 
 export class ShownSearch {
   readonly isInText: (text: string) => boolean
-  readonly isInBytes: (bytes: Buffer | null) => boolean
   readonly mayBeHex: boolean
   /** It has a sign that stands for a hidden character. */
   readonly #hasSigns: boolean
   /** Spaces are added and removed only beside the punctuation of JSON. */
   readonly #crossesTokens: boolean
-  readonly #tokens: readonly string[]
-  readonly #hasLongestToken: (bytes: Buffer) => boolean
+  readonly #isInBinary: (binary: string) => boolean
+  readonly #tokensInText: readonly ((text: string) => boolean)[]
+  readonly #tokensInBinary: readonly ((binary: string) => boolean)[]
 
   constructor(wanted: string) {
     this.isInText = textSearch(wanted)
-    this.isInBytes = bytesSearch(Buffer.from(wanted))
+    this.#isInBinary = textSearch(binaryOf(wanted))
     this.mayBeHex = /^[\da-f ]+$/.test(wanted)
     this.#hasSigns = /[\u2400-\u241f‹›]/.test(wanted)
     this.#crossesTokens = /[{}[\],:\s]/.test(wanted)
-    this.#tokens = wanted.split(/[{}[\],:\s]/).sort((a, b) => b.length - a.length)
-    this.#hasLongestToken = bytesSearch(Buffer.from(this.#tokens[0]!))
+    const tokens = [...new Set(wanted.split(/[{}[\],:\s]/))].sort((a, b) => b.length - a.length).slice(0, tokensMax)
+    this.#tokensInText = tokens.map(textSearch)
+    this.#tokensInBinary = tokens.map(binaryOf).map(textSearch)
   }
 
-  /** A quick check for bytes that do not have the text. False: neither has their JSON or their text. */
-  mayBeShownBy(bytes: Buffer): boolean {
-    return this.#hasSigns || bytes.includes(backslash) || (this.#crossesTokens && this.#hasLongestToken(bytes))
+  /** "maybe": the bytes do not have the text, but the JSON or the text that they show can have it. */
+  inBytes(bytes: Buffer): "yes" | "maybe" | "no" {
+    const binary = bytes.toString("latin1")
+    if (this.#isInBinary(binary)) return "yes"
+    if (this.#hasSigns || binary.includes("\\")) return "maybe"
+    return this.#crossesTokens && this.#tokensInBinary.every((isIn) => isIn(binary)) ? "maybe" : "no"
   }
 
   /** For valid JSON. */
   isInJson(json: string): boolean {
     if (this.isInText(json)) return true
-    const mayDiffer = this.#crossesTokens && this.#tokens.every((token) => textSearch(token)(json))
+    const mayDiffer = this.#crossesTokens && this.#tokensInText.every((isIn) => isIn(json))
     if (!mayDiffer && !this.#hasSigns && !json.includes("\\")) return false
     const compact = compactJson(json)
     return this.isInLine(compact) || (this.#crossesTokens && this.isInLine(indented(compact)))

@@ -32,9 +32,3 @@ export function textSearch(wanted: string): (text: string) => boolean {
     return false
   }
 }
-
-export function bytesSearch(wanted: Buffer): (bytes: Buffer | null) => boolean {
-  const head = wanted.subarray(0, headLength)
-  const isIn = textSearch(wanted.toString("latin1"))
-  return (bytes) => bytes?.includes(head) === true && (wanted.length <= headLength || isIn(bytes.toString("latin1")))
-}
