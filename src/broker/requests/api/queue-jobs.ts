@@ -61,5 +61,6 @@ export const describeJobsHandler = handler(describeJobs, async (services, reques
   const deadLetterTopic = queue?.deadLetterTopic ?? kafkaLetterTopic ?? null
   const own = groupOverrides(services.image(), groupId)
   const rules = Object.values(ruleSettings).flatMap((name) => (own.has(name) ? { name, value: own.get(name)! } : []))
-  return { errorCode: Errors.NONE, deadLetterTopic, rules, partitions: results }
+  const choosesLetterTopics = queue?.choosesLetterTopics === true
+  return { errorCode: Errors.NONE, deadLetterTopic, choosesLetterTopics, rules, partitions: results }
 })

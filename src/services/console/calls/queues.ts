@@ -8,16 +8,19 @@ import {
   readable,
   withoutResult,
 } from "../../../client/admin/diagnosis/inquirer.js"
+import { jobFindings } from "../../../client/admin/diagnosis/job-findings.js"
 import { openLettersOf } from "../../../client/admin/diagnosis/open-letters.js"
 import type { OpenLetters } from "../../../client/admin/diagnosis/types.js"
 import { sumOfJobs } from "../../../client/admin/jobs.js"
-import { deadLetterTopicOf } from "../../../client/queue/dead-letters.js"
+import type { TopicJobs } from "../../../client/admin/topic-jobs.js"
+import { type DeadLetter, deadLetterTopicOf } from "../../../client/queue/dead-letters.js"
 import { findLetters } from "../../../client/queue/find-letters.js"
 import { progressTopicOf } from "../../../client/queue/redrive/progress.js"
 import { listSchedules } from "../../../client/schedule/stored-ticks.js"
 import { rulesText } from "../../../core/config/queue-rules.js"
 import type { Handlers, UserClients } from "../handler.js"
 import { Decoder } from "../records/decoder.js"
+import type { ListedGroup } from "../shared/groups.js"
 import {
   type Letter,
   type Letters,
@@ -36,10 +39,26 @@ import { askOttla, nameSchema, offsetSchema, partitionSchema } from "./requests.
 
 /** Each queue costs requests to all its leaders, and a consumer for its letters. */
 const countedQueuesMax = 20
+/** A page of complete letters ends when it has so many characters. */
+const wholeLengthMax = 16 << 20
 
-async function jobsOf({ admin }: UserClients, group: string, deadMax: number): Promise<QueueJobs | null> {
-  const topics = await admin.describeJobs(group, { deadMax, timeout: answerMsMax }).catch(withoutResult)
-  if (!topics?.every(({ partitions }) => partitions.every(({ isCounted }) => isCounted))) return null
+type Counted = Pick<ListedQueue, "jobs"> & Partial<Pick<ListedQueue, "reason">>
+
+/** The counts explain more than the lag, which is 0 for jobs behind a transaction or with a delay. */
+async function countedOf({ admin }: UserClients, { id, members }: ListedGroup, deadMax: number): Promise<Counted> {
+  const topics = await admin.describeJobs(id, { deadMax, timeout: answerMsMax }).catch(withoutResult)
+  if (topics === undefined) return { jobs: null }
+  const jobs = jobsOf(topics)
+  const problems = jobFindings(topics, members !== 0).filter(({ tone }) => tone === "warn" || tone === "bad")
+  const worst = problems.find(({ tone }) => tone === "bad") ?? problems[0]
+  return {
+    jobs: jobs && deadMax === 0 ? { ...jobs, dead: null } : jobs,
+    ...(worst && { reason: { title: worst.title, tone: worst.tone } }),
+  }
+}
+
+function jobsOf(topics: readonly TopicJobs[]): QueueJobs | null {
+  if (!topics.every(({ partitions }) => partitions.every(({ isCounted }) => isCounted))) return null
   const { ready, delayed, retrying, running } = sumOfJobs(topics)
   const dead = topics.some((each) => each.dead === null) ? null : topics.reduce((sum, each) => sum + each.dead!, 0)
   const rules = topics[0]?.rules && { rules: rulesText(topics[0].rules) }
@@ -60,10 +79,10 @@ async function listQueues(clients: UserClients): Promise<WithGaps<ListedQueue>> 
   const counted = groups
     .toSorted((a, b) => (b.lag ?? 0) - (a.lag ?? 0))
     .slice(0, countedQueuesMax)
-    .map(({ id }) => ({ id, topic: deadLetterTopicOf(id) }))
+    .map((group) => ({ ...group, topic: deadLetterTopicOf(group.id) }))
   const withLetters = new Set(clients.hasSecurity ? await readable(clients, counted) : counted)
   const counts = await askOttla(clients, () =>
-    Promise.all(counted.map((each) => jobsOf(clients, each.id, withLetters.has(each) ? shownLettersMax : 0))),
+    Promise.all(counted.map((each) => countedOf(clients, each, withLetters.has(each) ? shownLettersMax : 0))),
   )
   const jobs = new Map(counts?.map((each, at) => [counted[at]!.id, each]))
   const notes = [...gaps]
@@ -72,7 +91,7 @@ async function listQueues(clients: UserClients): Promise<WithGaps<ListedQueue>> 
     notes.push(
       `This list counts the jobs of the ${countedQueuesMax} longest queues. Open another queue to count its jobs.`,
     )
-  return { rows: groups.map((each) => ({ ...each, jobs: jobs.get(each.id) ?? null })), gaps: notes }
+  return { rows: groups.map((each) => ({ ...each, jobs: null, ...jobs.get(each.id) })), gaps: notes }
 }
 
 async function countLetters(clients: UserClients): Promise<OpenLetters[]> {
@@ -83,11 +102,17 @@ async function countLetters(clients: UserClients): Promise<OpenLetters[]> {
   return openLettersOf(clients, groups, shownLettersMax)
 }
 
+async function wholeOf({ message, cause, record }: DeadLetter, decoder: Decoder): Promise<Letter["whole"]> {
+  const value = await decoder.exportedValue(record)
+  return { reason: cause ? `${message}\n${cause}` : message, value: value?.text ?? null }
+}
+
 async function listLetters(
   clients: UserClients,
   group: string,
   named: string | undefined,
   from: string,
+  isComplete: boolean,
 ): Promise<Letters> {
   const { described } = await findGroup(clients, group)
   const maySearch = allows(described?.details.authorizedOperations ?? 0, "describeConfigs")
@@ -108,13 +133,18 @@ async function listLetters(
   ])
   const decoder = new Decoder(clients, { keyFormat: "auto", valueFormat: "auto" })
   const rows: Letter[] = []
-  for (const letter of found.slice(0, shownLettersMax))
-    rows.push(letterOf(letter, await decoder.listedValue(letter.record)))
+  let length = 0
+  for (const letter of found.slice(0, shownLettersMax)) {
+    if (length >= wholeLengthMax) break
+    const whole = isComplete ? await wholeOf(letter, decoder) : undefined
+    length += (whole?.reason.length ?? 0) + (whole?.value?.length ?? 0)
+    rows.push({ ...letterOf(letter, await decoder.listedValue(letter.record)), ...(whole && { whole }) })
+  }
   return {
     topic,
     otherTopic,
     rows,
-    next: found[shownLettersMax]?.id ?? null,
+    next: found[rows.length]?.id ?? null,
     mayChange: written.some((each) => allows(each.topicAuthorizedOperations, "write")),
   }
 }
@@ -136,8 +166,14 @@ export const queueHandlers: Handlers<QueueCalls> = {
   "letters.count": { kind: "read", input: v.strictObject({}), run: countLetters },
   "letters.list": {
     kind: "read",
-    input: v.strictObject({ group: name, topic: v.optional(name), from: v.optional(letterId) }),
-    run: (clients, { group, topic, from = "0:0" }) => listLetters(clients, group, topic, from),
+    input: v.strictObject({
+      group: name,
+      topic: v.optional(name),
+      from: v.optional(letterId),
+      isComplete: v.optional(v.boolean()),
+    }),
+    run: (clients, { group, topic, from = "0:0", isComplete = false }) =>
+      listLetters(clients, group, topic, from, isComplete),
   },
   ...letterActions,
 }

@@ -20,7 +20,7 @@ import {
   withText,
 } from "./draft.js"
 import { GatewayHint } from "./gateway-hint.js"
-import { indented } from "./text.js"
+import { indented } from "../../../shared/shown-text.js"
 import { wholeOf } from "./view.js"
 
 const plainForms = [
