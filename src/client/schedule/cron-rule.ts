@@ -3,9 +3,21 @@ import { inspect } from "node:util"
 import { Cron } from "croner"
 import { ConfigError } from "../errors.js"
 
-export class CronRule {
-  readonly #cron: Cron
+/** A parsed rule has 84 KB, mostly for a table of years. So only the last ones stay, for all schedules together. */
+const parsedRulesMax = 100
+const parsedRules = new Map<string, Cron>()
 
+function parsed(cron: string, timezone: string): Cron {
+  const id = `${timezone} ${cron}`
+  const rule =
+    parsedRules.get(id) ?? new Cron(cron, { timezone, mode: "5-or-6-parts", fixedTimeRule: "no-wildcard", sloppyRanges: true })
+  parsedRules.delete(id)
+  parsedRules.set(id, rule)
+  if (parsedRules.size > parsedRulesMax) parsedRules.delete(parsedRules.keys().next().value!)
+  return rule
+}
+
+export class CronRule {
   /** Errors: ConfigError. */
   constructor(
     readonly cron: string,
@@ -20,12 +32,7 @@ export class CronRule {
     // The library would take a text with a colon for a single date.
     if (typeof cron !== "string" || cron.includes(":")) throw new ConfigError(refusal)
     try {
-      this.#cron = new Cron(cron, {
-        timezone: timeZone,
-        mode: "5-or-6-parts",
-        fixedTimeRule: "no-wildcard",
-        sloppyRanges: true,
-      })
+      parsed(cron, timeZone)
     } catch (error) {
       throw new ConfigError(`${refusal}: ${(error as Error).message.replace("CronPattern: ", "")}`)
     }
@@ -34,7 +41,7 @@ export class CronRule {
 
   /** The first tick after this time. */
   after(ms: number): number {
-    return this.#cron.nextRun(new Date(ms))?.getTime() ?? Number.POSITIVE_INFINITY
+    return parsed(this.cron, this.timeZone).nextRun(new Date(ms))?.getTime() ?? Number.POSITIVE_INFINITY
   }
 
   /** The last tick up to `nowMs`, and at least `dueMs`. It takes few steps for any number of missed ticks. */
