@@ -14,6 +14,7 @@ import { pageOfBatchesMax } from "../coordinator/share/contract.js"
 import type { ErrorCode } from "../../core/protocol/errors.js"
 import type { ShareSettings } from "../requests/share-settings.js"
 import type { DeliveryCounts } from "./delivery-counts.js"
+import { DueTurns } from "./due-turns.js"
 import {
   attemptsOf,
   isFinished,
@@ -27,8 +28,8 @@ import {
   type Unit,
 } from "./runs.js"
 import type { StateBatch } from "./state-client.js"
-import { batchOf, endedMs, joinedDeliveryCount, stored, UnstoredBatches } from "./stored-runs.js"
-import { heldMs, WaitingRecords } from "./waiting-records.js"
+import { batchOf, endedMs, endedMsOf, joinedDeliveryCount, stored, UnstoredBatches } from "./stored-runs.js"
+import { heldMs, isNew, WaitingRecords } from "./waiting-records.js"
 
 export const acknowledgeTypes = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4 } as const
 
@@ -40,9 +41,9 @@ export const waitingRecordsMax = 10_000_000
  */
 export const deadRecordsMax = 10_000
 const deadPauseMs = 600_000
-/** Records whose time has come return to the window in steps, so that it stays small. */
-const returnedMax = 5000
-const returnedStepMin = 1000
+/** Waiting records return to the window in steps, so that it stays small. */
+const returnedMax = 8000
+const returnedStep = 2000
 /** Keeps each delivery count below `joinedDeliveryCount`. */
 const uncountedMax = 10_000
 
@@ -72,6 +73,7 @@ export interface StateChanges {
 export class DeliveryWindow {
   readonly runs: Runs
   readonly waiting = new WaitingRecords()
+  readonly #turns = new DueTurns(this.waiting)
   /** Numbers of records in each state. */
   readonly sizes: Record<RunState, number> = {
     unread: 0,
@@ -204,7 +206,7 @@ export class DeliveryWindow {
   /** Keeps an available or waiting record from members until the result is called. */
   hold(offset: Offset): () => void {
     this.runs.change(offset, offset, (run) => {
-      if (run.state === "available") this.#wait(run, endedMs[run.wasInterrupted ? "interrupted" : "released"])
+      if (run.state === "available") this.#wait(run, endedMsOf(run))
     })
     const batch = this.waiting.removeAt(offset)!
     this.waiting.add({ ...batch, notBeforeMs: heldMs })
@@ -214,12 +216,24 @@ export class DeliveryWindow {
   }
 
   /** Makes waiting records available whose time has come. Returns the milliseconds until more can be. */
-  returnDue(wallMs: number): number {
+  returnDue(wallMs: number, endOffset: Offset): number {
     this.#wallMs = wallMs
-    const room = returnedMax - this.#returned
-    if (room < returnedStepMin) return Number.POSITIVE_INFINITY
-    if (this.waiting.dueMs <= wallMs) this.#return(this.waiting.take(wallMs, room))
-    return this.waiting.dueMs - wallMs
+    const { runs, sizes, waiting } = this
+    // New jobs leave room for a step of due ones.
+    const newMax = Math.min(returnedStep, returnedMax - returnedStep - this.#returned)
+    if (sizes.available < returnedStep && newMax > 0 && waiting.firstNewOffset < runs.end)
+      this.#return(waiting.takeNew(newMax))
+    if (waiting.dueMs > wallMs) return waiting.dueMs - wallMs
+    const mayGrow = sizes.archiving < deadRecordsMax && this.waiting.count < waitingRecordsMax
+    // In other groups a record waits only once, and a record that hangs stops the new ones.
+    const due = this.#turns.take(wallMs, returnedMax - this.#returned, {
+      next: Math.min(this.nextOffset(), waiting.firstNewOffset),
+      hasAvailable: this.#isQueue && sizes.available > 0,
+      hasUnread: this.#isQueue && (sizes.unread > 0 || (mayGrow && runs.end < endOffset)),
+    })
+    this.#return(due)
+    // The others wait for their turn, which begins with a change of the window.
+    return waiting.dueMs <= wallMs ? Number.POSITIVE_INFINITY : waiting.dueMs - wallMs
   }
 
   /** Archives the records that no member has: aborted ones, and offsets without a record. */
@@ -240,6 +254,7 @@ export class DeliveryWindow {
     this.runs.change(first, last, (run) => {
       invariant(run.state === "available", "only an available record can be acquired")
       this.counts.delivered += sizeOf(run)
+      if (isNew(run)) this.#turns.newAcquired(sizeOf(run))
       if (run.deliveryCount++ > 0) this.counts.redelivered += sizeOf(run)
       this.#move(run, "acquired")
       run.lock = lock
@@ -253,12 +268,12 @@ export class DeliveryWindow {
     if (ending !== "uncounted") run.wasInterrupted = ending === "interrupted"
     else if (queue !== undefined && run.uncounted < uncountedMax) run.uncounted++
     const hasAttempts = attemptsOf(run) < deliveryLimit
-    if (hasAttempts && notBeforeMs !== undefined) {
-      this.#changes.add(this.#wait(run, notBeforeMs))
+    // A job without a delay waits too, so that it takes turns with the others.
+    if (hasAttempts && (notBeforeMs !== undefined || queue !== undefined)) {
+      this.#changes.add(this.#wait(run, notBeforeMs ?? endedMsOf(run)))
       return
     }
-    if (queue !== undefined)
-      this.#store(run, stored.available, endedMs[run.wasInterrupted ? "interrupted" : "released"])
+    if (queue !== undefined) this.#store(run, stored.available, endedMsOf(run))
     if (hasAttempts) this.#move(run, "available")
     else this.#exhaust(run)
   }

@@ -31,6 +31,8 @@ export interface Backlog extends JobSizes {
   readonly oldestMs: number
 }
 
+type Job = Pick<Run, "first" | "notBeforeMs">
+
 /** Consecutive offsets that were read. */
 interface Part {
   readonly end: Offset
@@ -91,7 +93,7 @@ export class JobCensus {
   }
 
   /** `oldestMs` does not include `firstReady`. */
-  async #examine(deadlineMs: number): Promise<JobSizes & { oldestMs: number; firstReady: Run | undefined }> {
+  async #examine(deadlineMs: number): Promise<JobSizes & { oldestMs: number; firstReady: Job | undefined }> {
     const { env, window } = this.loaded
     const { runs, waiting } = window
     const wallMs = env.clock.wallMs()
@@ -99,6 +101,10 @@ export class JobCensus {
     const running = window.sizes.acquired
     const { ready: readyRuns, spans } = openOffsets(this.loaded)
     let [ready, delayed, unexamined] = [readyRuns.reduce((sum, run) => sum + sizeOf(run), due), waiting.count - due, 0]
+    const firstDue = waiting
+      .due(wallMs)
+      .flatMap(([batch]) => (batch === undefined ? [] : { first: batch.firstOffset, notBeforeMs: batch.notBeforeMs }))
+    const [firstReady] = [...readyRuns.slice(0, 1), ...firstDue].sort((a, b) => a.first - b.first)
     let oldestMs = due > 0 ? wallMs : Number.POSITIVE_INFINITY
     for (const first of this.#parts.keys()) if (first < runs.end) this.#parts.delete(first)
     let [examined, parts] = [0, 0]
@@ -120,7 +126,7 @@ export class JobCensus {
       }
       unexamined += Math.max(0, end - offset)
     }
-    return { ready: ready + unexamined, delayed, retrying, running, unexamined, oldestMs, firstReady: readyRuns[0] }
+    return { ready: ready + unexamined, delayed, retrying, running, unexamined, oldestMs, firstReady }
   }
 
   #obstacle(letterFailure: Error | undefined): string | null {
@@ -138,7 +144,7 @@ export class JobCensus {
   }
 
   /** The timestamp of its first job, or the end of that job's delay. Infinite: unknown. */
-  async #dueMsOf(run: Run | undefined): Promise<number> {
+  async #dueMsOf(run: Job | undefined): Promise<number> {
     if (run === undefined) return Number.POSITIVE_INFINITY
     const { first, notBeforeMs } = run
     const chunk = await this.loaded.read(first, 1)

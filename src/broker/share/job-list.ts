@@ -43,7 +43,7 @@ export async function listJobs(
   const { env, window } = loaded
   const wallMs = env.clock.wallMs()
   const jobs: ListedJob[] = []
-  // All jobs below this offset are found. Each of the three sources can lower it.
+  // All jobs below this offset are found. Each source can lower it.
   let end = Number.POSITIVE_INFINITY
   const collector = () => {
     let left = max
@@ -57,15 +57,17 @@ export async function listJobs(
       return true
     }
   }
-  const [addWaiting, addReady, addRead] = [collector(), collector(), collector()]
+  const [addReady, addRead] = [collector(), collector()]
   const later = isDelayed ? window.waiting.from(from, waitingBatchesMax) : []
   if (later.length === waitingBatchesMax) end = later.at(-1)!.lastOffset + 1
   const onlyRetries = isDelayed && retries === listedRetries.only
   const delayed = later
     .filter(({ notBeforeMs }) => notBeforeMs > wallMs)
     .filter((batch) => retries === listedRetries.included || isRetry(batch) === onlyRetries)
-  for (const batch of isDelayed ? delayed : window.waiting.due(wallMs))
-    if (!addWaiting(batch.firstOffset, batch.lastOffset, batch)) break
+  for (const batches of isDelayed ? [delayed] : window.waiting.due(wallMs)) {
+    const addWaiting = collector()
+    for (const batch of batches) if (!addWaiting(batch.firstOffset, batch.lastOffset, batch)) break
+  }
   const { ready, spans } = openOffsets(loaded)
   for (const run of isDelayed ? [] : ready) if (!addReady(run.first, run.last, run)) break
   let hasRead = false

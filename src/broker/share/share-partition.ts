@@ -449,7 +449,7 @@ export class SharePartition implements AdvanceListener {
   #plan(): void {
     const { clock, timers } = this.home.env
     this.#loaded!.keeper.follow()
-    const dueInMs = this.#loaded!.window.returnDue(clock.wallMs())
+    const dueInMs = this.#loaded!.window.returnDue(clock.wallMs(), this.#loaded!.endOffset())
     timers.expectWork?.(dueInMs)
     this.#expireIn(dueInMs)
     this.#loaded!.dead.follow()

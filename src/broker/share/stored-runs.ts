@@ -15,6 +15,8 @@ export const joinedDeliveryCount = 0x7fff
 /** The values of `notBeforeMs` for a job whose delivery has ended, and that has no delay. */
 export const endedMs = { interrupted: 1, released: 2 } as const
 
+export const endedMsOf = ({ wasInterrupted }: Run): number => endedMs[wasInterrupted ? "interrupted" : "released"]
+
 export const batchOf = (run: Run, deliveryState: number, notBeforeMs: number): StateBatch => ({
   firstOffset: run.first,
   lastOffset: run.last,

@@ -72,6 +72,14 @@ export class StateBatches {
     })
   }
 
+  /** The state of one offset. */
+  at(offset: Offset): StateBatch | undefined {
+    if (offset < this.firstOffset) return undefined
+    const numbers = this.#pages[this.#pageOf(offset)]!.read()
+    const at = firstEndingFrom(numbers, offset)
+    return numbers[at]! <= offset ? { ...batchAt(numbers, at), firstOffset: offset, lastOffset: offset } : undefined
+  }
+
   /** Removes one offset, and returns its state. */
   removeAt(offset: Offset): StateBatch | undefined {
     if (offset < this.firstOffset) return undefined
@@ -88,12 +96,14 @@ export class StateBatches {
     return removed
   }
 
-  /** The batches whose time is at most `ms`, in the order of their offsets. */
-  *until(ms: number): Generator<StateBatch> {
-    for (const page of this.#pages) {
+  /** The batches whose time is at most `ms` and that end at or after `from`, in the order of their offsets. */
+  *until(ms: number, from: Offset = Number.NEGATIVE_INFINITY): Generator<StateBatch> {
+    for (let index = this.#pageOf(from); index < this.#pages.length; index++) {
+      const page = this.#pages[index]!
       if (page.earliestMs > ms) continue
       const numbers = page.read()
-      for (let at = 0; at < numbers.length; at += width) if (numbers[at + 3]! <= ms) yield batchAt(numbers, at)
+      for (let at = firstEndingFrom(numbers, from); at < numbers.length; at += width)
+        if (numbers[at + 3]! <= ms) yield batchAt(numbers, at)
     }
   }
 
