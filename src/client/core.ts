@@ -52,6 +52,8 @@ import { DeadLetters, type DeadLetterOptions } from "./queue/dead-letters.js"
 import { linesTo } from "./logger.js"
 import { type FetchWaits, fetchWaits } from "./queue/fetch-plan.js"
 import { type QueueConfig, queueOptions } from "./queue/options.js"
+import { Job, type JobConfig } from "./queue/job.js"
+import { JobFinder } from "./queue/job-finder.js"
 import { Queue } from "./queue/queue.js"
 import { type ReadTopic, type RecordOf, topicsOption } from "./options/read-topics.js"
 import { connectionSecurity } from "./options/security-options.js"
@@ -100,6 +102,7 @@ export class ClientCore implements AsyncDisposable {
   readonly #otherMembers = new Set<{ close(): Promise<void> }>()
   #scheduler: Scheduler | undefined
   #followers: Followers | undefined
+  #jobFinder: JobFinder | undefined
   #acceptsMembers = true
   #isClosed = false
   readonly #closing: Closing
@@ -254,16 +257,22 @@ export class ClientCore implements AsyncDisposable {
    * Creates a member of a share group. The members of a group share the records of its topics, also those of one
    * partition, and acknowledge each record separately. Errors: ConfigError.
    */
-  queue<const T extends ReadTopic>(config: QueueConfig<T>): Queue<RecordOf<T>> {
+  queue<const T extends ReadTopic, Result = unknown>(config: QueueConfig<T, Result>): Queue<RecordOf<T>, Result> {
     if (!this.#acceptsMembers) throw new ClosedError("the client")
     const options = { ...queueOptions(config, answerBytesMax), waits: this.fetchWaits }
-    const queue: Queue<RecordOf<T>> = new Queue(this.env, this.#cluster, options, {
+    const queue: Queue<RecordOf<T>, Result> = new Queue(this.env, this.#cluster, options, {
       producer: () => this.#deadLetterProducer(),
       closed: () => this.#open.delete(queue),
       tracing: this.tracing,
     })
     this.#open.add(queue)
     return queue
+  }
+
+  /** The job of a key in a queue with `results`: tells its state, and waits for its result. Errors: ConfigError. */
+  job<const T extends ReadTopic, Result = unknown>(config: JobConfig<T, Result>): Job<Result> {
+    if (this.#isClosed) throw new ClosedError("the client")
+    return new Job((this.#jobFinder ??= new JobFinder(this.#cluster)), config as JobConfig)
   }
 
   /**
@@ -463,6 +472,7 @@ export class ClientCore implements AsyncDisposable {
     if (this.#readers.length + this.#otherMembers.size > 0) await this.closeMembers()
     this.#acceptsMembers = false
     this.#isClosed = true
+    this.#jobFinder?.close()
     await Promise.all([...this.#open].map((each) => each.close()))
     this.#cluster.close()
   }

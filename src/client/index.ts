@@ -210,8 +210,10 @@ export type {
   SendBackOptions,
 } from "./queue/dead-letters.js"
 export type { Delivery } from "./queue/delivery.js"
+export { type Job, type JobConfig, JobError, type JobState } from "./queue/job.js"
 export { LockLostError } from "./queue/lock.js"
 export type {
+  AcceptOptions,
   JobContext,
   JobHandler,
   QueueConfig,

@@ -4,6 +4,8 @@
  * A worker only adds topics and raises the attempts, so different workers of a group do not undo each other.
  */
 import { defaultDeadLetterTopic, lettersSetting } from "../../core/config/letter-topics.js"
+import { queueRulesOf } from "../../core/config/queue-rules.js"
+import { resultsTopicOf } from "../../core/config/results-topics.js"
 import type { ConfigOverrides, MetadataImage } from "../metadata/image.js"
 import {
   attemptsSetting,
@@ -44,13 +46,17 @@ export function withWorker(
   const topics = request.topics.filter(({ name }) => sender.allows("read", "topic", name))
   if (topics.length === 0) return wanted
   const names = new Set(queueTopics(own))
+  const hasResults = queueRulesOf((name) => own.get(name))?.hasResults === true
   for (const { name, fromStart } of topics) {
     const known = names.has(name) ? queueSource(own, name) : undefined
     const named = request.isRepeated && known !== undefined ? "" : request.deadLetterTopic
     const deadLetterTopic = named || known?.deadLetterTopic || defaultDeadLetterTopic(request.groupId)
     const isSame = known?.deadLetterTopic === deadLetterTopic
-    if (isSame && mayStoreLetters(accessFor(known.author), name, deadLetterTopic)) continue
-    if (known !== undefined && !mayStoreLetters(sender, name, deadLetterTopic)) continue
+    const suits = (access: Access): boolean =>
+      mayStoreLetters(access, name, deadLetterTopic) &&
+      (!hasResults || access.allows("write", "topic", resultsTopicOf(request.groupId)))
+    if (isSame && suits(accessFor(known.author))) continue
+    if (known !== undefined && !suits(sender)) continue
     const topic = fromStart ? undefined : image.topics.get(name)
     const older = topic === undefined ? null : { topicId: topic.topicId, partitions: topic.partitions.length }
     const source: QueueSource = { version: 1, sinceMs: Math.floor(nowMs), older, ...known, deadLetterTopic, author }

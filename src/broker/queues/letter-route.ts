@@ -19,18 +19,24 @@ export interface LetterRoute extends Pick<QueueSource, "deadLetterTopic" | "auth
   readonly form: LetterForm
 }
 
+/** What the queue's definition says about this topic. */
+export function sourceFor(services: NodeServices, groupId: string, topic: string): Omit<LetterRoute, "form"> | Error {
+  const own = groupOverrides(services.image(), groupId)
+  const source = queueSource(own, topic)
+  if (source !== undefined) return source
+  const { isEnforced, isConfigured } = services.authorizer.policy
+  if (isEnforced && isConfigured) return new Error(`no worker has added the topic ${topic} to the queue`)
+  const deadLetterTopic = own.get(lettersSetting) || defaultDeadLetterTopic(groupId)
+  return { deadLetterTopic, author: { principal: anonymous, address: "0.0.0.0" } }
+}
+
 /** The error lasts until somebody changes the permissions or the queue. */
 export function letterRoute(services: NodeServices, groupId: string, topic: string): LetterRoute | Error {
   const image = services.image()
   const own = groupOverrides(image, groupId)
-  const source = queueSource(own, topic)
-  const { isEnforced, isConfigured } = services.authorizer.policy
-  if (source === undefined && isEnforced && isConfigured)
-    return new Error(`no worker has added the topic ${topic} to the queue`)
-  const { deadLetterTopic, author } = source ?? {
-    deadLetterTopic: own.get(lettersSetting) || defaultDeadLetterTopic(groupId),
-    author: { principal: anonymous, address: "0.0.0.0" },
-  }
+  const source = sourceFor(services, groupId, topic)
+  if (source instanceof Error) return source
+  const { deadLetterTopic, author } = source
   if (deadLetterTopic === topic || queueTopics(own).includes(deadLetterTopic) || isInternalTopic(deadLetterTopic))
     return new Error(`the dead-letter topic ${deadLetterTopic} is internal, or the queue reads it`)
   const access = accessOf(services, { identity: author, api: storeLetters, clientId: null })

@@ -1,22 +1,14 @@
 /** Stores the dead letters of share groups at the leader of their topic, and creates this topic if it is missing. */
 import { kafkaLetterSettings } from "../../core/config/kafka-letters.js"
-import { letterTopicFor, type TopicDurability } from "../../core/config/letter-topics.js"
-import { resourceTypes } from "../metadata/image.js"
-import { machinesIn } from "../metadata/machines.js"
-import { groupOverrides, queueTopics } from "../metadata/queues.js"
 import type { BrokerPeers } from "../../core/net/broker-peers.js"
-import { PeerError } from "../../core/net/peer.js"
-import { errorByCode, Errors } from "../../core/protocol/errors.js"
-import { storeLetters } from "../../core/protocol/messages/queue-definitions.js"
+import { Errors } from "../../core/protocol/errors.js"
 import type { Partition } from "../replication/partition.js"
-import { appendLetters, type Letters, lettersTimeoutMs, type LettersResult } from "../requests/api/store-letters.js"
+import type { LettersResult } from "../requests/api/store-letters.js"
 import type { Services } from "../requests/services.js"
 import { type DeadJob, type LetterKind, type LetterWriter, OversizedLetters } from "../share/letter-contract.js"
 import { letterBatches } from "./letter-batches.js"
-import { kafkaLetterRoute, type LetterRoute, letterRoute } from "./letter-route.js"
-
-const errorOf = (what: string, { errorCode, errorMessage }: LettersResult): Error =>
-  new Error(`${what}: ${errorMessage ?? errorByCode(errorCode)?.name ?? errorCode}`)
+import { kafkaLetterRoute, letterRoute } from "./letter-route.js"
+import { createForQueue, errorOf, sendBatch } from "./own-topics.js"
 
 export class RoutingLetterWriter implements LetterWriter {
   constructor(
@@ -35,7 +27,9 @@ export class RoutingLetterWriter implements LetterWriter {
     if (route instanceof Error) return route
     const { deadLetterTopic: topic, author, form } = route
     if (!services.image().topics.has(topic)) {
-      const failure = await (kind === "queue" ? this.#create(groupId, route) : this.#createAsKafka(topic))
+      const failure = await (kind === "queue"
+        ? createForQueue(services, groupId, author, { name: topic })
+        : this.#createAsKafka(topic))
       if (failure !== undefined) return errorOf(`the topic ${topic} cannot be created`, failure)
       // A client may have created the topic first, without allowing the letters.
       const again = kind === "queue" ? route : kafkaLetterRoute(services, groupId)
@@ -57,23 +51,10 @@ export class RoutingLetterWriter implements LetterWriter {
         oversized.push(batch)
         continue
       }
-      const result = await this.#send(leader, { ...author, topic, partition, batch })
+      const result = await sendBatch(services, this.peers, leader, { ...author, topic, partition, batch })
       if (result.errorCode !== Errors.NONE) return errorOf(`${topic}-${partition} has not stored them`, result)
     }
     return oversized.length === 0 ? undefined : new OversizedLetters(topic, oversized)
-  }
-
-  async #send(leader: number, letters: Letters): Promise<LettersResult> {
-    const services = this.services()
-    if (leader === services.nodeId) return appendLetters(services, letters)
-    try {
-      const answer = await this.peers.of(leader)?.request(storeLetters, letters, { timeoutMs: 2 * lettersTimeoutMs })
-      answer?.release()
-      return answer?.response ?? { errorCode: Errors.LEADER_NOT_AVAILABLE }
-    } catch (error) {
-      if (!(error instanceof PeerError)) throw error
-      return { errorCode: Errors.NETWORK_EXCEPTION, errorMessage: error.message }
-    }
   }
 
   async #createAsKafka(name: string): Promise<LettersResult | undefined> {
@@ -83,25 +64,5 @@ export class RoutingLetterWriter implements LetterWriter {
     ]
     const topic = { name, numPartitions: -1, replicationFactor: -1, assignments: [], configs }
     return (await this.services().topics.create([topic])).get(name)
-  }
-
-  async #create(groupId: string, { deadLetterTopic: name, author }: LetterRoute): Promise<LettersResult | undefined> {
-    const { image, configs, topics } = this.services()
-    const sources = queueTopics(groupOverrides(image(), groupId)).flatMap((source): TopicDurability[] => {
-      const first = image().topics.get(source)?.partitions[0]
-      if (first === undefined) return []
-      const settings = configs.describe(resourceTypes.topic, source).map((each) => [each.name, each.value ?? ""])
-      return [{ replicas: first.replicas.length - first.addingReplicas.length, settings: Object.fromEntries(settings) }]
-    })
-    const { replicas, settings } = letterTopicFor(sources)
-    const topic = {
-      name,
-      numPartitions: -1,
-      replicationFactor: Math.min(replicas, machinesIn(image()).count),
-      mayGrow: true,
-      assignments: [],
-      configs: Object.entries(settings).map(([setting, value]) => ({ name: setting, value })),
-    }
-    return (await topics.create([topic], { identity: author, clientId: null })).get(name)
   }
 }

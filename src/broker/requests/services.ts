@@ -38,6 +38,8 @@ import type { ProducerEntries } from "./quotas/producer-entries.js"
 import type { ClientQuotas } from "./quotas/client-quotas.js"
 import type { RequestCounts } from "./request-counts.js"
 import type { ShareSettingsOf } from "./share-settings.js"
+import type { OutcomeIndexes } from "../queues/outcome-indexes.js"
+import type { OutcomeStore } from "../share/outcome-contract.js"
 import type { LetterWriter } from "../share/letter-contract.js"
 import type { SharePartitions } from "../share/share-partitions.js"
 import type { Leaders } from "./lag/leaders.js"
@@ -111,6 +113,8 @@ export interface Services extends NodeServices {
   readonly shareSettings: ShareSettingsOf
   readonly queues: QueueDefinitions
   readonly letters: LetterWriter
+  readonly outcomes: OutcomeStore
+  readonly outcomeIndexes: OutcomeIndexes
   readonly fetchSessions: FetchSessions
   /** Of the Produce and Fetch requests that wait. */
   readonly deadlines: DeadlineQueue

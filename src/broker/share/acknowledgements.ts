@@ -3,6 +3,7 @@ import type { Offset } from "../../core/base/ids.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { jobActions, jobOutcomes } from "../../core/protocol/messages/queue-jobs.js"
 import { type AcknowledgedRange, acknowledgeTypes, type DeliveryWindow, type Refusal } from "./delivery-window.js"
+import type { JobEndings } from "./job-endings.js"
 import { isFinished, type Lock, type Run, sizeOf } from "./runs.js"
 
 /** A job of SettleJobs. */
@@ -11,6 +12,8 @@ export interface SettledJob {
   readonly deliveryCount: number
   readonly action: number
   readonly delayMs: number
+  readonly isReported: boolean
+  readonly report: Uint8Array | null
 }
 
 /**
@@ -41,7 +44,12 @@ export function acknowledgeRanges(
 }
 
 /** Returns one of `jobOutcomes`. */
-export function settleJob(window: DeliveryWindow, job: SettledJob, renewed: Lock, wallMs: number): number {
+export function settleJob(
+  { window, endings }: { readonly window: DeliveryWindow; readonly endings: JobEndings },
+  job: SettledJob,
+  renewed: Lock,
+  wallMs: number,
+): number {
   const { offset, deliveryCount, action, delayMs } = job
   if (offset < window.runs.start) return jobOutcomes.finished
   const found = window.runs.at(offset)
@@ -51,6 +59,8 @@ export function settleJob(window: DeliveryWindow, job: SettledJob, renewed: Lock
   if (open.deliveryCount !== deliveryCount) return jobOutcomes.lost
   if (found.lock === undefined) return jobOutcomes.released
   if (found.lock.deadlineMs === Number.POSITIVE_INFINITY) return jobOutcomes.lost
+  if (job.isReported && (action === jobActions.accept || action === jobActions.reject))
+    endings.report(offset, job.report)
   const notBeforeMs = delayMs > 0 ? Math.min(Math.ceil(wallMs + delayMs), Number.MAX_SAFE_INTEGER) : undefined
   window.runs.change(offset, offset, (run) => apply(window, run, action, renewed, notBeforeMs))
   window.settle()

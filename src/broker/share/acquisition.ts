@@ -1,5 +1,5 @@
 /**
- * Decides which records of a chunk a member acquires.
+ * Decides which records a member acquires.
  *
  * The rules are Kafka's. Without a strict limit, a member gets whole batches of the log and whole units. From half of
  * the delivery limit on, a unit is delivered in ever smaller parts, and the last delivery of a record is alone. So a
@@ -12,6 +12,7 @@ import { wholePayloadBytesMax } from "../../core/protocol/record-batch.js"
 import type { Chunk, ChunkBatch, Delay, SearchedBatch } from "./chunk.js"
 import type { DeliveryWindow, WindowRules } from "./delivery-window.js"
 import { attemptsOf, type Lock, type Run, type Unit } from "./runs.js"
+import { endedMs } from "./stored-runs.js"
 
 /** Records of one large batch that enter the window at once. */
 const admittedMax = 10_000
@@ -35,104 +36,32 @@ export interface AcquiredRange {
 export class Acquisition {
   readonly ranges: AcquiredRange[] = []
   count = 0
-  /** The acquisition has stopped before this large batch, because its delays are unknown. */
-  unsearched: ChunkBatch | undefined
-  #decompressedBytes = 0
 
   constructor(
-    private readonly window: DeliveryWindow,
-    private readonly chunk: Chunk,
-    private readonly demand: Demand,
-    private readonly rules: WindowRules,
+    protected readonly window: DeliveryWindow,
+    protected readonly demand: Demand,
+    protected readonly rules: WindowRules,
     private readonly lock: Lock,
-    private readonly wallMs: number,
-    private readonly searched: SearchedBatch | undefined,
   ) {}
 
-  /** Acquires from the window's next offset, which the chunk must have, up to `last` at most. */
-  run(last: Offset): this {
-    const { window, chunk, demand, rules } = this
-    let offset = window.nextOffset()
-    // Compaction has removed these records.
-    const { first } = chunk.batches[chunk.indexAt(offset)]!
-    if (first > offset) window.skip(offset, first - 1)
-    offset = Math.max(offset, first)
-    this.#skipAborted(offset, Math.min(last, window.runs.end - 1))
-    window.settle()
-    const room = rules.maxLocks - window.inFlight
-    const wanted = room > 0 ? Math.min(demand.maxRecords, room) : demand.maxRecords
-    while (this.count < wanted && offset <= last) {
-      const run = window.runs.at(offset)
-      offset = Math.max(offset, run?.first ?? window.runs.end)
-      if (offset > last) break
-      if (run === undefined || run.state === "unread") {
-        if (!this.#admit(offset, Math.min(last, run?.last ?? last), wanted - this.count)) break
-      } else if (run.state !== "available") offset = run.last + 1
-      else {
-        const unit = run.unit!
-        if (!this.#takeUnit(unit, offset, Math.min(last, unit.last), wanted - this.count)) break
-        offset = unit.last + 1
-      }
-    }
-    window.settle()
-    return this
+  /** Acquires a ready job of a queue with priorities. False: the response gets no further records. */
+  takeWaiting(offset: Offset): boolean {
+    const { window } = this
+    const { notBeforeMs, ...waiting } = window.waiting.at(offset)!
+    if (this.count > 0 && notBeforeMs === endedMs.interrupted && attemptsOf(waiting) >= this.#reducedFrom) return false
+    window.recall(offset)
+    return this.takeUnit({ last: offset, size: 1 }, offset, offset, 1)
   }
 
-  /** Adds about `wanted` records from `first` on to the window. False: no more may be added now. */
-  #admit(first: Offset, lastMax: Offset, wanted: number): boolean {
-    const { window, chunk, demand, rules, searched } = this
-    if (this.unsearched !== undefined) return false
-    const isNew = first >= window.runs.end
-    if (this.#decompressedBytes >= wholePayloadBytesMax || (isNew && !window.hasRoom)) return false
-    let last = Math.min(lastMax, first + (isNew ? Math.min(wanted, rules.maxLocks - window.inFlight) : wanted) - 1)
-    const lastBatch = chunk.batches[chunk.indexAt(last)]!
-    if (lastBatch.first <= last) last = Math.min(lastMax, lastBatch.last, Math.max(last, first + admittedMax - 1))
-    const delays: Delay[] = []
-    const unitStarts = [first]
-    for (let index = chunk.indexAt(first); (chunk.batches[index]?.first ?? last + 1) <= last; index++) {
-      const batch = chunk.batches[index]!
-      const found =
-        batch.last === searched?.last ? { delays: searched.delays, decompressedBytes: 0 } : chunk.delaysIn(batch)
-      if (found === undefined) {
-        this.unsearched = batch
-        last = batch.first - 1
-        if (last < first) return false
-        break
-      }
-      if (!demand.isStrict && batch.first - unitStarts.at(-1)! >= Math.max(1, demand.batchSize))
-        unitStarts.push(batch.first)
-      for (const delay of found.delays) {
-        // Inside a loaded window, a record whose time has come may be far before the others.
-        if (delay.offset < first || delay.offset > last || (isNew && delay.notBeforeMs <= this.wallMs)) continue
-        delays.push(delay)
-      }
-      this.#decompressedBytes += found.decompressedBytes
-      if (this.#decompressedBytes >= wholePayloadBytesMax) last = Math.min(last, batch.last)
-    }
-    for (const [index, start] of unitStarts.entries()) window.admit(start, (unitStarts[index + 1] ?? last + 1) - 1)
-    this.#skipAborted(first, last)
-    for (const { offset, notBeforeMs } of delays) window.delay(offset, notBeforeMs, this.wallMs)
-    window.settle()
-    return true
-  }
-
-  #skipAborted(first: Offset, last: Offset): void {
-    const { batches, aborted, bytes } = this.chunk
-    // The markers of transactions must not count for a limit.
-    const skipsMarkers = this.rules.rules !== undefined
-    if (!(aborted?.length || skipsMarkers) || first > last) return
-    for (let index = this.chunk.indexAt(first); (batches[index]?.first ?? last + 1) <= last; index++) {
-      const batch = batches[index]!
-      if (batch.isAborted || (skipsMarkers && isControlBatch(bytes, batch.start)))
-        this.window.skip(Math.max(first, batch.first), Math.min(last, batch.last))
-    }
+  get #reducedFrom(): number {
+    return Math.max(2, Math.ceil(this.rules.deliveryLimit / 2))
   }
 
   /** Acquires available records in `[first, last]`. False: the response gets no further records. */
-  #takeUnit(unit: Unit, first: Offset, last: Offset, wanted: number): boolean {
+  protected takeUnit(unit: Unit, first: Offset, last: Offset, wanted: number): boolean {
     const { window, ranges } = this
     const { deliveryLimit } = this.rules
-    const reducedFrom = Math.max(2, Math.ceil(deliveryLimit / 2))
+    const reducedFrom = this.#reducedFrom
     const isReduced = this.#highestCount(first, last) >= reducedFrom
     if (isReduced && this.count > 0) return false
     let limit = this.demand.isStrict ? wanted : Number.POSITIVE_INFINITY
@@ -191,5 +120,103 @@ export class Acquisition {
       if (run.state === "available") highest = Math.max(highest, this.#failuresOf(run))
     }
     return highest
+  }
+}
+
+/** Acquires in the order of the log. */
+export class ChunkAcquisition extends Acquisition {
+  /** The acquisition has stopped before this large batch, because its delays are unknown. */
+  unsearched: ChunkBatch | undefined
+  #decompressedBytes = 0
+
+  constructor(
+    window: DeliveryWindow,
+    private readonly chunk: Chunk,
+    demand: Demand,
+    rules: WindowRules,
+    lock: Lock,
+    private readonly wallMs: number,
+    private readonly searched: SearchedBatch | undefined,
+  ) {
+    super(window, demand, rules, lock)
+  }
+
+  /** Acquires from the window's next offset, which the chunk must have, up to `last` at most. */
+  run(last: Offset): this {
+    const { window, chunk, demand, rules } = this
+    let offset = window.nextOffset()
+    // Compaction has removed these records.
+    const { first } = chunk.batches[chunk.indexAt(offset)]!
+    if (first > offset) window.skip(offset, first - 1)
+    offset = Math.max(offset, first)
+    this.#skipAborted(offset, Math.min(last, window.runs.end - 1))
+    window.settle()
+    const room = rules.maxLocks - window.inFlight
+    const wanted = room > 0 ? Math.min(demand.maxRecords, room) : demand.maxRecords
+    while (this.count < wanted && offset <= last) {
+      const run = window.runs.at(offset)
+      offset = Math.max(offset, run?.first ?? window.runs.end)
+      if (offset > last) break
+      if (run === undefined || run.state === "unread") {
+        if (!this.#admit(offset, Math.min(last, run?.last ?? last), wanted - this.count)) break
+      } else if (run.state !== "available") offset = run.last + 1
+      else {
+        const unit = run.unit!
+        if (!this.takeUnit(unit, offset, Math.min(last, unit.last), wanted - this.count)) break
+        offset = unit.last + 1
+      }
+    }
+    window.settle()
+    return this
+  }
+
+  /** Adds about `wanted` records from `first` on to the window. False: no more may be added now. */
+  #admit(first: Offset, lastMax: Offset, wanted: number): boolean {
+    const { window, chunk, demand, rules, searched } = this
+    if (this.unsearched !== undefined) return false
+    const isNew = first >= window.runs.end
+    if (this.#decompressedBytes >= wholePayloadBytesMax || (isNew && !window.hasRoom)) return false
+    let last = Math.min(lastMax, first + (isNew ? Math.min(wanted, rules.maxLocks - window.inFlight) : wanted) - 1)
+    const lastBatch = chunk.batches[chunk.indexAt(last)]!
+    if (lastBatch.first <= last) last = Math.min(lastMax, lastBatch.last, Math.max(last, first + admittedMax - 1))
+    const delays: Delay[] = []
+    const unitStarts = [first]
+    for (let index = chunk.indexAt(first); (chunk.batches[index]?.first ?? last + 1) <= last; index++) {
+      const batch = chunk.batches[index]!
+      const found =
+        batch.last === searched?.last ? { delays: searched.delays, decompressedBytes: 0 } : chunk.delaysIn(batch)
+      if (found === undefined) {
+        this.unsearched = batch
+        last = batch.first - 1
+        if (last < first) return false
+        break
+      }
+      if (!demand.isStrict && batch.first - unitStarts.at(-1)! >= Math.max(1, demand.batchSize))
+        unitStarts.push(batch.first)
+      for (const delay of found.delays) {
+        // Inside a loaded window, a record whose time has come may be far before the others.
+        if (delay.offset < first || delay.offset > last || (isNew && delay.notBeforeMs <= this.wallMs)) continue
+        delays.push(delay)
+      }
+      this.#decompressedBytes += found.decompressedBytes
+      if (this.#decompressedBytes >= wholePayloadBytesMax) last = Math.min(last, batch.last)
+    }
+    for (const [index, start] of unitStarts.entries()) window.admit(start, (unitStarts[index + 1] ?? last + 1) - 1)
+    this.#skipAborted(first, last)
+    for (const { offset, notBeforeMs } of delays) window.delay(offset, notBeforeMs, this.wallMs)
+    window.settle()
+    return true
+  }
+
+  #skipAborted(first: Offset, last: Offset): void {
+    const { batches, aborted, bytes } = this.chunk
+    // The markers of transactions must not count for a limit.
+    const skipsMarkers = this.rules.rules !== undefined
+    if (!(aborted?.length || skipsMarkers) || first > last) return
+    for (let index = this.chunk.indexAt(first); (batches[index]?.first ?? last + 1) <= last; index++) {
+      const batch = batches[index]!
+      if (batch.isAborted || (skipsMarkers && isControlBatch(bytes, batch.start)))
+        this.window.skip(Math.max(first, batch.first), Math.min(last, batch.last))
+    }
   }
 }

@@ -6,6 +6,7 @@ import {
   batchBaseOffset,
   batchCompression,
   batchHeaderBytes,
+  batchLastOffset,
   batchLogOverheadBytes,
   batchRecordCount,
   isOldFormat,
@@ -55,8 +56,11 @@ export class BatchParts {
     return 16 * this.#offsets.length + (batchCompression(this.batch) === 0 ? 0 : (this.#payload?.length ?? 0))
   }
 
-  /** Returns the whole batch if that is not larger. */
-  only(ranges: readonly OffsetRange[]): Buffer {
+  /**
+   * The result ends with the last range, so that a further part of this batch can follow it. Without `mustCut`, it is
+   * the whole batch if that is not larger.
+   */
+  only(ranges: readonly OffsetRange[], mustCut = false): Buffer {
     const { batch } = this
     if (this.#payload === undefined) return batch
     const pieces = [batch.subarray(0, batchHeaderBytes)]
@@ -66,10 +70,11 @@ export class BatchParts {
       pieces.push(this.#payload.subarray(this.#positions[from], this.#positions[to]))
       count += to - from
     }
-    if (pieces.reduce((sum, { length }) => sum + length, 0) >= batch.length) return batch
+    if (!mustCut && pieces.reduce((sum, { length }) => sum + length, 0) >= batch.length) return batch
     const part = Buffer.concat(pieces)
     setInt32(part, 8, part.length - batchLogOverheadBytes)
     part[22]! &= ~attributeBits.compression
+    setInt32(part, 23, Math.min(batchLastOffset(batch), ranges.at(-1)!.lastOffset) - batchBaseOffset(batch))
     setInt32(part, 57, count)
     sealBatch(part, 0, part.length)
     return part

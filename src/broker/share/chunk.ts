@@ -109,7 +109,7 @@ export class Chunk {
   }
 
   /** Batches with only the records of the ranges, which are in ascending order. */
-  only(ranges: readonly OffsetRange[]): Buffer {
+  only(ranges: readonly OffsetRange[], mustCut = false): Buffer {
     const byBatch = new Map<ChunkBatch, OffsetRange[]>()
     for (const range of ranges)
       for (const batch of this.batches.slice(this.indexAt(range.firstOffset), this.indexAt(range.lastOffset) + 1)) {
@@ -119,10 +119,31 @@ export class Chunk {
     const pieces = [...byBatch].map(([{ first, last, start, end }, own]) => {
       const whole = this.bytes.subarray(start, end)
       if (first === last || (own[0]!.firstOffset <= first && own[0]!.lastOffset >= last)) return whole
-      if (this.#cut?.start !== start) this.#cut = { start, parts: new BatchParts(whole) }
-      return this.#cut.parts.only(own)
+      return this.#partsOf(start, end).only(own, mustCut)
     })
     return pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces)
+  }
+
+  /** The end of the records from `offset` on that need about so many bytes of memory when they are delivered. */
+  lastOfPiece(offset: Offset, bytes: number): Offset {
+    const { first, last, start, end } = this.batches[this.indexAt(offset)]!
+    if (first === last) return this.last
+    const needed = Math.max(end - start, this.#partsOf(start, end).heldBytes)
+    if (needed <= bytes) return batchCompression(this.bytes, start) === 0 ? this.last : last
+    return Math.min(last, Math.max(first, offset) + Math.floor(((last - first + 1) * bytes) / needed))
+  }
+
+  /** A copy of these records. It has whole batches only where they cannot be cut. */
+  piece(first: Offset, last: Offset): Chunk {
+    const bytes = this.only([{ firstOffset: first, lastOffset: Math.max(last, this.batches[0]!.first) }], true)
+    const copy = Buffer.allocUnsafeSlow(bytes.length)
+    bytes.copy(copy)
+    return new Chunk(copy, first, this.aborted)
+  }
+
+  #partsOf(start: number, end: number): BatchParts {
+    if (this.#cut?.start !== start) this.#cut = { start, parts: new BatchParts(this.bytes.subarray(start, end)) }
+    return this.#cut.parts
   }
 
   /**

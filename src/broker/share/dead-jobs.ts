@@ -28,7 +28,8 @@ const pauseMsMax = 10_000
 /** Undefined: the record needs no letter. `stop`: it must stay, and so must all later ones. */
 type Choice = Pick<DeadJob, "attempts" | "reason" | "isExpired"> | "stop" | undefined
 
-function reasonOf(run: Run): string {
+export function reasonOf(run: Run): string {
+  if (run.state === "acquired") return "a worker has rejected the job"
   if (run.state === "archiving") return kafkaLetterReasons[run.wasRejected ? "rejected" : "exhausted"]
   const how = run.wasInterrupted ? "The last worker has crashed or has lost the lock" : "The last worker released it"
   return `no worker has finished the record in ${attemptsOf(run)} deliveries. ${how}`
@@ -86,21 +87,34 @@ export class DeadJobs {
     this.#timer?.cancel()
   }
 
-  /** See `SharePartitions.giveUpBelow`. */
-  async giveUpBelow(below: Offset, reason: string, dueUntilMs: number): Promise<Offset | Error> {
+  /** See `SharePartitions.giveUpBelow`. `onExpired` is called for each job just before the window forgets it. */
+  async giveUpBelow(
+    below: Offset,
+    reason: string,
+    dueUntilMs: number,
+    onExpired: (offset: Offset) => void,
+  ): Promise<Offset | Error> {
     const { window, writer } = this.loaded
-    const choose = (offset: Offset, headerMs: number): Choice => {
+    const chosen: Offset[] = []
+    const openAt = (offset: Offset): Pick<Run, "deliveryCount" | "uncounted" | "notBeforeMs"> | undefined => {
       const run = window.runs.at(offset)
-      const open = run !== undefined && isFinished(run) ? window.waiting.at(offset) : run
+      if (offset < window.runs.start) return undefined
+      if (run === undefined) return { deliveryCount: 0, uncounted: 0, notBeforeMs: 0 }
+      return isFinished(run) ? window.waiting.at(offset) : run
+    }
+    const choose = (offset: Offset, headerMs: number): Choice => {
       if (offset >= below) return "stop"
-      if (offset < window.runs.start || (run !== undefined && open === undefined)) return undefined
-      if (Math.max(headerMs, open?.notBeforeMs ?? 0) > dueUntilMs) return "stop"
-      return { attempts: open === undefined ? 0 : attemptsOf(open), reason, isExpired: true }
+      const open = openAt(offset)
+      if (open === undefined) return undefined
+      if (Math.max(headerMs, open.notBeforeMs) > dueUntilMs) return "stop"
+      chosen.push(offset)
+      return { attempts: attemptsOf(open), reason, isExpired: true }
     }
     for (let from = -1; from < window.runs.start && window.runs.start < Math.min(below, this.loaded.endOffset()); ) {
       from = window.runs.start
       const end = await this.#inTurn(() => this.#write(from, choose))
       if (end instanceof Error) return end
+      for (const offset of chosen.splice(0)) if (openAt(offset) !== undefined) onExpired(offset)
       window.forgetBelow(end)
       this.loaded.changed()
     }

@@ -15,6 +15,7 @@ import type { ErrorCode } from "../../core/protocol/errors.js"
 import type { ShareSettings } from "../requests/share-settings.js"
 import type { DeliveryCounts } from "./delivery-counts.js"
 import { DueTurns } from "./due-turns.js"
+import type { JobOrder } from "./job-order.js"
 import {
   attemptsOf,
   isFinished,
@@ -87,6 +88,10 @@ export class DeliveryWindow {
   }
   /** Called for records that are finished or forgotten. It must not change the window. */
   onFinished: ((first: Offset, last: Offset) => void) | undefined
+  /** Called before a run is accepted or archived. It must not change the window. */
+  onFinishing: ((run: Run, isAccepted: boolean) => void) | undefined
+  /** In a queue with priorities, it chooses among the waiting jobs, and no job is available. */
+  order: JobOrder | undefined
   /** Available and acquired records that have waited. */
   #returned = 0
   /** All records below it are finished, are `archiving` or were delayed. */
@@ -200,24 +205,38 @@ export class DeliveryWindow {
     if (batch === undefined) return void this.skip(offset, offset)
     const finished = { deliveryState: stored.passed, deliveryCount: joinedDeliveryCount, uncounted: 0, notBeforeMs: 0 }
     this.#changes.add({ ...batch, ...finished })
-    this.onFinished?.(offset, offset)
+    this.#finished(offset, offset, false)
   }
 
   /** Keeps an available or waiting record from members until the result is called. */
   hold(offset: Offset): () => void {
-    this.runs.change(offset, offset, (run) => {
-      if (run.state === "available") this.#wait(run, endedMsOf(run))
-    })
+    this.#waitIfAvailable(offset)
     const batch = this.waiting.removeAt(offset)!
-    this.waiting.add({ ...batch, notBeforeMs: heldMs })
+    this.#addWaiting({ ...batch, notBeforeMs: heldMs })
     return () => {
-      if (this.waiting.removeAt(offset) !== undefined) this.waiting.add(batch)
+      if (this.waiting.removeAt(offset) !== undefined) this.#addWaiting(batch)
     }
+  }
+
+  /** Gives `order` a job that the window has had before the order has noted it. */
+  reorder(offset: Offset): void {
+    this.#waitIfAvailable(offset)
+    const batch = this.waiting.at(offset)
+    if (batch === undefined) return
+    if (attemptsOf(batch) >= this.rules().deliveryLimit) this.recall(offset)
+    else this.order!.place(batch)
+  }
+
+  /** Makes a waiting job available, or gives it up if it has no attempts left. */
+  recall(offset: Offset): void {
+    this.order!.take(offset)
+    this.#return([this.waiting.removeAt(offset)!])
   }
 
   /** Makes waiting records available whose time has come. Returns the milliseconds until more can be. */
   returnDue(wallMs: number, endOffset: Offset): number {
     this.#wallMs = wallMs
+    if (this.order !== undefined) return this.order.advance(wallMs) - wallMs
     const { runs, sizes, waiting } = this
     // New jobs leave room for a step of due ones.
     const newMax = Math.min(returnedStep, returnedMax - returnedStep - this.#returned)
@@ -270,7 +289,7 @@ export class DeliveryWindow {
     const hasAttempts = attemptsOf(run) < deliveryLimit
     // A job without a delay waits too, so that it takes turns with the others.
     if (hasAttempts && (notBeforeMs !== undefined || queue !== undefined)) {
-      this.#changes.add(this.#wait(run, notBeforeMs ?? endedMsOf(run)))
+      this.#changes.add(this.#wait(run, notBeforeMs ?? endedMsOf(run), ending !== "released"))
       return
     }
     if (queue !== undefined) this.#store(run, stored.available, endedMsOf(run))
@@ -299,9 +318,10 @@ export class DeliveryWindow {
     invariant(outcome === "archived" || run.state === "acquired", "only an acquired record can be accepted")
     invariant(run.state !== "passed", "a waiting record must not be stored as finished")
     const state = run.last < this.#plainFrom || this.#isQueue ? "passed" : outcome
+    this.onFinishing?.(run, outcome === "accepted")
     this.#close(run, state)
     this.#store(run, stored[state])
-    this.onFinished?.(run.first, run.last)
+    this.#finished(run.first, run.last, false)
   }
 
   /** The log has deleted the records below `offset`. Returns the number of unfinished ones among them. */
@@ -309,7 +329,7 @@ export class DeliveryWindow {
     if (offset <= this.runs.start) return 0
     const count = offset - this.runs.start
     const finishedBefore = this.#finishedCount
-    this.onFinished?.(this.runs.start, offset - 1)
+    this.#finished(this.runs.start, offset - 1, true)
     this.waiting.removeBelow(offset)
     this.#removeBelow(offset)
     const unfinished = count - (finishedBefore - this.#finishedCount)
@@ -371,11 +391,27 @@ export class DeliveryWindow {
     }
   }
 
-  #wait(run: Run, notBeforeMs: number): StateBatch {
+  /** `keepsTurn`: see `JobOrder.place`. */
+  #wait(run: Run, notBeforeMs: number, keepsTurn = false): StateBatch {
     const batch = batchOf(run, stored.available, notBeforeMs)
-    this.waiting.add(batch)
+    this.#addWaiting(batch, keepsTurn)
     this.#close(run, "passed")
     return batch
+  }
+
+  #waitIfAvailable(offset: Offset): void {
+    if (this.runs.at(offset)!.state !== "available") return
+    this.runs.change(offset, offset, (run) => this.#wait(run, endedMsOf(run)))
+  }
+
+  #addWaiting(batch: StateBatch, keepsTurn = false): void {
+    this.waiting.add(batch)
+    this.order?.place(batch, keepsTurn)
+  }
+
+  #finished(first: Offset, last: Offset, isStart: boolean): void {
+    this.onFinished?.(first, last)
+    this.order?.forget(first, last, isStart)
   }
 
   #return(batches: readonly StateBatch[]): void {

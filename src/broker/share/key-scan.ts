@@ -1,7 +1,7 @@
 /**
- * Reads the unfinished records of a partition up to the end of its log, and passes their keys to `UniqueJobs`.
+ * Reads the unfinished records of a partition up to the end of its log, for `UniqueJobs` and `JobOrder`.
  *
- * Invariant: no job is delivered before the records behind it are read, because one of them may cancel it.
+ * Invariant: no job is delivered before the records behind it are read, because one of them may cancel it or go first.
  */
 import type { Offset } from "../../core/base/ids.js"
 import { pause } from "../../core/env/waiting.js"
@@ -9,11 +9,12 @@ import { errorByCode, Errors } from "../../core/protocol/errors.js"
 import type { RecordView } from "../../core/protocol/record-batch.js"
 import { Chunk, notBeforeOf } from "./chunk.js"
 import { waitingRecordsMax } from "./delivery-window.js"
+import { JobOrder } from "./job-order.js"
 import type { LoadedPartition } from "./loaded-partition.js"
 import { isFinished } from "./runs.js"
 import type { StateBatch } from "./state-client.js"
 import { endedMs } from "./stored-runs.js"
-import { type KeyBudget, UniqueJobs } from "./unique-jobs.js"
+import { isAppendedAgain, type KeyBudget, UniqueJobs } from "./unique-jobs.js"
 
 /** A read is small after one that has had only a few unfinished records. */
 const reads = { bytes: 512 << 10, smallBytes: 16 << 10, fewRecords: 4 } as const
@@ -23,11 +24,17 @@ const failedReadPauseMs = 200
 /** Producers may never rest. A fetch that has waited while the scan reached so many ends of the log is served. */
 const missedEndsMax = 20
 
-/** A job that a redrive has appended is older than its offset, so it must replace no other. */
-const isRedriven = ({ key }: { readonly key: string }): boolean => key === "__dlq.errors.letter"
+export interface ScanHost {
+  /** Each is shared by all partitions of a broker. Jobs with priorities must not take the room of keys. */
+  readonly keys: KeyBudget
+  readonly orderedJobs: KeyBudget
+  isAwaited(): boolean
+  onCancelled(offset: Offset): void
+  onBroken(error: unknown): void
+}
 
 export class KeyScan {
-  readonly jobs: UniqueJobs
+  readonly jobs: UniqueJobs | undefined
   /** All records before it are read. */
   offset: Offset
   #running: Promise<void> | undefined
@@ -40,10 +47,12 @@ export class KeyScan {
 
   constructor(
     private readonly loaded: LoadedPartition,
-    stays: "first" | "last",
-    private readonly host: { readonly keys: KeyBudget; isAwaited(): boolean; onBroken(error: unknown): void },
+    stays: "first" | "last" | undefined,
+    readonly hasPriorities: boolean,
+    private readonly host: ScanHost,
   ) {
-    this.jobs = new UniqueJobs(loaded.window, stays, host.keys)
+    this.jobs = stays && new UniqueJobs(loaded.window, stays, host.keys, host.onCancelled)
+    if (hasPriorities) loaded.window.order = new JobOrder(host.orderedJobs)
     this.offset = loaded.window.runs.start
   }
 
@@ -61,15 +70,20 @@ export class KeyScan {
   }
 
   get obstacle(): string | undefined {
-    return this.#failure ?? (this.#hasUntracked ? this.#budgetText : undefined)
+    return this.#failure ?? this.#budgetText
   }
 
-  get #hasUntracked(): boolean {
-    return this.jobs.lastUntracked >= this.loaded.window.runs.start
+  get hasUntracked(): boolean {
+    return this.jobs !== undefined && this.jobs.lastUntracked >= this.loaded.window.runs.start
   }
 
-  get #budgetText(): string {
-    return `the broker keeps at most ${this.host.keys.max()} keys (ottla.queue.unique.keys.max), so some jobs may run although they are replaced or cancelled`
+  get #budgetText(): string | undefined {
+    const most = (what: string) =>
+      `the broker keeps at most ${this.host.keys.max()} ${what} (ottla.queue.unique.keys.max)`
+    if (this.hasUntracked) return `${most("keys")}, so some jobs may run although they are replaced or cancelled`
+    if (this.loaded.window.order?.hasUnordered)
+      return `${most("priorities")}, so some jobs wait in the order of the log`
+    return undefined
   }
 
   delivered(): void {
@@ -84,7 +98,9 @@ export class KeyScan {
 
   stop(): void {
     this.#isStopped = true
-    this.jobs.stop()
+    this.jobs?.stop()
+    this.loaded.window.order?.stop()
+    this.loaded.window.order = undefined
   }
 
   async #run(): Promise<void> {
@@ -123,7 +139,7 @@ export class KeyScan {
 
   #step(records: ReturnType<Chunk["recordsFrom"]>, last: Offset): void {
     const { env, window, groupId, partition } = this.loaded
-    const [wallMs, keysMax, hadUntracked] = [env.clock.wallMs(), this.host.keys.max(), this.#hasUntracked]
+    const [wallMs, keysMax, wasBeyond] = [env.clock.wallMs(), this.host.keys.max(), this.#budgetText !== undefined]
     this.#waiting = []
     for (let [left, open] = [recordsPerStep, 0]; left > 0 && this.offset <= last; left--) {
       const { done, value } = records.next()
@@ -136,10 +152,11 @@ export class KeyScan {
       if (++open > reads.fewRecords || offset >= window.runs.end) this.#bytes = reads.bytes
       this.#add(offset, value.record, wallMs, keysMax)
     }
-    this.jobs.follow()
+    this.jobs?.follow()
     window.settle()
-    if (hadUntracked || !this.#hasUntracked) return
-    env.log.log("warn", this.#budgetText, { groupId, topic: partition.topic, partition: partition.partition })
+    const line = wasBeyond ? undefined : this.#budgetText
+    if (line !== undefined)
+      env.log.log("warn", line, { groupId, topic: partition.topic, partition: partition.partition })
   }
 
   #add(offset: Offset, record: RecordView | undefined, wallMs: number, keysMax: number): void {
@@ -147,7 +164,9 @@ export class KeyScan {
     const isUnread = offset >= window.runs.end || window.runs.at(offset)!.state === "unread"
     const dueMs = (isUnread && record !== undefined && notBeforeOf(record)) || 0
     const notBeforeMs = isUnread ? (dueMs > wallMs ? dueMs : endedMs.released) : undefined
-    if (record?.key && !record.headers.some(isRedriven))
+    window.order?.note(offset, record, keysMax)
+    if (!isUnread && this.hasPriorities) window.reorder(offset)
+    if (this.jobs !== undefined && record?.key && !isAppendedAgain(record))
       this.jobs.add({ offset, key: record.key, isTombstone: record.value === null, notBeforeMs }, keysMax)
     else if (notBeforeMs !== undefined) window.enqueue(offset, notBeforeMs)
   }

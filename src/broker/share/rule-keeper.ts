@@ -1,19 +1,18 @@
-/** Applies the unique keys, the limit and the pause of a queue to one share partition. */
+/** Applies the unique keys, the priorities, the limit and the pause of a queue to one share partition. */
 import { durationText } from "../../core/base/format.js"
 import type { Offset } from "../../core/base/ids.js"
 import { isRetryTopic } from "../../core/config/letter-topics.js"
 import { hasLimit, limitNeeds, type QueueRules } from "../../core/config/queue-rules.js"
-import { KeyScan } from "./key-scan.js"
+import { KeyScan, type ScanHost } from "./key-scan.js"
 import type { LoadedPartition } from "./loaded-partition.js"
 import { RateLimit } from "./rate-limit.js"
-import type { KeyBudget } from "./unique-jobs.js"
 
-export interface RulesHost {
-  readonly keys: KeyBudget
+export interface RulesHost extends Omit<ScanHost, "isAwaited"> {
   suitsLimit(): boolean
   hasWaitingFetch(): boolean
   offerIn(ms: number): void
-  onBroken(error: unknown): void
+  /** Why no job can end now. */
+  failure(): Error | undefined
 }
 
 export class RuleKeeper {
@@ -30,16 +29,24 @@ export class RuleKeeper {
     this.#rate = new RateLimit(isNew ? Number.NEGATIVE_INFINITY : loaded.env.clock.monotonicMs())
   }
 
+  /** Undefined: the rules need none. */
+  get scan(): KeyScan | undefined {
+    return this.#scan
+  }
+
   /** Follows a change of the settings, and reads the keys of new records. Undefined: there are none. */
   catchUp(): Promise<void> | undefined {
     if (this.#isStopped) return undefined
     const { loaded, host } = this
-    const wanted = loaded.window.rules().rules?.unique ?? undefined
-    const stays = wanted === undefined || isRetryTopic(loaded.groupId, loaded.partition.topic) ? undefined : wanted
-    if (stays !== this.#scan?.jobs.stays) {
-      const isAwaited = (): boolean => host.hasWaitingFetch() && loaded.window.sizes.available > 0 && this.#room() > 0
+    const { window } = loaded
+    const { unique, hasPriorities = false } = window.rules().rules ?? {}
+    const stays = !unique || isRetryTopic(loaded.groupId, loaded.partition.topic) ? undefined : unique
+    if (stays !== this.#scan?.jobs?.stays || hasPriorities !== (this.#scan?.hasPriorities ?? false)) {
+      const isAwaited = (): boolean =>
+        host.hasWaitingFetch() && (window.order?.readyUpTo(1) ?? window.sizes.available) > 0 && this.#room() > 0
       this.#scan?.stop()
-      this.#scan = stays && new KeyScan(loaded, stays, { ...host, isAwaited })
+      this.#scan =
+        stays || hasPriorities ? new KeyScan(loaded, stays, hasPriorities, { ...host, isAwaited }) : undefined
       host.offerIn(0)
     }
     return this.#scan?.catchUp()
@@ -47,7 +54,7 @@ export class RuleKeeper {
 
   /** Locks have ended. */
   follow(): void {
-    this.#scan?.jobs.follow()
+    this.#scan?.jobs?.follow()
   }
 
   /** How many jobs a fetch may get now, and below which offset. */
@@ -61,7 +68,7 @@ export class RuleKeeper {
     const { env, window } = this.loaded
     const { rules, maxLocks } = window.rules()
     if (rules === undefined) return Number.POSITIVE_INFINITY
-    if (rules.isPaused || this.#isRefused(rules)) return 0
+    if (rules.isPaused || this.#isRefused(rules) || this.host.failure() !== undefined) return 0
     const free = Math.min(maxLocks, rules.concurrency || maxLocks) - window.sizes.acquired
     if (rules.jobs === 0) return free
     const { room, waitMs } = this.#rate.roomAt(env.clock.monotonicMs(), rules)
@@ -83,6 +90,8 @@ export class RuleKeeper {
 
   get obstacle(): string | undefined {
     const { rules } = this.loaded.window.rules()
+    const failure = this.host.failure()
+    if (failure !== undefined) return failure.message
     if (this.#isRefused(rules)) return `no job is delivered, because ${limitNeeds}`
     const waitMs = rules?.jobs ? this.#rate.unknownForMs(this.loaded.env.clock.monotonicMs(), rules) : 0
     if (waitMs <= 0) return this.#scan?.obstacle

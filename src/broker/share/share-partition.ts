@@ -13,7 +13,7 @@ import { type ErrorCode, Errors } from "../../core/protocol/errors.js"
 import type { Partition } from "../replication/partition.js"
 import type { AdvanceListener } from "../replication/advance-listeners.js"
 import type { ShareSettings, ShareSettingsOf } from "../requests/share-settings.js"
-import { type AcquiredRange, Acquisition, type Demand } from "./acquisition.js"
+import { type AcquiredRange, Acquisition, ChunkAcquisition, type Demand } from "./acquisition.js"
 import { Chunk, type ChunkBatch, type SearchedBatch } from "./chunk.js"
 import type { ChunkReader } from "./chunk-reader.js"
 import type { DeliveryCounts } from "./delivery-counts.js"
@@ -25,15 +25,18 @@ import {
   type StateChanges,
 } from "./delivery-window.js"
 import { RuleKeeper, type RulesHost } from "./rule-keeper.js"
-import { newLock } from "./runs.js"
+import { type Lock, newLock } from "./runs.js"
 import type { ShareKey, ShareStateClient } from "./state-client.js"
 import { notLeading, refusalOf, StateWriter, type Stored } from "./state-writer.js"
 import { acknowledgeRanges, type SettledJob, settleJob } from "./acknowledgements.js"
 import { DeadJobs } from "./dead-jobs.js"
 import { JobCensus } from "./job-census.js"
+import { JobEndings } from "./job-endings.js"
+import { JobReads } from "./job-reads.js"
 import type { LetterWriter } from "./letter-contract.js"
 import type { LoadedPartition } from "./loaded-partition.js"
 import { expireLocks, followSession, type SessionChange } from "./lock-ends.js"
+import type { OutcomeStore } from "./outcome-contract.js"
 import type { ShareSession } from "./share-sessions.js"
 import { loadPages } from "./state-loading.js"
 import type { KeyBudget } from "./unique-jobs.js"
@@ -44,7 +47,10 @@ export interface SharePartitionHome {
   readonly chunks: ChunkReader
   readonly letters: LetterWriter
   readonly settings: ShareSettingsOf
+  readonly outcomes: OutcomeStore
   readonly keys: KeyBudget
+  readonly orderedJobs: KeyBudget
+  topicIdOf(topic: string): string | undefined
   suitsLimit(groupId: string, topic: string): boolean
   /** Where a group without a stored offset begins. */
   firstOffset(partition: Partition, settings: ShareSettings): Promise<Offset | Refusal>
@@ -59,6 +65,14 @@ export interface Delivery {
   readonly stored: Stored
   /** The lock does not end before this call. */
   startLock(): void
+}
+
+type Acquired = Pick<Delivery, "ranges" | "count" | "records">
+
+/** The bytes that a response has left. Its first batch may exceed them. */
+interface Room {
+  readonly maxBytes: number
+  readonly isFirst: boolean
 }
 
 export interface Waiter {
@@ -84,6 +98,8 @@ export interface Loaded extends LoadedPartition {
   readonly archiving: DeadJobs
   readonly census: JobCensus
   readonly keeper: RuleKeeper
+  readonly endings: JobEndings
+  readonly jobReads: JobReads
 }
 
 export class SharePartition implements AdvanceListener {
@@ -126,7 +142,7 @@ export class SharePartition implements AdvanceListener {
 
   /** See `DeadJobs.condition`. */
   get condition(): Condition | undefined {
-    return this.#loaded?.dead.condition ?? this.#loaded?.archiving.condition
+    return this.#loaded?.endings.condition ?? this.#loaded?.dead.condition ?? this.#loaded?.archiving.condition
   }
 
   get droppedFor(): Refusal | undefined {
@@ -167,7 +183,14 @@ export class SharePartition implements AdvanceListener {
     const write = (changes: StateChanges) => {
       // The window has no room while too many changes wait.
       this.offer()
-      return home.states.write(key, { stateEpoch, leaderEpoch, ...changes })
+      const store = () => home.states.write(key, { stateEpoch, leaderEpoch, ...changes })
+      if (!endings.hasUnstored) return store()
+      return endings.store().then((isStored) => {
+        this.offer()
+        return isStored
+          ? store()
+          : { errorCode: Errors.REQUEST_TIMED_OUT, errorMessage: endings.failure?.message ?? null }
+      })
     }
     const loaded: LoadedPartition = {
       env: home.env,
@@ -183,6 +206,9 @@ export class SharePartition implements AdvanceListener {
     const archiving = new DeadJobs("kafka", loaded, home.letters, home.onBroken)
     const host: RulesHost = {
       keys: home.keys,
+      orderedJobs: home.orderedJobs,
+      onCancelled: (offset) => endings.cancelled(offset),
+      failure: () => endings.failure,
       onBroken: home.onBroken,
       suitsLimit: () => home.suitsLimit(key.groupId, partition.topic),
       hasWaitingFetch: () => this.waiters.size + this.resting.size > 0,
@@ -191,8 +217,16 @@ export class SharePartition implements AdvanceListener {
         this.#expireIn(ms)
       },
     }
-    const census = new JobCensus(loaded)
-    return { ...loaded, stateEpoch, dead, archiving, census, keeper: new RuleKeeper(loaded, host, isNew) }
+    const keeper = new RuleKeeper(loaded, host, isNew)
+    const { outcomes, topicIdOf } = home
+    const endings: JobEndings = new JobEndings(loaded, {
+      outcomes,
+      topicIdOf,
+      nameAt: (offset) => keeper.scan?.jobs?.nameAt(offset),
+    })
+    window.onFinishing = (run, isAccepted) => endings.finished(run, isAccepted)
+    const [census, jobReads] = [new JobCensus(loaded), new JobReads(loaded, home.chunks)]
+    return { ...loaded, stateEpoch, dead, archiving, census, keeper, endings, jobReads }
   }
 
   /** The stored state cannot show whether the log has lost its end, or the group was reset to a later offset. */
@@ -213,6 +247,8 @@ export class SharePartition implements AdvanceListener {
     this.#loaded?.dead.stop()
     this.#loaded?.archiving.stop()
     this.#loaded?.keeper.stop()
+    this.#loaded?.endings.stop()
+    this.#loaded?.jobReads.clear()
     this.#timer?.cancel()
     this.home.chunks.forget(this)
     this.partition.removeAdvanceListener(this.#listening, "read_uncommitted")
@@ -279,6 +315,11 @@ export class SharePartition implements AdvanceListener {
     const window = this.window
     if (window === undefined || this.#droppedFor !== undefined) return 0
     this.#followLogStart()
+    if (settings.rules?.hasPriorities || window.order !== undefined) {
+      // This call follows a change of the setting.
+      const { jobs } = this.#loaded!.keeper.allowance()
+      if (window.order !== undefined) return jobs > 0 ? window.order.readyUpTo(jobs) : 0
+    }
     const next = window.nextOffset()
     if (next === window.runs.end && !window.hasRoom) return 0
     const count = Math.max(0, this.#endOffset(settings) - next)
@@ -310,9 +351,16 @@ export class SharePartition implements AdvanceListener {
     settings: ShareSettings,
   ): Promise<ErrorCode | undefined> | undefined {
     if (this.#searching !== undefined) return this.#searching
-    const next = this.window!.nextOffset()
-    const chunk = this.#chunk(settings)
+    const { window, jobReads } = this.#loaded!
     const unseen = this.unseen(settings)
+    const { order } = window
+    if (order !== undefined) {
+      const offsets = order.upcoming(Math.min(maxRecords, unseen))
+      if (offsets.every((offset) => jobReads.has(offset))) return undefined
+      return this.#readOnce(() => jobReads.read(offsets, order.turns))
+    }
+    const next = window.nextOffset()
+    const chunk = this.#chunk(settings)
     const isEnough = (chunk: Chunk): boolean =>
       chunk.last - next + 1 >= unseen ||
       chunk.bytesFrom(next) >= maxBytes ||
@@ -320,8 +368,13 @@ export class SharePartition implements AdvanceListener {
     if (chunk !== undefined && isEnough(chunk)) return undefined
     const expectedBytes = Math.min(maxRecords, settings.maxLocks) * this.#bytesPerRecord + readAheadBytes
     const bytes = Math.max(readAheadBytes, Math.min(maxBytes, expectedBytes + minBytes))
-    this.#reading ??= this.#read(next, bytes, settings).finally(() => {
+    return this.#readOnce(() => this.#read(next, bytes, settings))
+  }
+
+  #readOnce(read: () => Promise<ErrorCode | undefined>): Promise<ErrorCode | undefined> {
+    this.#reading ??= read().finally(() => {
       this.#reading = undefined
+      if (this.#droppedFor !== undefined) this.#loaded!.jobReads.clear()
     })
     return this.#reading
   }
@@ -342,6 +395,7 @@ export class SharePartition implements AdvanceListener {
   /** The bytes in memory from the next record on. Infinite: the log has more. */
   preparedBytes(settings: ShareSettings): number {
     const unseen = this.unseen(settings)
+    if (unseen > 0 && this.window!.order !== undefined) return Number.POSITIVE_INFINITY
     const chunk = unseen === 0 ? undefined : this.#chunk(settings)
     if (chunk === undefined) return 0
     const next = this.window!.nextOffset()
@@ -352,34 +406,49 @@ export class SharePartition implements AdvanceListener {
    * Acquires prepared records. The result has no ranges if all of them were skipped. Undefined: the next record is not
    * in memory, or its batch is larger than `maxBytes` and `isFirst` is false.
    */
-  acquire(
-    session: ShareSession,
-    demand: Demand,
-    { maxBytes, isFirst }: { maxBytes: number; isFirst: boolean },
-    settings: ShareSettings,
-  ): Delivery | undefined {
-    const chunk = this.unseen(settings) === 0 ? undefined : this.#chunk(settings)
-    if (chunk === undefined) return undefined
+  acquire(session: ShareSession, demand: Demand, room: Room, settings: ShareSettings): Delivery | undefined {
+    if (this.unseen(settings) === 0) return undefined
     const { window, writer, keeper } = this.#loaded!
     const { clock } = this.home.env
+    const lock = newLock(session.memberId, Number.POSITIVE_INFINITY, keepMsOf(session, settings))
+    const allowed = settings.rules && keeper.allowance()
+    const limited = allowed
+      ? { ...demand, isStrict: true, maxRecords: Math.min(demand.maxRecords, allowed.jobs) }
+      : demand
+    const acquired =
+      window.order === undefined
+        ? this.#acquireNext(limited, room, settings, lock, allowed?.end ?? Number.POSITIVE_INFINITY)
+        : this.#acquireChosen(limited, room, settings, lock)
+    if (acquired === undefined) return undefined
+    const { ranges, count, records } = acquired
+    const sent = settings.rules && keeper.acquired(count, settings.rules)
+    const stored = writer.flush()
+    const startLock = (): void => {
+      sent?.()
+      const lockMs = lock.isAbandoned ? 0 : settings.lockMs
+      lock.deadlineMs = clock.monotonicMs() + lockMs
+      this.#expireIn(lockMs)
+    }
+    return { ranges, count, records, stored, startLock }
+  }
+
+  /** In the order of the log, and below `end`. */
+  #acquireNext(
+    demand: Demand,
+    { maxBytes, isFirst }: Room,
+    settings: ShareSettings,
+    lock: Lock,
+    end: Offset,
+  ): Acquired | undefined {
+    const chunk = this.#chunk(settings)
+    if (chunk === undefined) return undefined
+    const window = this.window!
     const next = window.nextOffset()
     if (!isFirst && chunk.slice(next, next).length > maxBytes) return undefined
-    const lock = newLock(session.memberId, Number.POSITIVE_INFINITY, keepMsOf(session, settings))
     const waitingBefore = window.waiting.count
-    const allowed = settings.rules && keeper.allowance()
-    const limited = allowed && { ...demand, isStrict: true, maxRecords: Math.min(demand.maxRecords, allowed.jobs) }
-    const last = Math.min(chunk.lastWithin(next, maxBytes), (allowed?.end ?? Number.POSITIVE_INFINITY) - 1)
-    const acquisition = new Acquisition(
-      window,
-      chunk,
-      limited ?? demand,
-      settings,
-      lock,
-      clock.wallMs(),
-      this.#searched,
-    )
-    const { ranges, count, unsearched } = acquisition.run(last)
-    const sent = settings.rules && keeper.acquired(count, settings.rules)
+    const wallMs = this.home.env.clock.wallMs()
+    const acquisition = new ChunkAcquisition(window, chunk, demand, settings, lock, wallMs, this.#searched)
+    const { ranges, count, unsearched } = acquisition.run(Math.min(chunk.lastWithin(next, maxBytes), end - 1))
     if (unsearched !== undefined) this.#searching ??= this.#search(chunk, unsearched)
     if (this.#searched !== undefined && window.nextOffset() > this.#searched.last) this.#searched = undefined
     const records =
@@ -391,14 +460,34 @@ export class SharePartition implements AdvanceListener {
     this.#plan()
     if (window.nextOffset() > chunk.last) this.home.chunks.forget(this)
     else this.home.chunks.keep(this, chunk)
-    const stored = writer.flush()
-    const startLock = (): void => {
-      sent?.()
-      const lockMs = lock.isAbandoned ? 0 : settings.lockMs
-      lock.deadlineMs = clock.monotonicMs() + lockMs
-      this.#expireIn(lockMs)
+    return { ranges, count, records }
+  }
+
+  /** In the order of priorities and tenants. */
+  #acquireChosen(
+    demand: Demand,
+    { maxBytes, isFirst }: Room,
+    settings: ShareSettings,
+    lock: Lock,
+  ): Acquired | undefined {
+    const { window, jobReads } = this.#loaded!
+    const order = window.order!
+    const acquisition = new Acquisition(window, demand, settings, lock)
+    const batches = new Map<Offset, Buffer>()
+    let bytes = 0
+    for (const offset of order.upcoming(demand.maxRecords)) {
+      const batch = jobReads.batchOf(offset)
+      bytes += batch?.length ?? 0
+      if (batch === undefined || (bytes > maxBytes && !(isFirst && batches.size === 0))) break
+      batches.set(offset, batch)
+      if (!acquisition.takeWaiting(offset)) break
     }
-    return { ranges, count, records, stored, startLock }
+    if (batches.size === 0) return undefined
+    this.#plan()
+    if (order.readyUpTo(1) === 0) jobReads.clear()
+    const ranges = acquisition.ranges.sort((a, b) => a.firstOffset - b.firstOffset)
+    const records = Buffer.concat(ranges.map(({ firstOffset }) => batches.get(firstOffset)!))
+    return { ranges, count: acquisition.count, records }
   }
 
   acknowledge(session: ShareSession, ranges: readonly AcknowledgedRange[], settings: ShareSettings): Refusal | Stored {
@@ -425,7 +514,7 @@ export class SharePartition implements AdvanceListener {
     const { lockMs } = this.home.settings(this.key.groupId)
     const renewed = newLock(memberId, clock.monotonicMs() + lockMs, Number.POSITIVE_INFINITY)
     const wallMs = clock.wallMs()
-    const outcomes = jobs.map((job) => settleJob(loaded.window, job, renewed, wallMs))
+    const outcomes = jobs.map((job) => settleJob(loaded, job, renewed, wallMs))
     this.#expireIn(lockMs)
     this.#windowChanged()
     return (await loaded.writer.confirm()) ?? outcomes

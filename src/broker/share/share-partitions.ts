@@ -30,8 +30,11 @@ import { pageOfBatchesMax } from "../coordinator/share/contract.js"
 import type { SettledJob } from "./acknowledgements.js"
 import type { Backlog, JobCounts } from "./job-census.js"
 import { type JobList, type JobSelection, listJobs } from "./job-list.js"
+import type { ReadyJobs } from "./job-order.js"
+import { findJobs, type JobAnswers, type JobQuestion } from "./job-states.js"
 import type { LetterWriter } from "./letter-contract.js"
 import type { SessionChange } from "./lock-ends.js"
+import type { OutcomeStore } from "./outcome-contract.js"
 import { notLeading, refusalOf } from "./state-writer.js"
 
 export interface SharePartitionsOptions {
@@ -39,6 +42,7 @@ export interface SharePartitionsOptions {
   readonly states: ShareStateClient
   readonly settings: ShareSettingsOf
   readonly letters: LetterWriter
+  readonly outcomes: OutcomeStore
   readonly sessionsMax: number
   readonly services: () => Services
   readonly onBroken: (error: unknown) => void
@@ -55,6 +59,8 @@ export interface TopicDeliveries extends DeliveryCounts {
 const outcomes = ["accepted", "released", "rejected", "expired", "exhausted", "deleted"] as const
 /** A partition that is used without a session stays loaded for at least this time. */
 const unusedMs = 60_000
+/** The priorities and the tenants that a count names for one partition. */
+const listedRanksMax = 100
 
 export class SharePartitions {
   readonly sessions: ShareSessions
@@ -71,9 +77,12 @@ export class SharePartitions {
       onChange: (session, change) => this.#followSession(session, change),
     })
     this.#counted = new CountedTopics(options.env.timers, (key) => this.#hasEnded(key))
+    const max = (): number => options.services().configs.brokerNumber("ottla.queue.unique.keys.max")
     this.#home = {
       ...options,
-      keys: { used: 0, max: () => options.services().configs.brokerNumber("ottla.queue.unique.keys.max") },
+      keys: { used: 0, max },
+      orderedJobs: { used: 0, max },
+      topicIdOf: (topic) => options.services().image().topics.get(topic)?.topicId,
       suitsLimit: (groupId, topic) => suitsLimit(options.services().image(), groupId, topic),
       chunks: new ChunkReader(options.services),
       firstOffset: (partition, settings) => this.#firstOffset(partition, settings),
@@ -122,13 +131,17 @@ export class SharePartitions {
   }
 
   /** Undefined: the group has not started in the partition. */
-  countJobs(groupId: string, partition: Partition, deadlineMs: number): Promise<JobCounts | Refusal | undefined> {
-    return this.#started(groupId, partition, async ({ census, dead, archiving, keeper }) => {
+  countJobs(
+    groupId: string,
+    partition: Partition,
+    deadlineMs: number,
+  ): Promise<(JobCounts & Partial<ReadyJobs>) | Refusal | undefined> {
+    return this.#started(groupId, partition, async ({ census, dead, archiving, keeper, window }) => {
       const { timers, clock } = this.options.env
       const scanned = keeper.catchUp()
       if (scanned !== undefined) await within(timers, Math.max(0, deadlineMs - clock.monotonicMs()), scanned)
       const counts = await census.count(deadlineMs, dead.failure ?? archiving.failure)
-      return { ...counts, obstacle: keeper.obstacle ?? counts.obstacle }
+      return { ...counts, ...window.order?.readyJobs(listedRanksMax), obstacle: keeper.obstacle ?? counts.obstacle }
     })
   }
 
@@ -140,6 +153,15 @@ export class SharePartitions {
     deadlineMs: number,
   ): Promise<JobList | Refusal | undefined> {
     return this.#started(groupId, partition, (loaded) => listJobs(loaded, selection, deadlineMs))
+  }
+
+  /** Undefined: as for `countJobs`. */
+  findJobs(
+    groupId: string,
+    partition: Partition,
+    questions: readonly JobQuestion[],
+  ): Promise<JobAnswers | Refusal | undefined> {
+    return this.#started(groupId, partition, (loaded) => findJobs(loaded, this.options.outcomes, questions))
   }
 
   /** Undefined: as for `countJobs`. */
@@ -165,7 +187,9 @@ export class SharePartitions {
     reason: string,
     dueUntilMs: number = Number.POSITIVE_INFINITY,
   ): Promise<Offset | Error | undefined> {
-    const result = await this.#started(groupId, partition, ({ dead }) => dead.giveUpBelow(offset, reason, dueUntilMs))
+    const result = await this.#started(groupId, partition, ({ dead, endings }) =>
+      dead.giveUpBelow(offset, reason, dueUntilMs, (each) => endings.expired(each, reason)),
+    )
     if (typeof result !== "object" || result instanceof Error) return result
     return new Error(result.errorMessage ?? "the state of the queue cannot be read now")
   }

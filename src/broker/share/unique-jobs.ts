@@ -4,9 +4,11 @@
  * The keys are not stored. Invariant: the same calls for the records that are still unfinished give the same state. So
  * a tombstone stays unfinished until the job that it has found running has ended.
  */
-import { createHash } from "node:crypto"
+import { hash } from "node:crypto"
 import type { Offset } from "../../core/base/ids.js"
+import type { RecordView } from "../../core/protocol/record-batch.js"
 import type { DeliveryWindow } from "./delivery-window.js"
+import { forEachIn } from "./offset-maps.js"
 import { attemptsOf, awaitsLetter, isFinished } from "./runs.js"
 import { endedMs } from "./stored-runs.js"
 
@@ -33,10 +35,16 @@ interface Succession {
   release?: (() => void) | undefined
 }
 
-const hashBytes = 32
+/** A longer key is known by its hash. The keys of stored outcomes depend on this. */
+const plainKeyBytesMax = 64
 
-function nameOf(key: Uint8Array): string {
-  if (key.length >= hashBytes) return createHash("sha256").update(key).digest("binary")
+/** A job that a redrive has appended is older than its offset, so it must replace no other. */
+export const isAppendedAgain = ({ headers }: RecordView): boolean =>
+  headers.some(({ key }) => key === "__dlq.errors.letter")
+
+/** Its characters are bytes. */
+export function nameOf(key: Uint8Array): string {
+  if (key.length > plainKeyBytesMax) return `sha256:${hash("sha256", key)}`
   return Buffer.from(key.buffer, key.byteOffset, key.length).toString("latin1")
 }
 
@@ -45,6 +53,8 @@ export class UniqueJobs {
   lastUntracked: Offset = -1
   /** The newest unfinished job of each key. */
   readonly #offsets = new Map<string, Offset>()
+  /** The other unfinished jobs of a key, which had begun when a later record came. */
+  readonly #earlier = new Map<string, Offset[]>()
   readonly #keys = new Map<Offset, string>()
   readonly #successions = new Map<string, Succession>()
 
@@ -52,11 +62,19 @@ export class UniqueJobs {
     private readonly window: DeliveryWindow,
     readonly stays: "first" | "last",
     private readonly budget: KeyBudget,
+    private readonly onCancelled: (offset: Offset) => void,
   ) {
-    window.onFinished = (first, last) => {
-      if (last - first < this.#keys.size) for (let offset = first; offset <= last; offset++) this.#forget(offset)
-      else for (const offset of this.#keys.keys()) if (offset >= first && offset <= last) this.#forget(offset)
-    }
+    window.onFinished = (first, last) => forEachIn(this.#keys, first, last, (offset) => this.#forget(offset))
+  }
+
+  nameAt(offset: Offset): string | undefined {
+    return this.#keys.get(offset)
+  }
+
+  /** The oldest job first. */
+  unfinishedOf(name: string): Offset[] {
+    const newest = this.#offsets.get(name)
+    return [...(this.#earlier.get(name) ?? []), ...(newest === undefined ? [] : [newest])]
   }
 
   add(record: KeyedRecord, keysMax: number): void {
@@ -153,11 +171,13 @@ export class UniqueJobs {
     succession.release = undefined
     succession.begun.push(offset)
     this.#successions.set(key, succession)
-    this.#forget(offset)
+    this.#offsets.delete(key)
+    this.#earlier.getOrInsert(key, []).push(offset)
   }
 
   #drop(offset: Offset, reason: "replaced" | "cancelled"): void {
     this.window.counts[reason]++
+    if (reason === "cancelled") this.onCancelled(offset)
     this.window.drop(offset)
   }
 
@@ -165,7 +185,10 @@ export class UniqueJobs {
     const key = this.#keys.get(offset)
     if (key === undefined) return
     this.#keys.delete(offset)
-    this.#offsets.delete(key)
     this.budget.used--
+    if (this.#offsets.get(key) === offset) return void this.#offsets.delete(key)
+    const earlier = this.#earlier.get(key)!
+    earlier.splice(earlier.indexOf(offset), 1)
+    if (earlier.length === 0) this.#earlier.delete(key)
   }
 }

@@ -25,6 +25,7 @@ export type CountLetters = (
 
 type Counted = ResponseOf<typeof describeApi>["partitions"][number]
 
+const ranksMax = 10
 const deadMaxDefault = 100_000
 /** Letters are read for this share of the time that a call has left. */
 const readingShare = 0.8
@@ -67,7 +68,11 @@ export async function describeJobs(
   const dead = await letters
   const nowMs = routing.cluster.env.clock.wallMs()
   const ended = new Map(deliveries?.map((each) => [each.topic, each]))
-  const all = places.map(({ topic, partition }, at) => ({ topic, jobs: jobsOf(partition, outcomes[at]!, nowMs) }))
+  const all = places.map(({ topic, partition }, at) => ({
+    topic,
+    counted: outcomes[at]!.value,
+    jobs: jobsOf(partition, outcomes[at]!, nowMs),
+  }))
   return [...byTopic(all)].map(([topic, own]) => {
     const partitions = own.map(({ jobs }) => jobs)
     const { deleted = 0, replaced = 0, cancelled = 0, cancellations = 0 } = ended.get(topic) ?? {}
@@ -77,11 +82,32 @@ export async function describeJobs(
       dead: dead === undefined ? null : (dead.counts.get(topic) ?? 0),
       hasMoreDead: dead?.hasMore === true,
       deleted,
+      ...(rules?.hasPriorities && ranksOf(own.flatMap(({ counted }) => counted ?? []))),
       partitions,
       ...(rules && { rules }),
       ...(rules?.unique && { replaced, cancelled, cancellations }),
     }
   })
+}
+
+function ranksOf(partitions: readonly Counted[]): Pick<TopicJobs, "priorities" | "tenants"> {
+  const sums = <Row extends { ready: number }>(rows: readonly Row[], nameOf: (row: Row) => unknown): Row[] =>
+    Array.from(Map.groupBy(rows, nameOf).values(), (same) => ({
+      ...same[0]!,
+      ready: same.reduce((sum, { ready }) => sum + ready, 0),
+    }))
+  const priorities = sums(
+    partitions.flatMap((each) => each.priorities),
+    ({ priority }) => priority,
+  )
+  const tenants = sums(
+    partitions.flatMap((each) => each.tenants),
+    ({ tenant }) => tenant,
+  )
+  return {
+    priorities: priorities.sort((a, b) => a.priority - b.priority).slice(0, ranksMax),
+    tenants: tenants.sort((a, b) => b.ready - a.ready).slice(0, ranksMax),
+  }
 }
 
 export interface Letters {

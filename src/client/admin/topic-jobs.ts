@@ -36,8 +36,12 @@ export interface TopicJobs extends JobCounts {
   /** Unfinished jobs that the log has deleted. Each broker counts from its start. */
   readonly deleted: number
   readonly partitions: readonly PartitionJobs[]
-  /** Absent: the queue has no unique jobs, no limit and no pause. */
+  /** Absent: the queue has none. */
   readonly rules?: QueueRules
+  /** With priorities: the ready jobs of the ten best ones. */
+  readonly priorities?: readonly { readonly priority: number; readonly ready: number }[]
+  /** With priorities: the ten tenants with the most ready jobs. Each partition counts its 100 largest ones. */
+  readonly tenants?: readonly { readonly tenant: string; readonly ready: number }[]
   /** With unique jobs: those that have given way to another job. Each broker counts from its start. */
   readonly replaced?: number
   /** With unique jobs: those that a tombstone has removed. */

@@ -73,6 +73,8 @@ export abstract class Call {
   problem: string | undefined
   /** The handler has called `later`. */
   isPutOff = false
+  /** `once` has not called its handler, because an earlier call has succeeded. So this call has no result. */
+  isRepeat = false
   /** The run asks it after a failure or a time-out. It must not reject. */
   excuseFor: ((error: unknown) => Promise<Excuse>) | undefined
   /** Called also if the signal has aborted earlier, for another reason. */

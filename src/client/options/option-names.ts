@@ -20,7 +20,15 @@ import type {
 } from "./options.js"
 import type { ProcessOptions } from "../producer/exactly-once.js"
 import type { DeadLetterOptions, RedriveOptions, SendBackOptions } from "../queue/dead-letters.js"
-import type { QueueConfig, QueueLimit, QueueRunOptions, ReceiveOptions, ReleaseOptions } from "../queue/options.js"
+import type { JobConfig } from "../queue/job.js"
+import type {
+  AcceptOptions,
+  QueueConfig,
+  QueueLimit,
+  QueueRunOptions,
+  ReceiveOptions,
+  ReleaseOptions,
+} from "../queue/options.js"
 import type { ScheduleConfig } from "../schedule/schedule.js"
 import type { SchemaOptions } from "../schema/options.js"
 import type { RegistryOptions } from "../schema/transport.js"
@@ -146,7 +154,11 @@ const queue: OptionNames<QueueConfig> = {
   maxBlock: true,
   unique: true,
   limit: true,
+  priorities: true,
+  results: true,
 }
+
+const job: OptionNames<JobConfig> = { group: true, topic: true, key: true, results: true }
 
 const limit: OptionNames<QueueLimit> = { jobs: true, per: true, concurrency: true }
 
@@ -178,6 +190,8 @@ const queueRun: OptionNames<QueueRunOptions> = {
 const consumerRun: OptionNames<RunOptions> = { ...queueRun, order: true }
 
 const receive: OptionNames<ReceiveOptions> = { max: true, wait: true, signal: true }
+
+const accept: OptionNames<AcceptOptions> = { result: true }
 
 const release: OptionNames<ReleaseOptions> = { delay: true }
 
@@ -273,7 +287,9 @@ export const optionNames = {
   serverSentEvents,
   queueRun,
   receive,
+  accept,
   release,
+  job,
   deadLetters,
   letterSelection,
   redrive,

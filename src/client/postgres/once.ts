@@ -8,9 +8,13 @@ import { SlowCalls } from "./slow-calls.js"
 import type { Names } from "./tables.js"
 import type { Transactions } from "./transactions.js"
 
-export type OnceHandler<R, Tx, Context = HandlerContext> = (record: R, tx: Tx, context: Context) => unknown
+export type OnceHandler<R, Tx, Context = HandlerContext, Result = unknown> = (
+  record: R,
+  tx: Tx,
+  context: Context,
+) => Result | PromiseLike<Result>
 
-type Wrapped<R, Context> = (record: R, context: Context) => Promise<void>
+type Wrapped<R, Context, Result = void> = (record: R, context: Context) => Promise<Result>
 
 /** Expired ids are deleted after this number of new ones or this time, faster than new ones come. */
 const expiry = { ids: 2000, intervalMs: 60_000, factor: 3 } as const
@@ -47,7 +51,9 @@ export class Once {
   }
 
   /** Errors: ConfigError. */
-  forRecords<R, Context extends HandlerContext>(handler: OnceHandler<R, unknown, Context>): Wrapped<R, Context> {
+  forRecords<R, Context extends HandlerContext, Result>(
+    handler: OnceHandler<R, unknown, Context, Result>,
+  ): Wrapped<R, Context, Result> {
     if (typeof handler !== "function") throw new ConfigError("once: the handler is not a function")
     return this.#wrapped((record, context) => (tx) => handler(record, tx, context))
   }
@@ -68,10 +74,10 @@ export class Once {
     return Object.assign(wrapped, { [batchMax]: max })
   }
 
-  #wrapped<R, Context extends HandlerContext>(
+  #wrapped<R, Context extends HandlerContext, Result = void>(
     workOf: (record: R, context: Context, call: Call) => Work,
-  ): Wrapped<R, Context> {
-    const wrapped = async (record: R, context: Context): Promise<void> => {
+  ): Wrapped<R, Context, Result> {
+    const wrapped = async (record: R, context: Context): Promise<Result> => {
       const call = callOf(context)
       if (call === undefined)
         throw new ConfigError("once: its result needs the record and the context from the run of a consumer or queue")
@@ -79,10 +85,17 @@ export class Once {
       if (!(await call.run.readsCommitted()))
         endRun(call, `once: give the reader of group ${call.run.group} isolationLevel: "read_committed"`)
       if (call.topicId === undefined) throw new ConnectionError(`the id of topic ${call.record.topic} is not known`)
-      const work = workOf(record, context, call)
+      const own = workOf(record, context, call)
+      let result: unknown
+      call.isRepeat = true
+      const work: Work = (...given) => {
+        call.isRepeat = false
+        return (result = own(...given))
+      }
       this.#slowCalls.add(call)
       try {
         await new Attempt(this.#ofAttempts, call, this.#positionsOf(call.run), work).run()
+        return result as Result
       } finally {
         this.#slowCalls.delete(call)
       }

@@ -3,7 +3,7 @@ import { isValidTopicName } from "../../core/base/ids.js"
 import { type Abortable, onlySignal } from "../abort.js"
 import type { ClientCore } from "../core.js"
 import { ClientError, ConfigError, notStored } from "../errors.js"
-import { isDelayed, withNotBefore } from "../producer/delayed-records.js"
+import { hasJobFields, withJobHeaders } from "../producer/job-fields.js"
 import { eventIdHeaderOf, idOf, withoutEventId } from "../producer/event-ids.js"
 import type { ProducerRecord, RecordMetadata } from "../producer/producer.js"
 import { type Bytes, type Header, listOf, ProducerBatch } from "../producer/producer-batch.js"
@@ -110,7 +110,7 @@ export class TransactionOutbox implements Outbox {
 
   async #insert(given: ProducerRecord, reserved: Target | undefined): Promise<RecordMetadata> {
     const nowMs = Math.floor(this.client.cluster.env.clock.wallMs())
-    const record = isDelayed(given) ? withNotBefore(given, nowMs) : given
+    const record = hasJobFields(given) ? withJobHeaders(given, nowMs) : given
     const { topic, partition, key, value, timestamp = nowMs, notBefore } = record
     const headers = JSON.stringify(this.#headersOf(record, timestamp).map((each) => [each.key, base64(each.value)]))
     const fields = [topic, partition, base64(key), base64(value), headers, timestamp, notBefore]

@@ -60,9 +60,9 @@ export interface PostgresStore<Tx> {
   /** Gives the outbox to the cluster of this store's client. The relays of all other clusters stop sending. */
   moveRelay(): Promise<void>
   /** Wraps a handler for the `run` of a consumer or queue, so that its writes to `tx` count once for each record. */
-  once<R = ConsumerRecord, Context extends HandlerContext = HandlerContext>(
-    handler: OnceHandler<R, Tx, Context>,
-  ): (record: R, context: Context) => Promise<void>
+  once<R = ConsumerRecord, Context extends HandlerContext = HandlerContext, Result = unknown>(
+    handler: OnceHandler<R, Tx, Context, Result>,
+  ): (record: R, context: Context) => Promise<Result>
   /** Like `once` for a consumer, with up to `max` records of a partition in each transaction. Default: 500. */
   onceInBatches<R = ConsumerRecord>(
     handler: OnceHandler<R[], Tx>,

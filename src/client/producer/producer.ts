@@ -18,7 +18,7 @@ import { partitionOfKey } from "../../core/base/murmur2.js"
 import { AbortedSends } from "./aborted-sends.js"
 import { BatchMemory } from "./batch-memory.js"
 import { DelayLimits } from "./delay-limits.js"
-import { isDelayed, withNotBefore } from "./delayed-records.js"
+import { hasJobFields, withJobHeaders } from "./job-fields.js"
 import { asNewEvent } from "./event-ids.js"
 import {
   allStored,
@@ -60,6 +60,10 @@ export interface ProducerRecord {
   readonly notBefore?: number | Date | undefined
   /** Like `notBefore`, counted from now: "10m", or milliseconds. */
   readonly delay?: Duration | undefined
+  /** In a queue with `priorities`, jobs with lower numbers start first. Default: 0. */
+  readonly priority?: number | undefined
+  /** In a queue with `priorities`, the tenants of one priority take turns. */
+  readonly tenant?: string | undefined
   /** A record that was read is refused. Pick its `key`, `value` and `headers`. */
   readonly offset?: never
 }
@@ -298,7 +302,7 @@ export class Producer implements AsyncDisposable {
   /** Adds the record to a batch, or to the waiting records. */
   #add(given: ProducerRecord, wanted: QueuedDelivery, signal: AbortSignal | undefined): void {
     const own = given.timestamp === undefined ? given : asNewEvent(given)
-    const record = isDelayed(own) ? withNotBefore(own, this.env.clock.wallMs()) : own
+    const record = hasJobFields(own) ? withJobHeaders(own, this.env.clock.wallMs()) : own
     const delivery = signal === undefined ? wanted : this.#aborted.watch(wanted, signal)
     if (!this.#waiting.hasOf(record.topic) && this.#put(record, delivery)) return
     this.#waiting.add(snapshotOfRecord(record), delivery, this.env.clock.monotonicMs())

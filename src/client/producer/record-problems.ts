@@ -5,7 +5,7 @@
  */
 import { problemOfTimeUnit, secondsMin } from "../options/time-unit.js"
 import { Base64Value } from "./base64-value.js"
-import { isDelayed, problemOfDelay } from "./delayed-records.js"
+import { hasJobFields, problemOfJobFields } from "./job-fields.js"
 import type { ProducerRecord } from "./producer.js"
 import { isUnicode } from "../../core/schema/typed/inputs.js"
 
@@ -33,7 +33,7 @@ export function problemOf(record: AnyTimeRecord): string | undefined {
     return `partition: ${String(partition)} is not a partition number. The first partition is 0`
   if (timestamp !== undefined && !(Number.isSafeInteger(timestamp) && timestamp >= 0))
     return `timestamp: ${String(timestamp)} is not a number of milliseconds since 1970`
-  const problem = (isDelayed(record) ? problemOfDelay(record) : undefined) ?? problemOfUnits(record)
+  const problem = (hasJobFields(record) ? problemOfJobFields(record) : undefined) ?? problemOfUnits(record)
   return problem ?? (headers === undefined ? undefined : problemOfHeaders(headers))
 }
 
@@ -69,7 +69,7 @@ const noValue = "value: the record has none. For a tombstone, use null"
 const noSuchField = (name: string): string =>
   name === "offset" || name === "timestampType"
     ? `${name}: a record has no such field. To send a record that was read, pick { topic, key, value, headers }`
-    : `${name}: a record has no such field. Its fields are topic, key, value, headers, partition, timestamp, notBefore, delay`
+    : `${name}: a record has no such field. Its fields are topic, key, value, headers, partition, timestamp, notBefore, delay, priority, tenant`
 
 type Field = Exclude<keyof ProducerRecord, "offset">
 
@@ -84,6 +84,8 @@ function isField(name: Field): boolean {
     case "timestamp":
     case "notBefore":
     case "delay":
+    case "priority":
+    case "tenant":
       return true
     default:
       name satisfies never
@@ -93,13 +95,15 @@ function isField(name: Field): boolean {
 
 /** Returns the fields that are set, except topic, key and value. A spread would omit the getters of a class. */
 export function detailsOf(record: Details): Details {
-  const { headers, partition, timestamp, notBefore, delay } = record
+  const { headers, partition, timestamp, notBefore, delay, priority, tenant } = record
   const details: { -readonly [Name in keyof Details]: Details[Name] } = {}
   if (headers !== undefined) details.headers = headers
   if (partition !== undefined) details.partition = partition
   if (timestamp !== undefined) details.timestamp = timestamp
   if (notBefore !== undefined) details.notBefore = notBefore
   if (delay !== undefined) details.delay = delay
+  if (priority !== undefined) details.priority = priority
+  if (tenant !== undefined) details.tenant = tenant
   return details
 }
 

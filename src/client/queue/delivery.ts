@@ -5,7 +5,8 @@ import { durationMs } from "../options/duration.js"
 import { ClientError, ConfigError } from "../errors.js"
 import { Ack, type AckListener, type Lock, LockLostError } from "./lock.js"
 import { holdMsMax, type LockKeeper } from "./lock-keeper.js"
-import type { ReleaseOptions } from "./options.js"
+import type { AcceptOptions, ReleaseOptions } from "./options.js"
+import type { ResultCodec } from "./result-codec.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
 import { optionNames } from "../options/option-names.js"
 
@@ -16,7 +17,7 @@ import { optionNames } from "../options/option-names.js"
  * All methods resolve when the broker has confirmed. Errors: LockLostError; ClientError with the code
  * `ALREADY_ACKNOWLEDGED` after an earlier `accept`, `release` or `reject`.
  */
-export interface Delivery {
+export interface Delivery<Result = unknown> {
   readonly record: ConsumerRecord
   /** 1 for the first delivery. Ottla does not count one that no program has seen, or whose broker has failed. */
   readonly deliveryCount: number
@@ -29,8 +30,8 @@ export interface Delivery {
   readonly lockedUntil: number
   /** Aborts with a LockLostError when the lock is lost. */
   readonly signal: AbortSignal
-  /** The record is processed. */
-  accept(): Promise<void>
+  /** The record is processed. A `result` that cannot be stored rejects with a CodecError, and the lock stays. */
+  accept(options?: AcceptOptions<Result>): Promise<void>
   /**
    * The record is to be delivered again. Ottla's broker stores a `delay`. With Apache Kafka the member keeps the lock
    * for this time, at most for a day or until the queue is closed, and the promise resolves afterwards.
@@ -48,8 +49,11 @@ export class LockedRecord implements Delivery {
   #key: string | undefined
 
   constructor(
-    private readonly env: Env,
-    private readonly keeper: LockKeeper,
+    private readonly member: {
+      readonly env: Env
+      readonly keeper: LockKeeper
+      readonly results?: ResultCodec | undefined
+    },
     readonly lock: Lock,
     readonly record: ConsumerRecord,
     readonly deliveryCount: number,
@@ -63,7 +67,7 @@ export class LockedRecord implements Delivery {
   }
 
   get lockedUntil(): number {
-    const { clock } = this.env
+    const { clock } = this.member.env
     return Math.floor(clock.wallMs() + this.lock.endMs - clock.monotonicMs())
   }
 
@@ -82,7 +86,7 @@ export class LockedRecord implements Delivery {
 
   /** The same delivery with a copy of its record. Use it instead of this object. */
   with(record: ConsumerRecord): LockedRecord {
-    return new LockedRecord(this.env, this.keeper, this.lock, record, this.deliveryCount, this.error)
+    return new LockedRecord(this.member, this.lock, record, this.deliveryCount, this.error)
   }
 
   /** Releases the record and aborts the signal. */
@@ -102,7 +106,13 @@ export class LockedRecord implements Delivery {
     return this.#acknowledge(Ack.giveBack)
   }
 
-  accept(): Promise<void> {
+  async accept(options: AcceptOptions = {}): Promise<void> {
+    refuseUnknownOptions("accept", options, optionNames.accept)
+    const { results } = this.member
+    if (results === undefined && options.result !== undefined)
+      throw new ConfigError("result: the queue needs the option results")
+    const report = results && (await results.encode(options.result, this.record))
+    if (!this.#isDecided) this.lock.report = report
     return this.#acknowledge(Ack.accept)
   }
 
@@ -136,7 +146,7 @@ export class LockedRecord implements Delivery {
       }
       if (type !== Ack.renew) this.#isDecided = true
       const listener: AckListener = (error) => (error === undefined ? resolve() : reject(error))
-      if (delayMs > 0) this.keeper.releaseAfter(this.lock, delayMs, [listener])
+      if (delayMs > 0) this.member.keeper.releaseAfter(this.lock, delayMs, [listener])
       else this.lock.acknowledge(type, [listener])
     })
   }

@@ -81,10 +81,21 @@ export class DetachedLocks implements LockCarrier {
   /** Returns an error that leaves the lock as it is. */
   async #send(lock: Lock, type: Ack): Promise<ClientError | undefined> {
     const { cluster, group: groupId, memberId } = this.host
-    const { offset, deliveryCount, delayMs } = lock
+    const { offset, deliveryCount, delayMs, report } = lock
     const { topic, topicId, index: partition } = lock.partition
     const [action, repeated] = actions[type]
-    const order: JobOrder = { groupId, memberId, topic, topicId, partition, offset, deliveryCount, action, delayMs }
+    const order: JobOrder = {
+      groupId,
+      memberId,
+      topic,
+      topicId,
+      partition,
+      offset,
+      deliveryCount,
+      action,
+      delayMs,
+      report,
+    }
     const withinMs = Math.max(settleMsMin, lock.endMs - cluster.env.clock.monotonicMs())
     this.#settler ??= new JobSettler(cluster)
     try {

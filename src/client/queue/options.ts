@@ -6,6 +6,8 @@ import type { Duration } from "../options/duration.js"
 import { ConfigError } from "../errors.js"
 import { durationOption, limitOption } from "../options/options.js"
 import type { GroupSettings } from "./group-settings.js"
+import type { Codec } from "../typed/codecs.js"
+import { ResultCodec } from "./result-codec.js"
 import { ruleOptions } from "./rules.js"
 import { type ReadTopic, type ReadTopics, topicsOption } from "../options/read-topics.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
@@ -20,7 +22,7 @@ export interface QueueLimit {
   readonly concurrency?: number | undefined
 }
 
-export interface QueueConfig<T extends ReadTopic = ReadTopic> {
+export interface QueueConfig<T extends ReadTopic = ReadTopic, Result = unknown> {
   /** The name of the share group. No consumer group may have the same name. */
   readonly group: string
   /** Names, or typed topics. The handler of `run` gets the records of a typed topic decoded. */
@@ -37,6 +39,16 @@ export interface QueueConfig<T extends ReadTopic = ReadTopic> {
    * group's setting, at first false.
    */
   readonly unique?: "first" | "last" | false | undefined
+  /**
+   * Jobs start by their `priority`, and the tenants of one priority take turns. Default: the group's setting, at first
+   * false.
+   */
+  readonly priorities?: boolean | undefined
+  /**
+   * Keeps the outcome of each job for `client.job`, with what the handler has returned: as JSON, or through this codec.
+   * It needs `unique`. Default: the group's setting, at first false; but a worker without it reports no results.
+   */
+  readonly results?: boolean | Codec<unknown, Result> | undefined
   /** It needs one topic with one partition. Default: the group's setting, at first false. */
   readonly limit?: QueueLimit | false | undefined
   /** Size of a response. A single batch may be larger. Default: 50 MiB. */
@@ -52,6 +64,11 @@ export interface ReceiveOptions {
   readonly wait?: Duration | undefined
   /** Ends the wait. The result is then empty. */
   readonly signal?: AbortSignal | undefined
+}
+
+export interface AcceptOptions<Result = unknown> {
+  /** For a queue with `results`. */
+  readonly result?: Result
 }
 
 export interface ReleaseOptions {
@@ -70,7 +87,10 @@ export interface JobContext {
   readonly later: (delay: Duration) => never
 }
 
-export type JobHandler<R = ConsumerRecord> = (record: R, context: JobContext) => unknown
+export type JobHandler<R = ConsumerRecord, Result = unknown> = (
+  record: R,
+  context: JobContext,
+) => Result | PromiseLike<Result>
 
 export interface QueueRunOptions {
   /** Number of handlers at the same time. Default: 8. */
@@ -96,6 +116,8 @@ export interface QueueRunOptions {
 export interface CheckedQueueConfig extends ReadTopics {
   readonly group: string
   readonly settings: GroupSettings
+  /** Undefined: this worker reports no results. */
+  readonly results: ResultCodec | undefined
   readonly maxBytes: number
   readonly maxBlockMs: number
 }
@@ -129,6 +151,8 @@ export function queueOptions(config: QueueConfig, bytesMax: number): CheckedQueu
       ...(isolationLevel !== undefined && { "share.isolation.level": isolationLevel }),
       ...ruleOptions(config),
     },
+    results:
+      config.results === undefined || config.results === false ? undefined : new ResultCodec(group, config.results),
     maxBytes: limitOption("maxBytes", config.maxBytes, 50 << 20, 1, bytesMax),
     maxBlockMs: durationOption("maxBlock", config.maxBlock, 60_000, 1),
   }

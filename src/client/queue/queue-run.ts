@@ -66,6 +66,8 @@ const concurrencyDefault = 8
 const aloneMsDefault = 30_000
 /** Pause before a dead letter is sent again, after the producer has given up. */
 const deadLetterPauseMs = 1_000
+/** Of the error that the waiters of a job get. */
+const errorLengthMax = 10_000
 
 export function attemptsUsedUp(deliveryCount: number): ClientError {
   const what = `no worker has finished the record in ${deliveryCount - 1} deliveries. The workers have crashed or stopped, or have lost the lock`
@@ -258,13 +260,23 @@ export class QueueRun implements Taker {
       this.handlers.failedBefore(job, failure)
       return void this.#failed(job, failure)
     }
-    const called = this.handlers.withRecord(job, this.handler as RecordHandler<unknown>, job.startedMs)
+    const called = this.handlers.withRecord(job, this.#handlerFor(job) as RecordHandler<unknown>, job.startedMs)
     if (called === undefined) this.#succeeded(job)
     else
       called.then(
         () => this.#succeeded(job),
         (thrown: unknown) => (thrown === notCalled ? this.#giveBack(job) : this.#failed(job, thrown)),
       )
+  }
+
+  #handlerFor(job: Job): JobHandler<unknown> {
+    const { handler, parts } = this
+    const { results } = parts.config
+    if (results === undefined) return handler
+    return async (record, context) => {
+      const result = await handler(record, context)
+      if (!job.isRepeat) job.report = await results.encode(result, job.first.record)
+    }
   }
 
   /** In a queue this costs no attempt. */
@@ -304,7 +316,7 @@ export class QueueRun implements Taker {
 
   #succeeded(job: Job): void {
     if (job.laterMs !== undefined) return void this.#giveBack(job, job.laterMs)
-    this.#jobs.finish(job, Ack.accept)
+    this.#jobs.finish(job, { ack: Ack.accept, report: job.report })
     this.#free(job)
   }
 
@@ -369,7 +381,8 @@ export class QueueRun implements Taker {
         signal.throwIfAborted()
       }
     }
-    this.#jobs.finish(job, Ack.reject)
+    const report = this.parts.config.results && Buffer.from(thrownText(error).slice(0, errorLengthMax))
+    this.#jobs.finish(job, { ack: Ack.reject, report })
   }
 
   #free(job: Job): void {

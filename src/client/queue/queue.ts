@@ -5,6 +5,7 @@
  * The queue joins its group at the first of these calls, because the group assigns partitions to each member, also to
  * one that does not read.
  */
+import { retryTopicOf } from "../../core/config/letter-topics.js"
 import { boundedStop } from "../../core/env/bounded-stops.js"
 import type { Env } from "../../core/env/env.js"
 import { pause } from "../../core/env/waiting.js"
@@ -25,8 +26,9 @@ import type { CheckedQueueConfig, JobHandler, QueueRunOptions, ReceiveOptions } 
 import { patiently } from "./patiently.js"
 import { QueueRun, recordsMax } from "./queue-run.js"
 import { receiveFrom } from "./receive.js"
-import { mayRead, permitted, retryTopicOf } from "./retry-topics.js"
-import { checkRules, setsRules, warnOfStoredRules } from "./rules.js"
+import { ensureResultsTopic } from "./results-topic.js"
+import { mayRead, permitted } from "./retry-topics.js"
+import { checkRules, setsRules, warnOfStoredRules, warnUnlessPriorities } from "./rules.js"
 import { type MemberOptions, ShareMember, type Taker } from "./share-member.js"
 import { noShareGroups } from "./share-membership.js"
 import { thrownText } from "../thrown-text.js"
@@ -43,7 +45,7 @@ export interface QueueOwner {
   readonly tracing?: Tracing | undefined
 }
 
-export class Queue<R = ConsumerRecord> implements AsyncDisposable {
+export class Queue<R = ConsumerRecord, Result = unknown> implements AsyncDisposable {
   /** @internal */
   readonly definer: QueueDefiner
   /** @internal */
@@ -54,7 +56,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
    */
   isPlainMember = false
   /**
-   * What the queue has logged at its start: the stored rules that it does not name.
+   * What the queue has logged about its rules: stored ones that it does not name, and priorities that it ignores.
    * @internal
    */
   warnings: readonly string[] = []
@@ -75,6 +77,10 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
   ) {
     this.#member = new ShareMember(env, cluster, options, () => this.#restoreSettings())
     this.#admin = new Admin(env, cluster, { timeoutMs: options.maxBlockMs })
+    this.#member.onPriority = async () => {
+      const lines = await warnUnlessPriorities(cluster, this.#admin, options, this.#ended.signal)
+      this.warnings = [...this.warnings, ...lines]
+    }
     const { group, topics, settings } = options
     const keepsIsolation = "share.isolation.level" in settings
     this.definer = new QueueDefiner(cluster, this.#admin, { group, topics, keepsIsolation }, this.#ended.signal)
@@ -184,7 +190,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
    * Errors: BrokerError or GroupError if a permission is missing or the brokers have no share groups; TimeoutError for
    * a missing topic; AuthenticationError; ConfigError; ClosedError.
    */
-  async receive(options: ReceiveOptions = {}): Promise<Delivery[]> {
+  async receive(options: ReceiveOptions = {}): Promise<Delivery<Result>[]> {
     refuseUnknownOptions("receive", options, optionNames.receive)
     const { wait = Number.POSITIVE_INFINITY, signal } = options
     const max = numberOption("max", options.max, 1, 1, recordsMax)
@@ -206,7 +212,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
    * Ends when `signal` aborts or the queue is closed. Errors: those of `receive`; ClientError if the dead-letter topic
    * refuses a record.
    */
-  async run(handler: JobHandler<R>, options: QueueRunOptions = {}): Promise<void> {
+  async run(handler: JobHandler<R, Result>, options: QueueRunOptions = {}): Promise<void> {
     if (this.closing.hasBegun) throw new ClosedError("the queue")
     if (this.#run !== undefined) throw new ConfigError("run: this queue already has a running handler")
     const { producer, tracing } = this.owner
@@ -257,6 +263,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
     const level = features.find(({ name }) => name === "share.version")?.level ?? 0
     if (level < 1) throw noShareGroups(group, null)
     if (setsRules(settings)) await checkRules(this.cluster, this.#admin, this.options, signal)
+    if (this.options.results !== undefined) await ensureResultsTopic(this.cluster, this.#admin, this.options, signal)
     await this.#writeSettings()
     if (this.isPlainMember) return
     const names = this.options.topics.map((topic) => retryTopicOf(group, topic))
@@ -265,7 +272,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
     const defined = await this.definer.define({ retryTopics })
     if (defined === undefined && setsRules(settings))
       throw new TimeoutError(
-        `the brokers have not stored the queue ${group}, which unique and limit need. Check its permissions`,
+        `the brokers have not stored the queue ${group}, which its rules need. Check its permissions`,
       )
     if (defined === undefined && !("share.isolation.level" in settings))
       await readCommitted(this.cluster, this.#admin, group, signal)

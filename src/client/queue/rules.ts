@@ -1,4 +1,4 @@
-/** Turns the options `unique` and `limit` into settings of the group, and checks them against the cluster. */
+/** Turns the options with the rules of a queue into settings of the group, and checks them against the cluster. */
 import { inspect } from "node:util"
 import { isRetryTopic } from "../../core/config/letter-topics.js"
 import { hasLimit, limitNeeds, queueRulesOf, ruleSettings, rulesText } from "../../core/config/queue-rules.js"
@@ -37,12 +37,18 @@ function limitSettings(limit: QueueLimit): GroupSettings {
 }
 
 /** Errors: ConfigError. */
-export function ruleOptions({ unique, limit, isolationLevel }: QueueConfig): GroupSettings {
+export function ruleOptions({ unique, limit, priorities, results, isolationLevel }: QueueConfig): GroupSettings {
   if (unique !== undefined && unique !== false && unique !== "first" && unique !== "last")
     throw new ConfigError(`unique: ${inspect(unique)} is neither "first", "last" nor false`)
   if (unique && isolationLevel === "read_uncommitted")
     throw new ConfigError('unique: it needs the isolation level "read_committed"')
+  if (priorities !== undefined && typeof priorities !== "boolean")
+    throw new ConfigError(`priorities: ${inspect(priorities)} is neither true nor false`)
+  if (results && !unique)
+    throw new ConfigError('results: the key is the id of a job, so it needs unique: "first" or unique: "last"')
   return {
+    ...(priorities !== undefined && { [ruleSettings.hasPriorities]: `${priorities}` }),
+    ...(results !== undefined && { [ruleSettings.hasResults]: `${results !== false}` }),
     ...(unique !== undefined && { [ruleSettings.unique]: unique || "none" }),
     ...(limit !== undefined && limitSettings(limit === false ? {} : limit)),
   }
@@ -54,7 +60,7 @@ export const setsRules = (settings: GroupSettings): boolean =>
 /** Errors: ClientError. */
 export async function refuseOtherBrokers(cluster: Cluster, what: string): Promise<void> {
   if ((await brokerCapabilities(cluster)).isOttla) return
-  throw new ClientError("UNSUPPORTED_VERSION", `${what}: the brokers must be Ottla 0.6 or later`, false)
+  throw new ClientError("UNSUPPORTED_VERSION", `${what}: the brokers must be Ottla's`, false)
 }
 
 /** Call it before the settings are stored. Errors: ConfigError; those of the admin client. */
@@ -64,7 +70,7 @@ export async function checkRules(
   { group, topics, settings }: CheckedQueueConfig,
   signal: AbortSignal,
 ): Promise<void> {
-  await refuseOtherBrokers(cluster, "the options unique and limit of a queue")
+  await refuseOtherBrokers(cluster, "the options unique, limit, priorities and results of a queue")
   if (!hasLimit(queueRulesOf((name) => settings[name]))) return
   const [earlier = ""] = Object.values(await readGroupSettings(admin, group, ["ottla.queue.topics"], signal))
   const all = new Set([...earlier.split(","), ...topics].filter((name) => name !== "" && !isRetryTopic(group, name)))
@@ -97,12 +103,37 @@ export async function warnOfStoredRules(
     .describeConfigs([{ type: "group", name: group, keys }], { signal, timeout: warningMsMax })
     .catch((error: unknown) => (error instanceof ClientError ? [] : Promise.reject(error)))
   if (own === undefined || own.error !== undefined) return []
-  const rules = queueRulesOf((key) => own.configs.find(({ name }) => name === key)?.value ?? undefined)
-  if (rules === undefined) return []
-  const options = [rules.unique && "unique: false", hasLimit(rules) && "limit: false"].filter(Boolean).join(" and ")
+  const stored = (key: string) => own.configs.find(({ name }) => name === key)?.value ?? undefined
+  const unnamed = queueRulesOf(stored)
+  // Results count only together with `unique`, which the worker may name.
+  const withUnique = queueRulesOf((key) => (key === ruleSettings.unique ? (settings[key] ?? stored(key)) : stored(key)))
+  if (withUnique === undefined || (unnamed === undefined && !withUnique.hasResults)) return []
+  const rules = { ...withUnique, unique: unnamed?.unique ?? null }
+  const { unique, hasPriorities, hasResults } = rules
+  const named = [unique && "unique", hasLimit(rules) && "limit", hasPriorities && "priorities", hasResults && "results"]
+  const options = named.flatMap((name) => (name ? `${name}: false` : [])).join(" and ")
   const what = `the queue ${group} has stored rules that this worker does not name, and they hold for it too: ${rulesText(rules)}`
-  const effect = rules.unique ? " Jobs with the same key are dropped, and a record without a value is no job." : ""
-  const line = `${what}.${effect} To end the rules, start a worker of Ottla's client with ${options}`
+  const effects = [
+    unique && " Jobs with the same key are dropped, and a record without a value is no job.",
+    hasResults && " Waiters get no result for the jobs of this worker.",
+  ]
+  const line = `${what}.${effects.filter(Boolean).join("")} To end the rules, start a worker of Ottla's client with ${options}`
+  env.log.log("warn", line, { groupId: group })
+  return [line]
+}
+
+/** For a worker that has got a job with a priority or a tenant. Returns the line if it has logged one. */
+export async function warnUnlessPriorities(
+  { env }: Cluster,
+  admin: Admin,
+  { group, settings }: CheckedQueueConfig,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const name = ruleSettings.hasPriorities
+  const known: GroupSettings =
+    name in settings ? settings : await readGroupSettings(admin, group, [name], signal).catch(() => ({}))
+  if (known[name]?.toLowerCase() === "true" || signal.aborted) return []
+  const line = `the queue ${group} ignores the priority and the tenant of its jobs. Give its workers priorities: true, which needs Ottla's brokers`
   env.log.log("warn", line, { groupId: group })
   return [line]
 }

@@ -9,11 +9,16 @@ import { ConfigError } from "../errors.js"
 import { Call, type HandlerContext, type RunOfCalls } from "../handlers/call.js"
 import { type Duration, durationMs } from "../options/duration.js"
 import type { LockedRecord } from "./delivery.js"
-import type { Ack } from "./lock.js"
+import type { Ack, Lock } from "./lock.js"
 import type { JobContext } from "./options.js"
 
 /** Results that no broker has confirmed. The oldest one is forgotten first. */
 const resultsMax = 20_000
+const reportBytesMax = 64 << 20
+
+interface Result extends Pick<Lock, "report"> {
+  readonly ack: Ack
+}
 
 export class Job extends Call {
   /** The newest one. */
@@ -22,6 +27,8 @@ export class Job extends Call {
   watched: LockedRecord | undefined
   /** The delay that the handler has given to `later`. */
   laterMs: number | undefined
+  /** The encoded result of its handler, if the worker reports one. */
+  report: Lock["report"]
   /** The run has ended before the job. */
   isAbandoned = false
   readonly key: string
@@ -81,7 +88,8 @@ export class RunningJobs {
   /** The jobs whose handlers run or whose dead letters are being sent. */
   readonly all = new Set<Job>()
   readonly #byKey = new Map<string, Job>()
-  readonly #results = new Map<string, Ack>()
+  readonly #results = new Map<string, Result>()
+  #reportBytes = 0
 
   add(job: Job): void {
     this.all.add(job)
@@ -111,13 +119,22 @@ export class RunningJobs {
   }
 
   /** Accepts or rejects the job. */
-  finish({ key, delivery: { lock } }: Pick<Job, "key" | "delivery">, result: Ack): void {
+  finish({ key, delivery: { lock } }: Pick<Job, "key" | "delivery">, result: Result): void {
     if (lock.isSettled) return
+    this.#forget(key)
     this.#results.set(key, result)
-    if (this.#results.size > resultsMax) this.#results.delete(this.#results.keys().next().value!)
+    this.#reportBytes += result.report?.length ?? 0
+    while (this.#results.size > resultsMax || this.#reportBytes > reportBytesMax)
+      this.#forget(this.#results.keys().next().value!)
     const confirmed = (error: unknown): void => {
-      if (error === undefined) this.#results.delete(key)
+      if (error === undefined) this.#forget(key)
     }
-    lock.acknowledge(result, [confirmed])
+    lock.report = result.report
+    lock.acknowledge(result.ack, [confirmed])
+  }
+
+  #forget(key: string): void {
+    this.#reportBytes -= this.#results.get(key)?.report?.length ?? 0
+    this.#results.delete(key)
   }
 }

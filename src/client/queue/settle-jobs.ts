@@ -33,6 +33,8 @@ export interface JobOrder {
   readonly action: JobAction
   /** Only for `release` and `giveBack`. */
   readonly delayMs?: number
+  /** In a queue with results: the result for `accept`, which may be null, or the error for `reject`. */
+  readonly report?: Uint8Array | null | undefined
 }
 
 export interface Settled {
@@ -55,6 +57,8 @@ interface Call {
 }
 
 const jobsPerRequestMax = 1_000
+/** A request takes no further job after so many bytes of results. */
+const reportBytesMax = 4 << 20
 /** After this time without a response, the partition may have another leader. */
 const slowMs = 500
 /** Brokers learn of a new topic at different times. After this time, an unknown topic counts as deleted. */
@@ -65,7 +69,7 @@ const outcomeNames = new Map<number | undefined, JobOutcome>(
 )
 
 /** Kafka does not call these errors retriable, but a broker returns them while it loads or stores the group's state. */
-const passingErrors: ReadonlySet<string> = new Set(["UNKNOWN_SERVER_ERROR", "FENCED_STATE_EPOCH"])
+export const passingErrors: ReadonlySet<string> = new Set(["UNKNOWN_SERVER_ERROR", "FENCED_STATE_EPOCH"])
 
 export class JobSettler {
   readonly #calls = new Set<Call>()
@@ -113,8 +117,11 @@ export class JobSettler {
       } else if (leaderId === undefined || nowMs - call.sentMs >= slowMs) this.cluster.refresh()
     }
     for (const all of groupBy(due, ({ sentTo, order }) => `${sentTo} ${order.memberId} ${order.groupId}`).values())
-      for (let at = 0; at < all.length; at += jobsPerRequestMax)
-        inBackground(env, "settling jobs", this.#request(all.slice(at, at + jobsPerRequestMax), nowMs))
+      for (let [from, to] = [0, 0]; from < all.length; from = to) {
+        for (let bytes = 0; to < Math.min(all.length, from + jobsPerRequestMax) && bytes < reportBytesMax; to++)
+          bytes += all[to]!.order.report?.length ?? 0
+        inBackground(env, "settling jobs", this.#request(all.slice(from, to), nowMs))
+      }
     if (this.#calls.size === 0) return
     this.#timer ??= env.timers.after(Math.min(options.retryBackoffMs, slowMs), () => {
       this.#timer = undefined
@@ -149,8 +156,15 @@ export class JobSettler {
     const partitions = parts.map((part) => ({
       topicId: part[0]!.order.topicId,
       partition: part[0]!.order.partition,
-      jobs: part.map(({ order: { offset, deliveryCount, action, delayMs = 0 } }) => {
-        return { offset, deliveryCount, action: jobActions[action], delayMs: Math.ceil(delayMs) }
+      jobs: part.map(({ order: { offset, deliveryCount, action, delayMs = 0, report } }) => {
+        return {
+          offset,
+          deliveryCount,
+          action: jobActions[action],
+          delayMs: Math.ceil(delayMs),
+          isReported: report !== undefined,
+          report: report ?? null,
+        }
       }),
     }))
     let response: ResponseOf<typeof settleJobs>

@@ -7,6 +7,7 @@
  */
 import type { Env, Timer } from "../../core/env/env.js"
 import { type Deferred, deferred, within } from "../../core/env/waiting.js"
+import { priorityHeader, tenantHeader } from "../../core/protocol/job-headers.js"
 import { notBeforeHeader, parseNotBefore } from "../../core/protocol/not-before.js"
 import { contentBytesOf } from "../../core/protocol/record-outline.js"
 import type { Cluster } from "../cluster/cluster.js"
@@ -20,6 +21,7 @@ import { aheadMsMax } from "./fetch-ahead.js"
 import { type FetchWaits, planFetches } from "./fetch-plan.js"
 import { Ack, type Lock } from "./lock.js"
 import { holdMsMax, type KeeperHost, LockKeeper } from "./lock-keeper.js"
+import type { ResultCodec } from "./result-codec.js"
 import { jobOf } from "./retry-topics.js"
 import { Routes } from "./routes.js"
 import { ShareMembership } from "./share-membership.js"
@@ -32,6 +34,7 @@ export interface MemberOptions {
   readonly maxBytes: number
   readonly maxBlockMs: number
   readonly waits: FetchWaits
+  readonly results?: ResultCodec | undefined
 }
 
 /** A part of the program that wants records. */
@@ -62,6 +65,7 @@ const unclaimedMsMax = 5_000
 const timerErrorMs = 1
 
 const isNotBefore = ({ key }: { readonly key: string }): boolean => key === notBeforeHeader
+const isRank = ({ key }: { readonly key: string }): boolean => key === priorityHeader || key === tenantHeader
 
 export class ShareMember implements SessionHost, KeeperHost {
   readonly memberId: string
@@ -82,6 +86,9 @@ export class ShareMember implements SessionHost, KeeperHost {
   refusal: unknown
   /** Set while the takers store dead letters: they process this number of deliveries of a record. */
   attempts: { readonly count: number } | undefined
+  /** Called once, for the first record with a priority or a tenant. */
+  onPriority: (() => unknown) | undefined
+  readonly results: ResultCodec | undefined
   readonly #membership: ShareMembership
   /** Records that have no taker yet. Their locks are kept. */
   #ready: LockedRecord[] = []
@@ -105,6 +112,7 @@ export class ShareMember implements SessionHost, KeeperHost {
     this.group = options.group
     this.maxBytes = options.maxBytes
     this.waits = options.waits
+    this.results = options.results
     this.#membership = new ShareMembership(env, cluster, options, this.memberId, this.retryTopics, {
       assigned: this.moved,
       failed: (error, isFinal) => (isFinal ? this.refuse(error) : this.failed(error)),
@@ -253,6 +261,10 @@ export class ShareMember implements SessionHost, KeeperHost {
         const record = isRetryTopic && error === undefined ? jobOf(groupId, stored) : stored
         if (record === undefined) return lock.acknowledge(Ack.accept)
         records++
+        if (this.onPriority !== undefined && record.headers.some(isRank)) {
+          this.onPriority()
+          this.onPriority = undefined
+        }
         const dueMs = parseNotBefore(record.headers.findLast(isNotBefore)?.value)
         const isBeyondRoom = roomBytes < 0 && partition.isQueue
         if (env.recordBytesMax !== undefined) roomBytes -= contentBytesOf(record)
@@ -297,7 +309,7 @@ export class ShareMember implements SessionHost, KeeperHost {
 
   #offer(lock: Lock, record: ConsumerRecord, deliveryCount: number, error: ClientError | undefined): void {
     lock.isKept = true
-    this.#ready.push(new LockedRecord(this.env, this.keeper, lock, record, deliveryCount, error))
+    this.#ready.push(new LockedRecord(this, lock, record, deliveryCount, error))
   }
 
   /** Resolves after the first step after which the condition is true, or when the member is closed. */

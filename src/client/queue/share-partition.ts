@@ -101,7 +101,7 @@ export class SharePartition {
     if (this.#queue.length > 0) this.queued(this)
     const batches: AcknowledgementBatch[] = []
     for (const lock of waiting) {
-      if (this.isQueue && (lock.queued === Ack.giveBack || lock.delayMs > 0)) {
+      if (this.isQueue && (lock.queued === Ack.giveBack || lock.delayMs > 0 || lock.report !== undefined)) {
         this.detach(lock)
         continue
       }

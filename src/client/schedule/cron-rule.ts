@@ -10,7 +10,8 @@ const parsedRules = new Map<string, Cron>()
 function parsed(cron: string, timezone: string): Cron {
   const id = `${timezone} ${cron}`
   const rule =
-    parsedRules.get(id) ?? new Cron(cron, { timezone, mode: "5-or-6-parts", fixedTimeRule: "no-wildcard", sloppyRanges: true })
+    parsedRules.get(id) ??
+    new Cron(cron, { timezone, mode: "5-or-6-parts", fixedTimeRule: "no-wildcard", sloppyRanges: true })
   parsedRules.delete(id)
   parsedRules.set(id, rule)
   if (parsedRules.size > parsedRulesMax) parsedRules.delete(parsedRules.keys().next().value!)

@@ -1,4 +1,5 @@
 /** Derives the settings of a topic for dead letters or retries, so that it is as durable as the topics of its jobs. */
+import { murmur2 } from "../base/murmur2.js"
 
 export interface TopicDurability {
   readonly replicas: number
@@ -36,6 +37,16 @@ export const lettersSuffix = ".dead-letters"
 const topicLengthMax = 249
 /** The name of a retry topic can have a hash after so many characters. */
 const retryPrefixLengthMax = 240
+
+/** A text that is no valid name gets a hash, so that two groups do not share a topic. */
+export function topicNameFor(text: string): string {
+  const valid = text.replace(/[^\w.-]/g, "_")
+  if (valid === text && text.length <= topicLengthMax) return text
+  const hash = `-${(murmur2(new TextEncoder().encode(text)) >>> 0).toString(16)}`
+  return valid.slice(0, topicLengthMax - hash.length) + hash
+}
+
+export const retryTopicOf = (group: string, topic: string): string => topicNameFor(`${group}${retryInfix}${topic}`)
 
 /** Whether the name is `GROUP.redriven.TOPIC` for this group. For any other group, it is an ordinary topic. */
 export const isRetryTopic = (group: string, topic: string): boolean =>

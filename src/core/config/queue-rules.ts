@@ -1,4 +1,4 @@
-/** Names and reads the settings of a group with which a queue has unique jobs, a limit or a pause. */
+/** Names and reads the settings of a group with which a queue has unique jobs, priorities, results, a limit or a pause. */
 
 export const ruleSettings = {
   unique: "ottla.queue.unique",
@@ -6,6 +6,8 @@ export const ruleSettings = {
   perMs: "ottla.queue.limit.per.ms",
   concurrency: "ottla.queue.limit.concurrency",
   isPaused: "ottla.queue.paused",
+  hasPriorities: "ottla.queue.priorities",
+  hasResults: "ottla.queue.results",
 } as const
 
 export interface QueueRules {
@@ -17,20 +19,26 @@ export interface QueueRules {
   /** The workers have at most so many jobs at once. 0: no limit. */
   readonly concurrency: number
   readonly isPaused: boolean
+  /** Jobs start by their priority, and tenants take turns. */
+  readonly hasPriorities: boolean
+  /** The brokers keep the outcome of each job. It needs `unique`. */
+  readonly hasResults: boolean
 }
 
 /** Undefined: the queue has none. */
 export function queueRulesOf(setting: (name: string) => string | undefined): QueueRules | undefined {
   const text = (rule: keyof QueueRules): string => setting(ruleSettings[rule])?.trim().toLowerCase() ?? ""
-  const unique = text("unique")
+  const unique = (["first", "last"] as const).find((each) => each === text("unique")) ?? null
   const rules: QueueRules = {
-    unique: unique === "first" || unique === "last" ? unique : null,
+    unique,
     jobs: Number(text("jobs")),
     perMs: Number(text("perMs")) || 1000,
     concurrency: Number(text("concurrency")),
     isPaused: text("isPaused") === "true",
+    hasPriorities: text("hasPriorities") === "true",
+    hasResults: unique !== null && text("hasResults") === "true",
   }
-  return rules.unique !== null || rules.isPaused || hasLimit(rules) ? rules : undefined
+  return rules.unique !== null || rules.isPaused || rules.hasPriorities || hasLimit(rules) ? rules : undefined
 }
 
 export const hasLimit = (rules: QueueRules | undefined): boolean =>
@@ -47,11 +55,21 @@ const units = [
   ["ms", 1],
 ] as const
 
-export function rulesText({ unique, jobs, perMs, concurrency, isPaused }: QueueRules): string {
+export function rulesText({
+  unique,
+  jobs,
+  perMs,
+  concurrency,
+  isPaused,
+  hasPriorities,
+  hasResults,
+}: QueueRules): string {
   const [unit, unitMs] = units.find(([, ms]) => perMs % ms === 0)!
   const parts = [
     isPaused && "paused",
     unique && `unique ${unique}`,
+    hasPriorities && "priorities",
+    hasResults && "results",
     jobs > 0 && `${jobs} per ${perMs / unitMs}${unit}`,
     concurrency > 0 && `${concurrency} at once`,
   ]

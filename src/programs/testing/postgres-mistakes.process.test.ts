@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { after, test } from "node:test"
+import type { RecordHandler } from "../../client/handlers/call.js"
 import type { Transaction } from "@electric-sql/pglite"
 import { type ConsumerRecord, json, string, topic } from "../../client/index.js"
 import { migrationSql, postgres } from "../../client/postgres/index.js"
@@ -28,7 +29,7 @@ async function backup(tables = ["effects", "ottla_handled", "ottla_positions"]) 
   return () => db.exec(tables.map((table) => `TRUNCATE ${table}; INSERT INTO ${table} TABLE ${table}_copy`).join(";"))
 }
 
-async function catchUp(t: Site, handler = t.store.once(effect)): Promise<string> {
+async function catchUp(t: Site, handler: RecordHandler = t.store.once(effect)): Promise<string> {
   const consumer = t.client.consumer({ ...reader, until: "latest" })
   let isOver = false
   const ended = consumer

@@ -1,51 +1,14 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import type { ProducerRecord, QueueConfig } from "../../client/index.js"
-import { type BrokerOptions, createBroker } from "./index.js"
-
-async function site(rules: Partial<QueueConfig<string>>, options: BrokerOptions = {}) {
-  const broker = await createBroker({ clock: "manual", topics: { jobs: 1, wide: 2 }, ...options })
-  const client = broker.client({ logger: {} })
-  const config = { group: "g", topics: ["jobs"], from: "earliest", ...rules } as const
-  const queue = client.queue(config)
-  const producer = client.producer()
-  const during = async <T>(work: Promise<T>, time = "1s") => (await Promise.all([work, broker.clock.advance(time)]))[0]
-  await during(queue.ready())
-  /** "a1" is a job with the key "a", "a-" its tombstone, and "1" a job without a key. */
-  const recordOf = (text: string): ProducerRecord => ({
-    topic: "jobs",
-    key: text.at(-2),
-    value: text.endsWith("-") ? null : text,
-  })
-  const receive = () => during(queue.receive({ max: 100, wait: 500 }))
-  return {
-    ...{ broker, client, config, queue, during, recordOf, receive },
-    send: (texts: string, delay?: string) =>
-      during(producer.sendAll(texts.split(" ").map((text) => ({ ...recordOf(text), delay })))),
-    /** Finishes the jobs that are delivered now. */
-    async take(): Promise<string> {
-      const deliveries = await receive()
-      await during(Promise.all(deliveries.map((each) => each.accept())))
-      return deliveries.map(({ record }) => record.value).join(" ")
-    },
-    jobs: async () => (await during(client.admin().describeJobs("g")))[0]!,
-    set: (name: string, value: string) =>
-      client.admin().incrementalAlterConfigs([{ type: "group", name: "g", changes: [{ name, value }] }]),
-    restart: () =>
-      broker
-        .crash()
-        .then(() => broker.restart())
-        .then(() => broker.clock.advance("2s")),
-    [Symbol.asyncDispose]: () => broker.close(),
-  }
-}
+import type { QueueConfig } from "../../client/index.js"
+import { queueSite } from "./fixtures/queue-site.js"
 
 for (const [unique, kept] of [
   ["first", "a1 1 2 c2"],
   ["last", "1 2 a3 c2"],
 ] as const) {
   test(`the ${unique} waiting job of a key stays, a tombstone cancels, and a finished job frees its key`, async () => {
-    await using t = await site({ unique })
+    await using t = await queueSite({ unique })
     await t.send("a1 1 a2 b1 2 a3 b- c1 c- c2 d-")
     const { ready, replaced, cancelled } = await t.jobs()
     assert.deepEqual([ready, replaced, cancelled, await t.take()], [4, 2, 2, kept])
@@ -54,7 +17,7 @@ for (const [unique, kept] of [
   })
 
   test(`a running job has one successor, the ${unique}, which starts after it, also at a new leader`, async () => {
-    await using t = await site({ unique })
+    await using t = await queueSite({ unique })
     t.queue.keepWholeLocks()
     await t.send("a1")
     const [running] = await t.receive()
@@ -66,7 +29,7 @@ for (const [unique, kept] of [
   })
 
   test(`with "${unique}", a job that is cancelled while it runs gets no further attempt`, async () => {
-    await using t = await site({ unique })
+    await using t = await queueSite({ unique })
     await t.send("a1")
     await t.receive()
     await t.send("a- a2")
@@ -77,7 +40,7 @@ for (const [unique, kept] of [
 }
 
 test("a new leader replaces and cancels delayed jobs, and aborted records count for nothing", async () => {
-  await using t = await site({ unique: "last" })
+  await using t = await queueSite({ unique: "last" })
   await t.send("a1 b1 c1 d1", "1m")
   await t.restart()
   const producer = t.client.producer({ transactionalId: "p" })
@@ -89,7 +52,7 @@ test("a new leader replaces and cancels delayed jobs, and aborted records count 
 })
 
 test("a queue with a backlog can become unique, and ordinary again", async () => {
-  await using t = await site({})
+  await using t = await queueSite({})
   await t.send("a1 a2 b1 b2")
   const [running] = await t.during(t.queue.receive())
   await t.set("ottla.queue.unique", "last")
@@ -99,7 +62,7 @@ test("a queue with a backlog can become unique, and ordinary again", async () =>
 })
 
 test("beyond the budget of keys no job is dropped, and the queue says so", async () => {
-  await using t = await site({ unique: "last" }, { settings: { "ottla.queue.unique.keys.max": 1 } })
+  await using t = await queueSite({ unique: "last" }, { settings: { "ottla.queue.unique.keys.max": 1 } })
   await t.send("a1 b1 a2 b2")
   assert.match((await t.jobs()).partitions[0]!.obstacle!, /at most 1 keys/)
   assert.equal(await t.take(), "b1 a2 b2")
@@ -108,7 +71,7 @@ test("beyond the budget of keys no job is dropped, and the queue says so", async
 })
 
 test("workers share a limit per time, also through a restart, and markers do not count", async () => {
-  await using t = await site({ limit: { jobs: 5, per: "10s" } })
+  await using t = await queueSite({ limit: { jobs: 5, per: "10s" } })
   const producer = t.client.producer({ transactionalId: "p" })
   for (let count = 0; count < 20; count++) await producer.transaction((tx) => tx.send(t.recordOf("1")))
   const times: number[] = []
@@ -121,7 +84,7 @@ test("workers share a limit per time, also through a restart, and markers do not
 })
 
 test("a limit of jobs at once and a pause hold jobs back without an attempt", async () => {
-  await using t = await site({ limit: { concurrency: 2 } })
+  await using t = await queueSite({ limit: { concurrency: 2 } })
   await t.send("1 2 3 4")
   const running = await t.receive()
   assert.deepEqual([running.length, await t.take()], [2, ""])
@@ -136,7 +99,7 @@ test("a limit of jobs at once and a pause hold jobs back without an attempt", as
 })
 
 test("a limit refuses further partitions and topics", async () => {
-  await using t = await site({ limit: { concurrency: 2 } })
+  await using t = await queueSite({ limit: { concurrency: 2 } })
   await assert.rejects(t.client.queue({ ...t.config, group: "h", topics: ["wide"] }).ready(), /wide has 2 partitions/)
   await assert.rejects(t.client.queue({ ...t.config, topics: ["other"] }).ready(), /has jobs and other/)
   assert.match(
@@ -147,7 +110,7 @@ test("a limit refuses further partitions and topics", async () => {
 })
 
 test("a redriven job counts for the limit, and replaces no newer job", async () => {
-  await using t = await site({ unique: "last", limit: { concurrency: 1 } })
+  await using t = await queueSite({ unique: "last", limit: { concurrency: 1 } })
   const calls: string[] = []
   void t.queue.run(({ value }) => assert.ok(calls.push(`${value}`) > 1), { retry: { attempts: 1 } })
   await t.send("a1")
@@ -157,7 +120,7 @@ test("a redriven job counts for the limit, and replaces no newer job", async () 
 })
 
 test('with "first", a request is dropped for a retry, but not for a job that may not run again', async () => {
-  await using t = await site({ unique: "first" })
+  await using t = await queueSite({ unique: "first" })
   await t.send("a1 b1")
   const [a, b] = await t.receive()
   await t.during(Promise.all([a!.release({ delay: "5s" }), b!.release()]))
@@ -167,7 +130,7 @@ test('with "first", a request is dropped for a retry, but not for a job that may
 })
 
 test("a quick worker does not start a job that the job before it has cancelled", async () => {
-  await using t = await site({ unique: "last" })
+  await using t = await queueSite({ unique: "last" })
   const [producer, keys] = [t.client.producer(), Array.from({ length: 200 }, (_, at) => `${at}`)]
   await producer.sendAll(keys.map((key) => ({ topic: "jobs", key, value: "" })))
   const started: string[] = []
@@ -178,7 +141,7 @@ test("a quick worker does not start a job that the job before it has cancelled",
 })
 
 test("a worker logs the stored rules that it does not name", async () => {
-  await using t = await site({ unique: "last", limit: { concurrency: 2 } })
+  await using t = await queueSite({ unique: "last", limit: { concurrency: 2 } })
   const linesOf = async (rules: Partial<QueueConfig<string>>): Promise<string> => {
     const lines: string[] = []
     const client = t.broker.client({ logger: { warn: (line) => void lines.push(line) } })
@@ -191,7 +154,7 @@ test("a worker logs the stored rules that it does not name", async () => {
 })
 
 test("a tombstone counts as a cancellation also if it finds no job", async () => {
-  await using t = await site({ unique: "first" })
+  await using t = await queueSite({ unique: "first" })
   await t.send("a1 a- b-")
   const { cancelled, cancellations } = await t.jobs()
   assert.deepEqual([cancelled, cancellations], [1, 2])

@@ -92,7 +92,7 @@ import { renewDelegationToken } from "../../../core/protocol/messages/renew-dele
 import { saslAuthenticate } from "../../../core/protocol/messages/sasl-authenticate.js"
 import { saslHandshake } from "../../../core/protocol/messages/sasl-handshake.js"
 import { shareAcknowledge } from "../../../core/protocol/messages/share-acknowledge.js"
-import { describeJobs, settleJobs } from "../../../core/protocol/messages/queue-jobs.js"
+import { describeJobs, findJobs, settleJobs } from "../../../core/protocol/messages/queue-jobs.js"
 import { shareFetch } from "../../../core/protocol/messages/share-fetch.js"
 import { streamsGroupDescribe } from "../../../core/protocol/messages/streams-group-describe.js"
 import { streamsGroupHeartbeat } from "../../../core/protocol/messages/streams-group-heartbeat.js"
@@ -104,7 +104,12 @@ import {
   describeShareGroupOffsets,
 } from "../../../core/protocol/messages/share-group-offsets.js"
 import { shareStateApis } from "../../../core/protocol/messages/share-state.js"
-import { alterQueue, defineQueue, storeLetters } from "../../../core/protocol/messages/queue-definitions.js"
+import {
+  alterQueue,
+  defineQueue,
+  findOutcomes,
+  storeLetters,
+} from "../../../core/protocol/messages/queue-definitions.js"
 import { syncGroup } from "../../../core/protocol/messages/sync-group.js"
 import { forwardHttp } from "../../../core/protocol/messages/forward-http.js"
 import { syncKey } from "../../../core/protocol/messages/sync-key.js"
@@ -374,6 +379,7 @@ export const brokerRules: ReadonlyMap<Api, RequestRule> = new Map([
   })),
   rule(settleJobs, group("read"), onlyCode),
   rule(describeJobs, group("describe"), onlyCode),
+  rule(findJobs, group("describe"), onlyCode),
   rule(shareFetch, shareMember, onlyCode),
   rule(shareAcknowledge, shareMember, onlyCode),
   rule(describeDeliveries, group("describe"), onlyCode),
@@ -388,6 +394,7 @@ export const brokerRules: ReadonlyMap<Api, RequestRule> = new Map([
   rule(describeLeaderships, clusterAction),
   rule(describePositions, clusterAction),
   rule(storeLetters, clusterAction),
+  rule(findOutcomes, clusterAction),
   rule(cutLogs, clusterAction),
   rule(copyLogs, clusterAction),
   rule(endBackup, clusterAction),

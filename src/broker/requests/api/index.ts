@@ -95,6 +95,7 @@ import { txnOffsetCommitHandler } from "./txn-offset-commit.js"
 import { updateFeaturesHandler } from "./update-features.js"
 import { describeDeliveriesHandler } from "./describe-deliveries.js"
 import { shareAcknowledgeHandler } from "./share-acknowledge.js"
+import { findJobsHandler, findOutcomesHandler } from "./find-jobs.js"
 import { describeJobsHandler, settleJobsHandler } from "./queue-jobs.js"
 import { shareFetchHandler } from "./share-fetch.js"
 import { shareStateHandlers } from "./share-state.js"
@@ -153,6 +154,7 @@ export function brokerHandlers(): readonly ApiHandler[] {
     shareGroupDescribeHandler,
     defineQueueHandler,
     storeLettersHandler,
+    findOutcomesHandler,
     describeShareGroupOffsetsHandler,
     alterShareGroupOffsetsHandler,
     deleteShareGroupOffsetsHandler,
@@ -167,6 +169,7 @@ export function brokerHandlers(): readonly ApiHandler[] {
     shareAcknowledgeHandler,
     settleJobsHandler,
     describeJobsHandler,
+    findJobsHandler,
     describeDeliveriesHandler,
     ...shareStateHandlers,
     describeTransactionsHandler,

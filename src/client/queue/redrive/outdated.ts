@@ -5,7 +5,7 @@
  */
 import { queueRulesOf } from "../../../core/config/queue-rules.js"
 import { isNotFound } from "../../admin/routing.js"
-import { redrivenOf } from "../retry-topics.js"
+import { redrivenOf } from "../../../core/protocol/job-headers.js"
 import { KeyHistories, type KeyHistory } from "./key-history.js"
 import type { LeftOutReason } from "./left-out.js"
 import { type DeadLetter, isForbidden, type LetterTopic, lettersAfter, resultOf } from "./letters.js"

@@ -7,7 +7,7 @@
 import { createHash } from "node:crypto"
 import { headerPrefix } from "../../consumer/group/failed-records.js"
 import { untraced, withoutWaiting } from "../../options/options.js"
-import { redrivenOf } from "../retry-topics.js"
+import { redrivenOf } from "../../../core/protocol/job-headers.js"
 import { type DeadLetter, letterHeader, type LetterTopic, resultOf } from "./letters.js"
 
 /** Jobs of one call that are remembered. */

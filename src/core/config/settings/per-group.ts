@@ -117,6 +117,14 @@ export const perGroupSettings = [
     text: "The workers of the queue get no further jobs.",
     internal: true,
   }),
+  live("ottla.queue.priorities", "boolean", "false", {
+    text: "The jobs of the queue start by their priority, and the tenants of one priority take turns.",
+    internal: true,
+  }),
+  live("ottla.queue.results", "boolean", "false", {
+    text: "The brokers store the outcome of each job in the topic `GROUP.results`. It needs `ottla.queue.unique`.",
+    internal: true,
+  }),
   live("ottla.queue.topics", "list", "", {
     text: "The topics of the queue. Workers add theirs. A share group without this setting is no queue.",
     internal: true,

@@ -174,6 +174,10 @@ export const perTopicSettings = [
     valid: "[flush, replicated, memory]",
     serverDefault: "ottla.flush.policy",
   }),
+  live("ottla.queue.results.of", "string", "", {
+    text: "The queue whose results the topic has. Brokers store outcomes only in a topic that names their group.",
+    internal: true,
+  }),
   live("mirror.support.unclean.leader.election", "boolean", "false", {
     text: "Lets a mirror save and remove the records that its source has lost, instead of failing.",
     internal: true,

@@ -160,7 +160,7 @@ export const shareGroupSettings = [
     valid: "[0,...]",
   }),
   live("ottla.queue.unique.keys.max", "int", "2000000", {
-    text: "Most keys of unfinished unique jobs that a broker keeps. Further jobs run, but cannot be replaced or cancelled.",
+    text: "Most keys of unfinished unique jobs that a broker keeps. Further jobs run, but cannot be replaced or cancelled. It keeps as many priorities, and as many outcomes.",
     valid: "[0,...,8000000]",
   }),
 ] as const

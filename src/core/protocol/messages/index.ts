@@ -28,7 +28,7 @@ import { deleteTopics } from "./delete-topics.js"
 import { describeCluster } from "./describe-cluster.js"
 import { describeConditions } from "./describe-conditions.js"
 import { describeConfigs } from "./describe-configs.js"
-import { describeJobs, settleJobs } from "./queue-jobs.js"
+import { describeJobs, findJobs, settleJobs } from "./queue-jobs.js"
 import { describeDeliveries } from "./describe-deliveries.js"
 import { describeGroups } from "./describe-groups.js"
 import { describeLeaderships } from "./describe-leaderships.js"
@@ -67,7 +67,7 @@ import { offsetDelete } from "./offset-delete.js"
 import { offsetFetch } from "./offset-fetch.js"
 import { offsetForLeaderEpoch } from "./offset-for-leader-epoch.js"
 import { produce } from "./produce.js"
-import { alterQueue, defineQueue, storeLetters } from "./queue-definitions.js"
+import { alterQueue, defineQueue, findOutcomes, storeLetters } from "./queue-definitions.js"
 import { readClusterMetadata } from "./read-cluster-metadata.js"
 import { removeRaftVoter } from "./remove-raft-voter.js"
 import { syncGroup } from "./sync-group.js"
@@ -211,6 +211,7 @@ export const ottlaApis: readonly Api[] = [
   syncKey,
   forwardHttp,
   storeLetters,
+  findOutcomes,
   explainGroup,
   introduceNode,
   readClusterMetadata,
@@ -233,6 +234,7 @@ export const ottlaApis: readonly Api[] = [
   describeDeliveries,
   settleJobs,
   describeJobs,
+  findJobs,
 ]
 
 const byKey = new Map([...apis, ...ottlaApis].map((api) => [api.key, api]))

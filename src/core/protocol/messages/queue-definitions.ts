@@ -1,4 +1,4 @@
-/** Declares the APIs that make a share group a queue, and store its dead letters. Only Ottla has them. */
+/** Declares the APIs that make a share group a queue, and keep its dead letters and outcomes. Only Ottla has them. */
 import { array, bool, bytes, int16, int32, int64, string } from "../field.js"
 import { api } from "../message.js"
 
@@ -49,7 +49,7 @@ export const alterQueue = api({
   response: { errorCode: int16(), metadataOffset: int64({ default: -1 }) },
 })
 
-/** From the leader of a queue's partition to the leader of a partition of its dead-letter topic. */
+/** From the leader of a queue's partition to the leader of a partition of its dead-letter or results topic. */
 export const storeLetters = api({
   name: "StoreLetters",
   key: 20_059,
@@ -59,4 +59,19 @@ export const storeLetters = api({
   // an empty principal: the broker itself
   request: { principal: string(), address: string(), topic: string(), partition: int32(), batch: bytes() },
   response: { errorCode: int16(), errorMessage: string({ nullableVersions: "0+", default: null }) },
+})
+
+/** From the leader of a queue's partition to the leader of its results topic. */
+export const findOutcomes = api({
+  name: "FindOutcomes",
+  key: 20_072,
+  versions: "0",
+  flexible: "0+",
+  unlisted: true,
+  request: { topic: string(), leaderEpoch: int32(), keys: array(bytes()) },
+  response: {
+    errorCode: int16(),
+    // one for each key; facts: the header of its record, or "none", "forgotten" or "again"
+    outcomes: array({ facts: string(), value: bytes({ nullableVersions: "0+", default: null }) }),
+  },
 })

@@ -1,8 +1,8 @@
 /**
- * SettleJobs and DescribeJobs: change and count the jobs of a queue at the leaders of their partitions. Only Ottla has
- * them.
+ * SettleJobs, DescribeJobs and FindJobs: change, count and find the jobs of a queue at the leaders of their partitions.
+ * Only Ottla has them.
  */
-import { array, int16, int32, int64, int8, string, uuid } from "../field.js"
+import { array, bool, bytes, int16, int32, int64, int8, string, uuid } from "../field.js"
 import { api } from "../message.js"
 
 /** `renew` also gives the lock to the sender's member. `giveBack`: the job was not started, so it loses no attempt. */
@@ -27,8 +27,17 @@ export const settleJobs = api({
     partitions: array({
       topicId: uuid(),
       partition: int32(),
-      // deliveryCount: as in ShareFetch, with the uncounted deliveries; delayMs: for release and giveBack
-      jobs: array({ offset: int64(), deliveryCount: int16(), action: int8(), delayMs: int64({ default: 0 }) }),
+      jobs: array({
+        offset: int64(),
+        // as in ShareFetch, with the uncounted deliveries
+        deliveryCount: int16(),
+        action: int8(),
+        // for release and giveBack
+        delayMs: int64({ default: 0 }),
+        // for accept and reject in a queue with results: `report` is the result, if there is one, or the error
+        isReported: bool({ taggedVersions: "0+", tag: 0, default: false }),
+        report: bytes({ taggedVersions: "0+", tag: 1, nullableVersions: "0+", default: null }),
+      }),
     }),
   },
   response: {
@@ -85,8 +94,65 @@ export const describeJobs = api({
       nextOffset: int64({ taggedVersions: "0+", tag: 1, default: -1 }),
       // the part of `delayed` that has had an attempt
       retrying: int64({ taggedVersions: "0+", tag: 2, default: 0 }),
+      // with priorities: the best ones, and the tenants with the most ready jobs
+      priorities: array({ priority: int64(), ready: int64() }, { taggedVersions: "0+", tag: 3 }),
+      tenants: array({ tenant: string(), ready: int64() }, { taggedVersions: "0+", tag: 4 }),
     }),
-    // the group's settings for unique jobs, limits and pauses
+    // the group's settings for its rules
     rules: array({ name: string(), value: string() }, { taggedVersions: "0+", tag: 0 }),
+  },
+})
+
+/**
+ * `unreported`: it is done, but its worker reports no results. `forgotten`: the broker may lack the key, because it is
+ * beyond a budget. `again`: the question must be repeated.
+ */
+export const jobStates = {
+  unknown: 0,
+  delayed: 1,
+  ready: 2,
+  running: 3,
+  done: 4,
+  unreported: 5,
+  failed: 6,
+  cancelled: 7,
+  forgotten: 8,
+  again: 9,
+} as const
+export type JobStateName = keyof typeof jobStates
+
+export const findJobs = api({
+  name: "FindJobs",
+  key: 20_071,
+  versions: "0",
+  flexible: "0+",
+  unlisted: true,
+  request: {
+    groupId: string(),
+    partitions: array({
+      topicId: uuid(),
+      partition: int32(),
+      jobs: array({
+        key: bytes(),
+        // that of the first response, or -1. The broker reads up to there, which may wait for a transaction.
+        logEnd: int64(),
+        // the offset of an unfinished job in an earlier response, or -1. The jobs after it need not end.
+        awaited: int64(),
+      }),
+    }),
+  },
+  response: {
+    errorCode: int16(),
+    errorMessage: string({ nullableVersions: "0+", default: null }),
+    // both in the order of the request
+    partitions: array({
+      errorCode: int16(),
+      errorMessage: string({ nullableVersions: "0+", default: null }),
+      logEnd: int64({ default: -1 }),
+      // why a question may have to be repeated for long
+      obstacle: string({ nullableVersions: "0+", default: null }),
+      // offset: of the newest job of the key, or -1 if that is not known yet; value: the result or the error
+      jobs: array({ state: int8(), offset: int64(), value: bytes({ nullableVersions: "0+", default: null }) }),
+    }),
   },
 })

@@ -1,6 +1,8 @@
-/** Creates what a broker has for queues: their definitions, the writer of their letters, and their retention. */
+/** Creates what a broker has for queues: their definitions, their letters and outcomes, and their retention. */
 import { type FindOpenLetter, LetterRetention } from "../../../broker/queues/letter-retention.js"
 import { RoutingLetterWriter } from "../../../broker/queues/letter-writer.js"
+import { OutcomeIndexes } from "../../../broker/queues/outcome-indexes.js"
+import { RoutingOutcomeStore } from "../../../broker/queues/outcome-store.js"
 import { QueueDefinitions } from "../../../broker/queues/queue-definitions.js"
 import { QueueRetention } from "../../../broker/queues/queue-retention.js"
 import { BrokerPeers } from "../../../core/net/broker-peers.js"
@@ -14,10 +16,11 @@ const checkPauseMsMin = 1000
 export function queuesPart(
   context: PartContext,
   security: ConnectionSecurity | undefined,
-): BrokerPart<"queues" | "letters"> {
+): BrokerPart<"queues" | "letters" | "outcomes" | "outcomeIndexes"> {
   const { config, node, logs, metadata, services, onBroken } = context
   const peers = new BrokerPeers(context)
   const retention = new QueueRetention(services, logs, onBroken)
+  const outcomeIndexes = new OutcomeIndexes(services, onBroken)
   const stopped = new AbortController()
   const findOpen: FindOpenLetter = async (search) => {
     // Most brokers never need the client's code.
@@ -32,6 +35,8 @@ export function queuesPart(
     services: {
       queues: new QueueDefinitions(node.env.clock, metadata, () => services().channel),
       letters: new RoutingLetterWriter(services, peers),
+      outcomes: new RoutingOutcomeStore(services, peers, outcomeIndexes),
+      outcomeIndexes,
     },
     onServing() {
       if (work !== undefined || stopped.signal.aborted) return
@@ -56,6 +61,7 @@ export function queuesPart(
       stopped.abort()
       letterRetention.stop()
       retention.stop()
+      outcomeIndexes.stop()
       peers.close()
       void work?.close()
     },

@@ -2,6 +2,7 @@
 import type { InternalTopicSettings } from "../../../broker/requests/internal-topic-creation.js"
 import { shareSettings } from "../../../broker/requests/share-settings.js"
 import type { LetterWriter } from "../../../broker/share/letter-contract.js"
+import type { OutcomeStore } from "../../../broker/share/outcome-contract.js"
 import { SharePartitions } from "../../../broker/share/share-partitions.js"
 import { RoutingStateClient } from "../../../broker/share/state-client.js"
 import type { ServerConfig } from "../../../core/config/server-config.js"
@@ -34,7 +35,11 @@ export function sharesPart(
   const letters: LetterWriter = {
     write: (kind, groupId, source, jobs) => services().letters.write(kind, groupId, source, jobs),
   }
-  const shares = new SharePartitions({ env, letters, states, settings, sessionsMax, services, onBroken })
+  const outcomes: OutcomeStore = {
+    write: (groupId, source, ended) => services().outcomes.write(groupId, source, ended),
+    find: (groupId, keys) => services().outcomes.find(groupId, keys),
+  }
+  const shares = new SharePartitions({ env, letters, outcomes, states, settings, sessionsMax, services, onBroken })
   return {
     services: { shares, shareSettings: settings, shareCoordinator: coordinator, shareState: states },
     onMetadata() {

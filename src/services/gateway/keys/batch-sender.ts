@@ -9,7 +9,7 @@ import { brokerTimeoutMs } from "../../../client/connections/broker-timeout.js"
 import type { Cluster, Lane } from "../../../client/cluster/cluster.js"
 import { BrokerError } from "../../../client/errors.js"
 import type { Lookup } from "../../../client/cluster/lookup.js"
-import { isDelayed, withNotBefore } from "../../../client/producer/delayed-records.js"
+import { hasJobFields, withJobHeaders } from "../../../client/producer/job-fields.js"
 import { producerEpochMax, type ProducerIdentity } from "../../../client/producer/partition-queue.js"
 import type { ProducerRecord } from "../../../client/producer/producer.js"
 import { type Delivery, ProducerBatch } from "../../../client/producer/producer-batch.js"
@@ -133,7 +133,7 @@ export class BatchSender {
 }
 
 function encode({ entry }: KeyedBatch, given: readonly ProducerRecord[]): Buffer {
-  const records = given.map((record) => (isDelayed(record) ? withNotBefore(record, entry.timeMs) : record))
+  const records = given.map((record) => (hasJobFields(record) ? withJobHeaders(record, entry.timeMs) : record))
   const batch = new ProducerBatch(Buffer.allocUnsafe(records.reduce((sum, each) => sum + bytesOf(each), 0)), 0, 0)
   for (const { key, value, headers, timestamp = entry.timeMs } of records)
     batch.append(key, value, headers, timestamp, unobserved)

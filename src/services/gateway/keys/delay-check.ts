@@ -2,7 +2,7 @@
 import type { Cluster } from "../../../client/cluster/cluster.js"
 import { type ConfigError, TimeoutError } from "../../../client/errors.js"
 import { DelayLimits } from "../../../client/producer/delay-limits.js"
-import { withNotBefore } from "../../../client/producer/delayed-records.js"
+import { withJobHeaders } from "../../../client/producer/job-fields.js"
 import type { ProducerRecord } from "../../../client/producer/producer.js"
 import { deferred, within } from "../../../core/env/waiting.js"
 import { stepMsMax } from "./retries.js"
@@ -22,7 +22,7 @@ export class DelayCheck {
   async refusalOf(record: ProducerRecord): Promise<ConfigError | undefined> {
     const { clock, timers } = this.cluster.env
     const nowMs = Math.ceil(clock.wallMs())
-    const delayMs = Number(withNotBefore(record, nowMs).notBefore) - nowMs
+    const delayMs = Number(withJobHeaders(record, nowMs).notBefore) - nowMs
     if (delayMs <= 0) return undefined
     for (const endMs = clock.monotonicMs() + stepMsMax; clock.monotonicMs() < endMs; ) {
       const refusal = this.#limits.check(record.topic, delayMs)

@@ -7,7 +7,7 @@
 import type { Buffer } from "node:buffer"
 import { partitionOfKey } from "../../../core/base/murmur2.js"
 import { ConfigError, TimeoutError } from "../../../client/errors.js"
-import { isDelayed } from "../../../client/producer/delayed-records.js"
+import { isDelayed } from "../../../client/producer/job-fields.js"
 import type { ProducerRecord } from "../../../client/producer/producer.js"
 import { problemOf } from "../../../client/producer/record-problems.js"
 import { otherBody } from "../../../core/http/idempotency.js"

@@ -10,7 +10,7 @@ import * as v from "valibot"
 import { isValidTopicName, topicNamePattern } from "../../../core/base/ids.js"
 import { problemOfTimeUnit } from "../../../client/options/time-unit.js"
 import { base64Value } from "../../../client/producer/base64-value.js"
-import { problemOfDelay } from "../../../client/producer/delayed-records.js"
+import { problemOfJobFields } from "../../../client/producer/job-fields.js"
 import type { ProducerRecord } from "../../../client/producer/producer.js"
 import type { Header } from "../../../client/producer/producer-batch.js"
 import { isBase64 } from "../../../core/http/base64.js"
@@ -93,7 +93,7 @@ export const delaySchema = v.pipe(
     v.pipe(
       v.union([v.number(), v.pipe(v.string(), v.maxLength(100))], delayForm),
       v.title("Delay"),
-      v.check((delay) => problemOfDelay({ topic: "", value: null, delay }) === undefined, delayForm),
+      v.check((delay) => problemOfJobFields({ topic: "", value: null, delay }) === undefined, delayForm),
     ),
   ),
   v.description('Queues get the record after this time: milliseconds, or a text such as "10m" or "1h 30m"'),

@@ -1,0 +1,128 @@
+/** Knows where the outcome of each key is in one results topic, on its leader. It reads the log when it is asked. */
+import type { LeaderEpoch, Offset } from "../../core/base/ids.js"
+import type { Env } from "../../core/env/env.js"
+import { within } from "../../core/env/waiting.js"
+import type { RecordView } from "../../core/protocol/record-batch.js"
+import type { Partition } from "../replication/partition.js"
+import { Chunk } from "../share/chunk.js"
+import type { ChunkReader } from "../share/chunk-reader.js"
+import type { FoundOutcome, OutcomeFacts } from "../share/outcome-contract.js"
+import { factsOf } from "./outcome-records.js"
+
+interface Entry extends Omit<OutcomeFacts, "ending"> {
+  /** Of its record. */
+  readonly at: Offset
+}
+
+const readBytes = 256 << 10
+/** A question waits so long for the index, and is then repeated. */
+const waitMsMax = 200
+/** Of one call. Further keys are asked for again. */
+const valueBytesMax = 8 << 20
+
+const isEarlier = (a: Omit<Entry, "at">, b: Entry): boolean =>
+  a.source === b.source && (a.offset - b.offset || a.redriven - b.redriven || a.epoch - b.epoch) < 0
+
+export class OutcomeIndex {
+  readonly leaderEpoch: LeaderEpoch
+  /** The oldest record first. */
+  readonly #entries = new Map<string, Entry>()
+  /** A new iterator would pass all deleted entries again. */
+  #oldest: Iterator<[string, Entry]> | undefined
+  /** Equal texts share their memory. */
+  readonly #sources = new Map<string, string>()
+  /** All records before it are read. */
+  #offset: Offset = 0
+  /** Outcomes before it may be missing. */
+  #completeFrom: Offset = 0
+  #reading: Promise<void> | undefined
+
+  constructor(
+    private readonly env: Env,
+    readonly partition: Partition,
+    private readonly chunks: ChunkReader,
+    private readonly entriesMax: () => number,
+    private readonly onBroken: (error: unknown) => void,
+  ) {
+    this.leaderEpoch = partition.leaderEpoch
+  }
+
+  async find(keys: readonly string[]): Promise<FoundOutcome[]> {
+    const { partition } = this
+    const { highWatermark } = partition
+    const found: FoundOutcome[] = keys.map(() => "again")
+    if (!partition.offsets.knowsCommitted) return found
+    if (this.#offset < highWatermark) {
+      this.#reading ??= this.#read().catch(this.onBroken)
+      await within(this.env.timers, waitMsMax, this.#reading)
+      if (this.#offset < highWatermark) return found
+    }
+    const missing = this.#completeFrom > partition.logStartOffset ? "forgotten" : "none"
+    const wanted = Map.groupBy(keys.keys(), (index) => this.#entries.get(keys[index]!)?.at ?? -1)
+    let [bytes, readEnd] = [0, 0]
+    for (const first of [...wanted.keys()].sort((a, b) => a - b)) {
+      if (first < partition.logStartOffset) for (const index of wanted.get(first)!) found[index] = missing
+      if (first < Math.max(readEnd, partition.logStartOffset) || bytes >= valueBytesMax) continue
+      const chunk = await this.chunks.read(partition, first, 1, "read_uncommitted")
+      if (!(chunk instanceof Chunk)) break
+      for (const { offset, record } of chunk.recordsFrom(first))
+        for (const index of wanted.get(offset) ?? []) {
+          if (bytes >= valueBytesMax) break
+          const facts = record && factsOf(record)
+          found[index] = facts === undefined ? "forgotten" : { ...facts, value: record!.value }
+          bytes += record?.value?.length ?? 0
+        }
+      readEnd = chunk.last + 1
+    }
+    return found
+  }
+
+  /** Forgets the oldest outcomes beyond the budget. */
+  trim(): void {
+    for (let excess = this.#entries.size - this.entriesMax(); excess > 0; excess--) {
+      this.#oldest ??= this.#entries.entries()
+      const [key, { at }] = this.#oldest.next().value as [string, Entry]
+      this.#entries.delete(key)
+      this.#completeFrom = Math.max(this.#completeFrom, at + 1)
+    }
+  }
+
+  async #read(): Promise<void> {
+    const { env, partition } = this
+    const end = partition.highWatermark
+    this.#offset = Math.max(this.#offset, partition.logStartOffset)
+    if (end - this.#offset > this.entriesMax()) this.#restartAt(end - this.entriesMax())
+    // The caller stores the promise first.
+    await undefined
+    while (this.#offset < end) {
+      const chunk = await this.chunks.read(partition, this.#offset, readBytes, "read_uncommitted")
+      if (!(chunk instanceof Chunk)) break
+      for (const { offset, record } of chunk.recordsFrom(this.#offset))
+        if (record === undefined) this.#restartAt(offset + 1)
+        else this.#add(record)
+      this.#offset = chunk.last + 1
+      this.trim()
+      // A read from memory does not let other requests run.
+      if (this.#offset < end) await env.longWork.pause()
+    }
+    this.#reading = undefined
+  }
+
+  /** Any of the records before the offset may replace a known outcome. */
+  #restartAt(offset: Offset): void {
+    this.#entries.clear()
+    this.#offset = this.#completeFrom = offset
+  }
+
+  #add(record: RecordView): void {
+    const facts = factsOf(record)
+    if (facts === undefined || record.key === null) return
+    const key = record.key.toString("latin1")
+    const known = this.#entries.get(key)
+    if (known !== undefined && isEarlier(facts, known)) return
+    if (known !== undefined) this.#entries.delete(key)
+    const { offset, redriven, epoch } = facts
+    const source = this.#sources.getOrInsert(facts.source, facts.source)
+    this.#entries.set(key, { at: record.offset, source, offset, redriven, epoch })
+  }
+}

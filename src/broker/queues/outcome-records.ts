@@ -1,0 +1,53 @@
+/**
+ * Builds and reads the records of a results topic.
+ *
+ * The key is `TOPIC/KEY`, and the value the result or the error. The header `ottla-outcome` is `1 ENDING TOPIC_ID
+ * PARTITION OFFSET REDRIVEN EPOCH`: a version, and the fields of `Outcome`.
+ */
+import { batchHeaderBytes } from "../../core/protocol/batch-header.js"
+import { headerOf } from "../../core/protocol/job-headers.js"
+import { buildBatch, type RecordInput, type RecordView } from "../../core/protocol/record-batch.js"
+import { endings, type Outcome, type OutcomeFacts } from "../share/outcome-contract.js"
+
+const outcomeHeader = "ottla-outcome"
+/** Upper limit for the lengths and numbers of a record, and the name of its header. */
+const recordExtraBytes = 64
+const factsPattern = new RegExp(`^1 (${endings.join("|")}) (\\S+ \\d+) (\\d+) (-1|\\d+) (\\d+)$`)
+
+export const factsText = ({ ending, source, offset, redriven, epoch }: OutcomeFacts): string =>
+  `1 ${ending} ${source} ${offset} ${redriven} ${epoch}`
+
+export function parseFacts(text: string): OutcomeFacts | undefined {
+  const [, ending, source, offset, redriven, epoch] = factsPattern.exec(text) ?? []
+  if (source === undefined) return undefined
+  const numbers = { offset: Number(offset), redriven: Number(redriven), epoch: Number(epoch) }
+  return { ending: ending as OutcomeFacts["ending"], source, ...numbers }
+}
+
+export const factsOf = (record: RecordView): OutcomeFacts | undefined =>
+  parseFacts(headerOf(record, outcomeHeader)?.toString("latin1") ?? "")
+
+function recordOf(outcome: Outcome): { record: RecordInput; bytes: number } {
+  const [key, facts] = [Buffer.from(outcome.key, "latin1"), Buffer.from(factsText(outcome), "latin1")]
+  const record = { key, value: outcome.value, headers: [{ key: outcomeHeader, value: facts }] }
+  return { record, bytes: recordExtraBytes + key.length + facts.length + (outcome.value?.length ?? 0) }
+}
+
+/** A job whose value exceeds `bytesMax` has failed. */
+export function* outcomeBatches(outcomes: readonly Outcome[], bytesMax: number, timestamp: number): Generator<Buffer> {
+  const tooLarge = Buffer.from("the result or the error of the job exceeds max.message.bytes of the results topic")
+  let records: RecordInput[] = []
+  let bytes = batchHeaderBytes
+  for (const outcome of outcomes) {
+    let next = recordOf(outcome)
+    if (batchHeaderBytes + next.bytes > bytesMax) next = recordOf({ ...outcome, ending: "failed", value: tooLarge })
+    if (records.length > 0 && bytes + next.bytes > bytesMax) {
+      yield buildBatch({ records, timestamp })
+      records = []
+      bytes = batchHeaderBytes
+    }
+    records.push(next.record)
+    bytes += next.bytes
+  }
+  if (records.length > 0) yield buildBatch({ records, timestamp })
+}

@@ -1,0 +1,167 @@
+/**
+ * Collects the outcomes of the jobs that end in one partition of a queue with results, and has them stored.
+ *
+ * Invariant: the state of the partition is written only after the outcomes of all jobs that it calls finished. After a
+ * fail-over between both writes the job is still unfinished, so no waiter has got that outcome, and the next counts.
+ */
+import { plural } from "../../core/base/format.js"
+import type { Offset } from "../../core/base/ids.js"
+import { shellWord } from "../../core/base/shell-word.js"
+import { retryTopicOf } from "../../core/config/letter-topics.js"
+import { backoffMs, pause } from "../../core/env/waiting.js"
+import type { Condition } from "../../core/observe/conditions.js"
+import { errorByCode, Errors } from "../../core/protocol/errors.js"
+import { headerOf, redrivenOf } from "../../core/protocol/job-headers.js"
+import type { RecordView } from "../../core/protocol/record-batch.js"
+import { Chunk } from "./chunk.js"
+import { reasonOf } from "./dead-jobs.js"
+import type { LoadedPartition } from "./loaded-partition.js"
+import { type Outcome, outcomeKey, type OutcomeStore, sourceOf } from "./outcome-contract.js"
+import { awaitsLetter, type Run } from "./runs.js"
+import { isAppendedAgain, nameOf } from "./unique-jobs.js"
+
+export interface EndingsHost {
+  readonly outcomes: OutcomeStore
+  /** The key of an unfinished job, if it is in memory. */
+  nameAt(offset: Offset): string | undefined
+  topicIdOf(topic: string): string | undefined
+}
+
+interface Ended extends Pick<Outcome, "ending" | "offset" | "value"> {
+  readonly name: string | undefined
+}
+
+const readBytes = 64 << 10
+const pauseMs = { min: 50, max: 1000 } as const
+/** Then the partition is loaded again, so that no request waits for ever. */
+const storingMsMax = 60_000
+
+export class JobEndings {
+  /** Why the last outcomes are not stored. */
+  failure: Error | undefined
+  #ended: Ended[] = []
+  /** The results and errors that workers have given for jobs that are about to end. */
+  readonly #reports = new Map<Offset, Uint8Array | null>()
+  readonly #stopped = new AbortController()
+
+  constructor(
+    private readonly loaded: LoadedPartition,
+    private readonly host: EndingsHost,
+  ) {}
+
+  get #isOn(): boolean {
+    return this.loaded.window.rules().rules?.hasResults === true
+  }
+
+  get hasUnstored(): boolean {
+    return this.#ended.length > 0
+  }
+
+  get condition(): Condition | undefined {
+    const { groupId, partition } = this.loaded
+    if (this.failure === undefined) return undefined
+    return {
+      kind: "dead-letters",
+      level: "reached",
+      text: `the jobs of ${partition.log.name} wait for the group ${groupId}: ${this.failure.message}`,
+      remedy: `remove this cause, and the queue continues (ottla group explain ${shellWord(groupId)})`,
+      groupId,
+    }
+  }
+
+  /** Call it just before the job is accepted or rejected. */
+  report(offset: Offset, value: Uint8Array | null): void {
+    if (this.#isOn) this.#reports.set(offset, value && Buffer.from(value))
+  }
+
+  /** Call it before the run changes. Records that no worker has had are dropped, which is no ending. */
+  finished(run: Run, isAccepted: boolean): void {
+    if (run.state !== "acquired" && !awaitsLetter(run)) return
+    if (!this.#isOn) return void this.#reports.clear()
+    for (let offset = run.first; offset <= run.last; offset++) {
+      const report = this.#reports.get(offset)
+      this.#reports.delete(offset)
+      if (isAccepted) this.#add(offset, report === undefined ? "unreported" : "done", report ?? null)
+      else this.#add(offset, "failed", report ?? Buffer.from(reasonOf(run)))
+    }
+  }
+
+  /** Call both before the window forgets the job. */
+  cancelled(offset: Offset): void {
+    if (this.#isOn) this.#add(offset, "cancelled", null)
+  }
+
+  expired(offset: Offset, reason: string): void {
+    this.#reports.delete(offset)
+    if (this.#isOn) this.#add(offset, "failed", Buffer.from(reason))
+  }
+
+  /** Stores the outcomes so far. False: it has given up. */
+  async store(): Promise<boolean> {
+    const { env, groupId, partition } = this.loaded
+    const { signal } = this.#stopped
+    const ended = this.#ended
+    this.#ended = []
+    const endMs = env.clock.monotonicMs() + storingMsMax
+    for (let failures = 1; !signal.aborted && env.clock.monotonicMs() < endMs; failures++) {
+      const outcomes = await this.#outcomesOf(ended)
+      const error = outcomes instanceof Error ? outcomes : await this.host.outcomes.write(groupId, partition, outcomes)
+      this.failure = error && new Error(`${plural(ended.length, "outcome")} cannot be stored: ${error.message}`)
+      if (error === undefined) return true
+      const fields = { groupId, topic: partition.topic, partition: partition.partition, error: error.message }
+      if (failures === 1) env.log.log("warn", "the outcomes of jobs are not stored yet, so the queue waits", fields)
+      await pause(env.timers, backoffMs(failures, pauseMs.min, pauseMs.max), signal)
+    }
+    return false
+  }
+
+  stop(): void {
+    this.#stopped.abort()
+  }
+
+  #add(offset: Offset, ending: Outcome["ending"], value: Uint8Array | null): void {
+    this.#ended.push({ offset, ending, value, name: this.host.nameAt(offset) })
+  }
+
+  /** Reads the jobs whose keys are not in memory, such as those of a redrive. */
+  async #outcomesOf(ended: readonly Ended[]): Promise<Outcome[] | Error> {
+    const { partition } = this.loaded
+    const own = { source: sourceOf(partition), redriven: -1, epoch: partition.leaderEpoch }
+    const outcomes: Outcome[] = []
+    const unnamed = new Map<Offset, Ended>()
+    for (const each of ended)
+      if (each.name === undefined) unnamed.set(each.offset, each)
+      else outcomes.push({ ...own, ...each, key: outcomeKey(partition.topic, each.name) })
+    let readEnd = 0
+    for (const first of [...unnamed.keys()].sort((a, b) => a - b)) {
+      if (first < Math.max(readEnd, partition.logStartOffset)) continue
+      const chunk = await this.loaded.read(first, readBytes)
+      if (!(chunk instanceof Chunk))
+        return new Error(
+          `offset ${first} cannot be read now (${errorByCode(chunk || Errors.OFFSET_NOT_AVAILABLE)?.name})`,
+        )
+      for (const { offset, record } of chunk.recordsFrom(first)) {
+        const each = unnamed.get(offset)
+        if (each === undefined || !record?.key || (record.value === null && !record.isOutline)) continue
+        const { topic, ...place } = this.#firstPlaceOf(record) ?? { topic: partition.topic }
+        outcomes.push({ ...own, ...each, ...place, key: outcomeKey(topic, nameOf(record.key)) })
+      }
+      readEnd = chunk.last + 1
+    }
+    return outcomes
+  }
+
+  /** Undefined: no redrive has stored the job. */
+  #firstPlaceOf(record: RecordView): ({ topic: string } & Pick<Outcome, "source" | "offset" | "redriven">) | undefined {
+    const { groupId, partition } = this.loaded
+    const origin = redrivenOf(record)?.origin
+    if (origin !== undefined && retryTopicOf(groupId, origin.topic) === partition.topic) {
+      const source = sourceOf({ topicId: this.host.topicIdOf(origin.topic) ?? "-", partition: origin.partition })
+      return { topic: origin.topic, source, offset: Number(origin.offset), redriven: record.offset }
+    }
+    const offset = Number(headerOf(record, "__dlq.errors.offset")?.toString())
+    if (!isAppendedAgain(record) || !(Number.isInteger(offset) && offset >= 0 && offset < record.offset))
+      return undefined
+    return { topic: partition.topic, source: sourceOf(partition), offset, redriven: record.offset }
+  }
+}

@@ -1,0 +1,108 @@
+/**
+ * Finds the states of jobs by their keys, in one partition of a queue with results.
+ *
+ * Invariant: an outcome is returned only if its job is stored as finished, and no later job of its key was in the log
+ * at the waiter's first question.
+ */
+import type { Offset } from "../../core/base/ids.js"
+import { within } from "../../core/env/waiting.js"
+import type { JobStateName } from "../../core/protocol/messages/queue-jobs.js"
+import type { Refusal } from "./delivery-window.js"
+import type { LoadedPartition } from "./loaded-partition.js"
+import { type FoundOutcome, outcomeKey, type OutcomeStore, sourceOf } from "./outcome-contract.js"
+import type { RuleKeeper } from "./rule-keeper.js"
+import { isFinished } from "./runs.js"
+import { notLeading } from "./state-writer.js"
+import { nameOf } from "./unique-jobs.js"
+
+/** See FindJobs. */
+export interface JobQuestion {
+  readonly key: Uint8Array
+  readonly logEnd: Offset
+  readonly awaited: Offset
+}
+
+export interface JobAnswer {
+  readonly state: JobStateName
+  readonly offset: Offset
+  readonly value: Uint8Array | null
+}
+
+export interface JobAnswers {
+  readonly logEnd: Offset
+  readonly obstacle: string | null
+  readonly jobs: JobAnswer[]
+}
+
+/** A question waits so long for the scan and for the state, and is then repeated. Others share its connection. */
+const waitMsMax = 200
+
+const answerOf = (state: JobStateName, offset: Offset = -1): JobAnswer => ({ state, offset, value: null })
+
+export async function findJobs(
+  loaded: LoadedPartition & { readonly keeper: RuleKeeper },
+  outcomes: OutcomeStore,
+  questions: readonly JobQuestion[],
+): Promise<JobAnswers | Refusal> {
+  const { env, groupId, partition, keeper, writer } = loaded
+  const logEnd = partition.log.logEndOffset
+  const scanning = keeper.catchUp()
+  if (scanning !== undefined) await within(env.timers, waitMsMax, scanning)
+  const { scan } = keeper
+  if (scan?.jobs === undefined) return notLeading
+  const jobs: JobAnswer[] = []
+  /** `below`: outcomes from this offset on belong to jobs that may be unfinished. */
+  const open: { at: number; key: string; awaited: Offset; below: Offset; isUnfinished: boolean }[] = []
+  for (const { key, awaited, logEnd: firstEnd } of questions) {
+    const name = nameOf(key)
+    const unfinished = scan.jobs.unfinishedOf(name)
+    const [oldest] = unfinished
+    const isRead = scan.offset >= (firstEnd < 0 ? logEnd : Math.min(firstEnd, logEnd))
+    const at = jobs.length
+    if (oldest !== undefined) jobs.push(answerOf(stateOf(loaded, oldest), isRead ? unfinished.at(-1) : -1))
+    else jobs.push(answerOf(isRead && awaited < 0 && scan.hasUntracked ? "forgotten" : "again"))
+    if (!isRead || jobs[at]!.state === "forgotten" || (oldest !== undefined && (awaited < 0 || oldest <= awaited)))
+      continue
+    const isUnfinished = oldest !== undefined
+    open.push({ at, key: outcomeKey(partition.topic, name), awaited, below: oldest ?? scan.offset, isUnfinished })
+  }
+  const isBehind = scan.offset < logEnd && loaded.endOffset() < partition.highWatermark
+  const obstacle = isBehind ? `a transaction is open at offset ${loaded.endOffset()}` : (keeper.obstacle ?? null)
+  const answers = { logEnd, obstacle, jobs }
+  if (open.length === 0) return answers
+  let isStored = false
+  await within(
+    env.timers,
+    waitMsMax,
+    writer.flush().then((refusal) => (isStored = refusal === undefined)),
+  )
+  if (!isStored) return answers
+  const found = await outcomes.find(
+    groupId,
+    open.map(({ key }) => key),
+  )
+  if ("errorCode" in found) return found
+  for (const [index, { at, isUnfinished, ...question }] of open.entries()) {
+    const answer = finishedAnswer(found[index]!, sourceOf(partition), question)
+    if (answer.offset >= 0 || !isUnfinished) jobs[at] = answer
+  }
+  return answers
+}
+
+function stateOf({ window, env }: LoadedPartition, offset: Offset): JobStateName {
+  const run = window.runs.at(offset)!
+  if (!isFinished(run)) return run.state === "available" ? "ready" : "running"
+  return window.waiting.at(offset)!.notBeforeMs > env.clock.wallMs() ? "delayed" : "ready"
+}
+
+function finishedAnswer(
+  found: FoundOutcome,
+  source: string,
+  { awaited, below }: { awaited: Offset; below: Offset },
+): JobAnswer {
+  if (typeof found === "string") return answerOf(found === "none" ? "unknown" : found)
+  const isOwn = found.source === source
+  if (isOwn && found.offset >= below) return answerOf("again")
+  if (awaited >= 0 && !(isOwn && found.offset >= awaited)) return answerOf("unknown")
+  return { state: found.ending, offset: found.offset, value: found.value }
+}

@@ -1,0 +1,42 @@
+/** Declares how a share partition has the outcomes of its jobs stored, and finds them again. */
+import type { LeaderEpoch, Offset } from "../../core/base/ids.js"
+import type { Partition } from "../replication/partition.js"
+import type { Refusal } from "./delivery-window.js"
+
+/** `unreported`: it is done, but its worker reports no results. */
+export const endings = ["done", "unreported", "failed", "cancelled"] as const
+
+/** Of two outcomes with the same source, the one with the higher numbers counts, in this order. */
+export interface OutcomeFacts {
+  readonly ending: (typeof endings)[number]
+  /** See `sourceOf`. For a job of a redrive, this and `offset` are its first place. */
+  readonly source: string
+  readonly offset: Offset
+  /** The offset at which a redrive has stored the job again, or -1. */
+  readonly redriven: Offset
+  /** Of the leader that has ended the job. The write of a replaced leader can arrive late. */
+  readonly epoch: LeaderEpoch
+}
+
+export interface Outcome extends OutcomeFacts {
+  /** See `outcomeKey`. */
+  readonly key: string
+  /** The result, or the error as text. */
+  readonly value: Uint8Array | null
+}
+
+export const sourceOf = ({ topicId, partition }: Pick<Partition, "topicId" | "partition">): string =>
+  `${topicId} ${partition}`
+
+/** `name`: see `nameOf` of unique jobs. The characters of the result are bytes. */
+export const outcomeKey = (topic: string, name: string): string => `${topic}/${name}`
+
+/** `forgotten`: it may be among those beyond the budget. `again`: the question must be repeated. */
+export type FoundOutcome = Omit<Outcome, "key"> | "none" | "forgotten" | "again"
+
+export interface OutcomeStore {
+  /** Resolves without an error when all are committed. It never rejects, and has a time limit. */
+  write(groupId: string, source: Partition, outcomes: readonly Outcome[]): Promise<Error | undefined>
+  /** The result includes all outcomes that were committed before the call. */
+  find(groupId: string, keys: readonly string[]): Promise<FoundOutcome[] | Refusal>
+}

@@ -1,0 +1,43 @@
+/** Finds the item with the lowest rank. Any item can be removed in logarithmic time. */
+
+export interface Ranked {
+  /** It must not change while the item is in a heap. */
+  readonly rank: number
+  /** -1: it is in no heap. */
+  heapIndex: number
+}
+
+export class Heap<Item extends Ranked> {
+  readonly #items: Item[] = []
+
+  get first(): Item | undefined {
+    return this.#items[0]
+  }
+
+  add(item: Item): void {
+    this.#place(item, this.#items.push(item) - 1)
+  }
+
+  remove(item: Item): void {
+    const last = this.#items.pop()!
+    if (last !== item) this.#place(last, item.heapIndex)
+    item.heapIndex = -1
+  }
+
+  /** Moves the free place `at` up or down until the item fits into it. */
+  #place(item: Item, at: number): void {
+    const items = this.#items
+    for (;;) {
+      const parent = (at - 1) >> 1
+      let next = 2 * at + 1
+      if (next + 1 < items.length && items[next + 1]!.rank < items[next]!.rank) next++
+      if (at > 0 && item.rank < items[parent]!.rank) next = parent
+      else if (next >= items.length || items[next]!.rank >= item.rank) break
+      items[at] = items[next]!
+      items[at]!.heapIndex = at
+      at = next
+    }
+    items[at] = item
+    item.heapIndex = at
+  }
+}

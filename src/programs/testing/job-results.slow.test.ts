@@ -1,0 +1,235 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { type JobError, type QueueConfig, string } from "../../client/index.js"
+import { cutOff } from "../../client/queue/fixtures/story.js"
+import { queueSite } from "./fixtures/queue-site.js"
+import type { BrokerOptions } from "./index.js"
+
+async function site(rules: Partial<QueueConfig<string>> = {}, options: BrokerOptions = {}) {
+  const t = await queueSite({ unique: "last", results: true, ...rules }, options)
+  const job = (key: string) => t.client.job({ group: "g", topic: "jobs", key })
+  /** The result, or the code and the reason of the error. */
+  const waiter = (key: string) =>
+    job(key)
+      .result()
+      .catch((error: JobError) => [error.code, error.reason].join(" ").trim())
+  return {
+    ...t,
+    job,
+    waiter,
+    state: (key: string) => t.during(job(key).state()),
+    result: (key: string, time?: string) => t.during(waiter(key), time),
+    /** Finishes the ready jobs with their values as results. */
+    async finish(): Promise<void> {
+      for (const each of await t.receive()) await t.during(each.accept({ result: `${each.record.value}` }))
+    },
+  }
+}
+
+test("a job goes through its states, and its result outlasts the leader", async () => {
+  await using t = await site()
+  const states = [await t.state("a")]
+  await t.send("a1", "1m")
+  states.push(await t.state("a"))
+  const early = t.waiter("a")
+  await t.broker.clock.advance("1m")
+  states.push(await t.state("a"))
+  const [running] = await t.receive()
+  states.push(await t.state("a"))
+  await t.during(running!.accept({ result: { pages: 3 } }))
+  await t.restart()
+  assert.deepEqual([...states, await t.state("a")], ["unknown", "delayed", "ready", "running", "done"])
+  assert.deepEqual([await early, await t.result("a")], [{ pages: 3 }, { pages: 3 }])
+})
+
+test("what a handler returns is the result, what it throws the reason, and a result that cannot be stored fails", async () => {
+  await using t = await site()
+  const calls: string[] = []
+  const results: Record<string, unknown> = { a: [1n << 60n], b: undefined, d: new Map(), e: "x".repeat(1_000_001) }
+  void t.queue.run(({ key }) => {
+    if (calls.push(`${key}`) && `${key}` === "c") throw new RangeError("no good")
+    return results[`${key}`]
+  })
+  await t.send("a1 b1 c1 d1 e1")
+  const [a, b, c, d, e] = await t.during(Promise.all([..."abcde"].map(t.waiter)), "1m")
+  assert.deepEqual([a, b, c], [[1n << 60n], null, "JOB_FAILED RangeError: no good"])
+  assert.match(`${d}`, /^JOB_FAILED .*cannot be stored.*Map/)
+  assert.match(`${e}`, /^JOB_FAILED .*may have 1000000/)
+  assert.equal(calls.sort().join(""), "abccccde")
+})
+
+test("results go through the codec of the queue, and long keys and other topics do not mix", async () => {
+  await using t = await site({ results: string, topics: ["jobs", "wide"] })
+  const jobs = ["jobs", "wide"].flatMap((topic) => ["1", "2"].map((end) => ({ topic, key: "k".repeat(100) + end })))
+  void t.queue.run(({ topic, key }) => `${topic} ${key!.toString().at(-1)}`)
+  await t.during(t.client.producer().sendAll(jobs.map((job) => ({ ...job, value: "" }))))
+  const results = jobs.map((job) => t.client.job({ group: "g", ...job, results: string }).result())
+  assert.deepEqual(await t.during(Promise.all(results)), ["jobs 1", "jobs 2", "wide 1", "wide 2"])
+})
+
+test("a job that kills its workers has failed", async () => {
+  await using t = await site()
+  await t.queue.close()
+  await t.send("a1")
+  const waiter = t.waiter("a")
+  for (let crashes = 0; crashes < 5; crashes++) {
+    const client = t.broker.client({ logger: {} })
+    await t.during(client.queue(t.config).receive(), "5s")
+    cutOff(client)
+    await t.broker.clock.advance("10s")
+  }
+  assert.match(`${await waiter}`, /^JOB_FAILED no worker has finished the record in 5 deliveries/)
+})
+
+test("a cancelled job is cancelled, not the earlier job of its key", async () => {
+  await using t = await site()
+  await t.send("a1")
+  await t.finish()
+  await t.send("a-")
+  assert.equal(await t.result("a"), "a1")
+  await t.send("a2 a-")
+  assert.deepEqual([await t.state("a"), await t.result("a")], ["cancelled", "JOB_CANCELLED"])
+})
+
+test("a job that retention gives up has failed", async () => {
+  const settings = {
+    "ottla.queue.retention.extra.ms": "3000",
+    "log.retention.ms": "1000",
+    "log.retention.check.interval.ms": "1000",
+  }
+  await using t = await site({}, { settings })
+  await t.queue.close()
+  await t.send("a1")
+  assert.match(`${await t.result("a", "3m")}`, /^JOB_FAILED .*retention/)
+})
+
+for (const [unique, survivor] of [
+  ["first", "a1"],
+  ["last", "a2"],
+] as const)
+  test(`with "${unique}", the waiter of a job that gives way gets the result of the survivor`, async () => {
+    await using t = await site({ unique })
+    await t.send("a1")
+    const first = t.waiter("a")
+    await t.send("a2")
+    const second = t.waiter("a")
+    await t.finish()
+    assert.deepEqual(await Promise.all([first, second]), [survivor, survivor])
+  })
+
+test("the waiter of a running job does not wait for its successor, and the successor's gets no earlier result", async () => {
+  await using t = await site()
+  await t.send("a1")
+  const [running] = await t.receive()
+  const first = t.waiter("a")
+  await t.broker.clock.advance("1s")
+  await t.send("a2")
+  const second = t.waiter("a")
+  await t.during(running!.accept({ result: "a1" }))
+  assert.equal(await first, "a1")
+  await t.finish()
+  assert.equal(await second, "a2")
+})
+
+test("a job behind an open transaction hides the result of the earlier one", async () => {
+  await using t = await site()
+  await t.send("a1")
+  await t.finish()
+  const open = Promise.withResolvers<void>()
+  const committed = t.client.producer({ transactionalId: "t" }).transaction(async (tx) => {
+    await tx.send(t.recordOf("b1"))
+    await open.promise
+  })
+  await t.broker.clock.advance("2s")
+  await t.send("a2")
+  const waiter = t.waiter("a")
+  await t.broker.clock.advance("2s")
+  open.resolve()
+  await t.during(committed)
+  await t.finish()
+  assert.equal(await waiter, "a2")
+})
+
+test("a job of a redrive ends again, but does not replace the outcome of a later job", async () => {
+  await using t = await site({ unique: "first" })
+  let isBroken = true
+  void t.queue.run(({ value }) => (isBroken ? Promise.reject("broken") : `${value}`), { retry: { attempts: 1 } })
+  await t.send("a1 b1")
+  isBroken = false
+  await t.send("b2")
+  assert.equal(await t.state("a"), "failed")
+  assert.equal((await t.during(t.client.deadLetters({ group: "g" }).redrive(), "1m")).sent, 2)
+  await t.restart()
+  assert.deepEqual([await t.result("a"), await t.result("b")], ["a1", "b2"])
+})
+
+test("a waiter waits a minute for a job that is not sent yet, and ends with its signal or its client", async () => {
+  await using t = await site()
+  const [late, never] = [t.waiter("a"), t.waiter("b")]
+  const signal = AbortSignal.abort(new Error("enough"))
+  await assert.rejects(t.job("a").result({ signal }), /enough/)
+  await t.broker.clock.advance("30s")
+  await t.send("a1")
+  await t.broker.clock.advance("40s")
+  await t.finish()
+  assert.deepEqual(await Promise.all([late, never]), ["a1", "JOB_UNKNOWN"])
+  const closed = t.waiter("c")
+  await t.during(t.client.close(), "5s")
+  assert.equal(await closed, "CLOSED")
+})
+
+test("the waiter of a job that an operator deletes gets no earlier result", async () => {
+  await using t = await site()
+  await t.send("a1")
+  await t.finish()
+  await t.send("a2")
+  const waiter = t.waiter("a")
+  await t.broker.clock.advance("1s")
+  await t.during(t.client.admin().deleteRecords([{ topic: "jobs", partition: 0, before: 2n }]))
+  assert.equal(await waiter, "JOB_UNKNOWN")
+})
+
+test("a worker without the option is warned, and its jobs are done without a result", async () => {
+  await using t = await site()
+  const other = t.client.queue({ group: "g", topics: ["jobs"], unique: "last" })
+  void other.run(() => "lost")
+  await t.send("a1")
+  assert.deepEqual([await t.state("a"), await t.result("a")], ["done", "NO_RESULT"])
+  assert.match(other.warnings.join(), /: results\. Waiters get no result/)
+})
+
+test("beyond the budget, an old key is an error and never unknown", async () => {
+  await using t = await site({}, { settings: { "ottla.queue.unique.keys.max": "2" } })
+  await t.send("a1 b1 c1")
+  await assert.rejects(t.state("c"), { code: "KEYS_EXCEEDED" })
+  await t.finish()
+  assert.deepEqual([await t.result("b"), await t.result("c")], ["b1", "c1"])
+  await assert.rejects(t.state("a"), { code: "KEYS_EXCEEDED" })
+})
+
+test("results need unique, a queue with the rule, and a topic of their own", async () => {
+  await using t = await site({ results: undefined }, { topics: { jobs: 1, "g.results": 1 } })
+  assert.throws(() => t.client.queue({ group: "g", topics: ["jobs"], results: true }), /needs unique/)
+  await assert.rejects(t.state("a"), /keeps no results/)
+  await assert.rejects(t.during(t.client.queue({ ...t.config, results: true }).ready()), /g\.results is not meant/)
+})
+
+test("no job is finished before its outcome is stored, and the counts say why the queue waits", async () => {
+  await using t = await site()
+  const mark = (value: string) => {
+    const changes = [{ name: "ottla.queue.results.of", value }]
+    return t.during(t.client.admin().incrementalAlterConfigs([{ type: "topic", name: "g.results", changes }]))
+  }
+  await t.send("a1")
+  const [running] = await t.receive()
+  await mark("another")
+  void running!.accept({ result: "lost" }).catch(() => {})
+  await t.broker.clock.advance("1s")
+  assert.match((await t.jobs()).partitions[0]!.obstacle!, /1 outcome cannot be stored/)
+  cutOff(t.client)
+  await t.restart()
+  const client = t.broker.client()
+  await t.during(client.admin().deleteTopics(["g.results"]))
+  void client.queue(t.config).run(() => "again")
+  assert.equal(await t.during(client.job({ group: "g", topic: "jobs", key: "a" }).result(), "1m"), "again")
+})
