@@ -13,6 +13,7 @@ const reportCommands = {
   "HTTP API": "npm run bench -- http",
   Queues: "npm run bench -- queues throughput memory fail-over",
   "Beside BullMQ": "npm run bench -- queues jobs",
+  "Priorities and results": "npm run bench -- queues priorities",
   "Waiting keys": "npm run bench -- queues keys",
   PostgreSQL: "npm run bench -- postgres",
   "Stream processing": "npm run bench -- streams",

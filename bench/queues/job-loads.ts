@@ -88,10 +88,10 @@ export async function add(
     )
 }
 
-export async function backlog(load: JobLoad): Promise<Backlog> {
+export async function backlog(load: JobLoad, more?: (index: number) => Partial<Job>): Promise<Backlog> {
   const client = jobClients[load.system](load.server.port, load.name)
   await client.create()
-  await add(client, load.count)
+  await add(client, load.count, more)
   await client.close()
   settleDisk()
   const workers = await startWorkers(load)

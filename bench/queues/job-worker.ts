@@ -28,6 +28,7 @@ client.work(Number(concurrency), () => {
   progress.jobs++
   progress.lastMs = Number(process.hrtime.bigint()) / 1e6
   progress.firstMs ||= progress.lastMs
+  return { pages: progress.jobs }
 })
 await once(process, "message")
 await client.close()

@@ -1,7 +1,7 @@
 /**
  * `npm run bench -- queues`: measures share groups beside Apache Kafka and jobs beside BullMQ, and writes their
  * sections in bench/RESULTS.md. Words select parts: `throughput`, `memory` and `fail-over`, which are stored only
- * together, `jobs` and `keys`.
+ * together, `jobs`, `priorities` and `keys`.
  * Options: `--runs N`, `--concurrency N` of each worker in `jobs`, `--quick`, `--no-write`. The last three store
  * nothing.
  */
@@ -18,11 +18,12 @@ import { occasionOn, storeReport } from "../stored.js"
 import { Processes } from "../processes.js"
 import { median } from "../../verify/harness/statistics.js"
 import { deletesSoon, kafka, ottla, type Server, type System } from "../systems.js"
-import type { JobSystem } from "./job-clients.js"
+import { type Job, type JobSystem, prioritiesName, resultsName } from "./job-clients.js"
 import { backlog, delayed, jobBytes, type JobLoad, jobWorkers, readyJobs, uniqueBacklog } from "./job-loads.js"
 import { bullMqVersion, installBullMq, type JobServer, startRedis } from "./redis.js"
 import { heldPerPartition, hold, type Mode, prepareHolding, recordsPerBatch, recordsPerPoll } from "./loads.js"
 import { type Throughput, throughput, workerCount } from "./loads.js"
+import { states, urgent, urgentHandlerMs, urgentJobs } from "./single-jobs.js"
 import { waitingKeys } from "./waiting-keys.js"
 
 const { values: options, positionals: words } = parseArgs({
@@ -76,12 +77,12 @@ async function throughputText(folder: string): Promise<string> {
         process.stderr.write(`${title}, ${systems[index]!.title}: ${text(result.recordsPerSecond)} records/s\n`)
         if (run >= 0) results[index]!.push(result)
       }
-    const row = (work: string, name: keyof Throughput) => {
+    const add = (work: string, name: keyof Throughput) => {
       const [own = 0, other = 0] = results.map((all) => median(all.map((each) => each[name])))
       lines.push(`| ${work} | ${text(own)} | ${text(other)} | ${(own / other).toFixed(2)} |`)
     }
-    row(`${title}, records/s`, "recordsPerSecond")
-    row("CPU of the broker, µs per record", "cpuMicrosPerRecord")
+    add(`${title}, records/s`, "recordsPerSecond")
+    add("CPU of the broker, µs per record", "cpuMicrosPerRecord")
   }
   await Promise.all(servers.map((server) => server.kill()))
   return `${workerCount} workers share one partition and accept each record. They take ${recordsPerPoll} records per poll. Records have 1 KB, and are in batches of ${recordsPerBatch}. Both brokers get the same small client, on the same machine. Ottla syncs each delivery and each acknowledgement to the disk before it responds. Apache Kafka does not store deliveries and does not sync. Figures are medians of ${runs} alternating runs, after ${warmUps} that are not counted.
@@ -110,29 +111,39 @@ async function failOverText(folder: string): Promise<string> {
   return `In a cluster of three nodes, the leader of the partition and its share coordinator get \`kill -9\` in turn, ${kills} times in all. No acknowledgement is confirmed for ${text(median(gapsMs)!)} ms in the median, and for ${text(longestMs)} ms at most. No record is lost or delivered more often than its limit.`
 }
 
+const starts: Record<JobSystem, (directory: string, syncs: boolean) => Promise<JobServer>> = {
+  ottla: (directory) => started(ottla(repository, { settings }), directory),
+  bullMq: (directory, syncs) => startRedis(processes, directory, syncs),
+}
+
+/** Returns the medians of a figure, for Ottla and for BullMQ. */
+async function measure<R>(
+  folder: string,
+  load: (load: JobLoad) => Promise<R>,
+  count: number,
+  times: number,
+  syncs = true,
+) {
+  const results: Record<JobSystem, R[]> = { ottla: [], bullMq: [] }
+  for (let run = 0; run < times; run++)
+    for (const system of ["ottla", "bullMq"] as const) {
+      const server = await starts[system](mkdtempSync(join(folder, system)), syncs)
+      results[system].push(await load({ processes, system, server, name: "jobs", count, concurrency }))
+      await server.kill()
+      process.stderr.write(`${system}: ${JSON.stringify(results[system].at(-1))}\n`)
+    }
+  return (name: keyof R): number[] =>
+    Object.values(results).map((all) => median(all.map((each) => Number(each[name])))!)
+}
+
+const row = (work: string, medians: readonly number[]): string => `| ${work} | ${medians.map(text).join(" | ")} |`
+
 async function jobsText(folder: string): Promise<string> {
   const redisVersion = await installBullMq(processes)
-  const starts: Record<JobSystem, (directory: string, syncs: boolean) => Promise<JobServer>> = {
-    ottla: (directory) => started(ottla(repository, { settings }), directory),
-    bullMq: (directory, syncs) => startRedis(processes, directory, syncs),
-  }
-  const measure = async <R>(load: (load: JobLoad) => Promise<R>, count: number, times: number, syncs = true) => {
-    const results: Record<JobSystem, R[]> = { ottla: [], bullMq: [] }
-    for (let run = 0; run < times; run++)
-      for (const system of ["ottla", "bullMq"] as const) {
-        const server = await starts[system](join(folder, `${system}-${load.name}-${syncs}-${run}`), syncs)
-        results[system].push(await load({ processes, system, server, name: "jobs", count, concurrency }))
-        await server.kill()
-        process.stderr.write(`${system}: ${JSON.stringify(results[system].at(-1))}\n`)
-      }
-    return (name: keyof R): number[] =>
-      Object.values(results).map((all) => median(all.map((each) => Number(each[name])))!)
-  }
-  const row = (work: string, medians: readonly number[]): string => `| ${work} | ${medians.map(text).join(" | ")} |`
-  const ofBacklog = await measure(backlog, backlogJobs, runs)
-  const withDefaults = (await measure(backlog, backlogJobs, runs, false))("jobsPerSecond")
-  const ofUnique = await measure(uniqueBacklog, backlogJobs, runs)
-  const ofDelayed = await measure(delayed, delayedJobs, 1)
+  const ofBacklog = await measure(folder, backlog, backlogJobs, runs)
+  const withDefaults = (await measure(folder, backlog, backlogJobs, runs, false))("jobsPerSecond")
+  const ofUnique = await measure(folder, uniqueBacklog, backlogJobs, runs)
+  const ofDelayed = await measure(folder, delayed, delayedJobs, 1)
   const name = `BullMQ ${bullMqVersion} on Redis ${redisVersion}`
   const [own, other] = ofBacklog("jobsPerSecond")
   figures[jobsId] = {
@@ -155,15 +166,43 @@ ${row("the slowest of them, ms", ofDelayed("slowestMs"))}
 ${row("growth of the server's resident memory with the delayed jobs, MB", ofDelayed("growthMb"))}`
 }
 
+async function prioritiesText(folder: string): Promise<string> {
+  const redisVersion = await installBullMq(processes)
+  const rate = async (name: string, more: (index: number) => Partial<Job>): Promise<number[]> =>
+    (await measure(folder, (load) => backlog({ ...load, name }, more), backlogJobs, runs))("jobsPerSecond")
+  const withTenants = (tenants: number): Promise<number[]> =>
+    rate(prioritiesName, (index) => ({ priority: 1, tenant: `${Math.floor((tenants * index) / backlogJobs)}` }))
+  const ofUrgent = await measure(folder, urgent, backlogJobs, runs)
+  const rates = [
+    await withTenants(1),
+    await withTenants(1000),
+    await rate(resultsName, (at) => ({ key: `page-${at}` })),
+  ]
+  const ofStates = await measure(folder, states, delayedJobs, 1)
+  return `The backlogs run as in the section before. The jobs of each tenant lie together; BullMQ has no tenants, and gets only the priority. With results, it keeps its finished jobs. The urgent jobs have one worker with 8 handlers of ${urgentHandlerMs} ms. The states are those of random keys in one run, of which half are done.
+
+| work | Ottla | BullMQ ${bullMqVersion} on Redis ${redisVersion} |
+|---|---|---|
+${row(`jobs that start before an urgent one, behind ${text(backlogJobs)}: median of ${urgentJobs}`, ofUrgent("median"))}
+${row("the most of them", ofUrgent("most"))}
+${row(`backlog of ${text(backlogJobs)} jobs with priorities and one tenant, jobs/s`, rates[0]!)}
+${row("the same with 1,000 tenants, jobs/s", rates[1]!)}
+${row("as many jobs with results, jobs/s", rates[2]!)}
+${row(`state of one job among ${text(delayedJobs)}, median, ms`, ofStates("medianMs"))}
+${row("the first question for a finished job, ms", ofStates("firstMs"))}
+${row("resident memory of the server then, MB", ofStates("residentMb"))}`
+}
+
 async function keysText(folder: string): Promise<string> {
   const lines: string[] = []
-  for (const count of [delayedJobs / 10, delayedJobs]) {
-    const { growthMb, gapMs } = await waitingKeys(count, join(folder, `keys-${count}`))
-    lines.push(`| ${text(count)} | ${text(growthMb)} | ${text(gapMs)} |`)
-  }
-  return `Unique jobs with different delays wait in one partition with three replicas. The gap lasts from \`kill -9\` of its leader until a new job has run. Each figure is one run.
+  for (const priorities of [false, true])
+    for (const count of [delayedJobs / 10, delayedJobs]) {
+      const { growthMb, gapMs } = await waitingKeys(count, join(folder, `keys-${count}-${priorities}`), priorities)
+      lines.push(row(`${text(count)} ${priorities ? "with priorities" : "unique"}`, [growthMb, gapMs]))
+    }
+  return `Unique jobs with different delays, or ready jobs of 1,000 tenants, wait in one partition with three replicas. The gap lasts from \`kill -9\` of its leader until a new job has run. Each figure is one run.
 
-| keys | growth of the leader's resident memory, MB | gap, ms |
+| jobs | growth of the leader's resident memory, MB | gap, ms |
 |---|---|---|
 ${lines.join("\n")}`
 }
@@ -173,11 +212,13 @@ const parts = {
   memory: memoryText,
   "fail-over": failOverText,
   jobs: jobsText,
+  priorities: prioritiesText,
   keys: keysText,
 }
 const sections = [
   ["Queues", ["throughput", "memory", "fail-over"]],
   ["Beside BullMQ", ["jobs"]],
+  ["Priorities and results", ["priorities"]],
   ["Waiting keys", ["keys"]],
 ] as const
 for (const word of words) expect(Object.hasOwn(parts, word), `${word}: use ${Object.keys(parts).join(", ")}`)

@@ -1,4 +1,5 @@
-/** Measures the memory and the fail-over gap of a queue with many waiting unique jobs, in a cluster of three nodes. */
+/** Measures the memory and the fail-over gap of a queue with many waiting jobs, in a cluster of three nodes. */
+import { setTimeout as sleep } from "node:timers/promises"
 import { Nodes } from "../../compat/share/kills.js"
 import { succeeded } from "../../compat/upgrade/stage.js"
 import { Client } from "../../src/client/index.js"
@@ -8,8 +9,14 @@ import type { Job } from "./job-clients.js"
 import { add, delayOf } from "./job-loads.js"
 
 const topic = "jobs"
+const readyJobMs = 20
 
-export async function waitingKeys(count: number, directory: string): Promise<{ growthMb: number; gapMs: number }> {
+/** With `priorities`, the jobs are ready and have 1,000 tenants. Otherwise they are unique and delayed. */
+export async function waitingKeys(
+  count: number,
+  directory: string,
+  priorities: boolean,
+): Promise<{ growthMb: number; gapMs: number }> {
   const nodes = await Nodes.start(3, directory)
   try {
     await using client = new Client({
@@ -19,10 +26,10 @@ export async function waitingKeys(count: number, directory: string): Promise<{ g
     const [admin, producer, handled] = [client.admin(), client.producer(), new Set<string>()]
     succeeded(await admin.createTopics([{ name: topic, partitions: 1, replicationFactor: 3 }]))
     void client
-      .queue({ group: "g", topics: [topic], from: "earliest", unique: "last" })
-      .run(({ key }) => handled.add(`${key}`))
+      .queue({ group: "g", topics: [topic], from: "earliest", ...(priorities ? { priorities } : { unique: "last" }) })
+      .run(({ key, value }) => (`${value}` === "now" ? handled.add(`${key}`) : sleep(readyJobMs)))
     const runNow = async (key: string): Promise<void> => {
-      await producer.send({ topic, key, value: "now" })
+      await producer.send({ topic, key, value: "now", priority: priorities ? -1 : undefined })
       await until(`the job ${key} has run`, () => handled.has(key))
     }
     await runNow("first")
@@ -31,7 +38,11 @@ export async function waitingKeys(count: number, directory: string): Promise<{ g
     const beforeMb = megabytes()
     const send = (jobs: readonly Job[]) =>
       producer.sendAll(jobs.map(({ delayMs, ...job }) => ({ topic, ...job, delay: delayMs })))
-    await add({ add: send }, count, (index) => ({ key: `page-${index}`, delayMs: delayOf(index, count) }))
+    await add({ add: send }, count, (index) =>
+      priorities
+        ? { tenant: `${Math.floor((1000 * index) / count)}` }
+        : { key: `page-${index}`, delayMs: delayOf(index, count) },
+    )
     await runNow("page-1")
     const [growthMb, killedMs] = [megabytes() - beforeMb, performance.now()]
     await nodes.kill(leader)

@@ -59,6 +59,7 @@ export interface Mutant {
     | "restore"
     | "waits"
     | "jobs"
+    | "outcomes"
     | "pages"
     | "cleanup"
   /** Runs only seeds whose options contain these words, such as a story of the operations workload. */

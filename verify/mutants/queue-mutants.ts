@@ -22,9 +22,27 @@ const ofJobs = (name: string, file: string, find: string, replace: string): Muta
   workload: "jobs",
 })
 
+const ofOutcomes = (name: string, file: string, find: string, replace: string, story: string): Mutant => ({
+  ...ofBroker(name, `broker/share/${file}.js`, find, replace, story),
+  workload: "outcomes",
+})
+
+const [withResults, withPriorities] = ['"results":true', '"priorities":true']
 const calm = '"faults":"calm"'
 
 export const queueMutants: readonly Mutant[] = [
+  ofOutcomes("due jobs do not go round", "due-turns", "this.#from = batch.lastOffset + 1;", "", '"priorities":false'),
+  ofOutcomes("all jobs have one priority", "job-order", "priorityOf(record ?? noHeaders)", "0", withPriorities),
+  ofOutcomes("a tenant keeps its turn", "job-order", "level.first = lane.next", "void 0", withPriorities),
+  ofOutcomes("a cancelled job has no outcome", "unique-jobs", "this.onCancelled(offset)", "void 0", withResults),
+  ofOutcomes("a waiter does not look for a later job", "job-states", "scan.jobs.unfinishedOf(name)", "[]", withResults),
+  ofOutcomes(
+    "a job is finished without waiting for its outcome",
+    "share-partition",
+    "if (!endings.hasUnstored) return store();",
+    "return endings.store(), store();",
+    withResults,
+  ),
   ofJobs(
     "a running job gets no successor",
     "broker/share/unique-jobs.js",

@@ -13,6 +13,7 @@ import { groupWorkload } from "../workloads/group-workload.js"
 import { copiesWorkload } from "../workloads/copies-workload.js"
 import { healingWorkload } from "../workloads/healing-workload.js"
 import { jobsWorkload } from "../workloads/jobs-workload.js"
+import { outcomesWorkload } from "../workloads/outcomes-workload.js"
 import { journalWorkload } from "../workloads/journal-workload.js"
 import { logWorkload } from "../workloads/log-workload.js"
 import { operationsWorkload } from "../workloads/operations-workload.js"
@@ -72,6 +73,7 @@ export const workloads: readonly Workload[] = [
   ),
   waitsWorkload,
   jobsWorkload,
+  outcomesWorkload,
   pagesWorkload,
   cleanupWorkload(tools),
   batchesWorkload,

@@ -6,19 +6,13 @@
  * rule and without the options of the queue. At the end, its schedule is withdrawn and the dead letters are sent back.
  */
 import { ClientCore } from "../../src/client/core.js"
-import { ClientError } from "../../src/client/errors.js"
 import type { Queue } from "../../src/client/queue/queue.js"
 import { pause } from "../../src/core/env/waiting.js"
 import type { SimulatedNode } from "../../src/core/sim/node.js"
 import { SeededRandom } from "../../src/core/sim/random.js"
 import type { World } from "../../src/core/sim/world.js"
-import { TestCluster, type WorldTime } from "../../src/programs/testing/cluster.js"
-import { exemptFrom, faultGate } from "../../src/programs/testing/fault-gate.js"
-import { Faults } from "../../src/programs/testing/faults.js"
-import { Observer } from "../../src/programs/testing/observer.js"
-import { WorldFaults } from "../../src/programs/testing/world-faults.js"
-import { ViolationError } from "../history.js"
 import { type JobRun, judgeJobs, judgeRedrive, judgeTicks, type Request, type Rules } from "./jobs/model.js"
+import { JobsSite, type SiteOptions } from "./jobs/site.js"
 import type { Workload } from "./workload.js"
 
 const [group, topic] = ["workers", "jobs"]
@@ -26,11 +20,8 @@ const [group, topic] = ["workers", "jobs"]
 const usualSeconds = 2
 const canaryRules = { 3: "*/3 * * * * *", rare: "0 0 29 2 *" } as const
 const [otherService, canary] = [1, 2]
-const finishesWithinMs = 120_000
 
-interface JobsOptions extends Rules {
-  readonly brokers: number
-  readonly faults: "calm" | "kills" | "all"
+interface JobsOptions extends Rules, SiteOptions {
   readonly keys: number
   readonly requests: number
   readonly canaryRule: keyof typeof canaryRules
@@ -51,8 +42,7 @@ function drawOptions(random: SeededRandom): JobsOptions {
 
 class JobsRun {
   readonly #random: SeededRandom
-  readonly #cluster: TestCluster
-  readonly #faults: Faults
+  readonly #site: JobsSite
   readonly #requests: Request[] = []
   readonly #runs: JobRun[] = []
   /** The ids of the jobs that have run after a redrive. */
@@ -61,40 +51,18 @@ class JobsRun {
   /** Wall times between which the canary has run its rule. */
   readonly #canaryMs = { from: Number.POSITIVE_INFINITY, to: 0 }
   #canaryQueue: Queue | undefined
-  #failure: string | undefined
 
   constructor(
     private readonly world: World,
     private readonly options: JobsOptions,
   ) {
-    const random = (this.#random = world.random.fork("workload"))
-    const sleep = (ms: number) => world.sleep(ms)
-    const time: WorldTime = { envOf: ({ env }) => env, passUntil: (work) => work, sleep, advance: sleep }
-    this.#faults = new Faults(
-      (chance) => random.chance(chance),
-      () => {},
-    )
-    this.#cluster = new TestCluster(world, time, {
-      count: options.brokers,
-      settings: {
-        "offsets.topic.num.partitions": "1",
-        "share.coordinator.state.topic.num.partitions": "1",
-        "transaction.state.log.num.partitions": "1",
-        "group.share.min.record.lock.duration.ms": "1000",
-        "group.share.record.lock.duration.ms": "3000",
-      },
-      ports: [],
-      files: undefined,
-      gate: faultGate(this.#faults, time, () => exempt),
-      onFatal: (id, reason) => (this.#failure ??= `broker ${id} has stopped: ${reason}`),
-    })
-    const exempt = exemptFrom(this.#cluster)
+    this.#site = new JobsSite(world, options)
+    this.#random = this.#site.random
   }
 
   async run(): Promise<Record<string, number>> {
     const { world, options } = this
-    const cluster = this.#cluster
-    const observer = new Observer(cluster, () => cluster.observer.env.network)
+    const { cluster, observer } = this.#site
     await cluster.start()
     await observer.createTopics({ [topic]: options.limit ? 1 : 2, ticks: 1, "other-ticks": 1 })
     const client = new ClientCore(cluster.observer.env, { bootstrap: cluster.internalBootstrap })
@@ -109,16 +77,19 @@ class JobsRun {
     await this.#finished(client)
     this.#start(machines[canary]!)
     const hasWarned = (line: string): boolean => line.includes(`unique ${options.unique}`)
-    await this.#eventually("the canary does not log the stored rules", async () =>
+    await this.#site.eventually("the canary does not log the stored rules", async () =>
       this.#canaryQueue!.warnings.some(hasWarned),
     )
     this.#canaryMs.from = clock.wallMs()
-    await Promise.all([this.#send(client), options.faults !== "calm" && this.#disturb(machines)])
+    await Promise.all([
+      this.#send(client),
+      options.faults !== "calm" && this.#site.disturb(machines, (machine) => this.#start(machine)),
+    ])
     this.#withdrawn.abort()
     const calmMs = (this.#canaryMs.to = clock.wallMs())
     let ticks: number[][] = []
     await this.#finished(client)
-    await this.#eventually("the schedules do not continue", async () => {
+    await this.#site.eventually("the schedules do not continue", async () => {
       const timesOf = async (from: string, name: string): Promise<number[]> =>
         (await observer.records(from, { isolationLevel: "read_committed" }))
           .filter(({ value }) => `${value}` === name)
@@ -139,18 +110,18 @@ class JobsRun {
   async #redrive(client: ClientCore): Promise<number> {
     const letters = client.deadLetters({ group })
     let dead = new Set<number>()
-    await this.#eventually("the dead letters cannot be read", async () => {
+    await this.#site.eventually("the dead letters cannot be read", async () => {
       dead = new Set((await letters.peek({ max: 10_000 })).map(({ record }) => Number(`${record.value}`)))
       return true
     })
-    await this.#eventually("no redrive succeeds", async () => (await letters.redrive()).sent >= 0)
+    await this.#site.eventually("no redrive succeeds", async () => (await letters.redrive()).sent >= 0)
     await this.#finished(client)
     judgeRedrive(this.options, this.#requests, dead, this.#redriven)
     return dead.size - this.#redriven.size
   }
 
   #finished(client: ClientCore): Promise<void> {
-    return this.#eventually("jobs are not finished", async () => {
+    return this.#site.eventually("jobs are not finished", async () => {
       const partitions = (await client.admin().describeJobs(group, { deadMax: 0 })).flatMap((each) => each.partitions)
       return (
         partitions.length > 0 &&
@@ -163,9 +134,7 @@ class JobsRun {
     const { world } = this
     const { unique, limit, canaryRule } = this.options
     const [isOtherService, isCanary] = [otherService, canary].map((index) => machine.name === `worker-${index}`)
-    if (!machine.alive) machine.restart()
-    const env = { ...machine.env, network: this.#cluster.networkFor(machine.env.network) }
-    const client = new ClientCore(env, { bootstrap: this.#cluster.bootstrap, requestTimeout: 3000 })
+    const client = this.#site.clientOn(machine)
     const queue = client.queue({ group, topics: [topic], ...(!isCanary && { unique, limit }) })
     if (isCanary) this.#canaryQueue = queue
     const working = queue.run(
@@ -173,7 +142,7 @@ class JobsRun {
         if (headers.some(({ key }) => key === "__dlq.errors.group")) return void this.#redriven.add(Number(`${value}`))
         const run: JobRun = { id: Number(`${value}`), startMs: world.nowMs }
         this.#runs.push(run)
-        await pause(env.timers, this.#random.magnitude(1, 800))
+        await pause(client.cluster.env.timers, this.#random.magnitude(1, 800))
         run.endMs = world.nowMs
         run.isFinal = this.#random.chance(0.8)
         if (!run.isFinal) throw new Error("the job has failed")
@@ -195,7 +164,7 @@ class JobsRun {
         .schedule({ name: "two", cron, topic: "ticks", value: "two" })
         .run(isCanary ? { signal: this.#withdrawn.signal } : {}),
     ]
-    Promise.all([working, ...schedules]).catch((error: unknown) => (this.#failure ??= `${machine.name}: ${error}`))
+    Promise.all([working, ...schedules]).catch((error: unknown) => (this.#site.failure ??= `${machine.name}: ${error}`))
   }
 
   async #send(client: ClientCore): Promise<void> {
@@ -212,38 +181,6 @@ class JobsRun {
       const kind = isAborted ? "aborted" : record.value === null ? "tombstone" : "job"
       this.#requests.push({ id, key, kind, sentMs, dueMs: sentMs + delay, storedMs: world.nowMs })
     }
-  }
-
-  async #disturb(machines: readonly SimulatedNode[]): Promise<void> {
-    const { world, options } = this
-    const random = this.#random
-    const brokerFaults = new WorldFaults(world, this.#cluster, random.fork("faults"))
-    brokerFaults.begin(options.isPunctual ? { partitions: false, delays: false, resets: false } : {})
-    if (!options.isPunctual) {
-      const api = ["ShareFetch", "ShareAcknowledge", "SettleJobs", "Produce", "EndTxn"]
-      this.#faults.on({ api, chance: 0.03 }, { close: "answer" })
-      this.#faults.on({ api, chance: 0.05 }, { delayMs: random.magnitude(50, 1000) })
-    }
-    for (const endMs = world.nowMs + random.between(2000, 6000); world.nowMs < endMs; ) {
-      await world.sleep(random.magnitude(100, 2000))
-      const machine = random.pick(machines)
-      if (!options.isPunctual && random.chance(0.4)) machine.pause(random.magnitude(100, 5000))
-      else {
-        machine.crash(random.pick(["kill", "power"] as const))
-        await world.sleep(random.magnitude(1, 300))
-        this.#start(machine)
-      }
-    }
-    this.#faults.clear()
-    await brokerFaults.end()
-  }
-
-  async #eventually(otherwise: string, isDone: () => Promise<boolean>): Promise<void> {
-    for (const endMs = this.world.nowMs + finishesWithinMs; this.world.nowMs < endMs; await this.world.sleep(1000)) {
-      if (this.#failure !== undefined) throw new ViolationError(this.#failure)
-      if (await isDone().catch((error: unknown) => !(error instanceof ClientError) && Promise.reject(error))) return
-    }
-    throw new ViolationError(`liveness: ${otherwise} within ${finishesWithinMs} ms`)
   }
 }
 

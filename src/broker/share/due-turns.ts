@@ -51,18 +51,17 @@ export class DueTurns {
     }
     const room = Math.min(max, (this.#hasNew ? dueLeadMax : dueTurnMax) - this.#lead)
     const lead = this.#lead
-    const taken = this.#continueRound(wallMs, room)
+    const taken = this.#continueRound(wallMs, room, this.#from)
     const left = room - (this.#lead - lead)
     if (left <= 0 || this.waiting.dueMs > wallMs || this.#passingRounds === passingRoundsMax) return taken
-    this.#from = 0
     this.#end = Math.max(this.#end, next)
-    const passing = this.#continueRound(wallMs, left)
+    const passing = this.#continueRound(wallMs, left, 0)
     if (!isOver && passing.length > 0) this.#passingRounds++
     return [...taken, ...passing]
   }
 
-  #continueRound(wallMs: number, max: number): StateBatch[] {
-    const taken = max > 0 ? this.waiting.takeDue(wallMs, max, this.#from, this.#end) : []
+  #continueRound(wallMs: number, max: number, from: Offset): StateBatch[] {
+    const taken = max > 0 ? this.waiting.takeDue(wallMs, max, from, this.#end) : []
     for (const batch of taken) {
       this.#lead += countOf(batch)
       this.#from = batch.lastOffset + 1
