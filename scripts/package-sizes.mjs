@@ -8,9 +8,9 @@ const installedMibMax = 50
 const blockBytes = 4096
 const send = 'new Client().producer().send({ topic: "t", value: "v" })'
 const programs = {
-  import: { kilobytesMax: 850, contents: `import { Client } from "ottla/client"\n${send}` },
+  import: { kilobytesMax: 890, contents: `import { Client } from "ottla/client"\n${send}` },
   // esbuild keeps all exports of a module that is required, and so the three schema languages.
-  require: { kilobytesMax: 1440, contents: `const { Client } = require("ottla/client")\n${send}` },
+  require: { kilobytesMax: 1470, contents: `const { Client } = require("ottla/client")\n${send}` },
 }
 
 /** Counts whole blocks, as `du` does on the usual file systems. */

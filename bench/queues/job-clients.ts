@@ -1,4 +1,4 @@
-/** Gives the queues of Ottla and BullMQ the same interface. Both keep their defaults, but finished jobs only for their results. */
+/** Gives the queues of Ottla and BullMQ the same interface. Finished jobs are kept only for their results. */
 import { createRequire } from "node:module"
 import { join } from "node:path"
 import { Client, type QueueConfig } from "../../src/client/index.js"

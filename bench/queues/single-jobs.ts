@@ -8,7 +8,7 @@ import { jobClients, prioritiesName, resultsName } from "./job-clients.js"
 import { add, delayOf, type JobLoad } from "./job-loads.js"
 
 export const urgentJobs = 20
-export const urgentHandlerMs = 10
+export const urgentHandlerMs = 20
 const questions = 1000
 const finishingHandlers = 256
 
@@ -47,7 +47,7 @@ export async function states({
   await client.create()
   await add(client, count, (at) => ({ key: `page-${at}`, ...(at % 2 === 1 && { delayMs: delayOf(at, count) }) }))
   let left = count / 2
-  await new Promise<void>((resolve) => worker.work(finishingHandlers, () => (--left === 0 && resolve(), { left })))
+  await new Promise<void>((resolve) => worker.work(finishingHandlers, () => (--left === 0 ? resolve() : { left })))
   await worker.close()
   const times: number[] = []
   for (let at = 0; times.length <= questions; at = randomInt(count)) {

@@ -2,8 +2,8 @@
  * Tests the order and the outcomes of jobs while workers, waiters and leaders crash.
  *
  * One tenant's import never ends, because its jobs call `later`. Before and after the faults, a job of another tenant,
- * and its retry, must start within a bounded number of deliveries. In between, the jobs of a few keys are sent, replaced
- * and cancelled, each with a waiter. `jobs/outcomes.ts` judges what these get.
+ * and its retry, must start within a bounded number of deliveries. In between, the jobs of a few keys are sent,
+ * replaced and cancelled, each with a waiter. `jobs/outcomes.ts` judges what these get.
  */
 import { dueLeadMax } from "../../src/broker/share/due-turns.js"
 import { ClientCore } from "../../src/client/core.js"

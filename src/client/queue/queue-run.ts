@@ -136,8 +136,7 @@ export class QueueRun implements Taker {
         ...this.#excused.get(first.lock),
       })),
     )
-    // A job that is fetched ahead could not be cancelled any more, and would count for a limit.
-    this.#ahead = new FetchAhead(queueRulesOf((name) => config.settings[name]) === undefined ? this.#concurrency : 0)
+    this.#ahead = new FetchAhead(this.#concurrency, queueRulesOf((name) => config.settings[name]))
     this.#gate = new StartGate({
       member: parts.member,
       attempts: this.#attempts,

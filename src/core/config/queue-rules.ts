@@ -1,4 +1,4 @@
-/** Names and reads the settings of a group with which a queue has unique jobs, priorities, results, a limit or a pause. */
+/** Names and reads the settings of a group with the rules of a queue, such as unique jobs or a limit. */
 
 export const ruleSettings = {
   unique: "ottla.queue.unique",
