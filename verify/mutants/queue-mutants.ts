@@ -39,8 +39,8 @@ export const queueMutants: readonly Mutant[] = [
   ofOutcomes(
     "a job is finished without waiting for its outcome",
     "share-partition",
-    "if (!endings.hasUnstored) return store();",
-    "return endings.store(), store();",
+    "if (reports.size > 0) await Promise.all(new Set(reports.values()));",
+    "",
     withResults,
   ),
   ofJobs(

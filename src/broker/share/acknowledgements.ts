@@ -3,7 +3,6 @@ import type { Offset } from "../../core/base/ids.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { jobActions, jobOutcomes } from "../../core/protocol/messages/queue-jobs.js"
 import { type AcknowledgedRange, acknowledgeTypes, type DeliveryWindow, type Refusal } from "./delivery-window.js"
-import type { JobEndings } from "./job-endings.js"
 import { isFinished, type Lock, type Run, sizeOf } from "./runs.js"
 
 /** A job of SettleJobs. */
@@ -43,14 +42,8 @@ export function acknowledgeRanges(
   return undefined
 }
 
-/** Returns one of `jobOutcomes`. */
-export function settleJob(
-  { window, endings }: { readonly window: DeliveryWindow; readonly endings: JobEndings },
-  job: SettledJob,
-  renewed: Lock,
-  wallMs: number,
-): number {
-  const { offset, deliveryCount, action, delayMs } = job
+/** One of `jobOutcomes`: `done` if the delivery has the lock of its job. */
+export function checkJob(window: DeliveryWindow, { offset, deliveryCount }: SettledJob): number {
   if (offset < window.runs.start) return jobOutcomes.finished
   const found = window.runs.at(offset)
   if (found === undefined) return jobOutcomes.lost
@@ -58,13 +51,15 @@ export function settleJob(
   if (open === undefined || found.state === "archiving") return jobOutcomes.finished
   if (open.deliveryCount !== deliveryCount) return jobOutcomes.lost
   if (found.lock === undefined) return jobOutcomes.released
-  if (found.lock.deadlineMs === Number.POSITIVE_INFINITY) return jobOutcomes.lost
-  if (job.isReported && (action === jobActions.accept || action === jobActions.reject))
-    endings.report(offset, job.report)
+  return found.lock.deadlineMs === Number.POSITIVE_INFINITY ? jobOutcomes.lost : jobOutcomes.done
+}
+
+/** For a job that `checkJob` has passed. */
+export function settleJob(window: DeliveryWindow, job: SettledJob, renewed: Lock, wallMs: number): void {
+  const { offset, action, delayMs } = job
   const notBeforeMs = delayMs > 0 ? Math.min(Math.ceil(wallMs + delayMs), Number.MAX_SAFE_INTEGER) : undefined
   window.runs.change(offset, offset, (run) => apply(window, run, action, renewed, notBeforeMs))
   window.settle()
-  return jobOutcomes.done
 }
 
 function check(

@@ -1,8 +1,9 @@
 /**
  * Collects the outcomes of the jobs that end in one partition of a queue with results, and has them stored.
  *
- * Invariant: the state of the partition is written only after the outcomes of all jobs that it calls finished. After a
- * fail-over between both writes the job is still unfinished, so no waiter has got that outcome, and the next counts.
+ * Invariant: a job is stored as finished only after its outcome. While it is unfinished, no waiter gets that outcome,
+ * and a later ending replaces it. So what a worker reports is stored before the job ends, and delays no delivery. After
+ * other endings, the next write of the state waits.
  */
 import { plural } from "../../core/base/format.js"
 import type { Offset } from "../../core/base/ids.js"
@@ -25,6 +26,8 @@ export interface EndingsHost {
   /** The key of an unfinished job, if it is in memory. */
   nameAt(offset: Offset): string | undefined
   topicIdOf(topic: string): string | undefined
+  /** Called after each write. A failure is final, and the partition must be loaded again. */
+  onWritten(failure: Error | undefined): void
 }
 
 interface Ended extends Pick<Outcome, "ending" | "offset" | "value"> {
@@ -39,9 +42,13 @@ const storingMsMax = 60_000
 export class JobEndings {
   /** Why the last outcomes are not stored. */
   failure: Error | undefined
-  #ended: Ended[] = []
-  /** The results and errors that workers have given for jobs that are about to end. */
-  readonly #reports = new Map<Offset, Uint8Array | null>()
+  /** Resolves when the outcomes of all finished jobs are stored, or with false. Undefined: they are. */
+  ofFinished: Promise<boolean> | undefined
+  /** For the next write. One at a time keeps the outcomes of a job in their order. */
+  #queued: Ended[] = []
+  #lastWrite = Promise.resolve(true)
+  /** Jobs that are ending as their stored outcomes say. */
+  readonly #reported = new Set<Offset>()
   readonly #stopped = new AbortController()
 
   constructor(
@@ -51,10 +58,6 @@ export class JobEndings {
 
   get #isOn(): boolean {
     return this.loaded.window.rules().rules?.hasResults === true
-  }
-
-  get hasUnstored(): boolean {
-    return this.#ended.length > 0
   }
 
   get condition(): Condition | undefined {
@@ -69,39 +72,58 @@ export class JobEndings {
     }
   }
 
-  /** Call it just before the job is accepted or rejected. */
-  report(offset: Offset, value: Uint8Array | null): void {
-    if (this.#isOn) this.#reports.set(offset, value && Buffer.from(value))
+  /** For a job whose lock its worker has. Resolves with false if the outcome is not stored. Undefined: none is kept. */
+  storeReport(offset: Offset, isAccepted: boolean, value: Uint8Array | null): Promise<boolean> | undefined {
+    return this.#isOn ? this.#queue(offset, isAccepted ? "done" : "failed", value && Buffer.from(value)) : undefined
+  }
+
+  /** The job is about to end as its stored report says. */
+  keepReport(offset: Offset): void {
+    this.#reported.add(offset)
   }
 
   /** Call it before the run changes. Records that no worker has had are dropped, which is no ending. */
   finished(run: Run, isAccepted: boolean): void {
     if (run.state !== "acquired" && !awaitsLetter(run)) return
-    if (!this.#isOn) return void this.#reports.clear()
-    for (let offset = run.first; offset <= run.last; offset++) {
-      const report = this.#reports.get(offset)
-      this.#reports.delete(offset)
-      if (isAccepted) this.#add(offset, report === undefined ? "unreported" : "done", report ?? null)
-      else this.#add(offset, "failed", report ?? Buffer.from(reasonOf(run)))
-    }
+    if (!this.#isOn && this.#reported.size === 0) return
+    for (let offset = run.first; offset <= run.last; offset++)
+      if (isAccepted) this.#ended(offset, "unreported", null)
+      else this.#ended(offset, "failed", reasonOf(run))
   }
 
   /** Call both before the window forgets the job. */
   cancelled(offset: Offset): void {
-    if (this.#isOn) this.#add(offset, "cancelled", null)
+    this.#ended(offset, "cancelled", null)
   }
 
   expired(offset: Offset, reason: string): void {
-    this.#reports.delete(offset)
-    if (this.#isOn) this.#add(offset, "failed", Buffer.from(reason))
+    this.#ended(offset, "failed", reason)
   }
 
-  /** Stores the outcomes so far. False: it has given up. */
-  async store(): Promise<boolean> {
+  stop(): void {
+    this.#stopped.abort()
+  }
+
+  #ended(offset: Offset, ending: Outcome["ending"], reason: string | null): void {
+    if (this.#reported.delete(offset) || !this.#isOn) return
+    this.ofFinished = this.#queue(offset, ending, reason === null ? null : Buffer.from(reason))
+  }
+
+  #queue(offset: Offset, ending: Outcome["ending"], value: Uint8Array | null): Promise<boolean> {
+    if (this.#queued.push({ offset, ending, value, name: this.host.nameAt(offset) }) > 1) return this.#lastWrite
+    const write: Promise<boolean> = this.#lastWrite.then(async () => {
+      const isStored = await this.#store(this.#queued.splice(0))
+      if (isStored && this.ofFinished === write) this.ofFinished = undefined
+      this.host.onWritten(this.failure)
+      return isStored
+    })
+    return (this.#lastWrite = write)
+  }
+
+  /** False: it has given up. */
+  async #store(ended: readonly Ended[]): Promise<boolean> {
     const { env, groupId, partition } = this.loaded
     const { signal } = this.#stopped
-    const ended = this.#ended
-    this.#ended = []
     const endMs = env.clock.monotonicMs() + storingMsMax
     for (let failures = 1; !signal.aborted && env.clock.monotonicMs() < endMs; failures++) {
       const outcomes = await this.#outcomesOf(ended)
@@ -115,21 +137,13 @@ export class JobEndings {
     return false
   }
 
-  stop(): void {
-    this.#stopped.abort()
-  }
-
-  #add(offset: Offset, ending: Outcome["ending"], value: Uint8Array | null): void {
-    this.#ended.push({ offset, ending, value, name: this.host.nameAt(offset) })
-  }
-
   /** Reads the jobs whose keys are not in memory, such as those of a redrive. */
   async #outcomesOf(ended: readonly Ended[]): Promise<Outcome[] | Error> {
     const { partition } = this.loaded
     const own = { source: sourceOf(partition), redriven: -1, epoch: partition.leaderEpoch }
     const outcomes: Outcome[] = []
     const unnamed = new Map<Offset, Ended>()
-    for (const each of ended)
+    for (const each of new Map(ended.map((last) => [last.offset, last])).values())
       if (each.name === undefined) unnamed.set(each.offset, each)
       else outcomes.push({ ...own, ...each, key: outcomeKey(partition.topic, each.name) })
     let readEnd = 0

@@ -10,6 +10,7 @@ import type { LeaderEpoch, Offset } from "../../core/base/ids.js"
 import type { Env, Timer } from "../../core/env/env.js"
 import type { Condition } from "../../core/observe/conditions.js"
 import { type ErrorCode, Errors } from "../../core/protocol/errors.js"
+import { jobActions, jobOutcomes } from "../../core/protocol/messages/queue-jobs.js"
 import type { Partition } from "../replication/partition.js"
 import type { AdvanceListener } from "../replication/advance-listeners.js"
 import type { ShareSettings, ShareSettingsOf } from "../requests/share-settings.js"
@@ -28,7 +29,7 @@ import { RuleKeeper, type RulesHost } from "./rule-keeper.js"
 import { type Lock, newLock } from "./runs.js"
 import type { ShareKey, ShareStateClient } from "./state-client.js"
 import { notLeading, refusalOf, StateWriter, type Stored } from "./state-writer.js"
-import { acknowledgeRanges, type SettledJob, settleJob } from "./acknowledgements.js"
+import { acknowledgeRanges, checkJob, type SettledJob, settleJob } from "./acknowledgements.js"
 import { DeadJobs } from "./dead-jobs.js"
 import { JobCensus } from "./job-census.js"
 import { JobEndings } from "./job-endings.js"
@@ -184,13 +185,8 @@ export class SharePartition implements AdvanceListener {
       // The window has no room while too many changes wait.
       this.offer()
       const store = () => home.states.write(key, { stateEpoch, leaderEpoch, ...changes })
-      if (!endings.hasUnstored) return store()
-      return endings.store().then((isStored) => {
-        this.offer()
-        return isStored
-          ? store()
-          : { errorCode: Errors.REQUEST_TIMED_OUT, errorMessage: endings.failure?.message ?? null }
-      })
+      const unstored = { errorCode: Errors.REQUEST_TIMED_OUT, errorMessage: null }
+      return endings.ofFinished?.then((isStored) => (isStored ? store() : unstored)) ?? store()
     }
     const loaded: LoadedPartition = {
       env: home.env,
@@ -222,6 +218,7 @@ export class SharePartition implements AdvanceListener {
     const endings: JobEndings = new JobEndings(loaded, {
       outcomes,
       topicIdOf,
+      onWritten: (failure) => (failure ? this.drop({ ...notLeading, errorMessage: failure.message }) : this.offer()),
       nameAt: (offset) => keeper.scan?.jobs?.nameAt(offset),
     })
     window.onFinishing = (run, isAccepted) => endings.finished(run, isAccepted)
@@ -510,11 +507,28 @@ export class SharePartition implements AdvanceListener {
   async settle(memberId: string, jobs: readonly SettledJob[]): Promise<number[] | Refusal> {
     const loaded = await this.loaded()
     if ("errorCode" in loaded) return loaded
+    const { window, endings } = loaded
+    const reports = new Map<SettledJob, Promise<boolean>>()
+    for (const job of jobs) {
+      const isAccepted = job.action === jobActions.accept
+      if (!job.isReported || !(isAccepted || job.action === jobActions.reject)) continue
+      const stored =
+        checkJob(window, job) === jobOutcomes.done && endings.storeReport(job.offset, isAccepted, job.report)
+      if (stored) reports.set(job, stored)
+    }
+    if (reports.size > 0) await Promise.all(new Set(reports.values()))
+    if (this.#droppedFor !== undefined) return this.#droppedFor
     const { clock } = this.home.env
     const { lockMs } = this.home.settings(this.key.groupId)
     const renewed = newLock(memberId, clock.monotonicMs() + lockMs, Number.POSITIVE_INFINITY)
     const wallMs = clock.wallMs()
-    const outcomes = jobs.map((job) => settleJob(loaded, job, renewed, wallMs))
+    const outcomes = jobs.map((job) => {
+      const outcome = checkJob(window, job)
+      if (outcome !== jobOutcomes.done) return outcome
+      if (reports.has(job)) endings.keepReport(job.offset)
+      settleJob(window, job, renewed, wallMs)
+      return outcome
+    })
     this.#expireIn(lockMs)
     this.#windowChanged()
     return (await loaded.writer.confirm()) ?? outcomes

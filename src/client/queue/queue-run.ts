@@ -136,7 +136,10 @@ export class QueueRun implements Taker {
         ...this.#excused.get(first.lock),
       })),
     )
-    this.#ahead = new FetchAhead(this.#concurrency, queueRulesOf((name) => config.settings[name]))
+    this.#ahead = new FetchAhead(
+      this.#concurrency,
+      queueRulesOf((name) => config.settings[name]),
+    )
     this.#gate = new StartGate({
       member: parts.member,
       attempts: this.#attempts,

@@ -29,6 +29,8 @@ const readElsewhere: Readonly<Record<string, string>> = {
   "ottla.query.secret": "programs/server",
   "ottla.query.state.dir": "programs/server",
   "ottla.query.tables.bytes": "programs/server",
+  "ottla.queue.results": "core/config",
+  "ottla.queue.results.of": "core/config",
   "ottla.queue.unique.keys.max": "broker/share",
   "ssl.allow.dn.changes": "core/security",
   "ssl.allow.san.changes": "core/security",

@@ -151,8 +151,11 @@ for (const compression of ["none", "gzip"] as const)
     const values = Array.from({ length: 2000 }, (_, at) => `${at}`.padEnd(400))
     await t.during(producer.sendAll(values.map((value, at) => ({ topic: "jobs", value, tenant: `${at >> 2}` }))))
     const seen: string[] = []
-    void t.queue.run(({ value }) => void seen.push(`${value}`), { concurrency: 50 })
-    await t.broker.clock.advance("5s")
+    for (let fetches = 0; fetches < 20; fetches++) {
+      const jobs = await t.during(t.queue.receive({ max: 100 }), "100ms")
+      seen.push(...jobs.map(({ record }) => `${record.value}`))
+      await t.during(Promise.all(jobs.map((job) => job.accept())), "100ms")
+    }
     assert.deepEqual(
       seen.slice(0, 500),
       values.filter((_, at) => at % 4 === 0),
