@@ -81,7 +81,7 @@ export class DetachedLocks implements LockCarrier {
   /** Returns an error that leaves the lock as it is. */
   async #send(lock: Lock, type: Ack): Promise<ClientError | undefined> {
     const { cluster, group: groupId, memberId } = this.host
-    const { offset, deliveryCount, delayMs, report } = lock
+    const { offset, deliveryCount, delayMs, report, mayLinger } = lock
     const { topic, topicId, index: partition } = lock.partition
     const [action, repeated] = actions[type]
     const order: JobOrder = {
@@ -95,6 +95,7 @@ export class DetachedLocks implements LockCarrier {
       action,
       delayMs,
       report,
+      mayLinger,
     }
     const withinMs = Math.max(settleMsMin, lock.endMs - cluster.env.clock.monotonicMs())
     this.#settler ??= new JobSettler(cluster)

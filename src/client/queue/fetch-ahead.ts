@@ -27,7 +27,11 @@ export class FetchAhead {
   }
 
   get count(): number {
-    return this.#quickJobs < quickJobsMin ? 0 : this.#count
+    return this.areJobsQuick ? this.#count : 0
+  }
+
+  get areJobsQuick(): boolean {
+    return this.#quickJobs >= quickJobsMin
   }
 
   ended({ partition, wasInterrupted }: Lock, durationMs: number): void {

@@ -50,6 +50,8 @@ export class Lock {
   delayMs = 0
   /** In a queue with results: the result for an acceptance, or the error for a rejection. */
   report: Uint8Array | null | undefined
+  /** See `JobOrder.mayLinger`. */
+  mayLinger = false
   /** The attempt before this delivery has ended without a result. Only the broker of a queue reports it. */
   wasInterrupted = false
   /** The acknowledgement that is not sent yet. */

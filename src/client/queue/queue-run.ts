@@ -318,6 +318,8 @@ export class QueueRun implements Taker {
 
   #succeeded(job: Job): void {
     if (job.laterMs !== undefined) return void this.#giveBack(job, job.laterMs)
+    const { lock } = job.delivery
+    lock.mayLinger = job.report !== undefined && this.#ahead.areJobsQuick && this.parts.member.hasBacklog
     this.#jobs.finish(job, { ack: Ack.accept, report: job.report })
     this.#free(job)
   }

@@ -35,6 +35,8 @@ export interface JobOrder {
   readonly delayMs?: number
   /** In a queue with results: the result for `accept`, which may be null, or the error for `reject`. */
   readonly report?: Uint8Array | null | undefined
+  /** Many more will follow at once, so it can wait for them. */
+  readonly mayLinger?: boolean
 }
 
 export interface Settled {
@@ -59,6 +61,8 @@ interface Call {
 const jobsPerRequestMax = 1_000
 /** A request takes no further job after so many bytes of results. */
 const reportBytesMax = 4 << 20
+/** Each request with results costs its leader two writes. */
+const lingerMs = 5
 /** After this time without a response, the partition may have another leader. */
 const slowMs = 500
 /** Brokers learn of a new topic at different times. After this time, an unknown topic counts as deleted. */
@@ -75,6 +79,9 @@ export class JobSettler {
   readonly #calls = new Set<Call>()
   readonly #lane: Lane
   #fresh: Call[] = []
+  /** The fresh calls go in this turn of the event loop. */
+  #isSending = false
+  #lingering: Timer | undefined
   #timer: Timer | undefined
   #isClosed = false
 
@@ -95,8 +102,17 @@ export class JobSettler {
       const call: Call = { order, beganMs, endMs, sentTo: undefined, sentMs: 0, failure: undefined, resolve, reject }
       this.#calls.add(call)
       this.#fresh.push(call)
-      if (this.#fresh.length === 1) timers.soon(() => this.#send(this.#fresh.splice(0)))
+      if (order.mayLinger === true) this.#lingering ??= timers.after(lingerMs, this.#sendFresh)
+      else if (!this.#isSending) timers.soon(this.#sendFresh)
+      this.#isSending ||= order.mayLinger !== true
     })
+  }
+
+  readonly #sendFresh = (): void => {
+    this.#lingering?.cancel()
+    this.#lingering = undefined
+    this.#isSending = false
+    this.#send(this.#fresh.splice(0))
   }
 
   /** Sends the calls that their present leader does not have yet. */
@@ -217,6 +233,7 @@ export class JobSettler {
   close(): void {
     this.#isClosed = true
     this.#timer?.cancel()
+    this.#lingering?.cancel()
     for (const call of this.#calls) this.#fail(call, new ClosedError("the queue"))
     this.cluster.closeLane(this.#lane)
   }

@@ -190,7 +190,7 @@ export class ShareMember implements SessionHost, KeeperHost {
   /** Returns the time of the next call. */
   #send(nowMs: number): number {
     const { routes } = this
-    const hasBacklog = routes.fetching.some(({ isFull }) => isFull)
+    const { hasBacklog } = this
     let wanted = -this.#ready.length
     let untilMs = Number.POSITIVE_INFINITY
     let opensSessions = false
@@ -319,6 +319,10 @@ export class ShareMember implements SessionHost, KeeperHost {
     else this.#awaited.set(isSo, awaited)
     this.stir()
     return awaited.promise
+  }
+
+  get hasBacklog(): boolean {
+    return this.routes.fetching.some(({ isFull }) => isFull)
   }
 
   /** No fetch is in flight, so no more records arrive without a taker. */
