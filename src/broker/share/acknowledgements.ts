@@ -11,6 +11,8 @@ export interface SettledJob {
   readonly deliveryCount: number
   readonly action: number
   readonly delayMs: number
+  readonly isReported: boolean
+  readonly report: Uint8Array | null
 }
 
 /**
@@ -40,9 +42,8 @@ export function acknowledgeRanges(
   return undefined
 }
 
-/** Returns one of `jobOutcomes`. */
-export function settleJob(window: DeliveryWindow, job: SettledJob, renewed: Lock, wallMs: number): number {
-  const { offset, deliveryCount, action, delayMs } = job
+/** One of `jobOutcomes`: `done` if the delivery has the lock of its job. */
+export function checkJob(window: DeliveryWindow, { offset, deliveryCount }: SettledJob): number {
   if (offset < window.runs.start) return jobOutcomes.finished
   const found = window.runs.at(offset)
   if (found === undefined) return jobOutcomes.lost
@@ -50,11 +51,15 @@ export function settleJob(window: DeliveryWindow, job: SettledJob, renewed: Lock
   if (open === undefined || found.state === "archiving") return jobOutcomes.finished
   if (open.deliveryCount !== deliveryCount) return jobOutcomes.lost
   if (found.lock === undefined) return jobOutcomes.released
-  if (found.lock.deadlineMs === Number.POSITIVE_INFINITY) return jobOutcomes.lost
+  return found.lock.deadlineMs === Number.POSITIVE_INFINITY ? jobOutcomes.lost : jobOutcomes.done
+}
+
+/** For a job that `checkJob` has passed. */
+export function settleJob(window: DeliveryWindow, job: SettledJob, renewed: Lock, wallMs: number): void {
+  const { offset, action, delayMs } = job
   const notBeforeMs = delayMs > 0 ? Math.min(Math.ceil(wallMs + delayMs), Number.MAX_SAFE_INTEGER) : undefined
   window.runs.change(offset, offset, (run) => apply(window, run, action, renewed, notBeforeMs))
   window.settle()
-  return jobOutcomes.done
 }
 
 function check(

@@ -14,6 +14,8 @@ import { pageOfBatchesMax } from "../coordinator/share/contract.js"
 import type { ErrorCode } from "../../core/protocol/errors.js"
 import type { ShareSettings } from "../requests/share-settings.js"
 import type { DeliveryCounts } from "./delivery-counts.js"
+import { DueTurns } from "./due-turns.js"
+import type { JobOrder } from "./job-order.js"
 import {
   attemptsOf,
   isFinished,
@@ -27,8 +29,8 @@ import {
   type Unit,
 } from "./runs.js"
 import type { StateBatch } from "./state-client.js"
-import { batchOf, endedMs, joinedDeliveryCount, stored, UnstoredBatches } from "./stored-runs.js"
-import { heldMs, WaitingRecords } from "./waiting-records.js"
+import { batchOf, endedMs, endedMsOf, joinedDeliveryCount, stored, UnstoredBatches } from "./stored-runs.js"
+import { heldMs, isNew, WaitingRecords } from "./waiting-records.js"
 
 export const acknowledgeTypes = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4 } as const
 
@@ -40,9 +42,9 @@ export const waitingRecordsMax = 10_000_000
  */
 export const deadRecordsMax = 10_000
 const deadPauseMs = 600_000
-/** Records whose time has come return to the window in steps, so that it stays small. */
-const returnedMax = 5000
-const returnedStepMin = 1000
+/** Waiting records return to the window in steps, so that it stays small. */
+const returnedMax = 8000
+const returnedStep = 2000
 /** Keeps each delivery count below `joinedDeliveryCount`. */
 const uncountedMax = 10_000
 
@@ -72,6 +74,7 @@ export interface StateChanges {
 export class DeliveryWindow {
   readonly runs: Runs
   readonly waiting = new WaitingRecords()
+  readonly #turns = new DueTurns(this.waiting)
   /** Numbers of records in each state. */
   readonly sizes: Record<RunState, number> = {
     unread: 0,
@@ -85,6 +88,10 @@ export class DeliveryWindow {
   }
   /** Called for records that are finished or forgotten. It must not change the window. */
   onFinished: ((first: Offset, last: Offset) => void) | undefined
+  /** Called before a run is accepted or archived. It must not change the window. */
+  onFinishing: ((run: Run, isAccepted: boolean) => void) | undefined
+  /** In a queue with priorities, it chooses among the waiting jobs, and no job is available. */
+  order: JobOrder | undefined
   /** Available and acquired records that have waited. */
   #returned = 0
   /** All records below it are finished, are `archiving` or were delayed. */
@@ -198,28 +205,54 @@ export class DeliveryWindow {
     if (batch === undefined) return void this.skip(offset, offset)
     const finished = { deliveryState: stored.passed, deliveryCount: joinedDeliveryCount, uncounted: 0, notBeforeMs: 0 }
     this.#changes.add({ ...batch, ...finished })
-    this.onFinished?.(offset, offset)
+    this.#finished(offset, offset, false)
   }
 
   /** Keeps an available or waiting record from members until the result is called. */
   hold(offset: Offset): () => void {
-    this.runs.change(offset, offset, (run) => {
-      if (run.state === "available") this.#wait(run, endedMs[run.wasInterrupted ? "interrupted" : "released"])
-    })
+    this.#waitIfAvailable(offset)
     const batch = this.waiting.removeAt(offset)!
-    this.waiting.add({ ...batch, notBeforeMs: heldMs })
+    this.#addWaiting({ ...batch, notBeforeMs: heldMs })
     return () => {
-      if (this.waiting.removeAt(offset) !== undefined) this.waiting.add(batch)
+      if (this.waiting.removeAt(offset) !== undefined) this.#addWaiting(batch)
     }
   }
 
+  /** Gives `order` a job that the window has had before the order has noted it. */
+  reorder(offset: Offset): void {
+    this.#waitIfAvailable(offset)
+    const batch = this.waiting.at(offset)
+    if (batch === undefined) return
+    if (attemptsOf(batch) >= this.rules().deliveryLimit) this.recall(offset)
+    else this.order!.place(batch)
+  }
+
+  /** Makes a waiting job available, or gives it up if it has no attempts left. */
+  recall(offset: Offset): void {
+    this.order!.take(offset)
+    this.#return([this.waiting.removeAt(offset)!])
+  }
+
   /** Makes waiting records available whose time has come. Returns the milliseconds until more can be. */
-  returnDue(wallMs: number): number {
+  returnDue(wallMs: number, endOffset: Offset): number {
     this.#wallMs = wallMs
-    const room = returnedMax - this.#returned
-    if (room < returnedStepMin) return Number.POSITIVE_INFINITY
-    if (this.waiting.dueMs <= wallMs) this.#return(this.waiting.take(wallMs, room))
-    return this.waiting.dueMs - wallMs
+    if (this.order !== undefined) return this.order.advance(wallMs) - wallMs
+    const { runs, sizes, waiting } = this
+    // New jobs leave room for a step of due ones.
+    const newMax = Math.min(returnedStep, returnedMax - returnedStep - this.#returned)
+    if (sizes.available < returnedStep && newMax > 0 && waiting.firstNewOffset < runs.end)
+      this.#return(waiting.takeNew(newMax))
+    if (waiting.dueMs > wallMs) return waiting.dueMs - wallMs
+    const mayGrow = sizes.archiving < deadRecordsMax && this.waiting.count < waitingRecordsMax
+    // In other groups a record waits only once, and a record that hangs stops the new ones.
+    const due = this.#turns.take(wallMs, returnedMax - this.#returned, {
+      next: Math.min(this.nextOffset(), waiting.firstNewOffset),
+      hasAvailable: this.#isQueue && sizes.available > 0,
+      hasUnread: this.#isQueue && (sizes.unread > 0 || (mayGrow && runs.end < endOffset)),
+    })
+    this.#return(due)
+    // The others wait for their turn, which begins with a change of the window.
+    return waiting.dueMs <= wallMs ? Number.POSITIVE_INFINITY : waiting.dueMs - wallMs
   }
 
   /** Archives the records that no member has: aborted ones, and offsets without a record. */
@@ -240,6 +273,7 @@ export class DeliveryWindow {
     this.runs.change(first, last, (run) => {
       invariant(run.state === "available", "only an available record can be acquired")
       this.counts.delivered += sizeOf(run)
+      if (isNew(run)) this.#turns.newAcquired(sizeOf(run))
       if (run.deliveryCount++ > 0) this.counts.redelivered += sizeOf(run)
       this.#move(run, "acquired")
       run.lock = lock
@@ -253,12 +287,12 @@ export class DeliveryWindow {
     if (ending !== "uncounted") run.wasInterrupted = ending === "interrupted"
     else if (queue !== undefined && run.uncounted < uncountedMax) run.uncounted++
     const hasAttempts = attemptsOf(run) < deliveryLimit
-    if (hasAttempts && notBeforeMs !== undefined) {
-      this.#changes.add(this.#wait(run, notBeforeMs))
+    // A job without a delay waits too, so that it takes turns with the others.
+    if (hasAttempts && (notBeforeMs !== undefined || queue !== undefined)) {
+      this.#changes.add(this.#wait(run, notBeforeMs ?? endedMsOf(run), ending !== "released"))
       return
     }
-    if (queue !== undefined)
-      this.#store(run, stored.available, endedMs[run.wasInterrupted ? "interrupted" : "released"])
+    if (queue !== undefined) this.#store(run, stored.available, endedMsOf(run))
     if (hasAttempts) this.#move(run, "available")
     else this.#exhaust(run)
   }
@@ -284,9 +318,10 @@ export class DeliveryWindow {
     invariant(outcome === "archived" || run.state === "acquired", "only an acquired record can be accepted")
     invariant(run.state !== "passed", "a waiting record must not be stored as finished")
     const state = run.last < this.#plainFrom || this.#isQueue ? "passed" : outcome
+    this.onFinishing?.(run, outcome === "accepted")
     this.#close(run, state)
     this.#store(run, stored[state])
-    this.onFinished?.(run.first, run.last)
+    this.#finished(run.first, run.last, false)
   }
 
   /** The log has deleted the records below `offset`. Returns the number of unfinished ones among them. */
@@ -294,7 +329,7 @@ export class DeliveryWindow {
     if (offset <= this.runs.start) return 0
     const count = offset - this.runs.start
     const finishedBefore = this.#finishedCount
-    this.onFinished?.(this.runs.start, offset - 1)
+    this.#finished(this.runs.start, offset - 1, true)
     this.waiting.removeBelow(offset)
     this.#removeBelow(offset)
     const unfinished = count - (finishedBefore - this.#finishedCount)
@@ -356,11 +391,27 @@ export class DeliveryWindow {
     }
   }
 
-  #wait(run: Run, notBeforeMs: number): StateBatch {
+  /** `keepsTurn`: see `JobOrder.place`. */
+  #wait(run: Run, notBeforeMs: number, keepsTurn = false): StateBatch {
     const batch = batchOf(run, stored.available, notBeforeMs)
-    this.waiting.add(batch)
+    this.#addWaiting(batch, keepsTurn)
     this.#close(run, "passed")
     return batch
+  }
+
+  #waitIfAvailable(offset: Offset): void {
+    if (this.runs.at(offset)!.state !== "available") return
+    this.runs.change(offset, offset, (run) => this.#wait(run, endedMsOf(run)))
+  }
+
+  #addWaiting(batch: StateBatch, keepsTurn = false): void {
+    this.waiting.add(batch)
+    this.order?.place(batch, keepsTurn)
+  }
+
+  #finished(first: Offset, last: Offset, isStart: boolean): void {
+    this.onFinished?.(first, last)
+    this.order?.forget(first, last, isStart)
   }
 
   #return(batches: readonly StateBatch[]): void {

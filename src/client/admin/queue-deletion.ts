@@ -5,7 +5,7 @@
  */
 import { retryInfix } from "../../core/config/letter-topics.js"
 import { ClientError } from "../errors.js"
-import { retryTopicOf } from "../queue/retry-topics.js"
+import { retryTopicOf } from "../../core/config/letter-topics.js"
 import type { Admin } from "./admin.js"
 import { allows, inquirerOf, metadataOf } from "./diagnosis/inquirer.js"
 import { isNotFound } from "./routing.js"

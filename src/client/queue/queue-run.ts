@@ -66,6 +66,8 @@ const concurrencyDefault = 8
 const aloneMsDefault = 30_000
 /** Pause before a dead letter is sent again, after the producer has given up. */
 const deadLetterPauseMs = 1_000
+/** Of the error that the waiters of a job get. */
+const errorLengthMax = 10_000
 
 export function attemptsUsedUp(deliveryCount: number): ClientError {
   const what = `no worker has finished the record in ${deliveryCount - 1} deliveries. The workers have crashed or stopped, or have lost the lock`
@@ -134,8 +136,10 @@ export class QueueRun implements Taker {
         ...this.#excused.get(first.lock),
       })),
     )
-    // A job that is fetched ahead could not be cancelled any more, and would count for a limit.
-    this.#ahead = new FetchAhead(queueRulesOf((name) => config.settings[name]) === undefined ? this.#concurrency : 0)
+    this.#ahead = new FetchAhead(
+      this.#concurrency,
+      queueRulesOf((name) => config.settings[name]),
+    )
     this.#gate = new StartGate({
       member: parts.member,
       attempts: this.#attempts,
@@ -259,13 +263,23 @@ export class QueueRun implements Taker {
       this.handlers.failedBefore(job, failure)
       return void this.#failed(job, failure)
     }
-    const called = this.handlers.withRecord(job, this.handler as RecordHandler<unknown>, job.startedMs)
+    const called = this.handlers.withRecord(job, this.#handlerFor(job) as RecordHandler<unknown>, job.startedMs)
     if (called === undefined) this.#succeeded(job)
     else
       called.then(
         () => this.#succeeded(job),
         (thrown: unknown) => (thrown === notCalled ? this.#giveBack(job) : this.#failed(job, thrown)),
       )
+  }
+
+  #handlerFor(job: Job): JobHandler<unknown> {
+    const { handler, parts } = this
+    const { results } = parts.config
+    if (results === undefined) return handler
+    return async (record, context) => {
+      const result = await handler(record, context)
+      if (!job.isRepeat) job.report = await results.encode(result, job.first.record)
+    }
   }
 
   /** In a queue this costs no attempt. */
@@ -305,7 +319,9 @@ export class QueueRun implements Taker {
 
   #succeeded(job: Job): void {
     if (job.laterMs !== undefined) return void this.#giveBack(job, job.laterMs)
-    this.#jobs.finish(job, Ack.accept)
+    const { lock } = job.delivery
+    lock.mayLinger = job.report !== undefined && this.#ahead.areJobsQuick && this.parts.member.hasBacklog
+    this.#jobs.finish(job, { ack: Ack.accept, report: job.report })
     this.#free(job)
   }
 
@@ -370,7 +386,8 @@ export class QueueRun implements Taker {
         signal.throwIfAborted()
       }
     }
-    this.#jobs.finish(job, Ack.reject)
+    const report = this.parts.config.results && Buffer.from(thrownText(error).slice(0, errorLengthMax))
+    this.#jobs.finish(job, { ack: Ack.reject, report })
   }
 
   #free(job: Job): void {

@@ -33,6 +33,10 @@ export interface JobOrder {
   readonly action: JobAction
   /** Only for `release` and `giveBack`. */
   readonly delayMs?: number
+  /** In a queue with results: the result for `accept`, which may be null, or the error for `reject`. */
+  readonly report?: Uint8Array | null | undefined
+  /** Many more will follow at once, so it can wait for them. */
+  readonly mayLinger?: boolean
 }
 
 export interface Settled {
@@ -55,6 +59,10 @@ interface Call {
 }
 
 const jobsPerRequestMax = 1_000
+/** A request takes no further job after so many bytes of results. */
+const reportBytesMax = 4 << 20
+/** Each request with results costs its leader two writes. */
+const lingerMs = 5
 /** After this time without a response, the partition may have another leader. */
 const slowMs = 500
 /** Brokers learn of a new topic at different times. After this time, an unknown topic counts as deleted. */
@@ -65,12 +73,15 @@ const outcomeNames = new Map<number | undefined, JobOutcome>(
 )
 
 /** Kafka does not call these errors retriable, but a broker returns them while it loads or stores the group's state. */
-const passingErrors: ReadonlySet<string> = new Set(["UNKNOWN_SERVER_ERROR", "FENCED_STATE_EPOCH"])
+export const passingErrors: ReadonlySet<string> = new Set(["UNKNOWN_SERVER_ERROR", "FENCED_STATE_EPOCH"])
 
 export class JobSettler {
   readonly #calls = new Set<Call>()
   readonly #lane: Lane
   #fresh: Call[] = []
+  /** The fresh calls go in this turn of the event loop. */
+  #isSending = false
+  #lingering: Timer | undefined
   #timer: Timer | undefined
   #isClosed = false
 
@@ -91,8 +102,17 @@ export class JobSettler {
       const call: Call = { order, beganMs, endMs, sentTo: undefined, sentMs: 0, failure: undefined, resolve, reject }
       this.#calls.add(call)
       this.#fresh.push(call)
-      if (this.#fresh.length === 1) timers.soon(() => this.#send(this.#fresh.splice(0)))
+      if (order.mayLinger === true) this.#lingering ??= timers.after(lingerMs, this.#sendFresh)
+      else if (!this.#isSending) timers.soon(this.#sendFresh)
+      this.#isSending ||= order.mayLinger !== true
     })
+  }
+
+  readonly #sendFresh = (): void => {
+    this.#lingering?.cancel()
+    this.#lingering = undefined
+    this.#isSending = false
+    this.#send(this.#fresh.splice(0))
   }
 
   /** Sends the calls that their present leader does not have yet. */
@@ -113,8 +133,11 @@ export class JobSettler {
       } else if (leaderId === undefined || nowMs - call.sentMs >= slowMs) this.cluster.refresh()
     }
     for (const all of groupBy(due, ({ sentTo, order }) => `${sentTo} ${order.memberId} ${order.groupId}`).values())
-      for (let at = 0; at < all.length; at += jobsPerRequestMax)
-        inBackground(env, "settling jobs", this.#request(all.slice(at, at + jobsPerRequestMax), nowMs))
+      for (let [from, to] = [0, 0]; from < all.length; from = to) {
+        for (let bytes = 0; to < Math.min(all.length, from + jobsPerRequestMax) && bytes < reportBytesMax; to++)
+          bytes += all[to]!.order.report?.length ?? 0
+        inBackground(env, "settling jobs", this.#request(all.slice(from, to), nowMs))
+      }
     if (this.#calls.size === 0) return
     this.#timer ??= env.timers.after(Math.min(options.retryBackoffMs, slowMs), () => {
       this.#timer = undefined
@@ -149,8 +172,15 @@ export class JobSettler {
     const partitions = parts.map((part) => ({
       topicId: part[0]!.order.topicId,
       partition: part[0]!.order.partition,
-      jobs: part.map(({ order: { offset, deliveryCount, action, delayMs = 0 } }) => {
-        return { offset, deliveryCount, action: jobActions[action], delayMs: Math.ceil(delayMs) }
+      jobs: part.map(({ order: { offset, deliveryCount, action, delayMs = 0, report } }) => {
+        return {
+          offset,
+          deliveryCount,
+          action: jobActions[action],
+          delayMs: Math.ceil(delayMs),
+          isReported: report !== undefined,
+          report: report ?? null,
+        }
       }),
     }))
     let response: ResponseOf<typeof settleJobs>
@@ -203,6 +233,7 @@ export class JobSettler {
   close(): void {
     this.#isClosed = true
     this.#timer?.cancel()
+    this.#lingering?.cancel()
     for (const call of this.#calls) this.#fail(call, new ClosedError("the queue"))
     this.cluster.closeLane(this.#lane)
   }

@@ -1,6 +1,7 @@
 /** Counts what a redrive would do, and changes nothing. */
 import { groupBy } from "../../../core/base/group-by.js"
-import { mayRead, mayWrite, permitted, retryTopicOf } from "../retry-topics.js"
+import { retryTopicOf } from "../../../core/config/letter-topics.js"
+import { mayRead, mayWrite, permitted } from "../retry-topics.js"
 import { LeftOut } from "./left-out.js"
 import {
   type DeadLetter,
