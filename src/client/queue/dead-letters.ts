@@ -67,6 +67,7 @@ export class DeadLetters {
   /** A consumer group. No letter below its offsets in `topic` is open. Also the transactional id of a redrive. */
   readonly redriveGroup: string
   readonly #group: string
+  readonly #isTopicNamed: boolean
 
   /** Errors: ConfigError. */
   constructor(
@@ -76,6 +77,7 @@ export class DeadLetters {
   ) {
     refuseUnknownOptions("deadLetters", options, optionNames.deadLetters)
     this.#group = groupOption(options.group)
+    this.#isTopicNamed = options.deadLetterTopic !== undefined
     this.topic = options.deadLetterTopic ?? deadLetterTopicOf(this.#group)
     if (typeof this.topic !== "string" || this.topic === "")
       throw optionError("deadLetterTopic", "it is not the name of a topic")
@@ -84,11 +86,12 @@ export class DeadLetters {
 
   /**
    * Returns the open letters: those that are neither sent back nor dropped, the oldest of each partition first. Changes
-   * nothing. Errors: BrokerError, also if the topic does not exist; those of a consumer.
+   * nothing. Errors: BrokerError, also if the topic of the option `deadLetterTopic` does not exist; those of a consumer.
    */
   async peek(options: RedriveOptions = {}): Promise<DeadLetter[]> {
     const selection = selectionOf(options, peekedDefault)
-    const topic = await this.#describe()
+    const topic = await this.#find()
+    if (topic === undefined) return []
     const found: (readonly DeadLetter[])[] = []
     for await (const { letters } of openLetters(topic, (await Progress.load(topic)).closed, selection))
       found.push(letters)
@@ -155,12 +158,15 @@ export class DeadLetters {
    * Gives the records of the open letters to the group again, with new attempts. A queue gets each once, through
    * its retry topic. For other groups they are appended to their own topics, with a warning. Letters that
    * `unique` or a compacted topic makes outdated are closed without being sent, and a warning names them.
-   * Errors: those of `peek` and of a producer. The next call continues with the letters that are still open.
+   * Errors: those of `peek` and of a producer; ClientError with the code `NO_MEMBERS` if Kafka's dead letters need a
+   * running member. The next call continues with the letters that are still open.
    */
   async redrive(options: SendBackOptions = {}): Promise<Redriven> {
     const { selection, includeOutdated } = sendBackOptions(options)
+    const topic = await this.#find()
+    if (topic === undefined) return { sent: 0, unreadable: 0 }
     await using producer = this.producer(deliveryMsMax)
-    const redrive = new Redrive(await this.#describe(), selection, producer, includeOutdated)
+    const redrive = new Redrive(topic, selection, producer, includeOutdated)
     await redrive.run()
     const { sent, unreadable } = redrive.counts
     return { sent, unreadable, ...redrive.leftOut.counts }
@@ -172,16 +178,26 @@ export class DeadLetters {
    */
   async preview(options: SendBackOptions): Promise<Redriven> {
     const { selection, includeOutdated } = sendBackOptions(options)
-    return previewRedrive(await this.#describe(), selection, includeOutdated)
+    const topic = await this.#find()
+    return topic === undefined ? { sent: 0, unreadable: 0 } : previewRedrive(topic, selection, includeOutdated)
   }
 
   /** Closes letters without sending them back. Their records stay in the topic. Errors: as `redrive`. */
   async drop(options: RedriveOptions & { readonly ids: readonly string[] }): Promise<{ readonly dropped: number }> {
     const selection = selectionOf(options)
     if (selection.ids === undefined) throw new ConfigError("ids: name the dead letters to drop")
-    const redrive = new Redrive(await this.#describe(), selection, undefined)
+    const topic = await this.#find()
+    if (topic === undefined) return { dropped: 0 }
+    const redrive = new Redrive(topic, selection, undefined)
     await redrive.run()
     return { dropped: redrive.counts.dropped }
+  }
+
+  /** Undefined: the default topic does not exist yet. A missing topic that the caller has named can be a typo. */
+  #find(): Promise<LetterTopic | undefined> {
+    return this.#describe().catch((error: unknown) =>
+      isNotFound(error) && !this.#isTopicNamed ? undefined : Promise.reject(error),
+    )
   }
 
   async #describe(): Promise<LetterTopic> {

@@ -28,7 +28,7 @@ export async function diagnose(
   const facts = explanation === undefined ? gathered! : explained(gathered!, explanation)
   const blocked = facts.partitions.filter(({ isBlocked }) => isBlocked)
   const transactionalIds = await transactionsIn(clients, blocked).catch(withoutResult)
-  return { facts, findings: findingsOf({ ...facts, transactionalIds, letters }) }
+  return { facts, findings: findingsOf({ ...facts, groupId: group.groupId, transactionalIds, letters }) }
 }
 
 /** The counts of a queue's jobs include its dead letters. */

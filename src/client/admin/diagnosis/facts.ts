@@ -24,6 +24,8 @@ export interface Trend {
 }
 
 export interface GroupFacts {
+  /** Without it, the retry topics of a queue count as ordinary ones. */
+  readonly groupId?: string
   readonly type: string
   readonly state: string
   /** Null: unknown. */

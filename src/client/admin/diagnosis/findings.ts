@@ -6,6 +6,7 @@
 import { needlesslyIdle } from "../../../core/assignment/idle-members.js"
 import { partitionsText } from "../../../core/base/partitions-text.js"
 import { countText, durationText, plural, rateText } from "../../../core/base/format.js"
+import { isRetryTopic } from "../../../core/config/letter-topics.js"
 import { gatherAdvice, httpClientId } from "../../../core/protocol/member-mark.js"
 import { behindTitle, type Finding, type Place } from "./types.js"
 import type { GroupFacts, PartitionFacts, Trend } from "./facts.js"
@@ -199,8 +200,23 @@ const openTransaction: Rule = ({ partitions, transactionalIds = [] }) => {
   return found.length > 0 && { title: "Open transaction", tone: isLong ? "warn" : null, text, transactionalIds }
 }
 
+const isOwnRetryTopic = ({ groupId, jobs = [] }: GroupFacts, topic: string): boolean =>
+  groupId !== undefined && jobs.length > 0 && isRetryTopic(groupId, topic)
+
+const unreadRetries: Rule = (group) => {
+  const { jobs = [], subscribedTopics } = group
+  if (!hasMembers(group) || subscribedTopics === undefined) return false
+  const found = jobs.filter(
+    ({ topic, ready, delayed }) =>
+      ready + delayed > 0 && isOwnRetryTopic(group, topic) && !subscribedTopics.includes(topic),
+  )
+  const count = found.reduce((sum, { ready, delayed }) => sum + ready + delayed, 0)
+  const text = `No member subscribes to ${listed(found.map(({ topic }) => topic))}, where a redrive has stored ${plural(count, "job")}. Start a worker of Ottla's client that may read there, or add the name to the topics of your consumers.`
+  return found.length > 0 && { title: "Jobs of a redrive are not read", tone: "warn", text }
+}
+
 const noSubscription: Rule = (group) => {
-  const found = unsubscribed(group)
+  const found = unsubscribed(group).filter(({ topic }) => !isOwnRetryTopic(group, topic))
   const topics = [...new Set(found.map(({ topic }) => topic))]
   const text = `The group has offsets for ${listed(topics)}, but no member subscribes there. This adds ${plural(lagOf(found), "record")} to the lag. If the group no longer needs them, delete these offsets.`
   return found.length > 0 && { title: "Topic without subscriber", tone: lagOf(found) > 0 ? "warn" : null, text }
@@ -333,7 +349,7 @@ const unfinished: Rule = ({ state, partitions }) => {
 /** A share group has no commits, and its start offset waits for the slowest record. So the other rules do not apply. */
 const shareRules: readonly Rule[] = [failure, withoutLeader, noMembers, withoutResponse, noSubscription, unfinished]
 
-const rulesBesideJobs: readonly Rule[] = [failure, withoutLeader, noSubscription]
+const rulesBesideJobs: readonly Rule[] = [failure, withoutLeader, unreadRetries, noSubscription]
 
 const tones: readonly Finding["tone"][] = ["bad", "warn", "good", null]
 

@@ -17,7 +17,7 @@ async function* completeLetters(
     yield* withContents(letters, batch, warn)
 }
 
-/** Errors: those of the admin client and of a consumer. */
+/** Errors: those of `readsRetryTopic`, of the admin client and of a consumer. */
 export async function previewRedrive(
   letters: LetterTopic,
   selection: Selection,
@@ -33,7 +33,8 @@ export async function previewRedrive(
   const counts = { sent: 0, unreadable: 0 }
   for await (const batch of completeLetters(letters, selection, warn))
     for (const found of groupBy(batch.letters, ({ origin }) => origin.topic).values()) {
-      const reasons = await outdated?.among(found, queue === undefined || !readsRetryTopic(letters, queue, found))
+      const isAppended = queue === undefined || !readsRetryTopic(letters, queue, found)
+      const reasons = await outdated?.among(found, isAppended)
       for (const letter of found) {
         const reason =
           reasons?.get(letter) ?? (outdated?.followsFirst(letter, jobIdOf(letter)) ? "replaced" : undefined)

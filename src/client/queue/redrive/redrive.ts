@@ -27,7 +27,7 @@ import { withContents } from "./omitted-content.js"
 import { OutdatedLetters } from "./outdated.js"
 import { Progress, progressTopicOf, redriveGroupOf } from "./progress.js"
 import { ProgressWriter } from "./progress-writer.js"
-import { openRetryTopic } from "./retry-route.js"
+import { hasKafkaLetter, openRetryTopic } from "./retry-route.js"
 import { EarlierJobs, jobHeaderOf, jobIdOf, SentJobs } from "./sent-jobs.js"
 
 const slowStoresMax = 3
@@ -40,7 +40,7 @@ type Endings = Map<DeadLetter, Ending | LeftOutReason>
 interface Turn {
   readonly writer: ProgressWriter
   readonly progress: Progress
-  /** By source topic. Undefined: the group reads no retry topic. */
+  /** By source topic and kind of letters. Undefined: the group reads no retry topic. */
   readonly retryTopics: Map<string, EarlierJobs | undefined>
 }
 
@@ -207,7 +207,8 @@ export class Redrive {
 
   async #retryTopicFor({ writer, progress, retryTopics }: Turn, found: DeadLetter[]): Promise<EarlierJobs | undefined> {
     const { topic } = found[0]!.origin
-    if (retryTopics.has(topic)) return retryTopics.get(topic)
+    const kind = `${topic} ${hasKafkaLetter(found)}`
+    if (retryTopics.has(kind)) return retryTopics.get(kind)
     let { refusal } = writer
     let retryTopic: string | undefined
     try {
@@ -216,12 +217,12 @@ export class Redrive {
       if (!isForbidden(error)) throw error
       refusal = error
     }
-    retryTopics.set(topic, retryTopic === undefined ? undefined : new EarlierJobs(this.letters, retryTopic))
+    retryTopics.set(kind, retryTopic === undefined ? undefined : new EarlierJobs(this.letters, retryTopic))
     const why = refusal?.message ?? "the group does not read a retry topic, or has a limit"
     const how = writer.refusal === undefined ? "" : ", at least once"
     if (retryTopic === undefined)
       this.#warn(`letters are appended to ${topic}, where all groups get them again${how}: ${why}`)
-    return retryTopics.get(topic)
+    return retryTopics.get(kind)
   }
 
   #jobOf(letter: DeadLetter, jobId: string, topic: string): ProducerRecord {

@@ -8,10 +8,10 @@ import { hasLimit, queueRulesOf } from "../../../core/config/queue-rules.js"
 import { pause } from "../../../core/env/waiting.js"
 import { describeGroupDetails } from "../../admin/group-details.js"
 import { isNotFound, Routing } from "../../admin/routing.js"
-import { TimeoutError } from "../../errors.js"
+import { ClientError, TimeoutError } from "../../errors.js"
 import { retryTopicOf } from "../../../core/config/letter-topics.js"
 import { redrivenOf } from "../../../core/protocol/job-headers.js"
-import { type DeadLetter, letterHeader, type LetterTopic, placeOfId, resultOf } from "./letters.js"
+import { type DeadLetter, isKafkaLetter, letterHeader, type LetterTopic, placeOfId, resultOf } from "./letters.js"
 import { ensureOwnTopic } from "./own-topics.js"
 import type { Progress } from "./progress.js"
 import { untraced } from "../../options/options.js"
@@ -38,7 +38,11 @@ export async function readQueue({ client, admin, group }: LetterTopic): Promise<
 const isDefined = ({ setting }: DescribedQueue, topic: string): boolean =>
   setting("ottla.queue.topics").split(",").includes(topic)
 
-/** `found`: letters from one topic. */
+/** Members of any client cause these letters, so they do not show who reads the group. */
+export const hasKafkaLetter = (found: readonly DeadLetter[]): boolean =>
+  found.some(({ record, isUnreadable }) => !isUnreadable && isKafkaLetter(record))
+
+/** `found`: letters from one topic. Errors: ClientError with the code `NO_MEMBERS`. */
 export function readsRetryTopic({ group }: LetterTopic, queue: DescribedQueue, found: readonly DeadLetter[]): boolean {
   const source = found[0]!.origin.topic
   const name = retryTopicOf(group, source)
@@ -46,12 +50,15 @@ export function readsRetryTopic({ group }: LetterTopic, queue: DescribedQueue, f
   if (hasLimit(queueRulesOf(queue.setting))) return false
   // Present members know best: the group may have changed to workers of another client.
   if (queue.subscribedTopics.includes(source)) return queue.subscribedTopics.includes(name)
-  return isDefined(queue, name) || found.some(({ record }) => letterHeader(record, "retry.topic") === name)
+  const wasRead = isDefined(queue, name) || found.some(({ record }) => letterHeader(record, "retry.topic") === name)
+  if (!wasRead || !hasKafkaLetter(found)) return wasRead
+  const what = `no member of ${group} reads ${source} now, so it is unknown whether the group would get its dead letters from ${name}`
+  throw new ClientError("NO_MEMBERS", `${what}. Start one of its consumers, and try again`, false)
 }
 
 /**
  * `found`: letters from one topic. Returns their retry topic, or undefined if nothing shows that the group reads it.
- * Errors: those of the admin client, of a consumer and of a producer.
+ * Errors: those of `readsRetryTopic`, of the admin client, of a consumer and of a producer.
  */
 export async function openRetryTopic(
   letters: LetterTopic,

@@ -1,6 +1,7 @@
 /** `ottla queue peek`, `redrive` and `drop`. */
 import { isUtf8 } from "node:buffer"
 import { answerMsMax, withoutResult } from "../../../client/admin/diagnosis/inquirer.js"
+import { isNotFound } from "../../../client/admin/routing.js"
 import type { DeadLetter, DeadLetters } from "../../../client/index.js"
 import { findLetters } from "../../../client/queue/find-letters.js"
 import { includeOutdatedText } from "../../../client/queue/redrive/left-out.js"
@@ -72,9 +73,16 @@ async function sayHeldUp({ admin, say }: Session, group: string): Promise<void> 
   say(`${plural(count, "failed job")} ${lack} yet. In ${topic}-${partition}: ${obstacle}`)
 }
 
+/** A misspelt group has no dead letters either. */
+async function sayIfUnknown({ admin, say }: Session, group: string, topic: string): Promise<void> {
+  if (!isNotFound((await admin.describeTopics([topic]))[0]!.error)) return
+  if (isNotFound((await admin.describeGroups([group]))[0]!.error)) say(`there is no group ${group}`)
+}
+
 async function lettersOf(session: Session, group: string, deadLetterTopic: string | undefined): Promise<DeadLetters> {
   await sayHeldUp(session, group)
   const { letters, otherTopic } = await findLetters(session, group, deadLetterTopic)
+  if (deadLetterTopic === undefined) await sayIfUnknown(session, group, letters.topic)
   if (otherTopic !== undefined)
     session.say(
       `this command uses ${letters.topic}. For the other dead letters of the group, add --dead-letter-topic ${otherTopic}`,
