@@ -4,7 +4,8 @@ import { Problem } from "../../../core/http/problem.js"
 /** Errors of all methods: Problem 409; errors of the client. */
 export interface Job {
   readonly isLastAttempt: boolean
-  accept(): Promise<void>
+  /** `result`: for the waiters of a queue with results. */
+  accept(result: Buffer | undefined): Promise<void>
   /** Returns the end of the lock. */
   extend(): Promise<number>
   /** Does not wait for the delay. */
@@ -12,6 +13,12 @@ export interface Job {
   /** Stores the dead letter first. If that fails, the job keeps its lock. */
   reject(reason: string): Promise<void>
 }
+
+/** As in the client's workers. */
+const reasonLengthMax = 10_000
+
+/** What the waiters of a failed job get. */
+export const reportOf = (reason: string): Buffer => Buffer.from(reason.slice(0, reasonLengthMax))
 
 /** For all callers together. */
 const decisionsMax = 10_000

@@ -16,10 +16,13 @@ import { attemptsUsedUp } from "../../../client/queue/queue-run.js"
 import { jobOf } from "../../../client/queue/retry-topics.js"
 import { Attempts } from "../../../client/queue/run-setup.js"
 import { type FailedDelivery, storeLetter } from "../../../client/queue/store-letter.js"
+import { thrownText } from "../../../client/thrown-text.js"
 import type { Env } from "../../../core/env/env.js"
 import { pause } from "../../../core/env/waiting.js"
 import { joinWaitMsMax } from "../groups/group-sessions.js"
 import { answerBytesMax } from "../limits.js"
+import { PriorityWarning } from "./priority-warning.js"
+import { reportOf } from "./queue-job.js"
 import type { Receipt } from "./receipt-token.js"
 import { untraced } from "../../../client/options/options.js"
 import { resetSetting } from "../../../client/queue/new-queue.js"
@@ -65,6 +68,7 @@ export class QueueMember {
   readonly #queue: Queue
   readonly #attempts: Attempts
   readonly #failures: FailedRecords
+  readonly #priorityWarning: PriorityWarning
   readonly #closed = new AbortController()
   /** The steps of `prepare` that have succeeded or are in progress. */
   readonly #steps = new Map<string, Promise<void>>()
@@ -86,6 +90,7 @@ export class QueueMember {
     this.#queue.keepWholeLocks()
     this.#attempts = new Attempts(env, admin, group, attempts)
     this.#queue.limitAttempts(this.#attempts)
+    this.#priorityWarning = new PriorityWarning(env.clock, admin, group)
     const producer = () => this.#client.producer(untraced(letterOptions))
     this.#failures = new FailedRecords(
       { env, groupId: group, topics, producer, retryTopicOf: this.#queue.retryTopicOf },
@@ -98,9 +103,9 @@ export class QueueMember {
     return this.#attempts.count
   }
 
-  /** What the queue has logged at its start. Empty once the member has had a record. */
-  get warnings(): readonly string[] {
-    return this.#hasReceived ? [] : this.#queue.warnings
+  /** Until the member has had a record: what the queue has logged at its start. */
+  async warningsFor(deliveries: readonly LockedRecord[]): Promise<readonly string[]> {
+    return this.#hasReceived ? this.#priorityWarning.linesFor(deliveries) : this.#queue.warnings
   }
 
   /** Applies the settings to the group, and joins it. Errors: those of the client. */
@@ -177,7 +182,9 @@ export class QueueMember {
     delivery.lock.isKept = true
     while (!mayBeReadLater && !this.#closed.signal.aborted)
       try {
-        await this.storeLetter(delivery, error ?? attemptsUsedUp(deliveryCount))
+        const reason = error ?? attemptsUsedUp(deliveryCount)
+        await this.storeLetter(delivery, reason)
+        delivery.lock.report = reportOf(thrownText(reason))
         return await delivery.reject().catch(() => {})
       } catch (failure) {
         if (this.#closed.signal.aborted) break

@@ -8,13 +8,13 @@
 import { ClientError } from "../../../client/errors.js"
 import type { LockedRecord } from "../../../client/queue/delivery.js"
 import type { GroupSettings } from "../../../client/queue/group-settings.js"
-import { LockLostError } from "../../../client/queue/lock.js"
+import { Ack, LockLostError } from "../../../client/queue/lock.js"
 import { JobSettler } from "../../../client/queue/settle-jobs.js"
 import { copyOf } from "../../../client/queue/share-member.js"
 import type { Timer } from "../../../core/env/env.js"
 import { Problem, stopping } from "../../../core/http/problem.js"
 import { problemOf } from "../../../client/http-problems.js"
-import { type Decisions, type Job, lockEnded } from "./queue-job.js"
+import { type Decisions, type Job, lockEnded, reportOf } from "./queue-job.js"
 import { type QueueChoice, QueueMember, type QueueParts } from "./queue-member.js"
 import type { QueueRoom } from "./queue-room.js"
 import { parseReceipt, type Receipt, receiptText } from "./receipt-token.js"
@@ -65,7 +65,7 @@ export class QueueReceipts {
   readonly #closing = new Set<Promise<void>>()
   /** The start of all receipts of this object. It tells a receipt that has ended from one of another gateway. */
   #prefix: string | undefined
-  #isClosed = false
+  readonly #closed = new AbortController()
   readonly #jobParts: StoredJobParts
 
   constructor(
@@ -75,6 +75,11 @@ export class QueueReceipts {
   ) {
     const settler = new JobSettler(parts.lookup.cluster)
     this.#jobParts = { env: parts.env, settler, storeLetter: (receipt, reason) => this.#storeLetter(receipt, reason) }
+  }
+
+  /** Aborts when the gateway stops. */
+  get closed(): AbortSignal {
+    return this.#closed.signal
   }
 
   get isEmpty(): boolean {
@@ -109,7 +114,7 @@ export class QueueReceipts {
           else this.#forget(held)
         }
         if (received.length > 0 || deliveries.length === 0 || clock.monotonicMs() >= endMs)
-          return { received, warnings: member.warnings }
+          return { received, warnings: await member.warningsFor(deliveries) }
       }
     } catch (error) {
       if (error instanceof ClientError) entry.hasFailed = true
@@ -156,9 +161,9 @@ export class QueueReceipts {
   }
 
   /** Errors of this and the next methods: Problem 404, 409; errors of the client. */
-  accept(group: string, receipt: string): Promise<Result> {
+  accept(group: string, receipt: string, result: Buffer | undefined): Promise<Result> {
     return this.#once(group, receipt, "acknowledge", async (job) => {
-      await job.accept()
+      await job.accept(result)
       return { outcome: "accepted" }
     })
   }
@@ -205,7 +210,7 @@ export class QueueReceipts {
     const { member } = held.entry
     return {
       isLastAttempt: delivery.deliveryCount >= member.attempts,
-      accept: () => this.#decide(held, () => delivery.accept()),
+      accept: (result) => this.#decide(held, () => acceptWith(delivery, result)),
       extend: () => delivery.renew().then(() => delivery.lockedUntil, rethrow),
       release: async (delay) => {
         const released = this.#decide(held, () => delivery.release({ delay }))
@@ -220,6 +225,7 @@ export class QueueReceipts {
           held.isDecided = delivery.lock.isKept = false
           throw notRejected(error, member.choice.deadLetterTopic)
         }
+        delivery.lock.report = reportOf(reason)
         await this.#decide(held, () => delivery.reject())
       },
     }
@@ -246,7 +252,7 @@ export class QueueReceipts {
   }
 
   #entryFor(choice: QueueChoice): Entry {
-    if (this.#isClosed) throw stopping()
+    if (this.closed.aborted) throw stopping()
     const key = JSON.stringify([
       choice.group,
       choice.topics.toSorted(),
@@ -271,7 +277,7 @@ export class QueueReceipts {
     entry.uses += change
     entry.timer?.cancel()
     entry.timer = undefined
-    if (entry.uses > 0 || this.#isClosed) return
+    if (entry.uses > 0 || this.closed.aborted) return
     if (entry.hasFailed) this.#end(entry)
     else entry.timer = this.parts.env.timers.after(memberIdleMs, () => this.#end(entry))
   }
@@ -329,11 +335,21 @@ export class QueueReceipts {
 
   /** Releases the held records and leaves the groups. */
   async close(): Promise<void> {
-    this.#isClosed = true
+    this.#closed.abort()
     for (const entry of this.#entries.values()) this.#end(entry)
     await Promise.all(this.#closing)
     this.#jobParts.settler.close()
   }
+}
+
+/** `delivery.accept` takes a result only if the member itself has turned results on. */
+function acceptWith(delivery: LockedRecord, result: Buffer | undefined): Promise<void> {
+  const { lock } = delivery
+  if (result === undefined || lock.isSettled) return delivery.accept()
+  lock.report = result
+  return new Promise((resolve, reject) =>
+    lock.acknowledge(Ack.accept, [(error) => (error === undefined ? resolve() : reject(error))]),
+  )
 }
 
 function rethrow(error: unknown): never {

@@ -9,6 +9,10 @@ import { isolations } from "../../../client/cluster/lookup.js"
 import { deadLetterTopicOf } from "../../../client/queue/dead-letters.js"
 import { holdMsMax } from "../../../client/queue/lock-keeper.js"
 import { isValidTopicName } from "../../../core/base/ids.js"
+import { decodeText } from "../../../core/base/text-encoding.js"
+import { resultBytesMax } from "../../../core/config/results-topics.js"
+import { parseJson } from "../../../core/http/json.js"
+import { compactJson, JsonText, partsOf } from "../../../core/http/json-text.js"
 import { strictObject } from "../../../core/http/objects.js"
 import { badField, Problem, problemSchema } from "../../../core/http/problem.js"
 import { problemOf } from "../../../client/http-problems.js"
@@ -18,6 +22,7 @@ import { queueAttemptsMax } from "../../../core/protocol/messages/queue-definiti
 import { groupNameSchema, subscribedTopicsMax } from "../groups/group-routes.js"
 import { pollTimeoutMsMax } from "../limits.js"
 import { logicalTypesSchema, delaySchema, outputRecordSchema, topicNameSchema } from "../records/payload.js"
+import { jobRoute } from "./job-route.js"
 import { outcomes, type Result } from "./queue-receipts.js"
 import { keyFormSchema, messagesAnswer, takenAnswer, valueFormSchema } from "../records/read-routes.js"
 import { receiptLengthMax } from "./receipt-token.js"
@@ -88,7 +93,11 @@ const receiptEntries = {
 }
 const reasonSchema = described(
   v.optional(v.string("reason: write a text")),
-  "The dead letter has its first 1,000 characters in the header __dlq.errors.message.",
+  "The dead letter has its first 1,000 characters in the header __dlq.errors.message, and the waiters of a queue with results get it too.",
+)
+const jobResultSchema = described(
+  v.optional(v.unknown() as v.GenericSchema<unknown, JsonText>),
+  `Only with \`receipt\`: any JSON of at most ${resultBytesMax} bytes. A queue with results keeps it for the waiters of the job, and other queues ignore it.`,
 )
 const resultSchema = v.strictObject({
   receipt: v.string(),
@@ -145,7 +154,10 @@ export function queueRoutes(services: Services): Route[] {
           description: "The records, in the forms of other reads; an empty list if there were none in time.",
           schema: v.strictObject({
             messages: v.array(receivedSchema),
-            warnings: described(v.optional(v.array(v.string())), "The queue has unique jobs or a limit"),
+            warnings: described(
+              v.optional(v.array(v.string())),
+              "The queue has stored rules, or ignores the priorities of these jobs",
+            ),
           }),
         },
       },
@@ -205,8 +217,12 @@ export function queueRoutes(services: Services): Route[] {
       path: "/queues/{group}/acknowledge",
       summary: "Finish records",
       description: "The records are processed, and are not delivered again. Responds when the broker has confirmed.",
-      body: strictObject(receiptEntries),
-      handle: ({ params: { group }, body }) => answerFor(body, (receipt) => queues.accept(group, receipt)),
+      body: strictObject({ ...receiptEntries, result: jobResultSchema }),
+      read: readAcknowledgement,
+      handle({ params: { group }, body }) {
+        const result = resultBytesOf(body.result, body.receipts !== undefined)
+        return answerFor(body, (receipt) => queues.accept(group, receipt, result))
+      },
     }),
     route({
       name: "release",
@@ -242,7 +258,30 @@ export function queueRoutes(services: Services): Route[] {
       body: strictObject({ ...receiptEntries, reason: reasonSchema }),
       handle: ({ params: { group }, body }) => answerFor(body, (receipt) => queues.reject(group, receipt, body.reason)),
     }),
+    jobRoute(services),
   ]
+}
+
+/** `result` keeps its text, so that no number changes. Errors: as `parseJson`. */
+function readAcknowledgement(bytes: Buffer): unknown {
+  const body = parseJson(bytes) as { result?: unknown } | null
+  if (body?.result === undefined) return body
+  const text = decodeText(bytes)
+  for (const { name, start, end } of partsOf(text))
+    if (name === "result") body.result = new JsonText(compactJson(text.slice(start, end)))
+  return body
+}
+
+/** Errors: Problem 400. */
+function resultBytesOf(result: JsonText | undefined, isForList: boolean): Buffer | undefined {
+  // Many clients write null for each field that is not set.
+  if (result === undefined || (isForList && result.text === "null")) return undefined
+  if (isForList)
+    throw badField("result", "a result belongs to one job", "send it with receipt, in a request of its own")
+  const bytes = Buffer.from(result.text)
+  if (bytes.length <= resultBytesMax) return bytes
+  const detail = `the result has ${bytes.length} bytes, and may have ${resultBytesMax}`
+  throw badField("result", detail, "store it elsewhere, and send its place; the receipt stays valid")
 }
 
 async function answerFor(

@@ -5,11 +5,11 @@
  * it, so a request that finds the delivery ended then counts as repeated.
  */
 import { ClientError, TimeoutError } from "../../../client/errors.js"
-import type { JobAction, JobOutcome, JobSettler } from "../../../client/queue/settle-jobs.js"
+import type { JobAction, JobOrder, JobOutcome, JobSettler } from "../../../client/queue/settle-jobs.js"
 import type { Env } from "../../../core/env/env.js"
 import { resultWithin } from "../../../core/env/waiting.js"
 import { problemOf } from "../../../client/http-problems.js"
-import { type Job, lockEnded } from "./queue-job.js"
+import { type Job, lockEnded, reportOf } from "./queue-job.js"
 import type { Receipt } from "./receipt-token.js"
 
 export interface StoredJobParts {
@@ -51,8 +51,8 @@ export class StoredJob implements Job {
     await this.#settle("giveBack", settleMsMax)
   }
 
-  async accept(): Promise<void> {
-    await this.#expect("accept", ["finished"])
+  async accept(result: Buffer | undefined): Promise<void> {
+    await this.#expect("accept", ["finished"], { report: result })
   }
 
   async extend(): Promise<number> {
@@ -60,7 +60,7 @@ export class StoredJob implements Job {
   }
 
   async release(delayMs: number): Promise<void> {
-    await this.#expect("release", this.#isInTime ? ["released", "lost", "finished"] : [], delayMs)
+    await this.#expect("release", this.#isInTime ? ["released", "lost", "finished"] : [], { delayMs })
   }
 
   async reject(reason: string): Promise<void> {
@@ -70,7 +70,7 @@ export class StoredJob implements Job {
     const stored = this.parts.storeLetter(this.receipt, reason).then(() => true)
     const gapMs = Math.max(renewalGapMsMin, Math.floor((lockedUntil - clock.wallMs()) / 2))
     while ((await resultWithin(timers, gapMs, stored)) === undefined) await this.extend()
-    await this.#expect("reject", ["finished"])
+    await this.#expect("reject", ["finished"], { report: reportOf(reason) })
   }
 
   get #isInTime(): boolean {
@@ -78,19 +78,19 @@ export class StoredJob implements Job {
   }
 
   /** `repeated`: the outcomes that count as success beside `done`. */
-  async #expect(action: JobAction, repeated: readonly JobOutcome[], delayMs = 0): Promise<Answer> {
-    const answer = await this.#settle(action, settleMsMax, delayMs).catch((error: unknown) => {
+  async #expect(action: JobAction, repeated: readonly JobOutcome[], details: Details = {}): Promise<Answer> {
+    const answer = await this.#settle(action, settleMsMax, details).catch((error: unknown) => {
       throw error instanceof TimeoutError ? problemOf(error)!.with({ remedy: "repeat the request" }) : error
     })
     if (answer.outcome !== "done" && !repeated.includes(answer.outcome)) throw lockEnded()
     return answer
   }
 
-  async #settle(action: JobAction, withinMs: number, delayMs = 0): Promise<Answer> {
+  async #settle(action: JobAction, withinMs: number, details: Details = {}): Promise<Answer> {
     const { receipt } = this
     const { settler, env } = this.parts
     try {
-      const order = { ...receipt, groupId: receipt.group, memberId, action, delayMs }
+      const order = { ...receipt, groupId: receipt.group, memberId, action, ...details }
       const { outcome, lockEndMs } = await settler.settle(order, withinMs)
       return { outcome, lockedUntil: Math.floor(env.clock.wallMs() + lockEndMs - env.clock.monotonicMs()) }
     } catch (error) {
@@ -99,6 +99,8 @@ export class StoredJob implements Job {
     }
   }
 }
+
+type Details = Pick<JobOrder, "delayMs" | "report">
 
 interface Answer {
   readonly outcome: JobOutcome

@@ -19,6 +19,7 @@ import { parseJson } from "../../../core/http/json.js"
 import { compactJson, JsonText, partsOf } from "../../../core/http/json-text.js"
 import { namedValues, strictObject } from "../../../core/http/objects.js"
 import { badField, Problem } from "../../../core/http/problem.js"
+import { tenantBytesMax } from "../../../core/protocol/job-headers.js"
 import { parseNotBefore } from "../../../core/protocol/not-before.js"
 
 const base64 = (what: string) =>
@@ -109,6 +110,28 @@ const notBeforeSchema = v.pipe(
   ),
   v.description("Queues get the record at this time: milliseconds since 1970, or an ISO 8601 time with a zone"),
 )
+const priorityForm = "priority: write a whole number; lower numbers go first"
+const prioritySchema = v.pipe(
+  v.optional(
+    v.pipe(
+      v.number(priorityForm),
+      v.integer(priorityForm),
+      v.minValue(Number.MIN_SAFE_INTEGER, priorityForm),
+      v.maxValue(Number.MAX_SAFE_INTEGER, priorityForm),
+    ),
+  ),
+  v.description("In a queue with priorities, lower numbers go first. Default: 0."),
+)
+const tenantForm = `tenant: write a text of at most ${tenantBytesMax} bytes`
+const tenantSchema = v.pipe(
+  v.optional(
+    v.pipe(
+      v.string(tenantForm),
+      v.check((tenant) => problemOfJobFields({ topic: "", value: null, tenant }) === undefined, tenantForm),
+    ),
+  ),
+  v.description(`In a queue with priorities, the tenants of one priority take turns. At most ${tenantBytesMax} bytes.`),
+)
 
 const recordEntries = {
   key: v.optional(v.nullable(v.string("key: not text; use keyBase64 for bytes and keyJson for other JSON"))),
@@ -139,6 +162,8 @@ const recordEntries = {
   ),
   delay: delaySchema,
   notBefore: notBeforeSchema,
+  priority: prioritySchema,
+  tenant: tenantSchema,
 }
 
 /** A record to store. */
@@ -295,7 +320,7 @@ function unsetNulls(fields: unknown): void {
  * `at` is the path before the field.
  */
 export function toProducerRecord(topic: string, input: RecordInput, at = ""): ProducerRecord {
-  const { headers, partition, timestamp, delay, notBefore } = input
+  const { headers, partition, timestamp, delay, notBefore, priority, tenant } = input
   if (delay !== undefined && notBefore !== undefined)
     throw badField(`${at}delay`, "delay and notBefore are both given", "write one of them")
   if (input.value === undefined && input.valueText === undefined && input.valueJson === undefined)
@@ -317,6 +342,8 @@ export function toProducerRecord(topic: string, input: RecordInput, at = ""): Pr
   if (timestamp !== undefined) record.timestamp = checkedTime(`${at}timestamp`, timestamp)
   if (delay !== undefined) record.delay = delay
   if (notBefore !== undefined) record.notBefore = checkedTime(`${at}notBefore`, parseNotBefore(String(notBefore))!)
+  if (priority !== undefined) record.priority = priority
+  if (tenant !== undefined) record.tenant = tenant
   return record
 }
 

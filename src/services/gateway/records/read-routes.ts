@@ -52,6 +52,10 @@ export const keyFormSchema = v.pipe(
   v.optional(v.picklist(["schema"], "write schema, or omit it")),
   v.description("Decodes keys with the registry, as `keyJson`"),
 )
+export const keyBase64Schema = v.pipe(
+  v.optional(v.pipe(v.string(), v.regex(keyBase64Pattern, "key_base64: write the key in base64 or base64url"))),
+  v.description("Like `key`, for any bytes"),
+)
 export const isolationChoice = v.picklist(isolations, `isolation: write ${isolations.join(" or ")}`)
 const isolationSchema = v.pipe(
   v.optional(isolationChoice, "read_committed"),
@@ -196,10 +200,7 @@ export function readRoutes(services: Services): Route[] {
         ),
         logical_types: logicalTypesSchema,
         isolation: isolationSchema,
-        key_base64: v.pipe(
-          v.optional(v.pipe(v.string(), v.regex(keyBase64Pattern, "key_base64: write the key in base64 or base64url"))),
-          v.description("Like `key`, for any bytes"),
-        ),
+        key_base64: keyBase64Schema,
         key_format: keyFormSchema,
       }),
       headers: {

@@ -55,7 +55,7 @@ function writeValue(body: BodyWriter, value: Buffer | null, form: ValueForm): vo
   else body.ascii(',"value":').quotedBase64(value)
 }
 
-function isJson(text: string): boolean {
+export function isJson(text: string): boolean {
   try {
     JSON.parse(text)
     return true
