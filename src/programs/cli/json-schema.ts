@@ -53,6 +53,8 @@ export const jsonKeys = {
     "deleted",
     "jobs",
   ],
+  /** One object. `result` is the stored text, which is JSON unless the workers have another codec. */
+  "queue job": ["state", "result", "resultEncoding", "reason"],
   /** `topic`, `partition` and `offset` are those of the record that has failed. An encoding is utf8 or base64. */
   "queue peek": [
     "topic",

@@ -86,7 +86,7 @@ export const wholeNumber =
   (what: string, min: number, max: number) =>
   (text: string): number => {
     const value = Number(text)
-    if (!/^\d+$/.test(text) || value < min || value > max)
+    if (!(min < 0 ? /^-?\d+$/ : /^\d+$/).test(text) || value < min || value > max)
       throw new UsageError(`${what} ${text}: write a whole number from ${min} to ${max}`)
     return value
   }

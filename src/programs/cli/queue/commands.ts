@@ -1,10 +1,11 @@
 /** Declares `ottla queue`: its commands, options and help. The work of a command is loaded when it is called. */
 import { buildRouteMap } from "@stricli/core"
 import { type Context, defineCommand } from "../define-command.js"
-import { connection, dryRun, listing, listingAliases, oneName, parsed, text, texts } from "../flags.js"
+import { connection, dryRun, listing, listingAliases, oneName, parsed, text, texts, toggle } from "../flags.js"
 import type { Io } from "../../command/io.js"
 import { parseDuration, wholeNumber, within } from "../units.js"
 import type { DescribeFlags, DropFlags, LetterFlags, RedriveFlags } from "./inspect.js"
+import type { JobFlags } from "./job.js"
 import type { PauseFlags } from "./pause.js"
 import type { WorkFlags } from "./work.js"
 
@@ -38,6 +39,22 @@ const work = defineCommand({
         kind: "enum",
         values: ["read_committed", "read_uncommitted"],
         brief: "Whether aborted transactions are left out; default: the group's setting, at first read_committed",
+        optional: true,
+      },
+      unique: {
+        kind: "enum",
+        values: ["first", "last", "none"],
+        brief: "Keep only this one of the waiting jobs of a key; default: the group's setting, at first none",
+        optional: true,
+      },
+      priorities: {
+        kind: "boolean",
+        brief: "Jobs start by their priority, and tenants take turns; the group keeps this rule",
+        optional: true,
+      },
+      results: {
+        kind: "boolean",
+        brief: "Keep the standard output of each program as the job's result, a JSON string; needs --unique",
         optional: true,
       },
       concurrency: parsed(wholeNumber("--concurrency", 1, 1000), "count", "Programs at the same time; default: 1"),
@@ -114,6 +131,29 @@ const describe = defineCommand({
   },
 })
 
+const job = defineCommand({
+  docs: {
+    brief: "Show the state of one job, or wait for its result",
+    fullDescription:
+      "For a queue with results. The exit code is 1 if the job has failed, was cancelled or is unknown.\nExample: ottla queue job resizers --topic jobs --key tea.png --wait",
+  },
+  parameters: {
+    flags: {
+      ...connection,
+      topic: text("topic", "Topic of the job"),
+      key: text("key", "Key of the job"),
+      wait: toggle("Wait until the job has ended, and print its result; a job that is not sent yet has a minute"),
+      output: { kind: "enum", values: ["text", "json"], brief: "Output format", default: "text" },
+    },
+    aliases: { ...listingAliases, t: "topic", k: "key" },
+    positional: group,
+  },
+  loader: async () => {
+    const { job } = await import("./job.js")
+    return (io: Io, flags: JobFlags, groupId: string) => job(io, flags, groupId)
+  },
+})
+
 const peek = defineCommand({
   docs: {
     brief: "Show the dead letters of a group that were neither sent back nor dropped",
@@ -171,7 +211,7 @@ const drop = defineCommand({
 })
 
 export const queueRoutes = buildRouteMap({
-  routes: { work, list, describe, schedules, pause, resume, peek, redrive, drop },
+  routes: { work, list, describe, job, schedules, pause, resume, peek, redrive, drop },
   docs: {
     brief: "Work on queues, and show or send back their dead letters",
     fullDescription: "Example: ottla queue work resizers --topic jobs --from earliest -- ./resize.sh",

@@ -4,7 +4,8 @@ import type { TopicDeliveries, TopicJobs } from "../../../client/index.js"
 import { rulesText } from "../../../core/config/queue-rules.js"
 import { CommandError } from "../../command/errors.js"
 import type { Io } from "../../command/io.js"
-import { type Column, printListing } from "../output.js"
+import { type Column, printLines, printListing } from "../output.js"
+import { table } from "../../command/text.js"
 import { runSession } from "../../command/session.js"
 import type { DescribeFlags } from "./inspect.js"
 import { jobColumns } from "./job-columns.js"
@@ -47,6 +48,19 @@ const ruleColumns: readonly Column<Row>[] = [
   { head: "RULES", of: ({ jobs }) => (jobs?.rules === undefined ? "-" : rulesText(jobs.rules)) },
 ]
 
+/** A table for the priorities and one for the tenants, each after an empty line, if they have rows. */
+function rankLines(counted: readonly TopicJobs[]): string[] {
+  const priorities = counted.flatMap(({ topic, priorities = [] }) =>
+    priorities.map(({ priority, ready }) => [topic, `${priority}`, `${ready}`]),
+  )
+  const tenants = counted.flatMap(({ topic, tenants = [] }) =>
+    tenants.map(({ tenant, ready }) => [topic, tenant === "" ? "(none)" : tenant, `${ready}`]),
+  )
+  const linesOf = (head: string, rows: string[][]) =>
+    rows.length === 0 ? [] : ["", ...table(["TOPIC", head, "READY"], rows)]
+  return [...linesOf("PRIORITY", priorities), ...linesOf("TENANT", tenants)]
+}
+
 export const describe = (io: Io, flags: DescribeFlags, groupId: string): Promise<number> =>
   runSession(io, flags, async (session) => {
     const { admin, say } = session
@@ -65,6 +79,7 @@ export const describe = (io: Io, flags: DescribeFlags, groupId: string): Promise
     const shown = counted[0]?.rules === undefined ? columns : [...columns, ...ruleColumns]
     printListing(io, { rows, columns: shown, nameOf: ({ topic }) => topic, none }, flags.output)
     if (flags.output !== "table") return undefined
+    printLines(io, rankLines(counted))
     await printSchedules(session, [...found.keys()])
     for (const { title, tone, text } of jobFindings(counted, group.members.length > 0))
       if (tone === "warn" || tone === "bad") say(`${title}: ${text}`)

@@ -5,12 +5,15 @@ import { CommandError, UsageError } from "../../command/errors.js"
 import type { Io } from "../../command/io.js"
 import { whenAskedToStop } from "../../command/run-until-stopped.js"
 import { commandLogger, runSession, say, type SessionFlags } from "../../command/session.js"
-import { isProgram, Programs } from "./programs.js"
+import { isProgram, outputCodec, Programs } from "./programs.js"
 
 export interface WorkFlags extends SessionFlags {
   readonly topic?: readonly string[]
   readonly from?: "earliest" | "latest"
   readonly isolation?: "read_committed" | "read_uncommitted"
+  readonly unique?: "first" | "last" | "none"
+  readonly priorities?: boolean
+  readonly results?: boolean
   readonly concurrency?: number
   readonly attempts?: number
   readonly delay?: number
@@ -38,6 +41,10 @@ export const work = (
     flags,
     async ({ client, admin }) => {
       const { topic: topics = [], from, concurrency = 1, attempts, delay, idle, deadLetterTopic } = flags
+      const { priorities, results } = flags
+      const unique = flags.unique === "none" ? false : flags.unique
+      if (results && !unique)
+        throw new UsageError("--results needs --unique first or --unique last, because the key is the id of a job")
       if (topics.length === 0) throw new UsageError("name the topic of the queue with --topic")
       if (command.length === 0) throw new UsageError("name the program after --, such as: -- ./resize.sh")
       // The parser does not report where "--" was.
@@ -48,7 +55,7 @@ export const work = (
       for (const { error } of await admin.describeTopics(topics)) if (error !== undefined) throw error
       outliveReaders()
       const stop = new AbortController()
-      const programs = new Programs(io, command, flags.timeout)
+      const programs = new Programs(io, command, flags.timeout, results === true)
       whenAskedToStop(io, () => {
         if (stop.signal.aborted) return
         stop.abort()
@@ -60,9 +67,9 @@ export const work = (
       })
       let busyMs = 0
       let failure: CommandError | undefined
-      const handler = async (record: ConsumerRecord, context: JobContext): Promise<void> => {
+      const handler = async (record: ConsumerRecord, context: JobContext): Promise<Buffer | undefined> => {
         try {
-          await programs.runFor(record, context)
+          return await programs.runFor(record, context)
         } catch (error) {
           // All further records would fail too.
           if (error instanceof CommandError) {
@@ -75,7 +82,15 @@ export const work = (
         }
       }
       const retry = { ...(attempts !== undefined && { attempts }), ...(delay !== undefined && { delay }) }
-      const queue = client.queue({ group, topics, from, isolationLevel: flags.isolation })
+      const queue = client.queue({
+        group,
+        topics,
+        from,
+        isolationLevel: flags.isolation,
+        unique,
+        priorities,
+        results: results && outputCodec,
+      })
       const run = queue.run(handler, { concurrency, retry, deadLetterTopic, signal: stop.signal })
       const stopIfIdle = (): void => {
         if (programs.count > 0 || queue.isHolding) busyMs = performance.now()

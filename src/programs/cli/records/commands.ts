@@ -25,6 +25,12 @@ export const produceCommand = defineCommand({
       keyDelimiter: text("text", "Separator of key and value in a line"),
       header: texts("name=value", "Header of all records, as name=value; may be given several times"),
       partition: parsed(wholeNumber("--partition", 0, 1_000_000), "number", "Partition of all records"),
+      priority: parsed(
+        wholeNumber("--priority", Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER),
+        "number",
+        "In a queue with priorities, lower numbers go first; default: 0",
+      ),
+      tenant: text("name", "In a queue with priorities, the tenants of one priority take turns"),
       null: { kind: "boolean", brief: "Store empty values as null (tombstones)", default: false },
       file: text("path", "Store this file as one record"),
       schema: toggle("Values are JSON; encode them with the latest schema of the subject TOPIC-value"),

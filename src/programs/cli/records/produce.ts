@@ -3,6 +3,7 @@ import { fstatSync } from "node:fs"
 import { once } from "node:events"
 import type { ProducerRecord } from "../../../client/index.js"
 import { ClientError } from "../../../client/errors.js"
+import { problemOfJobFields } from "../../../client/producer/job-fields.js"
 import { CommandError, exitCodes, UsageError } from "../../command/errors.js"
 import type { Io } from "../../command/io.js"
 import { readLimited } from "../../command/limited-input.js"
@@ -21,6 +22,8 @@ export interface ProduceFlags extends EncodingFlags {
   readonly keyDelimiter?: string
   readonly header?: readonly string[]
   readonly partition?: number
+  readonly priority?: number
+  readonly tenant?: string
   readonly null: boolean
   readonly file?: string
   /** Records per second. */
@@ -94,15 +97,17 @@ async function encoderOf(session: Session, flags: ProduceFlags, topic: string): 
   return (record) => record
 }
 
-/** Errors: UsageError for headers. The returned function throws CommandError for a line without a delimiter. */
+/** Errors: UsageError for headers and the tenant. The returned function throws CommandError for a line without a delimiter. */
 export function recordMaker(
   {
     key,
     keyDelimiter,
     header = [],
     partition,
+    priority,
+    tenant,
     null: emptyIsNull,
-  }: Pick<ProduceFlags, "key" | "keyDelimiter" | "header" | "partition" | "null">,
+  }: Pick<ProduceFlags, "key" | "keyDelimiter" | "header" | "partition" | "priority" | "tenant" | "null">,
   topic: string,
 ): (bytes: Buffer, isLine: boolean) => ProducerRecord {
   const headers = header.map((text) => {
@@ -110,6 +115,9 @@ export function recordMaker(
     if (at <= 0) throw new UsageError(`--header ${text}: write it as name=value`)
     return { key: text.slice(0, at), value: text.slice(at + 1) }
   })
+  const jobFields = { ...(priority !== undefined && { priority }), ...(tenant !== undefined && { tenant }) }
+  const problem = problemOfJobFields({ topic, value: null, ...jobFields })
+  if (problem !== undefined) throw new UsageError(`--${problem}`)
   return (bytes, isLine) => {
     const split = isLine && keyDelimiter !== undefined ? splitKey(bytes, keyDelimiter) : { key, value: bytes }
     if (split === undefined)
@@ -118,6 +126,7 @@ export function recordMaker(
       topic,
       value: emptyIsNull && split.value.length === 0 ? null : split.value,
       headers,
+      ...jobFields,
       ...(split.key === undefined ? {} : { key: split.key }),
       ...(partition === undefined ? {} : { partition }),
     }
