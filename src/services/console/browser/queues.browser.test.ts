@@ -95,3 +95,27 @@ test(
   },
   { onlyOttla: "Apache Kafka does not count jobs" },
 )
+
+test(
+  "a queue shows its priorities and tenants, and the job of a key",
+  async (c) => {
+    const [group, topic] = [unique("readers"), unique("documents")]
+    await c.client.admin().createTopics([{ name: topic, partitions: 1 }])
+    const producer = c.client.producer()
+    await producer.send({ topic, key: "first", value: "" })
+    const queue = c.client.queue({ group, topics: [topic], unique: "first", priorities: true, results: true })
+    await (await queue.receive())[0]!.accept({ result: { pages: 3 } })
+    await queue.close()
+    await producer.sendAll(["a", "b"].map((key) => ({ topic, key, value: "", priority: 7, tenant: "<b>ann</b>" })))
+    await c.open(`queues/${group}`)
+    const text = (name: string) => c.page.getByRole("table", { name }).locator("tbody").innerText()
+    assert.match(await text("Ready jobs by priority"), /^7\s+2$/)
+    assert.match(await text("Largest tenants"), /^\s*<b>ann<\/b>\s+2$/)
+    await c.page.getByRole("link", { name: "Find a job" }).click()
+    await c.page.getByLabel("Key", { exact: true }).fill("first")
+    await c.page.getByRole("button", { name: "Find", exact: true }).click()
+    assert.match(await c.page.innerText(".job-outcome"), /done\s+Result\s+\{"pages":3\}/)
+    await c.checkAccessibility()
+  },
+  { onlyOttla: "Apache Kafka has neither priorities nor results" },
+)

@@ -57,6 +57,7 @@ const inputs: { readonly [N in keyof Calls]?: readonly Calls[N]["input"][] } = {
   "cluster.replicas": [{ broker: 1 }],
   "groups.describe": [{ group: "g" }],
   "groups.planOffsets": [{ group: "g", to: { kind: "earliest" } }],
+  "jobs.find": [{ group: "g", topic: "open", key: "k" }],
   "jobs.list": [{ group: "g", state: "ready" }],
   "letters.list": [{ group: "g" }],
   "load.charts": [{ of: "cluster", name: "", range: "live" }],

@@ -1,17 +1,34 @@
-/** Lists a page of the waiting jobs of a queue. Their leaders name the offsets, and a fetch reads them. */
+/**
+ * Lists a page of the waiting jobs of a queue, and finds a job by its key. For a list, the leaders name the offsets, and
+ * a fetch reads them.
+ */
 import { answerMsMax, readable, withoutResult } from "../../../client/admin/diagnosis/inquirer.js"
 import type { JobCounts } from "../../../client/admin/topic-jobs.js"
+import { statusWithin } from "../../../client/queue/job-status.js"
+import { resultsTopicOf } from "../../../core/config/results-topics.js"
 import { describeJobs, listedRetries, listedStates } from "../../../core/protocol/messages/queue-jobs.js"
 import type { UserClients } from "../handler.js"
-import { Decoder } from "../records/decoder.js"
+import { cut, Decoder } from "../records/decoder.js"
 import type { Place } from "../shared/groups.js"
-import { type Job, type JobPlace, type Jobs, type JobState, type QueueCalls, shownJobsMax } from "../shared/queues.js"
+import {
+  type Job,
+  type JobPlace,
+  type Jobs,
+  type JobState,
+  type KeyedJob,
+  type QueueCalls,
+  shownJobsMax,
+} from "../shared/queues.js"
 
 type Input = QueueCalls["jobs.list"]["input"]
 
 const readBytes = 256 << 10
 /** Of one fetch. A job that is further away gets its own. */
 const readRecordsMax = 2000
+
+const resultLengthMax = 10_000
+/** A new leader first reads the keys of its queue. */
+const findingMsMax = 10_000
 
 const selections = {
   ready: { listedState: listedStates.ready },
@@ -89,4 +106,17 @@ export async function listJobs(clients: UserClients, input: Input): Promise<Jobs
     if (nextOffset >= 0) return { rows, next: { ...place, offset: nextOffset } }
   }
   return { rows, next: null }
+}
+
+/** Errors: ClientError. */
+export async function findJob(clients: UserClients, input: QueueCalls["jobs.find"]["input"]): Promise<KeyedJob | null> {
+  const topic = resultsTopicOf(input.group)
+  if (clients.hasSecurity && (await readable(clients, [{ topic }])).length === 0) return null
+  await clients.lookup.find(input.topic)
+  const job = clients.client.job(input)
+  const { state, result, error } = await statusWithin(clients.env.timers, job, { answerMsMax: findingMsMax })
+  if (result === undefined) return { state, ...(error !== undefined && { reason: error }) }
+  const record = { topic, partition: 0, offset: 0n, timestamp: -1, key: null, value: result, headers: [] }
+  const { value } = await new Decoder(clients, { keyFormat: "auto", valueFormat: "auto" }).shown(record, "detail")
+  return { state, result: value && cut(value, resultLengthMax) }
 }

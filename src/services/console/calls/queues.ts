@@ -32,7 +32,7 @@ import type { Content } from "../shared/records.js"
 import type { WithGaps } from "../shared/topics.js"
 import { listGroups } from "./groups.js"
 import { findGroup } from "./groups/describe.js"
-import { listJobs } from "./jobs.js"
+import { findJob, listJobs } from "./jobs.js"
 import { groupListing } from "./listings.js"
 import { askOttla, nameSchema, offsetSchema, partitionSchema } from "./requests.js"
 
@@ -153,6 +153,7 @@ export const queueHandlers: Handlers<QueueCalls> = {
     }),
     run: listJobs,
   },
+  "jobs.find": { kind: "read", input: v.strictObject({ group: name, topic: name, key: v.string() }), run: findJob },
   "letters.count": { kind: "read", input: v.strictObject({}), run: countLetters },
   "letters.list": {
     kind: "read",

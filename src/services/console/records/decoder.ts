@@ -65,7 +65,7 @@ function plainContent(bytes: Buffer, format: RecordFormat, lengthMax: number, is
 }
 
 /** It does not divide a surrogate pair. */
-const cut = (content: Content, lengthMax: number): Content =>
+export const cut = (content: Content, lengthMax: number): Content =>
   content.text.length <= lengthMax
     ? content
     : { ...content, text: content.text.slice(0, lengthMax).replace(/[\ud800-\udbff]$/, ""), isCut: true }

@@ -48,6 +48,14 @@ export interface Jobs {
   readonly next: JobPlace | null
 }
 
+export interface KeyedJob {
+  readonly state: "delayed" | "ready" | "running" | "done" | "failed" | "cancelled" | "unknown"
+  /** Its start. Absent: the job has none, or its worker has reported none. */
+  readonly result?: Content | null
+  /** The last error of a job that has failed. */
+  readonly reason?: string
+}
+
 export interface Letter {
   readonly id: string
   /** In the dead-letter topic. */
@@ -86,6 +94,8 @@ export interface QueueCalls {
   "queues.list": Call<Nothing, WithGaps<ListedQueue>>
   "schedules.list": Call<Nothing, readonly ListedSchedule[]>
   "jobs.list": Call<{ readonly group: string; readonly state: JobState; readonly from?: JobPlace | undefined }, Jobs>
+  /** In a queue with results. Null: the user may not read them. */
+  "jobs.find": Call<{ readonly group: string; readonly topic: string; readonly key: string }, KeyedJob | null>
   /** Of all groups and queues. */
   "letters.count": Call<Nothing, readonly OpenLetters[]>
   /** `from` is the id of a letter. */

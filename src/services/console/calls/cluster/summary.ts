@@ -12,6 +12,7 @@ import { ClientError } from "../../../../client/errors.js"
 import type { UserClients } from "../../handler.js"
 import type { Broker, ClusterSummary, HealthProblem, Quorum, QuorumNode } from "../../shared/cluster.js"
 import { clusterAllows, isInternal } from "../brokers.js"
+import { resultsTopicsAmong } from "../results-topics.js"
 import { partitionStates } from "./partition-states.js"
 
 const namedTopicsMax = 10
@@ -40,7 +41,8 @@ export async function summaryOf(user: UserClients): Promise<ClusterSummary> {
     ...health.warnings.map((each) => ({ ...nodeProblemOf(each, false, brokers), isWarning: true as const })),
   ]
   const checked = dataCheckText(health.dataChecks)
-  const own = topics.filter((topic) => !isInternal(topic))
+  const resultsTopics = await resultsTopicsAmong(user, topics)
+  const own = topics.filter((topic) => !isInternal(topic) && !resultsTopics.has(topic.name!))
   return {
     clusterId,
     brokers,

@@ -15,6 +15,7 @@ import { describeConfigs } from "../../../../core/protocol/messages/describe-con
 import type { Handlers, UserClients } from "../../handler.js"
 import type { ListedTopic, TopicCalls } from "../../shared/topics.js"
 import { clusterAllows, isInternal } from "../brokers.js"
+import { resultsTopicsAmong } from "../results-topics.js"
 import { logsOf } from "./logs.js"
 import { protocolText } from "./settings.js"
 import { effectiveMinIsr } from "../../../../core/base/min-isr.js"
@@ -26,9 +27,9 @@ const topicResource = 2
 const isUnderReplicated = ({ leaderId, isrNodes, replicaNodes }: Partition): boolean =>
   leaderId >= 0 && isrNodes.length < replicaNodes.length
 
-const listed = (topic: TopicMetadata): ListedTopic => ({
+const listed = (topic: TopicMetadata, resultsTopics: ReadonlySet<string>): ListedTopic => ({
   name: topic.name!,
-  isInternal: isInternal(topic),
+  isInternal: isInternal(topic) || resultsTopics.has(topic.name!),
   partitions: topic.partitions.length,
   replicas: topic.partitions.reduce((most, { replicaNodes }) => Math.max(most, replicaNodes.length), 0),
   offline: topic.partitions.filter(({ leaderId }) => leaderId < 0).length,
@@ -104,7 +105,8 @@ export const readHandlers: Handlers<Pick<TopicCalls, `topics.${"list" | "usage" 
     input: v.strictObject({}),
     async run(clients) {
       const [topics, may] = await Promise.all([topicsOf(clients, null), mayCreate(clients)])
-      return { topics: topics.map(listed), mayCreate: may }
+      const resultsTopics = await resultsTopicsAmong(clients, topics)
+      return { topics: topics.map((topic) => listed(topic, resultsTopics)), mayCreate: may }
     },
   },
   "topics.usage": {
@@ -145,7 +147,7 @@ export const readHandlers: Handlers<Pick<TopicCalls, `topics.${"list" | "usage" 
         delete: allows(operations, "delete") && !topic.isInternal,
         describeConfigs: allows(operations, "describeConfigs"),
       }
-      return { ...listed(topic), id: topic.topicId, may }
+      return { ...listed(topic, await resultsTopicsAmong(clients, [topic])), id: topic.topicId, may }
     },
   },
   "topics.partitions": {

@@ -1,8 +1,10 @@
-/** Shows the ready, the delayed or the retrying jobs of a queue. */
-import type { Job, JobPlace, JobState } from "../../../shared/queues.js"
+/** Shows the ready, the delayed or the retrying jobs of a queue, or the job of one key. */
+import { useState } from "preact/hooks"
+import type { Job, JobPlace, JobState, KeyedJob } from "../../../shared/queues.js"
 import { refreshMs, useCall } from "../../kit/api.js"
-import { Empty, Loaded, Time } from "../../kit/layout.js"
-import { href, useParam } from "../../kit/router.js"
+import { Select, TextField } from "../../kit/fields.js"
+import { Badge, Empty, Facts, Loaded, Time, type Tone } from "../../kit/layout.js"
+import { href, setParams, useParam } from "../../kit/router.js"
 import { type Column, Rows } from "../../kit/table.js"
 import { ContentLine } from "../records/list.js"
 import { recordId } from "../records/view.js"
@@ -71,5 +73,51 @@ export function JobList({ group, state }: { readonly group: string; readonly sta
         </>
       )}
     </Loaded>
+  )
+}
+
+/** A text of a user, with its invisible characters. */
+export const UserText = ({ text }: { readonly text: string }) => <ContentLine content={{ form: "text", text }} />
+
+const tones: Partial<Record<KeyedJob["state"], Tone>> = { done: "good", failed: "bad", cancelled: "warn" }
+
+function Outcome({ job }: { readonly job: KeyedJob | null }) {
+  if (job === null) return <Empty title="You may not read the results of this queue" />
+  const { state, result, reason } = job
+  if (state === "unknown") return <Empty title="The queue has no unfinished job and no outcome for this key" />
+  const none = state === "done" ? "Its worker has reported none." : undefined
+  return (
+    <div class="job-outcome">
+      <Facts
+        facts={{
+          State: <Badge tone={tones[state]}>{state}</Badge>,
+          Result: result === undefined ? none : <ContentLine content={result} />,
+          Error: reason === undefined ? undefined : <UserText text={reason} />,
+        }}
+      />
+    </div>
+  )
+}
+
+export function JobOfKey({ group, topics }: { readonly group: string; readonly topics: readonly string[] }) {
+  const [key] = useParam("key")
+  const [named, setTopic] = useParam("topic")
+  const [typed, setTyped] = useState<string>()
+  const topic = topics.includes(named) ? named : topics[0]
+  const result = useCall("jobs.find", key === "" || topic === undefined ? undefined : { group, topic, key }, refreshMs)
+  const onSubmit = (event: Event) => {
+    event.preventDefault()
+    setParams({ key: typed ?? key }, true)
+    setTyped(undefined)
+  }
+  return (
+    <>
+      <form class="row job-search" onSubmit={onSubmit}>
+        {topics.length > 1 && <Select label="Topic" value={topic!} options={topics} onChange={setTopic} />}
+        <TextField label="Key" value={typed ?? key} onChange={setTyped} isRequired />
+        <button type="submit">Find</button>
+      </form>
+      {key !== "" && <Loaded result={result}>{(job) => <Outcome job={job} />}</Loaded>}
+    </>
   )
 }

@@ -1,14 +1,16 @@
 /** Shows a share group whose jobs the brokers count: its problems, its counts, a chart, and lists of its jobs. */
 import { deadLettersTitle, storedRulesTitle } from "../../../../../client/admin/diagnosis/types.js"
 import type { TopicJobs } from "../../../../../client/admin/topic-jobs.js"
+import { isRetryTopic } from "../../../../../core/config/letter-topics.js"
 import { rulesText } from "../../../../../core/config/queue-rules.js"
 import type { Group } from "../../../shared/groups.js"
 import { countText, durationText, plural } from "../../kit/format.js"
-import { Facts, Note, Tabs } from "../../kit/layout.js"
+import { Facts, Note, Section, Tabs } from "../../kit/layout.js"
 import { href, useLocation } from "../../kit/router.js"
+import { type Column, Rows } from "../../kit/table.js"
 import { Charts } from "../charts/charts.js"
 import { Members } from "../groups/group-tabs.js"
-import { JobList } from "./jobs.js"
+import { JobList, JobOfKey, UserText } from "./jobs.js"
 import { DeadLetters } from "./letters.js"
 import { Schedules } from "./schedules.js"
 import "./queue.css"
@@ -90,11 +92,56 @@ function Counts({ group, jobs }: Props) {
   )
 }
 
+interface Rank {
+  readonly topic: string
+  readonly name: string | number
+  readonly ready: number
+}
+
+const topicColumn: Column<Rank> = { title: "Topic", value: ({ topic }) => topic }
+const readyColumn: Column<Rank> = { title: "Ready", isNumber: true, value: ({ ready }) => ready }
+const priorityColumn: Column<Rank> = { title: "Priority", value: ({ name }) => `${name}` }
+const tenantColumn: Column<Rank> = {
+  title: "Tenant",
+  show: ({ name }) => (name === "" ? "(none)" : <UserText text={`${name}`} />),
+}
+
+/** Each topic has its own order. */
+function Ranks({ jobs }: Pick<Props, "jobs">) {
+  const priorities = jobs.flatMap(({ topic, priorities = [] }) =>
+    priorities.map(({ priority: name, ready }) => ({ topic, name, ready })),
+  )
+  const tenants = jobs.flatMap(({ topic, tenants = [] }) =>
+    tenants.map(({ tenant: name, ready }) => ({ topic, name, ready })),
+  )
+  if (priorities.length === 0) return null
+  const first = priorities.some(({ topic }) => topic !== priorities[0]!.topic) ? [topicColumn] : []
+  const table = (title: string, column: Column<Rank>, rows: readonly Rank[]) =>
+    rows.length > 0 && (
+      <Section title={title}>
+        <Rows
+          label={title}
+          rows={rows}
+          columns={[...first, column, readyColumn]}
+          keyOf={({ topic, name }) => `${topic} ${name}`}
+        />
+      </Section>
+    )
+  return (
+    <div class="job-ranks">
+      {table("Ready jobs by priority", priorityColumn, priorities)}
+      {table("Largest tenants", tenantColumn, tenants)}
+    </div>
+  )
+}
+
 export function Queue({ group, jobs }: Props) {
+  const topics = jobs.map(({ topic }) => topic).filter((topic) => !isRetryTopic(group.id, topic))
   return (
     <>
       <Problems group={group} jobs={jobs} />
       <Counts group={group} jobs={jobs} />
+      <Ranks jobs={jobs} />
       <Schedules topics={group.topics} />
       <Charts of="queue" name={group.id} />
       <div class="stack job-lists">
@@ -104,6 +151,7 @@ export function Queue({ group, jobs }: Props) {
             Delayed: () => <JobList group={group.id} state="delayed" />,
             Retrying: () => <JobList group={group.id} state="retrying" />,
             "Dead letters": () => <DeadLetters group={group} />,
+            ...(jobs[0]?.rules?.hasResults && { "Find a job": () => <JobOfKey group={group.id} topics={topics} /> }),
             Workers: () => <Members group={group} />,
           }}
         />
