@@ -24,7 +24,7 @@ async function checkNames({ client, admin }: Session, group: string, topic: stri
   await refuseOtherBrokers(client.cluster, "the states and results of jobs")
   const { error } = (await admin.describeTopics([topic]))[0]!
   if (error !== undefined) throw error
-  // A waiter needs no permission on the group.
+  // A waiter needs no permission to read the group's settings.
   const own = await readGroupSettings(admin, group, [topicsSetting], new AbortController().signal).catch(
     (error: unknown) => (isForbidden(error) ? undefined : Promise.reject(error)),
   )

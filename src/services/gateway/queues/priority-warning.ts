@@ -2,6 +2,7 @@
 import type { Admin } from "../../../client/admin/admin.js"
 import { answerMsMax, withoutResult } from "../../../client/admin/diagnosis/inquirer.js"
 import type { LockedRecord } from "../../../client/queue/delivery.js"
+import { shellWord } from "../../../core/base/shell-word.js"
 import { isOn } from "../../../core/config/kafka-letters.js"
 import { ruleSettings } from "../../../core/config/queue-rules.js"
 import type { Clock } from "../../../core/env/env.js"
@@ -38,9 +39,7 @@ export class PriorityWarning {
     const [own] = (await admin.describeConfigs([resource], { timeout: answerMsMax }).catch(withoutResult)) ?? []
     if (own === undefined || own.error !== undefined) return []
     if (own.configs.some(({ name, value }) => name === ruleSettings.hasPriorities && isOn(value))) return []
-    const remedy = "Start one worker of Ottla's client with priorities: true, or ottla queue work --priorities"
-    return [
-      `the queue ${group} ignores the priority and the tenant of its jobs. ${remedy}. Only Ottla's brokers keep this rule`,
-    ]
+    const command = `ottla config set ${shellWord(`group/${group}`)} ${ruleSettings.hasPriorities}=true`
+    return [`the queue ${group} ignores the priority and the tenant of its jobs. With Ottla's brokers, run: ${command}`]
   }
 }
