@@ -1,7 +1,6 @@
 /** Shows a share group whose jobs the brokers count: its problems, its counts, a chart, and lists of its jobs. */
 import { deadLettersTitle, storedRulesTitle } from "../../../../../client/admin/diagnosis/types.js"
 import type { TopicJobs } from "../../../../../client/admin/topic-jobs.js"
-import { isRetryTopic } from "../../../../../core/config/letter-topics.js"
 import { rulesText } from "../../../../../core/config/queue-rules.js"
 import type { Group } from "../../../shared/groups.js"
 import { countText, durationText, plural } from "../../kit/format.js"
@@ -92,6 +91,9 @@ function Counts({ group, jobs }: Props) {
   )
 }
 
+/** As in `letter-topics.ts`, which a browser cannot load. */
+const retryPrefixOf = (group: string): string => `${group.replace(/[^\w.-]/g, "_")}.redriven.`
+
 interface Rank {
   readonly topic: string
   readonly name: string | number
@@ -136,7 +138,8 @@ function Ranks({ jobs }: Pick<Props, "jobs">) {
 }
 
 export function Queue({ group, jobs }: Props) {
-  const topics = jobs.map(({ topic }) => topic).filter((topic) => !isRetryTopic(group.id, topic))
+  // A job of a redrive is found under its first topic.
+  const topics = jobs.map(({ topic }) => topic).filter((topic) => !topic.startsWith(retryPrefixOf(group.id)))
   return (
     <>
       <Problems group={group} jobs={jobs} />
