@@ -2,6 +2,7 @@
 import { type CompiledRegex, compileBounded, type Re2js } from "../../core/base/bounded-regex.js"
 import { unbundledRequire } from "../../core/base/optional-packages.js"
 import { kafkaLetterSettings } from "../../core/config/kafka-letters.js"
+import { resultsOfSetting } from "../../core/config/results-topics.js"
 import { Operation, Permission, ResourceType } from "../../core/security/acl.js"
 import { ConfigError } from "../errors.js"
 import type { Acl } from "./acls.js"
@@ -99,8 +100,11 @@ const settingsOfContent = [
   "retention.bytes",
   "retention.ms",
 ]
-/** Only Apache Kafka from 4.4 on knows them. A copy is complete without them, so a destination may refuse them. */
-export const settingsOfLetters: readonly string[] = [kafkaLetterSettings.isEnabled]
+/**
+ * They let brokers write dead letters or outcomes to a topic. Apache Kafka knows only the first, from 4.4 on. A copy is
+ * complete without them, so a destination may refuse them.
+ */
+export const settingsOfLetters: readonly string[] = [kafkaLetterSettings.isEnabled, resultsOfSetting]
 /** They are copied if the source's topic sets them. */
 const settingsOfStorage = [
   ...settingsOfLetters,
