@@ -45,7 +45,7 @@ export function jobFindings(jobs: readonly TopicJobs[], hasMembers: boolean): Fi
 /** The brokers do not know the options of a worker, so each stored rule is named. */
 function ruleFindings(jobs: readonly TopicJobs[]): Finding[] {
   const rules = jobs[0]?.rules
-  if (rules === undefined || (rules.unique === null && !hasLimit(rules))) return []
+  if (rules === undefined || (rules.unique === null && !hasLimit(rules) && !rules.hasPriorities)) return []
   const sum = (name: "replaced" | "cancelled" | "cancellations"): number =>
     jobs.reduce((total, each) => total + (each[name] ?? 0), 0)
   const sentences = [

@@ -84,3 +84,10 @@ test("the explanation of a queue with a backlog says that jobs fail, before it a
     done.resolve()
     assert.match(text, /Jobs wait for a worker: .* Jobs are failing too\. The log of the workers has the errors\. Add/)
   }))
+
+test("the explanation of a queue names priorities, also as its only rule", () =>
+  inQueue(async (_, client) => {
+    await using queue = client.queue({ group: "g", topics: ["t"], priorities: true })
+    await queue.ready()
+    assert.match(textOf("g", await explainGroup(client.admin(), "g"), 0), /Stored rules: .* priorities\./)
+  }))
