@@ -1,9 +1,15 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { aclOf } from "../../../broker/requests/access/fixtures/acl-text.js"
 import { ClientCore } from "../../../client/core.js"
 import type { QueueConfig } from "../../../client/index.js"
+import { connectionSecurity } from "../../../client/options/security-options.js"
+import { createAcls } from "../../../core/protocol/messages/create-acls.js"
 import { brokerPort } from "../../../programs/node/fixtures/broker-world.js"
-import { type GatewayWorld, inGatewayWorld } from "../fixtures/gateway-world.js"
+import { inSecuredWorld, plain } from "../../../programs/node/fixtures/secured-world.js"
+import type { GatewayAccess } from "../callers/access.js"
+import { GatewayWorld, inGatewayWorld } from "../fixtures/gateway-world.js"
+import { Gateway } from "../gateway.js"
 
 type Rules = Partial<QueueConfig<string>>
 
@@ -134,3 +140,29 @@ story("a question needs one key, a topic that exists, and a queue with results",
   await g.refused(g.get("/queues/q/job?topic=typo&key=a"), 404, "topic")
   assert.equal((await g.get("/topics/typo")).status, 404)
 })
+
+test("a caller needs its own permission to read the results", () =>
+  inSecuredWorld(async (t) => {
+    const { env } = t.clients
+    const bootstrap = [`${t.node.address}:${brokerPort}`]
+    const access: GatewayAccess = {
+      methods: [{ mechanism: "PLAIN", path: { bootstrap, securityFor: (_address, login) => ({ login }) } }],
+      anonymous: undefined,
+      own: { bootstrap, security: connectionSecurity(env, { sasl: plain("admin") }) },
+      isInsecure: false,
+    }
+    const gateway = new Gateway(env, { bootstrap, version: "0", isOnLoopback: true, access })
+    const bob = new GatewayWorld(t, gateway, {
+      remoteAddress: "127.0.0.1",
+      headers: { authorization: `Basic ${btoa("bob:bob-secret")}` },
+    })
+    const allow = (...rights: string[]) =>
+      t.client.send(createAcls, 3, { creations: rights.map((text) => aclOf("bob", `allow ${text}`)) })
+    await t.createTopic()
+    await allow("describe topic t", "describe group q")
+    const { status, text } = await job(bob, "key=a&timeout_ms=20000")
+    assert.equal(status, 403, text)
+    await allow("read topic q.results")
+    assert.deepEqual((await job(bob, "key=a")).json, { state: "unknown" })
+    await gateway.close()
+  }))
