@@ -86,7 +86,7 @@ export class DeadLetters {
 
   /**
    * Returns the open letters: those that are neither sent back nor dropped, the oldest of each partition first. Changes
-   * nothing. Errors: BrokerError, also if the topic of the option `deadLetterTopic` does not exist; those of a consumer.
+   * nothing. Errors: BrokerError, also if a given `deadLetterTopic` does not exist; those of a consumer.
    */
   async peek(options: RedriveOptions = {}): Promise<DeadLetter[]> {
     const selection = selectionOf(options, peekedDefault)

@@ -77,8 +77,8 @@ export class Programs {
   }
 
   /**
-   * Returns the program's output, if that is kept. Rejects with the reason if the program fails. Errors: CommandError if
-   * it cannot be started.
+   * Returns the program's output, if that is kept. Rejects with the reason if the program fails. Errors: CommandError
+   * if it cannot be started.
    */
   async runFor(record: ConsumerRecord, { attempt, signal }: JobContext): Promise<Buffer | undefined> {
     const { timeoutMs } = this

@@ -97,7 +97,7 @@ async function encoderOf(session: Session, flags: ProduceFlags, topic: string): 
   return (record) => record
 }
 
-/** Errors: UsageError for headers and the tenant. The returned function throws CommandError for a line without a delimiter. */
+/** Errors: UsageError for the flags. The returned function throws CommandError for a line without a delimiter. */
 export function recordMaker(
   {
     key,

@@ -1,6 +1,6 @@
 /**
- * Lists a page of the waiting jobs of a queue, and finds a job by its key. For a list, the leaders name the offsets, and
- * a fetch reads them.
+ * Lists a page of the waiting jobs of a queue, and finds a job by its key. For a list, the leaders name the offsets,
+ * and a fetch reads them.
  */
 import { answerMsMax, readable, withoutResult } from "../../../client/admin/diagnosis/inquirer.js"
 import type { JobCounts } from "../../../client/admin/topic-jobs.js"
