@@ -65,6 +65,7 @@ export class Queue<R = ConsumerRecord, Result = unknown> implements AsyncDisposa
   readonly #ended = new AbortController()
   #preparing: Promise<void> | undefined
   #hasJoined = false
+  #passesJobsOn = false
   #run: { readonly run: QueueRun; readonly ended: Promise<void> } | undefined
   /** How the last run has ended, until the program reads again. */
   #runEnd: Status | undefined
@@ -148,10 +149,12 @@ export class Queue<R = ConsumerRecord, Result = unknown> implements AsyncDisposa
   }
 
   /**
-   * For a caller of `receive` that passes its jobs on: their locks last their whole time, also at a new leader.
+   * For a caller of `receive` that passes its jobs on, and reports their results: their locks last their whole time,
+   * also at a new leader.
    * @internal
    */
   keepWholeLocks(): void {
+    this.#passesJobsOn = true
     this.#member.keepLocksMs = 2 ** 31 - 1
   }
 
@@ -276,7 +279,7 @@ export class Queue<R = ConsumerRecord, Result = unknown> implements AsyncDisposa
       )
     if (defined === undefined && !("share.isolation.level" in settings))
       await readCommitted(this.cluster, this.#admin, group, signal)
-    this.warnings = await warnOfStoredRules(this.cluster, this.#admin, this.options, signal)
+    this.warnings = await warnOfStoredRules(this.cluster, this.#admin, this.options, signal, this.#passesJobsOn)
   }
 
   async #writeSettings(): Promise<void> {

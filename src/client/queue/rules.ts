@@ -96,6 +96,7 @@ export async function warnOfStoredRules(
   admin: Admin,
   { group, settings }: CheckedQueueConfig,
   signal: AbortSignal,
+  reportsResults: boolean,
 ): Promise<string[]> {
   const keys = Object.values(ruleSettings).filter((name) => !(name in settings) && name !== ruleSettings.isPaused)
   if (keys.length === 0) return []
@@ -115,7 +116,7 @@ export async function warnOfStoredRules(
   const what = `the queue ${group} has stored rules that this worker does not name, and they hold for it too: ${rulesText(rules)}`
   const effects = [
     unique && " Jobs with the same key are dropped, and a record without a value is no job.",
-    hasResults && " Waiters get no result for the jobs of this worker.",
+    hasResults && !reportsResults && " Waiters get no result for the jobs of this worker.",
   ]
   const line = `${what}.${effects.filter(Boolean).join("")} To end the rules, start a worker of Ottla's client with ${options}`
   env.log.log("warn", line, { groupId: group })

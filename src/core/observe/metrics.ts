@@ -347,7 +347,7 @@ export const metrics = {
   ottla_http_requests_in_flight: metric("gauge", [], "HTTP requests in progress."),
   ottla_http_body_bytes: metric("gauge", [], "Size of the bodies of HTTP requests in progress."),
   ottla_http_callers: metric("gauge", [], "HTTP callers with their own connections to a cluster with security."),
-  ottla_http_streams: metric("gauge", [], "Open event streams."),
+  ottla_http_streams: metric("gauge", [], "Open event streams, and requests that wait for a job."),
   ottla_http_group_consumers: metric("gauge", [], "Consumers of groups that HTTP clients use."),
   ottla_http_queue_members: metric("gauge", [], "Members of share groups that HTTP workers use."),
   ottla_http_queue_records: metric("gauge", [], "Records that are locked for HTTP workers or wait after a release."),

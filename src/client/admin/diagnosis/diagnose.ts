@@ -30,7 +30,7 @@ export async function diagnose(
   const facts = (await withPendingOffsets(clients, group.groupId, known).catch(withoutResult)) ?? known
   const blocked = facts.partitions.filter(({ isBlocked }) => isBlocked)
   const transactionalIds = await transactionsIn(clients, blocked).catch(withoutResult)
-  return { facts, findings: findingsOf({ ...facts, transactionalIds, letters }) }
+  return { facts, findings: findingsOf({ ...facts, groupId: group.groupId, transactionalIds, letters }) }
 }
 
 async function withPendingOffsets(clients: Inquirer, groupId: string, facts: GroupFacts): Promise<GroupFacts> {

@@ -29,7 +29,7 @@ async function* completeLetters(
 /** `isAppended`: its record goes to its own topic, where all groups get it. */
 export type LetterVisitor = (letter: DeadLetter, isAppended: boolean) => void
 
-/** Errors: those of the admin client and of a consumer. */
+/** Errors: those of `readsRetryTopic`, of the admin client and of a consumer. */
 export async function previewRedrive(
   letters: LetterTopic,
   selection: Selection,

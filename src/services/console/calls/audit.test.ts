@@ -56,6 +56,7 @@ const query = { ...decoding, partition: null, isCommitted: false, contains: "", 
 const inputs: { readonly [N in keyof Calls]?: readonly Calls[N]["input"][] } = {
   "cluster.replicas": [{ broker: 1 }],
   "groups.describe": [{ group: "g" }],
+  "jobs.find": [{ group: "g", topic: "open", key: "k" }],
   "jobs.list": [{ group: "g", state: "ready" }],
   "letters.list": [{ group: "g" }],
   "load.charts": [{ of: "cluster", name: "", range: "live" }],
