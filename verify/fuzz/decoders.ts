@@ -4,7 +4,7 @@
  * An execution depends only on its seed, so that a finding can be repeated by its number. A target throws when a
  * decoder breaks its rules. Refusing damaged bytes is correct.
  */
-import { gunzipSync } from "node:zlib"
+import { constants, gunzipSync, zstdCompressSync } from "node:zlib"
 import { MalformedError, Reader } from "../../src/core/base/reader.js"
 import { loadServerConfig } from "../../src/core/config/server-config.js"
 import { decodeGroupRecord, encodeGroupRecord } from "../../src/broker/coordinator/group/group-records.js"
@@ -19,6 +19,7 @@ import {
   decompressPieces,
   type ReadLimits,
 } from "../../src/core/protocol/compression/compression.js"
+import { ZstdDecoder, zstd } from "../../src/core/protocol/compression/zstd.js"
 import { type NextInt, randomMessage } from "../../src/core/protocol/generate.js"
 import type { Message, RecordMessage } from "../../src/core/protocol/message.js"
 import { groupRecords } from "../../src/core/protocol/messages/group-records.js"
@@ -283,6 +284,18 @@ function joinedPieces(type: CompressionType, bytes: Buffer, limits: ReadLimits):
   return Buffer.concat(pieces)
 }
 
+let wasmOnly: ZstdDecoder | undefined
+
+function withoutNodesZstd(bytes: Buffer, limits: ReadLimits): Decompressed {
+  if (wasmOnly?.isBroken !== false) wasmOnly = new ZstdDecoder(() => ({}))
+  try {
+    return zstd.decompress(wasmOnly, bytes, limits)
+  } catch (error) {
+    if (error instanceof DecompressError) return error
+    throw error
+  }
+}
+
 function decompressor(type: CompressionType): FuzzTarget {
   return {
     name: `decompress ${type}`,
@@ -295,7 +308,10 @@ function decompressor(type: CompressionType): FuzzTarget {
                 Buffer.alloc(nextInt(80), seededBytes(1 + nextInt(9), nextInt)),
               ),
             )
-      const packed = compress(type, plain)
+      // Java's clients write frames without a content size.
+      const isStreamed = type === "zstd" && nextInt(2) === 0
+      const params = { [constants.ZSTD_c_contentSizeFlag]: 0, [constants.ZSTD_c_windowLog]: 10 + nextInt(12) }
+      const packed = isStreamed ? zstdCompressSync(plain, { params }) : compress(type, plain)
       const given = nextInt(8) === 0 ? packed : damaged(packed, nextInt)
       const maxBytes = nextInt(3) === 0 ? nextInt(1000) : 200_000
       const limits = { maxBytes, isStrict: nextInt(2) === 0 }
@@ -303,6 +319,8 @@ function decompressor(type: CompressionType): FuzzTarget {
       // This overwrites the reused memory.
       decompress(type, compress(type, Buffer.alloc(plain.length + 100, nextInt(256))), { maxBytes: 1 << 20 })
       promise(isSame(result, decompress(type, given, limits)), "the result depends on an earlier batch")
+      if (type === "zstd")
+        promise(isSame(result, withoutNodesZstd(given, limits)), "the WebAssembly has another result")
       const pieces = joinedPieces(type, given, limits)
       if (limits.isStrict && !(result instanceof DecompressError)) {
         promise(isSame(result, pieces), "accepted bytes have another result in pieces")

@@ -5,7 +5,7 @@
  */
 import * as zlib from "node:zlib"
 import { packages } from "../../base/packages.js"
-import { corrupt, tooLarge } from "./decompress-error.js"
+import { corrupt } from "./decompress-error.js"
 import type { Format, ReadLimits } from "./format.js"
 import { Inflater, outputBytesMin as pieceBytes } from "./inflater.js"
 import { Pool } from "./pool.js"
@@ -55,14 +55,7 @@ function decompress(inflater: Inflater, bytes: Buffer, limits: ReadLimits): Buff
   for (let at: number | undefined = 0; at !== undefined; ) {
     const start = length
     inflater.open(bytes, readHeader(bytes, at), maxBytes)
-    for (;;) {
-      // One more byte than allowed shows whether the stream ends at the limit.
-      const end = Math.min(inflater.output.length, maxBytes + 1)
-      length += inflater.read(bytes, length, end - length)
-      if (length < end) break
-      if (length > maxBytes) throw tooLarge(maxBytes)
-      inflater.grow(length * 4 > maxBytes ? maxBytes + 1 : length * 2)
-    }
+    length = inflater.readToEnd(bytes, length, maxBytes)
     at = readTrailer(bytes, inflater.at, zlib.crc32(inflater.output.subarray(start, length)), length - start)
   }
   return inflater.output.subarray(0, length)

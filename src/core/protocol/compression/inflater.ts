@@ -1,9 +1,9 @@
 /**
- * Decompresses deflate streams with Node's zlib, synchronously and into reused memory.
+ * Decompresses deflate streams and zstd frames with Node's libraries, synchronously and into reused memory.
  *
  * Node's public synchronous functions create a stream and its output for each call, which costs more than a small batch
  * does, and they cannot return pieces. So this module calls the handle of one stream, as those functions do. In a
- * runtime without such a handle, it uses `inflateRawSync`.
+ * runtime without such a handle, it uses `inflateRawSync`, and `zstd.ts` its WebAssembly.
  */
 import { constants, createInflateRaw, inflateRawSync } from "node:zlib"
 import { corrupt, tooLarge } from "./decompress-error.js"
@@ -12,6 +12,7 @@ import type { Pooled } from "./pool.js"
 interface Handle {
   onerror: (message: string) => void
   reset(): void
+  close(): void
   writeSync(flush: number, from: Buffer, at: number, length: number, to: Buffer, toAt: number, room: number): void
 }
 
@@ -36,7 +37,10 @@ export class Inflater implements Pooled {
   /** Without a handle: the output that has not been read. */
   #rest: Buffer = noBytes
 
-  constructor(stream: object = createInflateRaw()) {
+  constructor(
+    stream: object = createInflateRaw(),
+    private readonly flush: number = constants.Z_FINISH,
+  ) {
     const { _handle: handle, _writeState: unused } = stream as StreamInternals
     if (typeof handle?.writeSync !== "function" || typeof handle.reset !== "function" || unused?.length !== 2) return
     this.#handle = handle
@@ -54,11 +58,28 @@ export class Inflater implements Pooled {
     return this.#problem !== undefined || this.#handle === undefined
   }
 
+  /** Frees the memory of the library at once. */
+  close(): void {
+    this.#handle?.close()
+  }
+
   /** Enlarges `output` and keeps its content. */
-  grow(length: number): void {
+  #grow(length: number): void {
     const grown = Buffer.allocUnsafeSlow(length)
     grown.set(this.output)
     this.output = grown
+  }
+
+  /** Returns the length of all output so far, which has at most `maxBytes`. Throws `DecompressError`. */
+  readToEnd(input: Buffer, length: number, maxBytes: number): number {
+    for (;;) {
+      // One more byte than allowed shows whether the stream ends at the limit.
+      const end = Math.min(this.output.length, maxBytes + 1)
+      length += this.read(input, length, end - length)
+      if (length < end) return length
+      if (length > maxBytes) throw tooLarge(maxBytes)
+      this.#grow(length * 4 > maxBytes ? maxBytes + 1 : length * 2)
+    }
   }
 
   /** Starts the stream at `at`. The caller accepts at most `maxBytes`. Throws `DecompressError`. */
@@ -75,7 +96,7 @@ export class Inflater implements Pooled {
       this.#rest = this.#rest.subarray(length)
       return length
     }
-    this.#handle.writeSync(constants.Z_FINISH, input, this.at, input.length - this.at, this.output, to, roomBytes)
+    this.#handle.writeSync(this.flush, input, this.at, input.length - this.at, this.output, to, roomBytes)
     if (this.#problem !== undefined) throw corrupt(`gzip: ${this.#problem}`)
     this.at = input.length - this.#unused![1]!
     return roomBytes - this.#unused![0]!

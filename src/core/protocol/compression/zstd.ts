@@ -3,10 +3,16 @@
  *
  * The frames are parsed first to limit the output, because clients send frames without a content size. librdkafka
  * decodes them at once. Java decodes them as a stream, which keeps only the declared window. Source: RFC 8878.
+ *
+ * Node's library reads the usual frames, whose content fits into a small window, so that both ways are the same. The
+ * WebAssembly decides about all others, and about those that Node refuses.
  */
+import * as zlib from "node:zlib"
 import { packages } from "../../base/packages.js"
-import { corrupt, tooLarge } from "./decompress-error.js"
+import { corrupt, DecompressError, tooLarge } from "./decompress-error.js"
 import type { Format, ReadLimits } from "./format.js"
+import { Inflater } from "./inflater.js"
+import { Pool, type Pooled } from "./pool.js"
 import { type WasmCodec, wasmCodecs } from "./wasm-codec.js"
 
 const frameMagic = 0xfd2fb528
@@ -14,6 +20,8 @@ const skippableMagic = 0x184d2a50
 const blockBytesMax = 131072
 /** Largest window of a stream, as in libzstd. Only frames written with `--long=28` or more need a larger one. */
 const windowBytesMax = 128 << 20
+/** A stream keeps its window. The levels up to 19 need no larger one. */
+const streamedWindowBytesMax = 8 << 20
 const pieceBytes = 128 << 10
 const defaultLevel = 3
 const undecodable = "zstd: frame cannot be decoded"
@@ -96,9 +104,63 @@ function checkWindows(frames: readonly Frame[]): void {
       throw corrupt(`zstd: a window of ${windowBytes} bytes, where ${windowBytesMax} are allowed`)
 }
 
-function decompress(codec: WasmCodec, bytes: Buffer, { maxBytes, isStrict }: ReadLimits): Buffer {
+const newStream = (): object => zlib.createZstdDecompress?.() ?? {}
+
+export class ZstdDecoder implements Pooled {
+  #inflater: Inflater | undefined
+  #windowBytes = 0
+  #codec: WasmCodec | undefined
+
+  /** `stream` returns one of Node's. With any other object, only the WebAssembly is used. */
+  constructor(private readonly stream: () => object = newStream) {}
+
+  get codec(): WasmCodec {
+    return (this.#codec ??= codecs.take())
+  }
+
+  get memoryBytes(): number {
+    return (this.#inflater?.memoryBytes ?? 0) + this.#windowBytes + (this.#codec?.memoryBytes ?? 0)
+  }
+
+  get isBroken(): boolean {
+    return this.#codec?.isBroken === true
+  }
+
+  /** Undefined: the WebAssembly must decide. */
+  streamed(bytes: Buffer, frames: readonly Frame[], maxBytes: number): Buffer | undefined {
+    const inflater = (this.#inflater ??= new Inflater(this.stream(), zlib.constants.ZSTD_e_continue))
+    if (inflater.isBroken || frames.some(({ windowBytes }) => windowBytes > streamedWindowBytesMax)) return undefined
+    let length = 0
+    try {
+      for (const { start, end, windowBytes } of frames) {
+        this.#windowBytes = Math.max(this.#windowBytes, windowBytes)
+        // The handle begins the next frame by itself. A reset would allocate the window again.
+        inflater.at = start
+        length = inflater.readToEnd(bytes.subarray(0, end), length, Math.min(maxBytes, length + windowBytes))
+        if (inflater.at !== end) throw corrupt(undecodable)
+      }
+      return inflater.output.subarray(0, length)
+    } catch (error) {
+      if (!(error instanceof DecompressError)) throw error
+      this.#inflater = undefined
+      inflater.close()
+      return undefined
+    }
+  }
+}
+
+function decompress(decoder: ZstdDecoder, bytes: Buffer, limits: ReadLimits): Buffer {
   const frames = readFrames(bytes)
-  if (isStrict) checkWindows(frames)
+  if (limits.isStrict) checkWindows(frames)
+  return decoder.streamed(bytes, frames, limits.maxBytes) ?? decompressAtOnce(decoder.codec, bytes, frames, limits)
+}
+
+function decompressAtOnce(
+  codec: WasmCodec,
+  bytes: Buffer,
+  frames: readonly Frame[],
+  { maxBytes, isStrict }: ReadLimits,
+): Buffer {
   let roomBytes = 0
   for (const { contentBytesMax } of frames) roomBytes += contentBytesMax
   codec.load(bytes, Math.min(roomBytes, maxBytes))
@@ -145,4 +207,10 @@ function compress(codec: WasmCodec, bytes: Buffer, level: number = defaultLevel)
 
 const codecs = wasmCodecs(packages.wasmZstd)
 
-export const zstd: Format<WasmCodec> = { encoders: codecs, decoders: codecs, compress, decompress, pieces }
+export const zstd: Format<ZstdDecoder> = {
+  encoders: codecs,
+  decoders: new Pool(() => new ZstdDecoder()),
+  compress,
+  decompress,
+  pieces: ({ codec }, bytes) => pieces(codec, bytes),
+}
