@@ -4,6 +4,7 @@ import type { RecordThreads } from "../../core/env/env.js"
 import { batchOf, inBrokerWorld } from "../../programs/node/fixtures/broker-world.js"
 import { maxTimestampIfValid } from "../../core/protocol/batch-validator.js"
 import { Errors } from "../../core/protocol/errors.js"
+import { alterClientQuotas } from "../../core/protocol/messages/alter-client-quotas.js"
 import { longBatchRecordsMin } from "./produce/record-checks.js"
 
 test("requests keep their order when other threads finish their checks in the opposite one", () =>
@@ -12,7 +13,8 @@ test("requests keep their order when other threads finish their checks in the op
       const delaysMs = [30, 20, 10]
       const recordThreads: RecordThreads = {
         takes: () => true,
-        check: (batch, rules) => t.world.sleep(delaysMs.shift()!).then(() => maxTimestampIfValid(batch, rules)),
+        check: (batch, rules) =>
+          t.world.sleep(delaysMs.shift()!).then(() => ({ maxTimestamp: maxTimestampIfValid(batch, rules), busyMs: 0 })),
       }
       Object.assign(t.node.env, { recordThreads })
       await t.start()
@@ -23,6 +25,31 @@ test("requests keep their order when other threads finish their checks in the op
       assert.equal((await t.offsetAt(-1)).offset, 3)
       assert.equal((await answers)[2]!.errorCode, Errors.INVALID_TIMESTAMP)
       assert.deepEqual([await t.readAll(), delaysMs], [["a", "b", "c"], []])
+    },
+    { notStarted: true },
+  ))
+
+test("the time of another thread counts for the quota of the sender", () =>
+  inBrokerWorld(
+    async (t) => {
+      const recordThreads: RecordThreads = {
+        takes: () => true,
+        check: async (batch, rules) => ({ maxTimestamp: maxTimestampIfValid(batch, rules), busyMs: 1000 }),
+      }
+      Object.assign(t.node.env, { recordThreads })
+      await t.start()
+      await t.createTopic("t", 1)
+      const ops = [{ key: "request_percentage", value: 1, remove: false }]
+      const entries = [{ entity: [{ entityType: "client-id", entityName: null }], ops }]
+      await t.client.send(alterClientQuotas, 1, { entries, validateOnly: false })
+      const waitedMs = async (batch: Buffer): Promise<number> => {
+        const beganMs = t.world.nowMs
+        await t.produce(batch)
+        await t.offsetAt(-1)
+        return t.world.nowMs - beganMs
+      }
+      assert.ok((await waitedMs(batchOf(["plain"]))) < 500)
+      assert.ok((await waitedMs(batchOf(["checked"], { compression: "lz4" }))) > 500)
     },
     { notStarted: true },
   ))

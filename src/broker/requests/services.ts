@@ -40,6 +40,7 @@ import type { RequestCounts } from "./request-counts.js"
 import type { ShareSettingsOf } from "./share-settings.js"
 import type { OutcomeIndexes } from "../queues/outcome-indexes.js"
 import type { OutcomeStore } from "../share/outcome-contract.js"
+import type { RequestMeter } from "./quotas/request-meter.js"
 import type { LetterWriter } from "../share/letter-contract.js"
 import type { SharePartitions } from "../share/share-partitions.js"
 import type { Leaders } from "./lag/leaders.js"
@@ -227,6 +228,8 @@ export interface RequestContext<A extends Api = Api> {
   readonly nowMs: number
   /** Monotonic time. */
   readonly beganMs: number
+  /** Counts the work for the quotas. Undefined: there are none. */
+  readonly meter?: Pick<RequestMeter, "add" | "during"> | undefined
   /** A handler that returns "close" can leave its errors here, for the metrics and the log. */
   unsentErrors?: readonly number[] | undefined
   /** Or another reason, for the log. */

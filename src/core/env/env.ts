@@ -85,12 +85,18 @@ export interface RecordRules {
   readonly timestampMax: number
 }
 
+export interface ThreadFindings {
+  /** The largest one, if all records are valid. Undefined: the caller checks them itself. */
+  readonly maxTimestamp: number | undefined
+  /** The time that the thread has needed, for quotas. */
+  readonly busyMs: number
+}
+
 /** Threads that decompress batches and check their records. They decide nothing. */
 export interface RecordThreads {
   /** Whether `check` may be called now. If not, the caller's thread does the work. */
   takes(batch: Buffer): boolean
-  /** Resolves with the largest timestamp if all records are valid. Undefined: the caller checks them itself. */
-  check(batch: Buffer, rules: RecordRules): Promise<number | undefined>
+  check(batch: Buffer, rules: RecordRules): Promise<ThreadFindings>
 }
 
 export interface Clock {

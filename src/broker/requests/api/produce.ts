@@ -22,7 +22,7 @@ import { acceptedForLater, handler, type Later, respondsLater, type Services } f
  * Appends the records in one `ProduceRound`, after these waits. The usual request has none, and gets no promise here.
  *
  * 1. Other threads check its compressed batches, and the connection's earlier requests append their records. A long
- *    check on this thread then waits for its turn, unless there are quotas: they count only the time of this call.
+ *    check on this thread then waits for its turn.
  * 2. A partition moves to another directory. The request waits instead of being refused, so that the order stays.
  * 3. The coordinator confirms the partitions that are new in the transaction. A move may begin meanwhile, so 2 follows.
  */
@@ -30,11 +30,13 @@ export const produceHandler = handler(produce, (services, request, context) => {
   const checks = checkOnThreads(services, request, context)
   const hasLong = hasLongCheck(request)
   if (!hasLong) services.env.longWork.requestArrived()
-  const isLongWork = hasLong && checks === undefined && services.quotas.isEmpty
+  const isLongWork = hasLong && checks === undefined
   if (!isLongWork && checks === undefined && earlierAppends(context.connection) === undefined)
     return produceNow(services, request, context)
   const appended = inOrder(context.connection, checks?.running ?? [], () =>
-    isLongWork ? appendAsLongWork(services, request, context) : append(services, request, context, checks?.results),
+    isLongWork
+      ? appendAsLongWork(services, request, context)
+      : appendLater(services, request, context, checks?.results),
   )
   appended.catch((error: unknown) => context.fail(error))
   return acceptedForLater
@@ -51,10 +53,23 @@ export function produceNow(services: Services, request: ProduceRequest, context:
 async function appendAsLongWork(services: Services, request: ProduceRequest, context: ProduceContext): Promise<void> {
   const { longWork } = services.env
   if (longWork.mustPause()) await longWork.pause()
-  const appended = append(services, request, context, undefined)
+  const appended = appendLater(services, request, context, undefined)
   // Marks the end of the step, so that the rest of the turn does not count as long work.
   longWork.mustPause()
   await appended
+}
+
+/** Like `append`, after the handler has returned. Quotas count only the time of the handler by themselves. */
+function appendLater(
+  services: Services,
+  request: ProduceRequest,
+  context: ProduceContext,
+  threadResults: ThreadResults | undefined,
+): Promise<void> | undefined {
+  const { meter } = context
+  return meter === undefined
+    ? append(services, request, context, threadResults)
+    : meter.during(() => append(services, request, context, threadResults))
 }
 
 /** Returns a promise if the order of the records is not decided yet. The round responds. */

@@ -43,14 +43,14 @@ export function hasLongCheck(request: ProduceRequest): boolean {
   return false
 }
 
-/** Gives compressed batches to other threads, as far as these take them. Quotas count only this thread's time. */
+/** Gives compressed batches to other threads, as far as these take them. Quotas count their time too. */
 export function checkOnThreads(
   services: Services,
   request: ProduceRequest,
   context: ProduceContext,
 ): ThreadChecks | undefined {
   const threads = services.env.recordThreads
-  if (threads === undefined || !services.quotas.isEmpty) return undefined
+  if (threads === undefined) return undefined
   let checks: ThreadChecks | undefined
   for (const topicData of request.topicData)
     for (const data of topicData.partitionData) {
@@ -65,7 +65,12 @@ export function checkOnThreads(
       const check = threads.check(records, recordRulesOf(rules))
       checks ??= { running: [], results: new Map() }
       const { running, results } = checks
-      running.push(check.then((maxTimestamp) => void results.set(data, { config, maxTimestamp })))
+      running.push(
+        check.then(({ maxTimestamp, busyMs }) => {
+          results.set(data, { config, maxTimestamp })
+          context.meter?.add(busyMs)
+        }),
+      )
     }
   return checks
 }

@@ -33,6 +33,7 @@ type FetchRequest = RequestOf<typeof fetch> | RequestOf<typeof shareFetch>
 export class RequestMeter {
   readonly #accounts: ConnectionAccounts
   #busyMs = 0
+  #workingSinceMs: number | undefined
   #mutedUntilMs: number | undefined
 
   /** `isForwarded`: the request came in an Envelope, and the broker mutes its client. */
@@ -86,11 +87,29 @@ export class RequestMeter {
 
   /** The broker has worked for this request since the monotonic time `sinceMs`. */
   worked(sinceMs: number): void {
-    this.#busyMs += this.quotas.clock.monotonicMs() - sinceMs
+    this.add(this.quotas.clock.monotonicMs() - sinceMs)
+  }
+
+  /** Counts the time of a call. The response may end the request within this call. */
+  during<Result>(work: () => Result): Result {
+    this.#workingSinceMs = this.quotas.clock.monotonicMs()
+    const result = work()
+    this.#stopWork()
+    return result
+  }
+
+  #stopWork(): void {
+    if (this.#workingSinceMs !== undefined) this.worked(this.#workingSinceMs)
+    this.#workingSinceMs = undefined
+  }
+
+  add(busyMs: number): void {
+    this.#busyMs += busyMs
   }
 
   /** Charges the time and the response. Returns `throttleTimeMs`: the rest of the wait. */
   end(responseBytes: number): number {
+    this.#stopWork()
     if (this.#fetches) this.#charge("consumer_byte_rate", responseBytes)
     const account = this.#accounts.get("request_percentage")
     if (account !== undefined) {

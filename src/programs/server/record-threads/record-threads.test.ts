@@ -1,9 +1,10 @@
 import assert from "node:assert/strict"
+import { randomBytes } from "node:crypto"
 import { once } from "node:events"
 import { type TestContext, test } from "node:test"
 import { buildBatch } from "../../../core/protocol/record-batch.js"
 import { RecordThread } from "./record-threads.js"
-import { slotCount } from "./ring.js"
+import { ringBytes, slotCount } from "./ring.js"
 
 const rules = { needsKeys: false, timestampMin: 0, timestampMax: Number.POSITIVE_INFINITY }
 const codecs = ["gzip", "snappy", "lz4", "zstd"] as const
@@ -18,27 +19,43 @@ async function startThread(t: TestContext) {
   return thread
 }
 
+const checked = async (thread: RecordThread, batch: Buffer, given = rules) =>
+  (await thread.check(batch, given)).maxTimestamp
+
+test("large batches share the memory of a thread, and none overwrites another", async (t) => {
+  const thread = await startThread(t)
+  const noise = randomBytes(ringBytes / 3)
+  const running: Promise<void>[] = []
+  for (let timestamp = 1; timestamp <= 60; timestamp++) {
+    const value = noise.subarray(0, noise.length >> ((timestamp * timestamp) % 7))
+    const batch = buildBatch({ compression: "lz4", timestamp, records: [{ value }] })
+    while (!thread.hasRoomFor(batch)) await running.shift()
+    running.push(checked(thread, batch).then((found) => assert.equal(found, timestamp)))
+  }
+  await Promise.all(running)
+})
+
 test("each batch gets its own result, also when the slots are used again", async (t) => {
   const thread = await startThread(t)
   for (let pass = 0; pass < 20; pass++) {
     const timestamps = Array.from({ length: slotCount - pass }, (_, index) => 100 * pass + index)
-    const results = timestamps.map((timestamp) => thread.check(batchAt(timestamp), rules))
-    assert.equal(thread.hasRoom, pass > 0)
+    const results = timestamps.map((timestamp) => checked(thread, batchAt(timestamp)))
+    assert.equal(thread.hasRoomFor(batchAt(0)), pass > 0)
     assert.deepEqual(await Promise.all(results), timestamps)
   }
 })
 
 test("invalid records are left to the caller", async (t) => {
   const thread = await startThread(t)
-  assert.equal(await thread.check(batchAt(5).subarray(0, -3), rules), undefined)
+  assert.equal(await checked(thread, batchAt(5).subarray(0, -3)), undefined)
   for (const broken of [{ needsKeys: true }, { timestampMin: 6 }, { timestampMax: 4 }])
-    assert.equal(await thread.check(batchAt(5), { ...rules, ...broken }), undefined)
+    assert.equal(await checked(thread, batchAt(5), { ...rules, ...broken }), undefined)
 })
 
 test("a thread that ends leaves no batch waiting", async (t) => {
   const thread = await startThread(t)
   const ended = thread.worker.terminate()
-  assert.ok([5, undefined].includes(await thread.check(batchAt(5), rules)))
+  assert.ok([5, undefined].includes(await checked(thread, batchAt(5))))
   await ended
-  assert.equal(thread.hasRoom, false)
+  assert.equal(thread.hasRoomFor(batchAt(0)), false)
 })

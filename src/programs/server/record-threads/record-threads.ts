@@ -6,18 +6,15 @@
  */
 import { performance } from "node:perf_hooks"
 import { Worker } from "node:worker_threads"
-import type { Logger, RecordRules, RecordThreads } from "../../../core/env/env.js"
-import { batchCompression } from "../../../core/protocol/batch-header.js"
-import { finished, Ring, slotBytes, slotCount, submitted } from "./ring.js"
+import type { Logger, RecordRules, RecordThreads, ThreadFindings } from "../../../core/env/env.js"
+import { finished, Ring, ringBytes, slotCount } from "./ring.js"
 
 /** With more, the rest of the broker's work is the limit. */
 const threadsMax = 2
 /** Smaller batches are checked faster than they are passed. */
 const batchBytesMin = 2048
-/** snappy and lz4. On two cores, a thread adds 10 to 25 % to their processor time and nothing to their rate. */
-const fastCodecs = [2, 3]
 /** The threads are used from the first share of busy time on, until it is below the second. */
-const busyShares = { begin: 0.8, end: 0.4 } as const
+const busyShares = { begin: 0.6, end: 0.2 } as const
 const lookAgainMs = 250
 
 const workerFile = `./record-worker${import.meta.url.endsWith(".mjs") ? ".mjs" : ".js"}`
@@ -30,7 +27,7 @@ export class RecordThread {
   readonly #ring = new Ring()
   readonly worker: Worker = new Worker(new URL(workerFile, import.meta.url), { workerData: this.#ring.memory })
   /** In the order of their slots. */
-  readonly #waiting: ((result: number | undefined) => void)[] = []
+  readonly #waiting: ((findings: ThreadFindings) => void)[] = []
   #collected = 0
   /** False while it starts, and after an error. */
   isRunning = false
@@ -42,20 +39,17 @@ export class RecordThread {
     )
     this.worker.on("exit", () => {
       this.isRunning = false
-      for (const resolve of this.#waiting.splice(0)) resolve(undefined)
+      for (const resolve of this.#waiting.splice(0)) resolve({ maxTimestamp: undefined, busyMs: 0 })
     })
     this.worker.unref()
   }
 
-  get hasRoom(): boolean {
-    return this.isRunning && this.#waiting.length < slotCount
+  hasRoomFor(batch: Buffer): boolean {
+    return this.isRunning && this.#waiting.length < slotCount && this.#ring.placeFor(batch.length) !== undefined
   }
 
-  check(batch: Buffer, rules: RecordRules): Promise<number | undefined> {
-    const { counts } = this.#ring
-    this.#ring.put(counts[submitted]!, batch, rules)
-    Atomics.add(counts, submitted, 1)
-    Atomics.notify(counts, submitted)
+  check(batch: Buffer, rules: RecordRules): Promise<ThreadFindings> {
+    this.#ring.submit(batch, rules)
     return new Promise((resolve) => {
       if (this.#waiting.push(resolve) === 1) void this.#collect()
     })
@@ -66,7 +60,7 @@ export class RecordThread {
     while (this.#waiting.length > 0) {
       await waitAsync(ring.counts, finished, this.#collected).value
       for (const end = Atomics.load(ring.counts, finished); this.#collected !== end; ) {
-        this.#waiting.shift()?.(ring.result(this.#collected))
+        this.#waiting.shift()?.(ring.findings(this.#collected))
         this.#collected = (this.#collected + 1) | 0
       }
     }
@@ -85,8 +79,7 @@ export class NodeRecordThreads implements RecordThreads {
   ) {}
 
   takes(batch: Buffer): boolean {
-    if (batch.length < batchBytesMin || batch.length > slotBytes) return false
-    if (this.freeCores < 2 && fastCodecs.includes(batchCompression(batch))) return false
+    if (batch.length < batchBytesMin || batch.length > ringBytes) return false
     const nowMs = performance.now()
     if (nowMs - this.#lookedMs >= lookAgainMs) {
       const { utilization } = performance.eventLoopUtilization(this.#looked)
@@ -96,13 +89,13 @@ export class NodeRecordThreads implements RecordThreads {
     }
     if (!this.#isWanted) return false
     const threads = this.#threads
-    if (threads.some(({ hasRoom }) => hasRoom)) return true
+    if (threads.some((thread) => thread.hasRoomFor(batch))) return true
     if (threads.length < Math.min(threadsMax, this.freeCores) && threads.every(({ isRunning }) => isRunning))
       threads.push(new RecordThread(this.log))
     return false
   }
 
-  check(batch: Buffer, rules: RecordRules): Promise<number | undefined> {
-    return this.#threads.find(({ hasRoom }) => hasRoom)!.check(batch, rules)
+  check(batch: Buffer, rules: RecordRules): Promise<ThreadFindings> {
+    return this.#threads.find((thread) => thread.hasRoomFor(batch))!.check(batch, rules)
   }
 }

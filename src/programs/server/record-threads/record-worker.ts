@@ -1,11 +1,11 @@
 /** Checks the records of the batches that a broker puts into a `Ring`. This is the program of a worker thread. */
 import { parentPort, workerData } from "node:worker_threads"
 import { maxTimestampIfValid } from "../../../core/protocol/batch-validator.js"
-import { finished, Ring, slotBytes, submitted } from "./ring.js"
+import { finished, Ring, ringBytes, submitted } from "./ring.js"
 
 const ring = new Ring(workerData as SharedArrayBuffer)
 /** The codecs read shared memory slowly. */
-const own = Buffer.allocUnsafeSlow(slotBytes)
+const own = Buffer.allocUnsafeSlow(ringBytes)
 
 parentPort!.postMessage("ready")
 for (let count = 0; ; count = (count + 1) | 0) {
