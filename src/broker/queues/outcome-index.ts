@@ -6,12 +6,15 @@ import type { RecordView } from "../../core/protocol/record-batch.js"
 import type { Partition } from "../replication/partition.js"
 import { Chunk } from "../share/chunk.js"
 import type { ChunkReader } from "../share/chunk-reader.js"
-import type { FoundOutcome, OutcomeFacts } from "../share/outcome-contract.js"
+import type { FoundOutcome, OutcomeFacts, WantedOutcome } from "../share/outcome-contract.js"
 import { factsOf } from "./outcome-records.js"
 
 interface Entry extends Omit<OutcomeFacts, "ending"> {
   /** Of its record. */
   readonly at: Offset
+  readonly isCancelled: boolean
+  /** For a cancelled job: the last earlier one that has ended by itself. */
+  ranBefore: Entry | undefined
 }
 
 const readBytes = 256 << 10
@@ -20,7 +23,7 @@ const waitMsMax = 200
 /** Of one call. Further keys are asked for again. */
 const valueBytesMax = 8 << 20
 
-const isEarlier = (a: Omit<Entry, "at">, b: Entry): boolean =>
+const isEarlier = (a: Entry, b: Entry): boolean =>
   a.source === b.source && (a.offset - b.offset || a.redriven - b.redriven || a.epoch - b.epoch) < 0
 
 export class OutcomeIndex {
@@ -47,10 +50,10 @@ export class OutcomeIndex {
     this.leaderEpoch = partition.leaderEpoch
   }
 
-  async find(keys: readonly string[]): Promise<FoundOutcome[]> {
+  async find(questions: readonly WantedOutcome[]): Promise<FoundOutcome[]> {
     const { partition } = this
     const { highWatermark } = partition
-    const found: FoundOutcome[] = keys.map(() => "again")
+    const found: FoundOutcome[] = questions.map(() => "again")
     if (!partition.offsets.knowsCommitted) return found
     if (this.#offset < highWatermark) {
       this.#reading ??= this.#read().catch(this.onBroken)
@@ -58,7 +61,7 @@ export class OutcomeIndex {
       if (this.#offset < highWatermark) return found
     }
     const missing = this.#completeFrom > partition.logStartOffset ? "forgotten" : "none"
-    const wanted = Map.groupBy(keys.keys(), (index) => this.#entries.get(keys[index]!)?.at ?? -1)
+    const wanted = Map.groupBy(questions.keys(), (index) => this.#entryFor(questions[index]!)?.at ?? -1)
     let [bytes, readEnd] = [0, 0]
     for (const first of [...wanted.keys()].sort((a, b) => a - b)) {
       if (first < partition.logStartOffset) for (const index of wanted.get(first)!) found[index] = missing
@@ -85,6 +88,11 @@ export class OutcomeIndex {
       this.#entries.delete(key)
       this.#completeFrom = Math.max(this.#completeFrom, at + 1)
     }
+  }
+
+  #entryFor({ key, awaited }: WantedOutcome): Entry | undefined {
+    const entry = this.#entries.get(key)
+    return awaited >= 0 && (entry?.ranBefore?.offset ?? -1) >= awaited ? entry!.ranBefore : entry
   }
 
   async #read(): Promise<void> {
@@ -118,11 +126,21 @@ export class OutcomeIndex {
     const facts = factsOf(record)
     if (facts === undefined || record.key === null) return
     const key = record.key.toString("latin1")
-    const known = this.#entries.get(key)
-    if (known !== undefined && isEarlier(facts, known)) return
-    if (known !== undefined) this.#entries.delete(key)
-    const { offset, redriven, epoch } = facts
+    const { ending, offset, redriven, epoch } = facts
     const source = this.#sources.getOrInsert(facts.source, facts.source)
-    this.#entries.set(key, { at: record.offset, source, offset, redriven, epoch })
+    const isCancelled = ending === "cancelled"
+    const entry: Entry = { at: record.offset, source, offset, redriven, epoch, isCancelled, ranBefore: undefined }
+    const known = this.#entries.get(key)
+    if (known !== undefined && isEarlier(entry, known)) return void noteEarlier(known, entry)
+    if (known?.source === source) for (const each of [known.ranBefore, known]) if (each) noteEarlier(entry, each)
+    if (known !== undefined) this.#entries.delete(key)
+    this.#entries.set(key, entry)
   }
+}
+
+function noteEarlier(newest: Entry, earlier: Entry): void {
+  const { ranBefore } = newest
+  if (!newest.isCancelled || earlier.offset === newest.offset || (ranBefore && isEarlier(earlier, ranBefore))) return
+  if (!earlier.isCancelled) newest.ranBefore = earlier
+  else if (earlier.offset === ranBefore?.offset) newest.ranBefore = undefined
 }

@@ -5,7 +5,7 @@ import { locateLeader } from "../requests/leader-lookup.js"
 import type { Services } from "../requests/services.js"
 import { ChunkReader } from "../share/chunk-reader.js"
 import type { Refusal } from "../share/delivery-window.js"
-import type { FoundOutcome } from "../share/outcome-contract.js"
+import type { FoundOutcome, WantedOutcome } from "../share/outcome-contract.js"
 import { OutcomeIndex } from "./outcome-index.js"
 
 /** An index stays for at least this time after a question. */
@@ -24,7 +24,11 @@ export class OutcomeIndexes {
   ) {}
 
   /** A leader with another epoch may lack outcomes that the asking broker has stored. */
-  async find(topic: string, leaderEpoch: LeaderEpoch, keys: readonly string[]): Promise<FoundOutcome[] | Refusal> {
+  async find(
+    topic: string,
+    leaderEpoch: LeaderEpoch,
+    wanted: readonly WantedOutcome[],
+  ): Promise<FoundOutcome[] | Refusal> {
     const services = this.services()
     const located = locateLeader(services, topic, 0, leaderEpoch)
     if ("error" in located) return { errorCode: located.error, errorMessage: null }
@@ -38,7 +42,7 @@ export class OutcomeIndexes {
     }
     this.#used.add(topic)
     this.#watch()
-    return index.find(keys)
+    return index.find(wanted)
   }
 
   stop(): void {

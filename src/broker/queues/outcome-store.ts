@@ -12,7 +12,7 @@ import { findOutcomes } from "../../core/protocol/messages/queue-definitions.js"
 import type { Partition } from "../replication/partition.js"
 import type { Services } from "../requests/services.js"
 import type { Refusal } from "../share/delivery-window.js"
-import type { FoundOutcome, Outcome, OutcomeStore } from "../share/outcome-contract.js"
+import type { FoundOutcome, Outcome, OutcomeStore, WantedOutcome } from "../share/outcome-contract.js"
 import { sourceFor } from "./letter-route.js"
 import type { OutcomeIndexes } from "./outcome-indexes.js"
 import { outcomeBatches, parseFacts } from "./outcome-records.js"
@@ -49,16 +49,20 @@ export class RoutingOutcomeStore implements OutcomeStore {
     return undefined
   }
 
-  async find(groupId: string, keys: readonly string[]): Promise<FoundOutcome[] | Refusal> {
+  async find(groupId: string, wanted: readonly WantedOutcome[]): Promise<FoundOutcome[] | Refusal> {
     const services = this.services()
     const topic = resultsTopicOf(groupId)
     const first = services.image().topics.get(topic)?.partitions[0]
-    if (first === undefined) return keys.map(() => "none")
+    if (first === undefined) return wanted.map(() => "none")
     if (!this.#isOwn(groupId, topic))
       return { errorCode: Errors.INVALID_CONFIG, errorMessage: foreignResultsText(groupId) }
     const { leader, leaderEpoch } = first
-    if (leader === services.nodeId) return this.local.find(topic, leaderEpoch, keys)
-    const request = { topic, leaderEpoch, keys: keys.map((key) => Buffer.from(key, "latin1")) }
+    if (leader === services.nodeId) return this.local.find(topic, leaderEpoch, wanted)
+    const request = {
+      topic,
+      leaderEpoch,
+      wanted: wanted.map(({ key, awaited }) => ({ key: Buffer.from(key, "latin1"), awaited })),
+    }
     const unavailable = (errorCode: ErrorCode): Refusal => ({ errorCode, errorMessage: `${topic} cannot be read now` })
     try {
       const answer = await this.peers.of(leader)?.request(findOutcomes, request, { timeoutMs: questionMsMax })
@@ -70,7 +74,7 @@ export class RoutingOutcomeStore implements OutcomeStore {
         return text === "none" || text === "again" ? text : "forgotten"
       })
       answer.release()
-      return errorCode === Errors.NONE && found.length === keys.length
+      return errorCode === Errors.NONE && found.length === wanted.length
         ? found
         : unavailable(Errors.LEADER_NOT_AVAILABLE)
     } catch (error) {

@@ -77,10 +77,7 @@ export async function findJobs(
     writer.flush().then((refusal) => (isStored = refusal === undefined)),
   )
   if (!isStored) return answers
-  const found = await outcomes.find(
-    groupId,
-    open.map(({ key }) => key),
-  )
+  const found = await outcomes.find(groupId, open)
   if ("errorCode" in found) return found
   for (const [index, { at, isUnfinished, ...question }] of open.entries()) {
     const answer = finishedAnswer(found[index]!, sourceOf(partition), question)

@@ -31,6 +31,12 @@ export const sourceOf = ({ topicId, partition }: Pick<Partition, "topicId" | "pa
 /** `name`: see `nameOf` of unique jobs. The characters of the result are bytes. */
 export const outcomeKey = (topic: string, name: string): string => `${topic}/${name}`
 
+export interface WantedOutcome {
+  readonly key: string
+  /** The offset of the waiter's job, or -1. If it has ended by itself, a cancelled later job does not hide this. */
+  readonly awaited: Offset
+}
+
 /** `forgotten`: it may be among those beyond the budget. `again`: the question must be repeated. */
 export type FoundOutcome = Omit<Outcome, "key"> | "none" | "forgotten" | "again"
 
@@ -38,5 +44,5 @@ export interface OutcomeStore {
   /** Resolves without an error when all are committed. It never rejects, and has a time limit. */
   write(groupId: string, source: Partition, outcomes: readonly Outcome[]): Promise<Error | undefined>
   /** The result includes all outcomes that were committed before the call. */
-  find(groupId: string, keys: readonly string[]): Promise<FoundOutcome[] | Refusal>
+  find(groupId: string, wanted: readonly WantedOutcome[]): Promise<FoundOutcome[] | Refusal>
 }

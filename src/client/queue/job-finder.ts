@@ -119,7 +119,9 @@ export class JobFinder {
       timeoutMs: cluster.options.requestTimeoutMs,
       hasMoved: () => cluster.hasOtherLeader(nodeId, places),
     }
-    const answer = await cluster.broker(nodeId, this.#lane)!.request(findJobs, { groupId: group, partitions }, limits)
+    const connection = cluster.broker(nodeId, this.#lane)
+    if (connection === undefined) throw new ConnectionError(`broker ${nodeId} has left the cluster`)
+    const answer = await connection.request(findJobs, { groupId: group, partitions }, limits)
     const { errorCode, errorMessage, partitions: found } = answer.response
     for (const [index, part] of parts.entries()) {
       const own = found[index] ?? { errorCode: errorCode || Errors.UNKNOWN_SERVER_ERROR, errorMessage }

@@ -46,6 +46,8 @@ export interface JobStatus {
   readonly result?: Buffer | null
   /** Of a failed job. */
   readonly error?: string
+  /** Why a job may be unknown. */
+  readonly cause?: string
 }
 
 /** A call waits so long for the brokers, and `result` for a job that they do not know yet. */
@@ -85,7 +87,7 @@ export class Job<Result = unknown> {
    * `state`.
    */
   async result(options: Abortable = {}): Promise<Result> {
-    const { state, result, error } = await this.outcome(options)
+    const { state, result, error, cause } = await this.outcome(options)
     if (result !== undefined) return (await this.#codec.decode(result)) as Result
     if (state === "failed") throw new JobError("JOB_FAILED", `${this.#name} has failed: ${error}`, error)
     if (state === "cancelled") throw new JobError("JOB_CANCELLED", `${this.#name} was cancelled`)
@@ -96,7 +98,7 @@ export class Job<Result = unknown> {
       )
     throw new JobError(
       "JOB_UNKNOWN",
-      `${this.#name} is unknown: it was not sent, no worker has started the queue, an operator has removed it, or its outcome has expired`,
+      `${this.#name} is unknown: ${cause ?? `it was not sent to ${this.#key.name}, an operator has removed it, or its outcome has expired`}`,
     )
   }
 
@@ -169,6 +171,7 @@ export class Job<Result = unknown> {
     }
     if (state === "done") return { state, result: value }
     if (state === "failed") return { state, error: value?.toString() ?? "" }
+    if (state === "unknown" && obstacle !== null) return { state, cause: obstacle }
     return { state: state === "unreported" ? "done" : state }
   }
 }

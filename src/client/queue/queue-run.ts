@@ -13,6 +13,7 @@ import { inBackground } from "../background.js"
 import type { Admin } from "../admin/admin.js"
 import { goodbyeMs } from "../consumer/group/commits.js"
 import { FailedRecords, isTooLarge } from "../consumer/group/failed-records.js"
+import { causesOf, textOf } from "../consumer/group/failure-text.js"
 import { ClientError, ConfigError } from "../errors.js"
 import {
   beginsRun,
@@ -66,8 +67,6 @@ const concurrencyDefault = 8
 const aloneMsDefault = 30_000
 /** Pause before a dead letter is sent again, after the producer has given up. */
 const deadLetterPauseMs = 1_000
-/** Of the error that the waiters of a job get. */
-const errorLengthMax = 10_000
 
 export function attemptsUsedUp(deliveryCount: number): ClientError {
   const what = `no worker has finished the record in ${deliveryCount - 1} deliveries. The workers have crashed or stopped, or have lost the lock`
@@ -386,7 +385,7 @@ export class QueueRun implements Taker {
         signal.throwIfAborted()
       }
     }
-    const report = this.parts.config.results && Buffer.from(thrownText(error).slice(0, errorLengthMax))
+    const report = this.parts.config.results && Buffer.from([textOf(error), causesOf(error) ?? []].flat().join("\n"))
     this.#jobs.finish(job, { ack: Ack.reject, report })
   }
 

@@ -6,6 +6,7 @@
  * one that does not read.
  */
 import { retryTopicOf } from "../../core/config/letter-topics.js"
+import { ruleSettings } from "../../core/config/queue-rules.js"
 import { boundedStop } from "../../core/env/bounded-stops.js"
 import type { Env } from "../../core/env/env.js"
 import { pause } from "../../core/env/waiting.js"
@@ -78,6 +79,7 @@ export class Queue<R = ConsumerRecord, Result = unknown> implements AsyncDisposa
   ) {
     this.#member = new ShareMember(env, cluster, options, () => this.#restoreSettings())
     this.#admin = new Admin(env, cluster, { timeoutMs: options.maxBlockMs })
+    this.#member.hasPriorities = options.settings[ruleSettings.hasPriorities] === "true"
     this.#member.onPriority = async () => {
       const lines = await warnUnlessPriorities(cluster, this.#admin, options, this.#ended.signal)
       this.warnings = [...this.warnings, ...lines]

@@ -14,6 +14,7 @@ export class ResultCodec {
   constructor(group: string, given: true | Codec<unknown, never>) {
     if (given !== true && (typeof given?.encode !== "function" || typeof given.decode !== "function"))
       throw new ConfigError(`results: ${inspect(given)} is neither true, false nor a codec such as json()`)
+    if (given !== true && "~standard" in given) throw new ConfigError("results: give a schema as json(schema)")
     const codec = given === true ? json() : (given as Codec<unknown>)
     this.#codec = inTopic(codec, { topic: resultsTopicOf(group), part: "value" })
   }

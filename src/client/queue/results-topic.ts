@@ -5,10 +5,13 @@ import {
   resultsTopicFor,
   resultsTopicOf,
 } from "../../core/config/results-topics.js"
+import { queueRulesOf, ruleSettings } from "../../core/config/queue-rules.js"
 import type { Admin } from "../admin/admin.js"
 import type { Cluster } from "../cluster/cluster.js"
 import { ClientError, ConfigError } from "../errors.js"
+import { readGroupSettings } from "./group-settings.js"
 import { createTopicFor } from "./letter-topic.js"
+import { hasOwn } from "./new-queue.js"
 import type { CheckedQueueConfig } from "./options.js"
 import { mayWrite, permitted } from "./retry-topics.js"
 
@@ -37,4 +40,16 @@ export async function ensureResultsTopic(
     !found!.configs.some((each) => each.name === resultsOfSetting && each.value === group)
   )
     throw new ConfigError(`results: ${foreignResultsText(group)}`)
+  if (!(await wereResultsEnded(admin, group, signal))) return
+  const [trimmed] = await admin.deleteRecords([{ topic: name, partition: 0, before: "latest" }], { signal })
+  if (trimmed!.error === undefined) return
+  const why = `results: they were off, so the outcomes in ${name} may be outdated. They cannot be deleted`
+  throw new ClientError(trimmed!.error.code, `${why}: ${trimmed!.error.message}`, trimmed!.error.retriable)
+}
+
+/** A group without the setting is new, or has moved here together with its outcomes. */
+async function wereResultsEnded(admin: Admin, group: string, signal: AbortSignal): Promise<boolean> {
+  if (!(await hasOwn(admin, group, ruleSettings.hasResults, signal))) return false
+  const stored = await readGroupSettings(admin, group, [ruleSettings.hasResults, ruleSettings.unique], signal)
+  return queueRulesOf((name) => stored[name])?.hasResults !== true
 }

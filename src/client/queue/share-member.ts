@@ -27,6 +27,7 @@ import { Routes } from "./routes.js"
 import { ShareMembership } from "./share-membership.js"
 import type { SharePartition } from "./share-partition.js"
 import type { SessionHost } from "./share-session.js"
+import { inStartOrder } from "./start-order.js"
 
 export interface MemberOptions {
   readonly group: string
@@ -86,6 +87,8 @@ export class ShareMember implements SessionHost, KeeperHost {
   refusal: unknown
   /** Set while the takers store dead letters: they process this number of deliveries of a record. */
   attempts: { readonly count: number } | undefined
+  /** The worker has named this rule. */
+  hasPriorities = false
   /** Called once, for the first record with a priority or a tenant. */
   onPriority: (() => unknown) | undefined
   readonly results: ResultCodec | undefined
@@ -249,6 +252,7 @@ export class ShareMember implements SessionHost, KeeperHost {
     const endMs = sinceMs + this.lockMs
     const { env, keeper, group: groupId } = this
     const isRetryTopic = this.retryTopics.has(partition.topic)
+    const readyBefore = this.#ready.length
     let records = 0
     // A node holds only so much of what a small response expands to. In a queue, the rest loses no attempt.
     let roomBytes = bytes.length + (env.recordBytesMax ?? Number.POSITIVE_INFINITY)
@@ -273,6 +277,7 @@ export class ShareMember implements SessionHost, KeeperHost {
         else this.#offer(lock, record, deliveryCount, error)
       },
     })
+    if (this.hasPriorities) this.#ready.push(...inStartOrder(this.#ready.splice(readyBefore)))
     keeper.watch()
     const { batch } = this.cluster.observer
     if (!batch.hasSubscribers || records === 0) return

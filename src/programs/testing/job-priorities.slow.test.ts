@@ -40,15 +40,21 @@ test("lower numbers go first, and the tenants of one priority take turns, also a
   assert.equal(await t.order(), "g1 a2 c2 a3 a4 b1 e1")
 })
 
-test("one fetch gets the best jobs, wherever they are in the log", async () => {
+test("one fetch gets the best jobs, wherever they are in the log, and they start in their order", async () => {
   await using t = await site()
   await t.send("a1:2 b1 a2:2 a3:1 b2 b3")
   await t.send("c1")
   const jobs = await t.during(t.queue.receive({ max: 3 }))
   assert.deepEqual(
     [jobs.map(({ record }) => `${record.value}`).join(" "), await t.order()],
-    ["b1 b2 c1", "b3 a3 a1 a2"],
+    ["b1 c1 b2", "b3 a3 a1 a2"],
   )
+})
+
+test("the jobs of one fetch start by their priorities", async () => {
+  await using t = await site()
+  await t.send("a1:2 a2:2 b1:2 c1:1")
+  assert.equal(await t.take(), "c1 a1 b1 a2")
 })
 
 test("a due job joins the end of its priority and tenant", async () => {

@@ -131,6 +131,46 @@ test("the waiter of a running job does not wait for its successor, and the succe
   assert.equal(await second, "a2")
 })
 
+test("the waiter of a running job gets its result, although its successors are cancelled", async () => {
+  await using t = await site()
+  await t.send("a1")
+  const [running] = await t.receive()
+  const first = t.waiter("a")
+  await t.broker.clock.advance("1s")
+  await t.send("a2")
+  const second = t.waiter("a")
+  await t.broker.clock.advance("1s")
+  await t.send("a- a3 a-")
+  await t.during(running!.accept({ result: "a1" }))
+  assert.deepEqual(await Promise.all([first, second]), ["a1", "JOB_CANCELLED"])
+})
+
+test("after a time without results, the outcomes from before it do not count", async () => {
+  await using t = await site()
+  await t.send("a1")
+  await t.finish()
+  await t.during(t.client.queue({ ...t.config, results: false }).ready())
+  await t.send("a2")
+  await t.finish()
+  await t.during(t.client.queue(t.config).ready())
+  assert.equal(await t.state("a"), "unknown")
+})
+
+test("a waiter continues if its broker leaves the metadata before the request is sent", async ({ mock }) => {
+  await using t = await site()
+  await t.send("a1")
+  await t.finish()
+  await t.state("a")
+  mock.method(t.client.cluster, "broker", () => undefined, { times: 1 })
+  assert.equal(await t.result("a"), "a1")
+})
+
+test("the error for an unknown job names a topic that the queue does not read", async () => {
+  await using t = await site()
+  const result = t.client.job({ group: "g", topic: "wide", key: "a" }).result()
+  await assert.rejects(t.during(result, "61s"), /is unknown: the queue does not read the topic wide/)
+})
+
 test("a job behind an open transaction hides the result of the earlier one", async () => {
   await using t = await site()
   await t.send("a1")

@@ -31,7 +31,7 @@ export const findJobsHandler = handler(findJobs, async (services, { groupId, par
   if (topics.length > 0 && services.shareSettings(groupId).rules?.hasResults !== true)
     return {
       errorCode: Errors.INVALID_CONFIG,
-      errorMessage: "it keeps no results. Give its workers results: true",
+      errorMessage: "it keeps no results. Give its workers results: true, and unique",
       partitions: [],
     }
   const all = (jobs: readonly unknown[], state: JobStateName) => ({
@@ -49,6 +49,12 @@ export const findJobsHandler = handler(findJobs, async (services, { groupId, par
     return {
       errorCode: Errors.NONE,
       ...found,
+      ...(!topics.includes(partition.topic) && {
+        obstacle:
+          topics.length > 0
+            ? `the queue does not read the topic ${partition.topic}`
+            : "no worker has started a queue of this name",
+      }),
       jobs: found.jobs.map((job) => ({ ...job, state: jobStates[job.state] })),
     }
   }
@@ -58,11 +64,11 @@ export const findJobsHandler = handler(findJobs, async (services, { groupId, par
   return { errorCode: Errors.NONE, partitions: answers }
 })
 
-export const findOutcomesHandler = handler(findOutcomes, async ({ outcomeIndexes }, { topic, leaderEpoch, keys }) => {
+export const findOutcomesHandler = handler(findOutcomes, async ({ outcomeIndexes }, { topic, leaderEpoch, wanted }) => {
   const found = await outcomeIndexes.find(
     topic,
     leaderEpoch,
-    keys.map((key) => key.toString("latin1")),
+    wanted.map(({ key, awaited }) => ({ key: key.toString("latin1"), awaited })),
   )
   if ("errorCode" in found) return { errorCode: found.errorCode, outcomes: [] }
   const outcomes = found.map((each) =>

@@ -70,7 +70,7 @@ export const findOutcomes = api({
   versions: "0",
   flexible: "0+",
   unlisted: true,
-  request: { topic: string(), leaderEpoch: int32(), keys: array(bytes()) },
+  request: { topic: string(), leaderEpoch: int32(), wanted: array({ key: bytes(), awaited: int64() }) },
   response: {
     errorCode: int16(),
     // one for each key; facts: the header of its record, or "none", "forgotten" or "again"

@@ -37,7 +37,7 @@ export function sharesPart(
   }
   const outcomes: OutcomeStore = {
     write: (groupId, source, ended) => services().outcomes.write(groupId, source, ended),
-    find: (groupId, keys) => services().outcomes.find(groupId, keys),
+    find: (groupId, wanted) => services().outcomes.find(groupId, wanted),
   }
   const shares = new SharePartitions({ env, letters, outcomes, states, settings, sessionsMax, services, onBroken })
   return {
