@@ -6,14 +6,13 @@ import type { RecordView } from "../../core/protocol/record-batch.js"
 import type { Partition } from "../replication/partition.js"
 import { Chunk } from "../share/chunk.js"
 import type { ChunkReader } from "../share/chunk-reader.js"
-import type { FoundOutcome, OutcomeFacts, WantedOutcome } from "../share/outcome-contract.js"
+import { endings, type FoundOutcome, type OutcomeFacts, type WantedOutcome } from "../share/outcome-contract.js"
 import { factsOf } from "./outcome-records.js"
 
-interface Entry extends Omit<OutcomeFacts, "ending"> {
+interface Entry extends OutcomeFacts {
   /** Of its record. */
   readonly at: Offset
-  readonly isCancelled: boolean
-  /** For a cancelled job: the last earlier one that has ended by itself. */
+  /** The last earlier job that has ended by itself. Its waiter may not have asked again yet. */
   ranBefore: Entry | undefined
 }
 
@@ -23,15 +22,22 @@ const waitMsMax = 200
 /** Of one call. Further keys are asked for again. */
 const valueBytesMax = 8 << 20
 
-const isEarlier = (a: Entry, b: Entry): boolean =>
-  a.source === b.source && (a.offset - b.offset || a.redriven - b.redriven || a.epoch - b.epoch) < 0
+/** So that a new iterator, which passes all deleted entries again, is rarely needed. */
+const trimmedShare = 1 / 16
+
+function isEarlier(a: Entry, b: Entry): boolean {
+  if (a.source !== b.source) return false
+  const isRedriven = a.redriven >= 0 || (b.redriven >= 0 && a.offset === b.offset)
+  const order = (isRedriven ? 0 : a.jobEpoch - b.jobEpoch) || a.offset - b.offset || a.redriven - b.redriven
+  // A handler that has skipped a repeated job must not replace its result.
+  if (order === 0 && a.ending === "unreported" && b.ending === "done") return true
+  return (order || a.epoch - b.epoch) < 0
+}
 
 export class OutcomeIndex {
   readonly leaderEpoch: LeaderEpoch
   /** The oldest record first. */
   readonly #entries = new Map<string, Entry>()
-  /** A new iterator would pass all deleted entries again. */
-  #oldest: Iterator<[string, Entry]> | undefined
   /** Equal texts share their memory. */
   readonly #sources = new Map<string, string>()
   /** All records before it are read. */
@@ -82,9 +88,10 @@ export class OutcomeIndex {
 
   /** Forgets the oldest outcomes beyond the budget. */
   trim(): void {
-    for (let excess = this.#entries.size - this.entriesMax(); excess > 0; excess--) {
-      this.#oldest ??= this.#entries.entries()
-      const [key, { at }] = this.#oldest.next().value as [string, Entry]
+    const max = this.entriesMax()
+    if (this.#entries.size <= max) return
+    for (const [key, { at }] of this.#entries) {
+      if (this.#entries.size <= Math.ceil(max * (1 - trimmedShare))) return
       this.#entries.delete(key)
       this.#completeFrom = Math.max(this.#completeFrom, at + 1)
     }
@@ -126,10 +133,11 @@ export class OutcomeIndex {
     const facts = factsOf(record)
     if (facts === undefined || record.key === null) return
     const key = record.key.toString("latin1")
-    const { ending, offset, redriven, epoch } = facts
+    const { offset, jobEpoch, redriven, epoch } = facts
+    // A part of the header's text would keep all of it in memory.
+    const ending = endings.find((each) => each === facts.ending)!
     const source = this.#sources.getOrInsert(facts.source, facts.source)
-    const isCancelled = ending === "cancelled"
-    const entry: Entry = { at: record.offset, source, offset, redriven, epoch, isCancelled, ranBefore: undefined }
+    const entry: Entry = { at: record.offset, source, ending, offset, jobEpoch, redriven, epoch, ranBefore: undefined }
     const known = this.#entries.get(key)
     if (known !== undefined && isEarlier(entry, known)) return void noteEarlier(known, entry)
     if (known?.source === source) for (const each of [known.ranBefore, known]) if (each) noteEarlier(entry, each)
@@ -140,7 +148,7 @@ export class OutcomeIndex {
 
 function noteEarlier(newest: Entry, earlier: Entry): void {
   const { ranBefore } = newest
-  if (!newest.isCancelled || earlier.offset === newest.offset || (ranBefore && isEarlier(earlier, ranBefore))) return
-  if (!earlier.isCancelled) newest.ranBefore = earlier
+  if (earlier.offset >= newest.offset || (ranBefore && isEarlier(earlier, ranBefore))) return
+  if (earlier.ending !== "cancelled") newest.ranBefore = { ...earlier, ranBefore: undefined }
   else if (earlier.offset === ranBefore?.offset) newest.ranBefore = undefined
 }

@@ -2,7 +2,7 @@
  * Builds and reads the records of a results topic.
  *
  * The key is `TOPIC/KEY`, and the value the result or the error. The header `ottla-outcome` is `1 ENDING TOPIC_ID
- * PARTITION OFFSET REDRIVEN EPOCH`: a version, and the fields of `Outcome`.
+ * PARTITION OFFSET JOB_EPOCH REDRIVEN EPOCH`: a version, and the fields of `Outcome`.
  */
 import { batchHeaderBytes } from "../../core/protocol/batch-header.js"
 import { headerOf } from "../../core/protocol/job-headers.js"
@@ -12,15 +12,20 @@ import { endings, type Outcome, type OutcomeFacts } from "../share/outcome-contr
 const outcomeHeader = "ottla-outcome"
 /** Upper limit for the lengths and numbers of a record, and the name of its header. */
 const recordExtraBytes = 64
-const factsPattern = new RegExp(`^1 (${endings.join("|")}) (\\S+ \\d+) (\\d+) (-1|\\d+) (\\d+)$`)
+const factsPattern = new RegExp(`^1 (${endings.join("|")}) (\\S+ \\d+) (\\d+) (-1|\\d+) (-1|\\d+) (\\d+)$`)
 
-export const factsText = ({ ending, source, offset, redriven, epoch }: OutcomeFacts): string =>
-  `1 ${ending} ${source} ${offset} ${redriven} ${epoch}`
+export const factsText = ({ ending, source, offset, jobEpoch, redriven, epoch }: OutcomeFacts): string =>
+  `1 ${ending} ${source} ${offset} ${jobEpoch} ${redriven} ${epoch}`
 
 export function parseFacts(text: string): OutcomeFacts | undefined {
-  const [, ending, source, offset, redriven, epoch] = factsPattern.exec(text) ?? []
+  const [, ending, source, offset, jobEpoch, redriven, epoch] = factsPattern.exec(text) ?? []
   if (source === undefined) return undefined
-  const numbers = { offset: Number(offset), redriven: Number(redriven), epoch: Number(epoch) }
+  const numbers = {
+    offset: Number(offset),
+    jobEpoch: Number(jobEpoch),
+    redriven: Number(redriven),
+    epoch: Number(epoch),
+  }
   return { ending: ending as OutcomeFacts["ending"], source, ...numbers }
 }
 

@@ -140,12 +140,15 @@ export class JobEndings {
   /** Reads the jobs whose keys are not in memory, such as those of a redrive. */
   async #outcomesOf(ended: readonly Ended[]): Promise<Outcome[] | Error> {
     const { partition } = this.loaded
-    const own = { source: sourceOf(partition), redriven: -1, epoch: partition.leaderEpoch }
+    const [source, epoch] = [sourceOf(partition), partition.leaderEpoch]
+    const outcomeOf = ({ ending, offset, value }: Ended, key: string): Outcome => {
+      return { ending, value, key, source, offset, jobEpoch: partition.log.epochs.epochAt(offset), redriven: -1, epoch }
+    }
     const outcomes: Outcome[] = []
     const unnamed = new Map<Offset, Ended>()
     for (const each of new Map(ended.map((last) => [last.offset, last])).values())
       if (each.name === undefined) unnamed.set(each.offset, each)
-      else outcomes.push({ ...own, ...each, key: outcomeKey(partition.topic, each.name) })
+      else outcomes.push(outcomeOf(each, outcomeKey(partition.topic, each.name)))
     let readEnd = 0
     for (const first of [...unnamed.keys()].sort((a, b) => a - b)) {
       if (first < Math.max(readEnd, partition.logStartOffset)) continue
@@ -157,8 +160,9 @@ export class JobEndings {
       for (const { offset, record } of chunk.recordsFrom(first)) {
         const each = unnamed.get(offset)
         if (each === undefined || !record?.key || (record.value === null && !record.isOutline)) continue
-        const { topic, ...place } = this.#firstPlaceOf(record) ?? { topic: partition.topic }
-        outcomes.push({ ...own, ...each, ...place, key: outcomeKey(topic, nameOf(record.key)) })
+        const place = this.#firstPlaceOf(record)
+        const outcome = outcomeOf(each, outcomeKey(place?.topic ?? partition.topic, nameOf(record.key)))
+        outcomes.push(place === undefined ? outcome : { ...outcome, ...place, jobEpoch: -1 })
       }
       readEnd = chunk.last + 1
     }

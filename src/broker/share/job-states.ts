@@ -7,9 +7,10 @@
 import type { Offset } from "../../core/base/ids.js"
 import { within } from "../../core/env/waiting.js"
 import type { JobStateName } from "../../core/protocol/messages/queue-jobs.js"
+import type { Partition } from "../replication/partition.js"
 import type { Refusal } from "./delivery-window.js"
 import type { LoadedPartition } from "./loaded-partition.js"
-import { type FoundOutcome, outcomeKey, type OutcomeStore, sourceOf } from "./outcome-contract.js"
+import { type FoundOutcome, type OutcomeFacts, outcomeKey, type OutcomeStore, sourceOf } from "./outcome-contract.js"
 import type { RuleKeeper } from "./rule-keeper.js"
 import { isFinished } from "./runs.js"
 import { notLeading } from "./state-writer.js"
@@ -50,6 +51,7 @@ export async function findJobs(
   if (scanning !== undefined) await within(env.timers, waitMsMax, scanning)
   const { scan } = keeper
   if (scan?.jobs === undefined) return notLeading
+  const { hasUntracked } = scan
   const jobs: JobAnswer[] = []
   /** `below`: outcomes from this offset on belong to jobs that may be unfinished. */
   const open: { at: number; key: string; awaited: Offset; below: Offset; isUnfinished: boolean }[] = []
@@ -60,7 +62,7 @@ export async function findJobs(
     const isRead = scan.offset >= (firstEnd < 0 ? logEnd : Math.min(firstEnd, logEnd))
     const at = jobs.length
     if (oldest !== undefined) jobs.push(answerOf(stateOf(loaded, oldest), isRead ? unfinished.at(-1) : -1))
-    else jobs.push(answerOf(isRead && awaited < 0 && scan.hasUntracked ? "forgotten" : "again"))
+    else jobs.push(answerOf(isRead && awaited < 0 && hasUntracked ? "forgotten" : "again"))
     if (!isRead || jobs[at]!.state === "forgotten" || (oldest !== undefined && (awaited < 0 || oldest <= awaited)))
       continue
     const isUnfinished = oldest !== undefined
@@ -80,7 +82,7 @@ export async function findJobs(
   const found = await outcomes.find(groupId, open)
   if ("errorCode" in found) return found
   for (const [index, { at, isUnfinished, ...question }] of open.entries()) {
-    const answer = finishedAnswer(found[index]!, sourceOf(partition), question)
+    const answer = finishedAnswer(found[index]!, partition, question, isUnfinished)
     if (answer.offset >= 0 || !isUnfinished) jobs[at] = answer
   }
   return answers
@@ -92,14 +94,23 @@ function stateOf({ window, env }: LoadedPartition, offset: Offset): JobStateName
   return window.waiting.at(offset)!.notBeforeMs > env.clock.wallMs() ? "delayed" : "ready"
 }
 
+/** The log no longer has the job, as after the fail-over to a mirror that had copied only its outcome. */
+function isLost({ offset, jobEpoch }: OutcomeFacts, { log, logStartOffset }: Partition): boolean {
+  return (
+    offset >= log.logEndOffset || (jobEpoch >= 0 && offset >= logStartOffset && log.epochs.epochAt(offset) !== jobEpoch)
+  )
+}
+
 function finishedAnswer(
   found: FoundOutcome,
-  source: string,
+  partition: Partition,
   { awaited, below }: { awaited: Offset; below: Offset },
+  isUnfinished: boolean,
 ): JobAnswer {
   if (typeof found === "string") return answerOf(found === "none" ? "unknown" : found)
-  const isOwn = found.source === source
-  if (isOwn && found.offset >= below) return answerOf("again")
+  const isOwn = found.source === sourceOf(partition)
+  const isOpen = isOwn && (isLost(found, partition) ? isUnfinished : found.offset >= below)
+  if (isOpen) return answerOf("again")
   if (awaited >= 0 && !(isOwn && found.offset >= awaited)) return answerOf("unknown")
   return { state: found.ending, offset: found.offset, value: found.value }
 }

@@ -74,7 +74,18 @@ export class KeyScan {
   }
 
   get hasUntracked(): boolean {
-    return this.jobs !== undefined && this.jobs.lastUntracked >= this.loaded.window.runs.start
+    const { jobs } = this
+    const range = jobs?.untracked
+    if (range === undefined) return false
+    this.#waiting = []
+    for (
+      range.first = this.#openFrom(range.first);
+      range.first <= range.last;
+      range.first = this.#openFrom(range.first + 1)
+    )
+      if (jobs!.nameAt(range.first) === undefined) return true
+    jobs!.untracked = undefined
+    return false
   }
 
   get #budgetText(): string | undefined {

@@ -6,12 +6,14 @@ import type { Refusal } from "./delivery-window.js"
 /** `unreported`: it is done, but its worker reports no results. */
 export const endings = ["done", "unreported", "failed", "cancelled"] as const
 
-/** Of two outcomes with the same source, the one with the higher numbers counts, in this order. */
+/** Of two outcomes with the same source, that of the later job counts. See `isEarlier` in `outcome-index.ts`. */
 export interface OutcomeFacts {
   readonly ending: (typeof endings)[number]
   /** See `sourceOf`. For a job of a redrive, this and `offset` are its first place. */
   readonly source: string
   readonly offset: Offset
+  /** The epoch of this offset in the log, because a fail-over can use it again. -1 after a redrive. */
+  readonly jobEpoch: LeaderEpoch
   /** The offset at which a redrive has stored the job again, or -1. */
   readonly redriven: Offset
   /** Of the leader that has ended the job. The write of a replaced leader can arrive late. */
@@ -33,7 +35,7 @@ export const outcomeKey = (topic: string, name: string): string => `${topic}/${n
 
 export interface WantedOutcome {
   readonly key: string
-  /** The offset of the waiter's job, or -1. If it has ended by itself, a cancelled later job does not hide this. */
+  /** The offset of the waiter's job, or -1. If it has ended by itself, the next job of the key does not hide this. */
   readonly awaited: Offset
 }
 

@@ -49,8 +49,8 @@ export function nameOf(key: Uint8Array): string {
 }
 
 export class UniqueJobs {
-  /** The last job whose key has exceeded the budget. */
-  lastUntracked: Offset = -1
+  /** The unfinished jobs whose keys have exceeded the budget are in this range. Undefined: there are none. */
+  untracked: { first: Offset; last: Offset } | undefined
   /** The newest unfinished job of each key. */
   readonly #offsets = new Map<string, Offset>()
   /** The other unfinished jobs of a key, which had begun when a later record came. */
@@ -99,7 +99,8 @@ export class UniqueJobs {
       else succession.release = release
     }
     if (isTombstone) return
-    if (succession === undefined && before === undefined && this.budget.used >= keysMax) this.lastUntracked = offset
+    if (succession === undefined && before === undefined && this.budget.used >= keysMax)
+      this.untracked = { first: this.untracked?.first ?? offset, last: offset }
     else {
       this.#offsets.set(key, offset)
       this.#keys.set(offset, key)

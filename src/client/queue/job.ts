@@ -117,14 +117,19 @@ export class Job<Result = unknown> {
   outcome(options: Abortable = {}): Promise<JobStatus> {
     const isLost = ({ state, place }: FoundJob) =>
       (state === "unknown" || state === "forgotten") && (place?.awaited ?? -1) >= 0
-    return this.#askUntil(options, (found) => isEnded(found) || isLost(found))
+    return this.#askUntil(options, (found) => isEnded(found) || isLost(found), ["delayed", "ready", "running", "again"])
   }
 
   get #name(): string {
     return `the job ${inspect(this.#key.key, { breakLength: Number.POSITIVE_INFINITY })} of the queue ${this.#group}`
   }
 
-  async #askUntil(options: Abortable, isFinal: (found: FoundJob) => boolean): Promise<JobStatus> {
+  /** It has no time limit while the brokers answer with one of `patientStates`. */
+  async #askUntil(
+    options: Abortable,
+    isFinal: (found: FoundJob) => boolean,
+    patientStates: readonly FoundJob["state"][] = [],
+  ): Promise<JobStatus> {
     refuseUnknownOptions("a call of a job", options, onlySignal)
     const { finder } = this
     const { clock, timers } = finder.cluster.env
@@ -147,7 +152,7 @@ export class Job<Result = unknown> {
         place = found.state === "unknown" || found.state === "forgotten" ? undefined : found.place
       }
       const isSeen =
-        (place?.awaited ?? -1) >= 0 || (!(found instanceof ClientError) && /delayed|ready|running/.test(found.state))
+        (place?.awaited ?? -1) >= 0 || (!(found instanceof ClientError) && patientStates.includes(found.state))
       if (!isSeen && nowMs - beganMs >= unknownJobMsMax) {
         if (found instanceof ClientError)
           throw new TimeoutError(`${this.#name} cannot be found now: ${found.message}`, found)

@@ -145,6 +145,51 @@ test("the waiter of a running job gets its result, although its successors are c
   assert.deepEqual(await Promise.all([first, second]), ["a1", "JOB_CANCELLED"])
 })
 
+test("the waiter of a running job gets its result, although its successor fails at once", async () => {
+  await using t = await site()
+  const gate = Promise.withResolvers<string>()
+  void t.queue.run(({ value }) => (`${value}` === "a1" ? gate.promise : Promise.reject("bad")), {
+    retry: { attempts: 1 },
+  })
+  await t.send("a1")
+  const first = t.waiter("a")
+  await t.broker.clock.advance("5s")
+  await t.send("a2")
+  gate.resolve("a1")
+  assert.deepEqual([await t.during(first), await t.result("a")], ["a1", "JOB_FAILED bad"])
+})
+
+test("the outcome of a job that the log has lost counts until its key has a new job", async () => {
+  await using t = await site()
+  const { topicId } = (await t.during(t.client.admin().describeTopics(["jobs"])))[0] as { topicId: string }
+  const headers = { "ottla-outcome": `1 done ${topicId} 0 3 0 -1 0` }
+  await t.during(t.client.producer().send({ topic: "g.results", key: "jobs/a", value: '"copied"', headers }))
+  await t.restart()
+  assert.equal(await t.result("a"), "copied")
+  await t.send("a1 b1 c1 d1 e1")
+  await t.finish()
+  assert.equal(await t.result("a"), "a1")
+})
+
+test("a repeated job without a result keeps that of its first run", async () => {
+  await using t = await site()
+  await t.send("a1")
+  await t.finish()
+  await t.during(t.queue.close())
+  await t.during(t.client.admin().alterShareGroupOffsets("g", [{ topic: "jobs", partition: 0, offset: 0n }]))
+  const [again] = await t.during(t.client.queue({ group: "g", topics: ["jobs"] }).receive(), "5s")
+  await t.during(again!.accept())
+  assert.equal(await t.result("a"), "a1")
+})
+
+test("keys beyond the budget hide no outcome when their jobs have ended", async () => {
+  await using t = await site({}, { settings: { "ottla.queue.unique.keys.max": "2" } })
+  await t.send("a1", "1h")
+  await t.send("b1 c1 d1")
+  await t.finish()
+  assert.equal(await t.state("d"), "done")
+})
+
 test("after a time without results, the outcomes from before it do not count", async () => {
   await using t = await site()
   await t.send("a1")
@@ -176,14 +221,14 @@ test("a job behind an open transaction hides the result of the earlier one", asy
   await t.send("a1")
   await t.finish()
   const open = Promise.withResolvers<void>()
-  const committed = t.client.producer({ transactionalId: "t" }).transaction(async (tx) => {
+  const committed = t.client.producer({ transactionalId: "t", transactionTimeout: "5m" }).transaction(async (tx) => {
     await tx.send(t.recordOf("b1"))
     await open.promise
   })
   await t.broker.clock.advance("2s")
   await t.send("a2")
   const waiter = t.waiter("a")
-  await t.broker.clock.advance("2s")
+  await t.broker.clock.advance("70s")
   open.resolve()
   await t.during(committed)
   await t.finish()
