@@ -32,6 +32,13 @@ const securedViewMsMax = 1000
 const refreshesWithoutPartition = 2
 /** Responses without a record for one page. */
 const emptyReadsMax = 100
+/**
+ * For records that a broker has but does not return. Ottla and Apache Kafka respond without batches while they download
+ * a segment from the object store. A gap of compaction looks different: the response has the next batch, and the last
+ * batch of a log stays, if necessary without records.
+ */
+export const withheldMsMax = 30_000
+export const withheldPauseMs = { first: 10, max: 250 }
 const noTopicId = "AAAAAAAAAAAAAAAAAAAAAA"
 
 export const earliestTimestamp = -2
@@ -231,24 +238,38 @@ export class Lookup {
 
   /**
    * Present records from `offset` on: at most `limit`, and about `maxBytes`. There are none only at the end, or after
-   * very many aborted ones. Errors: as `findPartition`, BrokerError, UnreadableError.
+   * very many aborted ones. Errors: as `findPartition`, BrokerError, UnreadableError; TimeoutError after
+   * `withheldMsMax`.
    */
   async read(topic: string, partition: number, offset: number, options: ReadOptions): Promise<FetchedRecords> {
     let { lastFetchedEpoch = -1 } = options
     for (let attempts = 1, from = offset; ; attempts++) {
-      const found = await this.#read(topic, partition, from, { ...options, lastFetchedEpoch })
+      const found = await this.#awaited(topic, partition, from, { ...options, lastFetchedEpoch })
       if (found.records.length > 0 || found.nextOffset <= from || attempts >= emptyReadsMax) return found
       from = found.nextOffset
       if (options.lastFetchedEpoch !== undefined) lastFetchedEpoch = found.leaderEpoch
     }
   }
 
+  async #awaited(topic: string, partition: number, offset: number, options: ReadOptions): Promise<FetchedRecords> {
+    const { clock, timers } = this.env
+    const endMs = clock.monotonicMs() + withheldMsMax
+    for (let attempts = 1; ; attempts++) {
+      const found = await this.#read(topic, partition, offset, options)
+      if (found !== undefined) return found
+      if (clock.monotonicMs() >= endMs)
+        throw new TimeoutError(`${topic}-${partition}: the broker does not return the records at offset ${offset}`)
+      await pause(timers, backoffMs(attempts, withheldPauseMs.first, withheldPauseMs.max))
+    }
+  }
+
+  /** Undefined: the response has no batch, although the offset is before the readable end. */
   async #read(
     topic: string,
     partition: number,
     offset: number,
     { limit, maxBytes, isolation = "read_uncommitted", lastFetchedEpoch = -1 }: ReadOptions,
-  ): Promise<FetchedRecords> {
+  ): Promise<FetchedRecords | undefined> {
     const { topicId } = await this.findPartition(topic, partition)
     const answer = await this.askLeader(
       topic,
@@ -278,6 +299,9 @@ export class Lookup {
     )
     const found = answer.responses[0]?.partitions[0]
     const bytes = (found?.records as Buffer | null | undefined) ?? Buffer.alloc(0)
+    const isOutOfRange = found?.errorCode === Errors.OFFSET_OUT_OF_RANGE || (found?.divergingEpoch.endOffset ?? -1) >= 0
+    const end = Number((isolation === "read_committed" ? found?.lastStableOffset : found?.highWatermark) ?? -1)
+    if (found?.errorCode === Errors.NONE && bytes.length === 0 && !isOutOfRange && offset < end) return undefined
     const position = new Position(topic, partition, {
       isReadCommitted: isolation === "read_committed",
       checkCrcs: true,
@@ -296,20 +320,21 @@ export class Lookup {
       logStartOffset: Number(found?.logStartOffset ?? -1),
       highWatermark: Number(found?.highWatermark ?? -1),
       lastStableOffset: Number(found?.lastStableOffset ?? -1),
-      isOutOfRange: found?.errorCode === Errors.OFFSET_OUT_OF_RANGE || (found?.divergingEpoch.endOffset ?? -1) >= 0,
+      isOutOfRange,
     }
   }
 
   /**
    * Present batches of many partitions, with one request of about `maxBytes` per leader. Only a leader's first
    * partition with data gets a batch that is larger than `partitionBytesMax`. A partition is missing if its leader did
-   * not respond or has delayed the response because of a quota. Errors: as `find`.
+   * not respond. "throttled": a quota has emptied the response, and the next request waits for the throttle time. A
+   * partition without batches may be withheld, see `withheldMsMax`. Errors: as `find`.
    */
   async fetchMany(
     topic: string,
     wanted: readonly { readonly partition: number; readonly offset: number }[],
     options: { readonly maxBytes: number; readonly partitionBytesMax: number; readonly isolation: Isolation },
-  ): Promise<Map<number, FetchedPartition>> {
+  ): Promise<Map<number, FetchedPartition | "throttled">> {
     const { topicId, partitions: views } = await this.find(topic)
     const byLeader = new Map<number, { partition: number; fetchOffset: number; partitionMaxBytes: number }[]>()
     for (const { partition, offset } of wanted) {
@@ -317,7 +342,7 @@ export class Lookup {
       entryOf(byLeader, views[partition]?.leaderId ?? -1, () => []).push(asked)
     }
     byLeader.delete(-1)
-    const found = new Map<number, FetchedPartition>()
+    const found = new Map<number, FetchedPartition | "throttled">()
     await Promise.all(
       [...byLeader].map(async ([leaderId, partitions]) => {
         const answer = await this.#askBroker(leaderId, fetch, {
@@ -328,6 +353,7 @@ export class Lookup {
           topics: [{ topic, topicId, partitions }],
           forgottenTopicsData: [],
         })
+        if ((answer?.throttleTimeMs ?? 0) > 0) for (const { partition } of partitions) found.set(partition, "throttled")
         for (const each of answer?.responses[0]?.partitions ?? []) found.set(each.partitionIndex, each)
       }),
     )

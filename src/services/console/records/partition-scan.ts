@@ -56,6 +56,8 @@ export class PartitionScan implements Range {
   time: number | null
   span: number
   failedFetches = 0
+  /** The responses without a batch since the last one that had one. */
+  empty: { readonly sinceMs: number; count: number } | undefined
   /** About the memory of the matches. */
   matchesBytes = 0
   /** The next one is the last, also of the matches. */

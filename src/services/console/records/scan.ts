@@ -6,10 +6,13 @@
  *
  * Batches are fetched for many partitions at once, and decoded piece by piece when a partition has no match left. So a
  * scan that is run again decodes each record once, and a new one from its cursor repeats one piece of each partition.
+ *
+ * Invariant: an offset is passed only with a batch that reaches it, or with a sentence in `Problems`.
  */
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import { BrokerError } from "../../../client/errors.js"
-import type { FetchedPartition, Lookup } from "../../../client/cluster/lookup.js"
+import { type FetchedPartition, type Lookup, withheldMsMax, withheldPauseMs } from "../../../client/cluster/lookup.js"
+import { backoffMs, pause } from "../../../core/env/waiting.js"
 import { Errors, errorByCode } from "../../../core/protocol/errors.js"
 import type { RecordQuery, Remaining } from "../shared/records.js"
 import { bytesOf, chunkOf, extentOf, hasBytes } from "./chunk.js"
@@ -63,6 +66,10 @@ const callBytesMax = 64 << 20
 const resultBytesMax = 16 << 20
 /** What all partitions together have ahead: matches, and between two runs also batches. */
 const aheadBytesMax = { matches: 32 << 20, batches: 16 << 20 }
+/** For responses that a quota empties. Apache Kafka never returns a batch that exceeds the quota of a whole window. */
+const throttledMsMax = 600_000
+/** The growth of a backward read behind offsets that were given up. */
+const skippedSpanGrowth = 8
 
 export class Scan {
   /** The partition with the next record is the last. */
@@ -82,7 +89,12 @@ export class Scan {
     return this.#scans.map((scan) => scan.remaining)
   }
 
-  /** Each run makes progress. Errors: ClientError; do not run it again then. */
+  /** The partitions whose last response had no batch. */
+  get waiting(): Remaining[] {
+    return this.#scans.filter((scan) => scan.empty !== undefined).map((scan) => scan.remaining)
+  }
+
+  /** Each run makes progress, or leaves partitions `waiting` for a limited time. Errors: ClientError; do not run it again then. */
   async run(run: Run): Promise<ScanResult> {
     const { clock, longWork } = this.lookup.env
     const result = new ScanResult(run)
@@ -159,29 +171,56 @@ export class Scan {
     const limits = { maxBytes: fetchBytesMax, partitionBytesMax, isolation: isolationOf(query) }
     const all = await this.lookup.fetchMany(query.topic, wanted, limits)
     const failed: PartitionScan[] = []
-    const isEmpty = ![...all.values()].some(hasBytes)
+    const empty: PartitionScan[] = []
+    // Beside the batches of other partitions, the size of its own may be why a partition has none.
+    const isEmpty = ![...all.values()].some((each) => each !== "throttled" && hasBytes(each))
     let [usefulBytes, withoutBatch] = [0, 0]
     for (const scan of scans) {
       const fetched = all.get(scan.partition)
-      if (fetched === undefined || !isUsable(fetched, query.topic)) {
+      if (fetched === undefined || (fetched !== "throttled" && !isUsable(fetched, query.topic))) {
         failed.push(scan)
         continue
       }
       scan.failedFetches = 0
-      // An empty response is not caused by the size of batches: the offsets have none.
-      const extent = extentOf(fetched, scan.wanted) ?? (isEmpty ? { ...scan.wanted, bytes: 0 } : undefined)
-      if (extent === undefined) withoutBatch++
-      usefulBytes += extent?.bytes ?? 0
-      const range = extent && scan.usable(extent)
+      const extent = fetched === "throttled" ? undefined : extentOf(fetched, scan.wanted)
+      if (fetched === "throttled" || extent === undefined) {
+        if (isEmpty) empty.push(scan)
+        else if (fetched !== "throttled") withoutBatch++
+        continue
+      }
+      scan.empty = undefined
+      usefulBytes += extent.bytes
+      const range = scan.usable(extent)
       if (range === undefined) continue
       scan.addPieces(piecesOf(fetched, range))
-      if (isBackward) scan.adaptSpan(range, partitionBytesMax / extent!.bytes)
+      if (isBackward) scan.adaptSpan(range, partitionBytesMax / extent.bytes)
       await this.lookup.env.longWork.step()
     }
     result.usedBytes += usefulBytes
     if (withoutBatch > 0 && usefulBytes < fetchBytesMax / 2)
       this.#partitionBytesMin = Math.min(fetchBytesMax, partitionBytesMax * 4)
     if (failed.length > 0) await this.#recover(failed, result.run.problems)
+    if (empty.length > 0) await this.#wait(empty, all, result.run.problems)
+  }
+
+  /** Pauses before these partitions are fetched again, and skips the wanted offsets of those that take too long. */
+  async #wait(scans: readonly PartitionScan[], responses: ReadonlyMap<number, unknown>, problems: Problems) {
+    const { clock, timers } = this.lookup.env
+    let attempts = Number.POSITIVE_INFINITY
+    for (const scan of scans) {
+      scan.empty ??= { sinceMs: clock.monotonicMs(), count: 0 }
+      attempts = Math.min(attempts, ++scan.empty.count)
+      const isThrottled = responses.get(scan.partition) === "throttled"
+      const msMax = isThrottled ? throttledMsMax : withheldMsMax
+      if (clock.monotonicMs() - scan.empty.sinceMs < msMax) continue
+      const { wanted } = scan
+      const cause = isThrottled ? "a quota has delayed them" : "the broker has not returned them"
+      problems.unreadable(scan.partition, { ...wanted, reason: `${cause} for ${msMax / 1000} seconds` })
+      // A backward scan goes on, because earlier offsets may be readable.
+      scan.end = wanted.start
+      scan.span = Math.min(scan.end, scan.span * skippedSpanGrowth)
+    }
+    await pause(timers, backoffMs(attempts, withheldPauseMs.first, withheldPauseMs.max))
   }
 
   /** Searches one piece of each partition that has no match, those with the next records first. */
