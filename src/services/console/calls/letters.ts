@@ -8,7 +8,6 @@ import { plural } from "../../../core/base/format.js"
 import type { UserClients } from "../handler.js"
 import { Decoder } from "../records/decoder.js"
 import { type Letter, type Redrive, type RedriveInput, redrivenLettersMax } from "../shared/queues.js"
-import type { Content } from "../shared/records.js"
 import { isSame, previewed } from "./previewed.js"
 import { accepted, nameSchema, offsetSchema } from "./requests.js"
 
@@ -22,7 +21,7 @@ function shortened(text: string): string {
   return `${text.slice(0, shownLengthMax)} … (${plural(omitted, "more character")}) … ${text.slice(-shownLengthMax)}`
 }
 
-export function letterOf(letter: DeadLetter, value: Content | null): Letter {
+export async function letterOf(letter: DeadLetter, decoder: Decoder): Promise<Letter> {
   const { id, record, origin, deliveryCount, message, cause, isUnreadable } = letter
   return {
     id,
@@ -32,7 +31,8 @@ export function letterOf(letter: DeadLetter, value: Content | null): Letter {
     deliveryCount,
     message: shortened(message),
     cause: cause === undefined ? null : shortened(cause),
-    value,
+    key: await decoder.listed(record, "key"),
+    value: await decoder.listed(record, "value"),
     isUnreadable,
     isLost: isUnreadable && !needsOrigin(letter),
   }
@@ -47,7 +47,7 @@ const topicIdOf = async (clients: UserClients, topic: string): Promise<string> =
 async function namedLetter(clients: UserClients, input: RedriveInput): Promise<Letter | null> {
   const [letter] = input.id === undefined ? [] : await lettersOf(clients, input).peek({ ids: [input.id] })
   const decoder = new Decoder(clients, { keyFormat: "auto", valueFormat: "auto" })
-  return letter === undefined ? null : letterOf(letter, await decoder.listedValue(letter.record))
+  return letter === undefined ? null : letterOf(letter, decoder)
 }
 
 const noLetter = (id: string | undefined): string =>

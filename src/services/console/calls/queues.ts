@@ -103,8 +103,8 @@ async function countLetters(clients: UserClients): Promise<OpenLetters[]> {
 }
 
 async function wholeOf({ message, cause, record }: DeadLetter, decoder: Decoder): Promise<Letter["whole"]> {
-  const value = await decoder.exportedValue(record)
-  return { reason: cause ? `${message}\n${cause}` : message, value: value?.text ?? null }
+  const [key, value] = [await decoder.exported(record, "key"), await decoder.exported(record, "value")]
+  return { reason: cause ? `${message}\n${cause}` : message, key: key?.text ?? null, value: value?.text ?? null }
 }
 
 async function listLetters(
@@ -137,8 +137,8 @@ async function listLetters(
   for (const letter of found.slice(0, shownLettersMax)) {
     if (length >= wholeLengthMax) break
     const whole = isComplete ? await wholeOf(letter, decoder) : undefined
-    length += (whole?.reason.length ?? 0) + (whole?.value?.length ?? 0)
-    rows.push({ ...letterOf(letter, await decoder.listedValue(letter.record)), ...(whole && { whole }) })
+    length += (whole?.reason.length ?? 0) + (whole?.key?.length ?? 0) + (whole?.value?.length ?? 0)
+    rows.push({ ...(await letterOf(letter, decoder)), ...(whole && { whole }) })
   }
   return {
     topic,

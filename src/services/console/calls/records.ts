@@ -86,6 +86,7 @@ export const recordHandlers: Handlers<RecordCalls> = {
       ...query,
       start,
       cursor: v.nullable(cursor),
+      topicId: v.optional(textUpTo(nameLengthMax)),
       limit: whole(1, pageRecordsMax),
       isComplete: v.optional(v.boolean()),
     }),

@@ -115,12 +115,12 @@ export class Decoder {
     }
   }
 
-  listedValue(record: ConsumerRecord): Promise<Content | null> {
-    return this.#content(record, "value", listed.lengthMax, "list")
+  listed(record: ConsumerRecord, part: Part): Promise<Content | null> {
+    return this.#content(record, part, listed.lengthMax, "list")
   }
 
-  exportedValue(record: ConsumerRecord): Promise<Content | null> {
-    return this.#content(record, "value", Number.POSITIVE_INFINITY, "export")
+  exported(record: ConsumerRecord, part: Part): Promise<Content | null> {
+    return this.#content(record, part, Number.POSITIVE_INFINITY, "export")
   }
 
   async #content(record: ConsumerRecord, part: Part, lengthMax: number, purpose: Purpose): Promise<Content | null> {
@@ -136,8 +136,11 @@ export class Decoder {
       typeof json === "string"
         ? { form: "json", text: compactStart(json, lengthMax), ...source }
         : { ...plainContent(bytes, format, lengthMax, purpose === "export"), ...(json && { error: json.reason }) }
-    if (part === "key" || purpose !== "list" || content.form !== "json" || this.#columns.length === 0)
-      return cut(content, lengthMax)
+    if (part === "key" || this.#columns.length === 0) return cut(content, lengthMax)
+    // An export has JSON without a schema as text.
+    const isExact = purpose === "export" && content.form === "text"
+    const { form } = isExact ? plainContent(bytes, format, 0, false) : content
+    if (form !== "json") return cut(content, lengthMax)
     const whole = typeof json === "string" ? json : bytes.toString()
     const fields = this.#columns.map((path) => {
       const text = fieldText(whole, path)

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { cursorAround, exportRecords, passedOf, type Selection } from "../shared/record-export.js"
+import { allRecords, cursorAround, exportRecords, foundRecords, passedOf, type Selection } from "../shared/record-export.js"
 import type { ReadInput, ShownRecord } from "../shared/records.js"
 import { inRecordsWorld, newest, oldest, query, type RecordsWorld, valuesOf } from "./fixtures/records-world.js"
 
@@ -10,7 +10,7 @@ async function exported(w: RecordsWorld, input: ReadInput, selection: Partial<Se
   const lacks = await exportRecords(
     { cursor: null, lacks: [], ...selection },
     {
-      read: (cursor) => w.c.call("records.read", { ...input, cursor, isComplete: true }),
+      read: ({ cursor, topicId }) => w.c.call("records.read", { ...input, cursor, topicId, isComplete: true }),
       write: (some) => records.push(...some),
       isStopped: () => calls++ >= callsMax,
     },
@@ -53,4 +53,41 @@ test("an export says what it lacks: after a stop, a deletion, a failed test or a
       await transaction.send({ topic: "t", value: "open" })
       assert.match((await exported(w, { ...oldest, isCommitted: true }, {})).lacks, /open transaction in partition 0/)
     })
+  }))
+
+test("an export of all has the records that arrived after the list, and both choices name an open transaction", () =>
+  inRecordsWorld(1, async (w) => {
+    const input = { ...oldest, isCommitted: true }
+    await w.store([{ value: "a" }])
+    const transaction = await w.client.producer({ transactionalId: "tx" }).begin()
+    await transaction.send({ topic: "t", value: "b" })
+    const first = await w.c.call("records.read", input)
+    const found = foundRecords(first, { cursor: first.cursor, count: 1 }, false)
+    for (const each of [found, allRecords]) assert.match((await exported(w, input, each)).lacks, /open transaction/)
+    await transaction.commit()
+    await w.c.g.t.passTime(1000)
+    assert.deepEqual(await exported(w, input, allRecords), { values: "ab", lacks: "" })
+  }))
+
+test("the found records are not exported from a topic that was created again", () =>
+  inRecordsWorld(1, async (w) => {
+    await w.store([{ value: "a" }])
+    const first = await w.c.call("records.read", oldest)
+    await w.client.admin().deleteTopics(["t"])
+    await w.c.g.t.createTopic("t", 1)
+    await w.c.g.t.produce("x")
+    const found = foundRecords(first, { cursor: first.cursor, count: 1 }, false)
+    await assert.rejects(exported(w, oldest, found), /created again/)
+    assert.deepEqual(await exported(w, oldest, allRecords), { values: "x", lacks: "" })
+  }))
+
+test("an export has the complete fields of the chosen columns", () =>
+  inRecordsWorld(1, async (w) => {
+    const long = "x".repeat(1000)
+    await w.store([{ value: `{"a": {"b": 1.0}, "c": "${long}"}` }, { value: "{no" }])
+    const records = await w.all({ ...oldest, columns: ["a.b", "c", "d"], isComplete: true })
+    assert.deepEqual(
+      records.map(({ value }) => value?.fields),
+      [["1.0", `"${long}"`, null], undefined],
+    )
   }))

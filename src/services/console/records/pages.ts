@@ -1,5 +1,6 @@
 /** Reads one page of a list of records, of a search, or of a live view. */
 import { earliestTimestamp, latestTimestamp } from "../../../client/cluster/lookup.js"
+import { refused } from "../calls/requests.js"
 import type { UserClients } from "../handler.js"
 import type {
   Findings,
@@ -71,21 +72,30 @@ async function heldPartitions({ lookup }: UserClients, query: RecordQuery): Prom
   return partitions.filter((_, index) => (stable[index] ?? Number.POSITIVE_INFINITY) < (ends[index] ?? 0))
 }
 
+/** A fetch that fails makes the client learn the new id, so call it after the scan. Errors: Problem 409. */
+async function expectSameTopic({ lookup }: UserClients, topic: string, topicId: string): Promise<void> {
+  if ((await lookup.find(topic)).topicId !== topicId)
+    throw refused(409, `the topic ${topic} was deleted and created again`, "load the records again")
+}
+
 /** Records that are stored after the first call are not read. Errors: Problem, ClientError. */
 export async function readPage(clients: UserClients, input: ReadInput, kept: KeptScans): Promise<RecordPage> {
-  const { cursor: given, limit, ...query } = input
+  const { cursor: given, topicId: givenId, limit, ...query } = input
   const { start, isComplete = false } = query
   const reading = new Reading(clients, query)
   const { problems } = reading
   const filter = start.from === "time" ? inTimeRange(start, reading.filter) : reading.filter
+  const topicId = givenId ?? (await clients.lookup.findAnew(query.topic)).topicId
   const held = given === null ? await heldPartitions(clients, query) : []
   const cursor = given ?? (await open(clients, input, problems))
   const options = { query, isBackward: start.from === "newest", isLong: filter !== undefined || isComplete }
   const scan = kept.take(clients, JSON.stringify([query, cursor])) ?? new Scan(clients.lookup, cursor, options)
   const findings = await reading.findings(await scan.run({ limit, filter, problems }), isComplete)
+  await expectSameTopic(clients, query.topic, topicId)
   const next = scan.cursor
-  if (options.isLong && next.length > 0) kept.keep(clients, JSON.stringify([query, next]), scan)
-  return { ...findings, cursor: next, opened: given === null ? cursor : null, heldPartitions: held }
+  // Only the scan knows how long it has waited.
+  if ((options.isLong && next.length > 0) || scan.waiting.length > 0) kept.keep(clients, JSON.stringify([query, next]), scan)
+  return { ...findings, topicId, cursor: next, opened: given === null ? cursor : null, heldPartitions: held }
 }
 
 /** It reads backward from the end, so its work does not depend on the number of new records. Errors: as `readPage`. */
@@ -115,9 +125,19 @@ export async function readTail(
   const scan = new Scan(clients.lookup, added, { query: input, isBackward: true, isLong: filter !== undefined })
   const result = await scan.run({ limit: tailRecordsMax, filter, problems })
   scan.flush(result)
-  for (const [partition, , end] of added)
-    if (input.cursor === null || !problems.unavailablePartitions.has(partition)) cursor[partition] = end
-  const skipped = input.cursor === null ? 0 : scan.cursor.reduce((sum, [, start, end]) => sum + end - start, 0)
+  const waitingEnds = new Map(scan.waiting.map(([partition, , end]) => [partition, end]))
+  const postponed = new Set<number>()
+  for (const [partition, start, end] of added) {
+    const waitingEnd = waitingEnds.get(partition)
+    if (input.cursor === null && waitingEnd !== undefined)
+      problems.unreadable(partition, { start, end: waitingEnd, reason: "the broker has not returned them in time" })
+    if (input.cursor !== null && (waitingEnd === end || problems.unavailablePartitions.has(partition)))
+      postponed.add(partition)
+    else cursor[partition] = end
+  }
+  const passed = input.cursor === null ? [] : scan.cursor.filter(([partition]) => !postponed.has(partition))
+  const skipped = passed.reduce((sum, [, start, end]) => sum + end - start, 0)
+  const { topicId } = await clients.lookup.find(input.topic)
   const findings = await reading.findings(result)
-  return { ...findings, cursor, skipped, workMs: clients.env.clock.monotonicMs() - beganMs }
+  return { ...findings, topicId, cursor, skipped, workMs: clients.env.clock.monotonicMs() - beganMs }
 }

@@ -68,9 +68,10 @@ export interface Letter {
   /** The causes of the error, one in each line. It is shortened as `message`. */
   readonly cause: string | null
   /** As in a list of records. */
+  readonly key: Content | null
   readonly value: Content | null
-  /** With `isComplete`: the texts without a cut. The value is the stored text, the JSON of its schema, or hex. */
-  readonly whole?: { readonly reason: string; readonly value: string | null }
+  /** With `isComplete`: the texts without a cut. A key or a value is the stored text, the JSON of its schema, or hex. */
+  readonly whole?: { readonly reason: string; readonly key: string | null; readonly value: string | null }
   readonly isUnreadable: boolean
   /** It has no content, and a redrive does not look for its record either. */
   readonly isLost: boolean

@@ -1,6 +1,6 @@
 /** Reads the records of an export with repeated calls, and says what it lacks. */
 import { countText, plural } from "../../../core/base/format.js"
-import { furtherProblems, pageRecordsMax, type RecordPage, type Remaining, type ShownRecord } from "./records.js"
+import { furtherProblems, pageRecordsMax, type ReadInput, type RecordPage, type Remaining, type ShownRecord } from "./records.js"
 
 /** The file is in the memory of the browser until it is saved. */
 export const exportRecordsMax = 100_000
@@ -12,6 +12,8 @@ type Place = Pick<ShownRecord, "partition" | "offset">
 export interface Selection {
   /** Null: all present records. */
   readonly cursor: readonly Remaining[] | null
+  /** Of the topic in which the cursor was found. */
+  readonly topicId?: string | undefined
   /** The number of records that the page has found there. */
   readonly count?: number
   /** Only these records, for a backward read. */
@@ -46,8 +48,23 @@ export function heldSentences(partitions: readonly number[]): string[] {
   return partitions.length === 0 ? [] : [`The records behind an open transaction in ${where} are left out.`]
 }
 
+export const allRecords: Selection = { cursor: null, lacks: [] }
+
+/** The response to the first call of a list. */
+export type FirstPage = Pick<RecordPage, "topicId" | "opened" | "problems" | "heldPartitions">
+
+/** The records that a list has found, as it is now. */
+export function foundRecords(
+  { topicId, opened, problems, heldPartitions }: FirstPage,
+  { cursor, count }: { readonly cursor: readonly Remaining[] | null; readonly count: number },
+  isBackward: boolean,
+): Selection & { readonly count: number } {
+  const lacks = [...problems, ...heldSentences(heldPartitions)]
+  return { topicId, cursor: passedOf(opened!, cursor!, isBackward), count, lacks }
+}
+
 export interface ExportJob {
-  read(cursor: readonly Remaining[] | null, limit: number): Promise<RecordPage>
+  read(part: Pick<ReadInput, "cursor" | "topicId" | "limit">): Promise<RecordPage>
   /** Returns the number of characters that it has written. */
   write(records: readonly ShownRecord[]): number
   isStopped(): boolean
@@ -59,12 +76,14 @@ const idOf = ({ partition, offset }: Place): string => `${partition}-${offset}`
 export async function exportRecords(selection: Selection, job: ExportJob): Promise<string[]> {
   const lacks = new Set(selection.lacks)
   const wanted = new Set(selection.only?.map(idOf))
-  let { cursor, only } = selection
+  let { cursor, topicId, only } = selection
   let [count, length, failed] = [0, 0, 0]
   let firstFailure: string | null = null
   const isAtLimit = () => count >= exportRecordsMax || length >= exportLengthMax
   while (cursor?.length !== 0 && !isAtLimit() && !job.isStopped()) {
-    const page: RecordPage = await job.read(cursor, Math.min(pageRecordsMax, exportRecordsMax - count))
+    const limit = Math.min(pageRecordsMax, exportRecordsMax - count)
+    const page: RecordPage = await job.read({ cursor, topicId, limit })
+    topicId = page.topicId
     const records = only === undefined ? page.records : page.records.filter((each) => wanted.has(idOf(each)))
     length += job.write(records)
     count += records.length

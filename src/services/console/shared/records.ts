@@ -53,7 +53,7 @@ export interface Content {
   readonly schema?: number | string
   /** The format from which it was decoded without a schema. */
   readonly binary?: BinaryFormat
-  /** In a list: the start of the JSON of each of the `columns`. Null: the field is missing. */
+  /** The JSON of each of the `columns`, in a list only its start. Null: the field is missing. */
   readonly fields?: readonly (string | null)[]
   /** Why it is not decoded. */
   readonly error?: string
@@ -85,6 +85,8 @@ export interface ReadInput extends RecordQuery {
   readonly start: Start
   /** Null: the first call. */
   readonly cursor: readonly Remaining[] | null
+  /** Of the page that the cursor comes from. A topic that was created again is refused. */
+  readonly topicId?: string | undefined
   readonly limit: number
   /** Keys, values and headers are not cut, and JSON without a schema is the stored text. */
   readonly isComplete?: boolean | undefined
@@ -92,6 +94,7 @@ export interface ReadInput extends RecordQuery {
 
 /** A call ends after a short time, so it can have fewer records than `limit` although more follow. */
 export interface RecordPage extends Findings {
+  readonly topicId: string
   /** Empty: all is read. */
   readonly cursor: readonly Remaining[]
   /** For the first call: the cursor with which it began. */
@@ -105,6 +108,7 @@ export type TailCursor = readonly (number | null)[]
 
 /** The records are the newest ones, the newest first. */
 export interface TailPage extends Findings {
+  readonly topicId: string
   readonly cursor: TailCursor
   /** New offsets that were not read, because there are too many. */
   readonly skipped: number

@@ -190,6 +190,12 @@ const searchedText = <Row,>(columns: readonly Column<Row>[], row: Row): string =
     .join("\n")
     .toLowerCase()
 
+/** A cell that shows a time has it in the form of ISO 8601. */
+function exportedCell<Row>({ value, show }: Column<Row>, row: Row): Cell {
+  const [cell, shown] = [value!(row), show?.(row)]
+  return typeof cell === "number" && isValidElement(shown) && shown.type === Time ? new Date(cell).toJSON() : cell
+}
+
 function PagesNote({ all: { rows, state, error } }: { readonly all: AllRows<unknown> }) {
   if (state === "complete") return null
   if (state === "reading") return <p class="muted">Reading all pages: {plural(rows.length, "row")} …</p>
@@ -227,9 +233,9 @@ export function Table<Row>({ id, sort: initialSort, empty, tools, pages, ...prop
     setSort((next === title ? !isDescending : isNumber) ? `-${next}` : next)
   }
   const exported = columns.filter(({ value }) => value)
-  const cellsOf = (row: Row) => exported.map(({ value }) => value!(row))
+  const cellsOf = (row: Row) => exported.map((each) => exportedCell(each, row))
   const lineOf = (row: Row) =>
-    JSON.stringify(Object.fromEntries(exported.map((each) => [each.title, each.value!(row)])))
+    JSON.stringify(Object.fromEntries(exported.map((each) => [each.title, exportedCell(each, row)])))
   const exports = {
     CSV: (name: string, some: readonly Row[]) =>
       download(`${name}.csv`, [csvOf([exported.map((each) => each.title), ...some.map(cellsOf)])]),

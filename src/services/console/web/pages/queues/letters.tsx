@@ -39,6 +39,13 @@ const columns: readonly Column<Letter>[] = [
     ),
   },
   {
+    title: "Key",
+    width: 8,
+    isMinor: true,
+    value: ({ key, whole }) => whole?.key ?? key?.text ?? null,
+    show: ({ key }) => <ContentLine content={key} />,
+  },
+  {
     title: "Value",
     isMinor: true,
     value: ({ value, whole }) => whole?.value ?? value?.text ?? null,

@@ -1,6 +1,6 @@
 /** Writes records as JSON lines, with the names of the HTTP API, and as CSV. */
 import { csvOf } from "../../../shared/csv.js"
-import type { Content, ShownRecord } from "../../../shared/records.js"
+import type { Content, RecordQuery, ShownRecord } from "../../../shared/records.js"
 import { binaryOfHex } from "./text.js"
 
 const names = {
@@ -33,21 +33,25 @@ function jsonLine(topic: string, record: ShownRecord): string {
 
 const titles = ["Partition", "Offset", "Timestamp", "Time", "Key", "Key format", "Value", "Value format", "Headers"]
 
-function csvRow(record: ShownRecord) {
+/** A text has no quotes, as in the list. */
+const fieldCell = (json: string | null = null): string | null => (json?.startsWith('"') ? JSON.parse(json) : json)
+
+function csvRow({ columns = [] }: RecordQuery, record: ShownRecord) {
   const { partition, offset, timestamp, key, value } = record
   const time = timestamp === null ? null : new Date(timestamp).toJSON()
   const contents = [key, value].flatMap((content) => [content?.text ?? null, content?.form ?? "null"])
-  return [partition, offset, timestamp, time, ...contents, headersText(record)]
+  const fields = columns.map((_, index) => fieldCell(value?.fields?.[index]))
+  return [partition, offset, timestamp, time, ...contents, headersText(record), ...fields]
 }
 
 export const exportForms = {
   jsonl: {
-    start: "",
-    textOf: (topic: string, records: readonly ShownRecord[]) => records.map((each) => jsonLine(topic, each)).join(""),
+    startOf: () => "",
+    textOf: ({ topic }: RecordQuery, records: readonly ShownRecord[]) => records.map((each) => jsonLine(topic, each)).join(""),
   },
   csv: {
-    start: csvOf([titles]),
+    startOf: ({ columns = [] }: RecordQuery) => csvOf([[...titles, ...columns.map((path) => `.${path}`)]]),
     // Only the start of the file has the byte order mark.
-    textOf: (_: string, records: readonly ShownRecord[]) => csvOf(records.map(csvRow)).slice(1),
+    textOf: (query: RecordQuery, records: readonly ShownRecord[]) => csvOf(records.map((each) => csvRow(query, each))).slice(1),
   },
 }

@@ -1,7 +1,7 @@
 /** Exports the records of a list or a search. It reads them again, because the page has only the start of each. */
 import { useEffect, useRef, useState } from "preact/hooks"
 import type { Failure } from "../../../shared/calls.js"
-import { exportLengthMax, exportRecords, exportRecordsMax, type Selection } from "../../../shared/record-export.js"
+import { allRecords, exportLengthMax, exportRecords, exportRecordsMax, type Selection } from "../../../shared/record-export.js"
 import type { RecordQuery, Start } from "../../../shared/records.js"
 import { Dialog } from "../../kit/action.js"
 import { call, failureOf } from "../../kit/api.js"
@@ -16,8 +16,6 @@ interface ExportProps {
   readonly start: Start
   /** The records that the page has found. */
   readonly found: Selection & { readonly count: number }
-  /** Also those that it has not read yet. */
-  readonly all: Selection
 }
 
 export function ExportButton(props: ExportProps) {
@@ -51,14 +49,14 @@ interface Job extends Pick<ExportProps, "query" | "start"> {
 }
 
 async function save({ query, start, selection, form, signal, isStopped, report }: Job): Promise<void> {
-  const parts = [exportForms[form].start]
+  const parts = [exportForms[form].startOf(query)]
   let count = 0
   report({ count })
   const lacks = await exportRecords(selection, {
     isStopped,
-    read: (cursor, limit) => call("records.read", { ...query, start, cursor, limit, isComplete: true }, { signal }),
+    read: (part) => call("records.read", { ...query, start, ...part, isComplete: true }, { signal }),
     write(records) {
-      parts.push(exportForms[form].textOf(query.topic, records))
+      parts.push(exportForms[form].textOf(query, records))
       count += records.length
       report({ count })
       return parts.at(-1)!.length
@@ -87,7 +85,8 @@ function ExportForm(props: ExportProps) {
     if (isRunning) return
     isStopped.current = false
     setError(undefined)
-    const job = { ...props, selection: props[amount], form, signal: leaving.signal, report: setProgress }
+    const selection = amount === "all" ? allRecords : props.found
+    const job = { ...props, selection, form, signal: leaving.signal, report: setProgress }
     save({ ...job, isStopped: () => isStopped.current }).catch((thrown) => {
       setProgress(undefined)
       setError(failureOf(thrown))

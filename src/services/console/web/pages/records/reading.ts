@@ -1,10 +1,10 @@
 /** Repeats the calls for a list, a search or a live view, and adds up their results. */
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks"
 import type { Failure } from "../../../shared/calls.js"
+import type { FirstPage } from "../../../shared/record-export.js"
 import {
   type Findings,
   furtherProblems,
-  type RecordPage,
   type RecordQuery,
   type Remaining,
   type ShownRecord,
@@ -63,8 +63,7 @@ export const offsetsIn = (cursor: readonly Remaining[] | null): number =>
 
 export interface Listed extends Found {
   readonly cursor: readonly Remaining[] | null
-  /** The response to the first call. */
-  readonly first: Pick<RecordPage, "opened" | "problems" | "heldPartitions"> | null
+  readonly first: FirstPage | null
 }
 
 /** The component needs a new key for another query. */
@@ -81,11 +80,12 @@ export function useList(query: RecordQuery, start: Start) {
     const read = async () => {
       while (latest.current.count < wanted && latest.current.cursor?.length !== 0) {
         const before = latest.current
-        const input = { ...query, start, cursor: before.cursor, limit: wanted - before.count }
+        const { cursor, first } = before
+        const input = { ...query, start, cursor, topicId: first?.topicId, limit: wanted - before.count }
         const page = await call("records.read", input, { signal })
         if (signal.aborted) return
         const sum = added(before, page, [...before.records, ...page.records].slice(-listRecordsMax))
-        setFound((latest.current = { ...sum, cursor: page.cursor, first: before.first ?? page }))
+        setFound((latest.current = { ...sum, cursor: page.cursor, first: first ?? page }))
       }
     }
     read().catch((error) => {
@@ -98,12 +98,19 @@ export function useList(query: RecordQuery, start: Start) {
   return { found, isRunning, stop: () => setWanted(0), more: () => setWanted(found.count + step) }
 }
 
+interface Tailed extends Found {
+  readonly skipped: number
+  readonly isPartial: boolean
+  /** Of the first call. */
+  readonly topicId?: string
+}
+
 /** The pause after a call is a multiple of its time in the server. A search may use more of it than a plain view. */
 const pause = { msMin: 1000, msMax: 10_000, factor: 100, searchFactor: 4 }
 
 /** The component needs a new key for another query. It makes no calls while the tab is hidden. */
 export function useTail(query: RecordQuery, isPaused: boolean) {
-  const [found, setFound] = useState({ ...nothing, skipped: 0, isPartial: false })
+  const [found, setFound] = useState<Tailed>({ ...nothing, skipped: 0, isPartial: false })
   const cursor = useRef<TailCursor | null>(null)
   useEffect(() => {
     if (isPaused) return
@@ -118,6 +125,7 @@ export function useTail(query: RecordQuery, isPaused: boolean) {
       cursor.current = page.cursor
       setFound((before) => ({
         ...added(before, page, [...page.records, ...before.records].slice(0, liveRecordsMax)),
+        topicId: before.topicId ?? page.topicId,
         skipped: before.skipped + page.skipped,
         isPartial: page.problems.length > 0,
       }))

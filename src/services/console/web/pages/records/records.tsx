@@ -1,7 +1,7 @@
 /** The records of a topic: lists, searches and the live view, and the panel for one record. */
 import type { ComponentChildren } from "preact"
 import { useMemo, useState } from "preact/hooks"
-import { cursorAround, heldSentences, passedOf } from "../../../shared/record-export.js"
+import { cursorAround, foundRecords, heldSentences } from "../../../shared/record-export.js"
 import type { RecordQuery, ShownRecord, Start } from "../../../shared/records.js"
 import { Action } from "../../kit/action.js"
 import { useCall } from "../../kit/api.js"
@@ -93,9 +93,8 @@ function StoredRecords({ query, start, actions, panel }: RecordsProps & { readon
   const { found, isRunning, stop, more } = useList(query, start)
   const isDone = found.cursor?.length === 0
   const searches = isSearch(query)
-  const { opened = null, problems = [], heldPartitions = [] } = found.first ?? {}
+  const { opened = null, heldPartitions = [] } = found.first ?? {}
   const held = heldSentences(heldPartitions)
-  const passed = () => passedOf(opened!, found.cursor!, start.from === "newest")
   const share = isDone ? 1 : 1 - offsetsIn(found.cursor) / offsetsIn(opened) || 0
   const state = isDone ? "finished" : isRunning ? "searching" : "stopped"
   return (
@@ -104,6 +103,7 @@ function StoredRecords({ query, start, actions, panel }: RecordsProps & { readon
         <span class="number" role="status" aria-live={isRunning ? "off" : "polite"}>
           {found.hasBegun ? summaryOf(query, found) : isRunning && "Loading …"}
           {searches && found.hasBegun && `, ${Math.floor(share * 100)} %, ${state}`}
+          {!searches && found.hasBegun && isRunning && ", loading …"}
         </span>
         {searches && !found.isRefused && (
           <progress class="record-progress" aria-label="Part that is searched" value={share} />
@@ -118,8 +118,7 @@ function StoredRecords({ query, start, actions, panel }: RecordsProps & { readon
             <ExportButton
               query={query}
               start={start}
-              found={{ cursor: passed(), count: found.count, lacks: problems }}
-              all={{ cursor: opened, lacks: [...problems, ...held] }}
+              found={foundRecords(found.first!, found, start.from === "newest")}
             />
           )}
           {actions}
@@ -127,7 +126,7 @@ function StoredRecords({ query, start, actions, panel }: RecordsProps & { readon
       </div>
       {held.length > 0 && <p class="muted">{held}</p>}
       <RecordList found={found} paths={query.columns} panel={panel(found.records)} />
-      {isDone && found.count === 0 && <NoRecords query={query} start={start} />}
+      {isDone && found.count === 0 && found.problems.length === 0 && <NoRecords query={query} start={start} />}
     </div>
   )
 }
@@ -140,7 +139,7 @@ function liveState({ error, isRefused, hasBegun, isPartial }: ReturnType<typeof 
 function LiveRecords({ query, actions, panel }: RecordsProps) {
   const [isPaused, setPaused] = useState(false)
   const found = useTail(query, isPaused)
-  const { records } = found
+  const { records, topicId } = found
   const start = { from: "newest" } as const
   const state = isPaused ? "paused" : liveState(found)
   return (
@@ -159,21 +158,26 @@ function LiveRecords({ query, actions, panel }: RecordsProps) {
             <ExportButton
               query={query}
               start={start}
-              found={{ cursor: cursorAround(records), only: records, count: records.length, lacks: [] }}
-              all={{ cursor: null, lacks: [] }}
+              found={{ topicId, cursor: cursorAround(records), only: records, count: records.length, lacks: [] }}
             />
           )}
           {actions}
         </div>
       </div>
       <RecordList found={found} paths={query.columns} panel={panel(found.records)} />
-      {found.hasBegun && found.count === 0 && <NoRecords query={query} start={start} />}
+      {found.hasBegun && found.count === 0 && found.problems.length === 0 && <NoRecords query={query} start={start} />}
     </div>
   )
 }
 
 function NoRecords({ query, start }: { readonly query: RecordQuery; readonly start: Start }) {
   const ottla = useOttla()
+  if (start.from === "time" && start.until !== undefined && start.until <= start.time)
+    return (
+      <Empty title="The end of the time range is not after its start">
+        <p>Exchange the two times.</p>
+      </Empty>
+    )
   if (isSearch(query))
     return (
       <Empty title="No record matches">
