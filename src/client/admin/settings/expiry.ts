@@ -1,9 +1,9 @@
 /**
- * Counts the stored records that a change of settings lets expire at once.
+ * Counts the stored records that a change of settings lets expire at the next check of the retention.
  *
  * It counts the records beyond the new limits. The broker deletes whole segments, so some of them go later.
  */
-import { plural } from "../../../core/base/format.js"
+import { countText, plural } from "../../../core/base/format.js"
 import { ClientError } from "../../errors.js"
 import type { Admin } from "../admin.js"
 import type { ConfigChange, ConfigResource } from "../configs.js"
@@ -14,6 +14,10 @@ import { nameOf } from "../routing.js"
 import { changesCleanup, type StricterPartition, stricterPartitions } from "./cleanup-changes.js"
 
 const topicsNamedMax = 5
+/** For so long, the records that pass a time limit after a question do not make it out of date. */
+const announcedMsMax = 300_000
+/** Each arriving record raises the loss of a size limit or of compaction, so an announcement leaves room. */
+const growthMax = 2
 
 /** From the most exact to the least. */
 const precisions = ["", "about ", "up to "] as const
@@ -24,41 +28,68 @@ interface Expiring {
   readonly precision: (typeof precisions)[number]
 }
 
+/** The loss that a user agrees to. */
+export interface AnnouncedLoss {
+  /** The wall time for which it was counted. */
+  readonly atMs: number
+  /** Null: the records cannot be counted. */
+  readonly recordsMax: number | null
+}
+
 export interface Expiry {
+  readonly announced: AnnouncedLoss
+  /** Null: they cannot be counted. */
+  readonly records: number | null
   /** A partition keeps less than before, or may do so. */
   readonly isStricter: boolean
   /** It continues "this change". Undefined: no stored record expires now. */
   readonly effect: string | undefined
 }
 
-/** The changes are valid. */
+/** Whether `present`, which was counted with `announced` as the earlier one, loses no more than that. */
+export const isAsAnnounced = ({ records }: Expiry, { recordsMax }: AnnouncedLoss): boolean =>
+  recordsMax === null || (records !== null && records <= recordsMax)
+
+/** The changes are valid. With `earlier` it counts for that time, because records of a busy topic expire steadily. */
 export async function expiryOf(
   admin: Admin,
   resource: ConfigResource,
   changes: readonly ConfigChange[],
   clients: Inquirer = inquirerOf(admin),
+  earlier?: AnnouncedLoss,
 ): Promise<Expiry> {
-  if (!changesCleanup(resource, changes)) return { isStricter: false, effect: undefined }
+  const nowMs = clients.env.clock.wallMs()
+  const atMs = Math.max(earlier?.atMs ?? nowMs, nowMs - announcedMsMax)
+  if (!changesCleanup(resource, changes))
+    return { announced: { atMs, recordsMax: 0 }, records: 0, isStricter: false, effect: undefined }
   try {
     const partitions = await stricterPartitions(admin, resource, changes)
-    return { isStricter: partitions.length > 0, effect: effectOf(await expiringIn(admin, clients, partitions)) }
+    const all = await expiringIn(admin, clients, partitions, atMs)
+    const records = all.reduce((sum, each) => sum + each.records, 0)
+    const grows = partitions.some(
+      (each) => each.compacts || each.retentionMs === undefined || each.retentionBytes < Infinity,
+    )
+    const recordsMax = grows ? records * growthMax : records
+    const room = grows ? ` (up to ${countText(recordsMax)} if further records arrive before the confirmation)` : ""
+    const effect = records === 0 ? undefined : effectOf(all, records) + room
+    return { announced: { atMs, recordsMax }, records, isStricter: partitions.length > 0, effect }
   } catch (error) {
     if (!(error instanceof ClientError)) throw error
     return {
+      announced: { atMs, recordsMax: null },
+      records: null,
       isStricter: true,
-      effect: `may let stored records expire at once, which cannot be counted (${error.message})`,
+      effect: `may let stored records expire at the next check, which cannot be counted (${error.message})`,
     }
   }
 }
 
-function effectOf(all: readonly Expiring[]): string | undefined {
+function effectOf(all: readonly Expiring[], records: number): string {
   const hit = all.filter(({ records }) => records > 0)
-  if (hit.length === 0) return undefined
   const precision = precisions.findLast((each) => hit.some(({ precision }) => precision === each))
-  const records = hit.reduce((sum, each) => sum + each.records, 0)
   const topics = [...new Set(hit.map(({ topic }) => topic))].sort()
   const others = topics.length > topicsNamedMax ? ` and ${plural(topics.length - topicsNamedMax, "more topic")}` : ""
-  return `lets ${precision}${plural(records, "record")} of ${topics.slice(0, topicsNamedMax).join(", ")}${others} expire at once`
+  return `lets ${precision}${plural(records, "record")} of ${topics.slice(0, topicsNamedMax).join(", ")}${others} expire at the next check`
 }
 
 /** Errors: those of the client. */
@@ -66,8 +97,8 @@ async function expiringIn(
   admin: Admin,
   clients: Inquirer,
   partitions: readonly StricterPartition[],
+  nowMs: number,
 ): Promise<Expiring[]> {
-  const nowMs = clients.env.clock.wallMs()
   /** By partition. Those without a position are not asked. */
   const offsets = async (atOf: (each: StricterPartition) => OffsetAt | undefined): Promise<Map<string, number>> => {
     const queries = partitions.flatMap((each) => {

@@ -39,7 +39,7 @@ const set = defineCommand({
   docs: {
     brief: "Change settings",
     fullDescription:
-      "Changes all given settings or none. Sizes and durations may have units. Asks for confirmation before it lets stored records expire at once.\nExamples:\n  ottla config set topic/orders retention.ms=7d segment.bytes=64MiB --dry-run\n  ottla config set broker max.connections=5000\n  ottla config set logger/1 root=DEBUG",
+      "Changes all given settings or none. Sizes and durations may have units. Asks for confirmation before it lets stored records expire at the next check.\nExamples:\n  ottla config set topic/orders retention.ms=7d segment.bytes=64MiB --dry-run\n  ottla config set broker max.connections=5000\n  ottla config set logger/1 root=DEBUG",
   },
   parameters: {
     flags: { ...listing, dryRun, yes },
@@ -56,7 +56,7 @@ const unset = defineCommand({
   docs: {
     brief: "Remove settings, so that the inherited values apply",
     fullDescription:
-      "Asks for confirmation before it lets stored records expire at once.\nExample: ottla config unset topic/orders retention.ms",
+      "Asks for confirmation before it lets stored records expire at the next check.\nExample: ottla config unset topic/orders retention.ms",
   },
   parameters: {
     flags: { ...listing, dryRun, yes },

@@ -1,5 +1,5 @@
 /** Asks the user before a change of settings lets stored records expire, also if they cannot be counted. */
-import { expiryOf } from "../../../client/admin/settings/expiry.js"
+import { expiryOf, isAsAnnounced } from "../../../client/admin/settings/expiry.js"
 import type { ConfigChange, ConfigResource } from "../../../client/index.js"
 import type { Session } from "../../command/session.js"
 import { confirm } from "../confirm.js"
@@ -12,8 +12,10 @@ export async function confirmExpiry(
   { yes, dryRun }: { readonly yes: boolean; readonly dryRun: boolean },
 ): Promise<void> {
   if (yes && !dryRun) return
-  const { effect } = await expiryOf(session.admin, resource, changes)
+  const { effect, announced } = await expiryOf(session.admin, resource, changes)
   if (effect === undefined) return
+  const isCurrent = async (): Promise<boolean> =>
+    isAsAnnounced(await expiryOf(session.admin, resource, changes, undefined, announced), announced)
   if (dryRun) session.say(`this change ${effect}`)
-  else await confirm(session.io, `This change ${effect}. Continue?`, yes)
+  else await confirm(session.io, `This change ${effect}. Continue?`, yes, isCurrent)
 }

@@ -71,7 +71,7 @@ const alter = defineCommand({
   docs: {
     brief: "Change the number of partitions or the settings of a topic",
     fullDescription:
-      "Shows each setting before and after the change. Asks for confirmation before it lets stored records expire at once, or switches tiered storage off.\nExamples:\n  ottla topic alter orders -c retention.ms=1d -c cleanup.policy=compact --dry-run\n  ottla topic alter orders --partitions 12 --unset retention.ms",
+      "Shows each setting before and after the change. Asks for confirmation before it lets stored records expire at the next check, or switches tiered storage off.\nExamples:\n  ottla topic alter orders -c retention.ms=1d -c cleanup.policy=compact --dry-run\n  ottla topic alter orders --partitions 12 --unset retention.ms",
   },
   parameters: {
     flags: {

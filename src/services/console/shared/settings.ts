@@ -50,6 +50,8 @@ export interface SettingPreview
     readonly values: readonly ChangedValue[]
     /** `later`: less is kept, but no stored record expires now. */
     readonly loss: "none" | "later" | "now"
+    /** As `AnnouncedLoss` of the admin client. */
+    readonly announced: { readonly atMs: number; readonly recordsMax: number | null }
   }> {
   /** Sentences about the records that are lost. */
   readonly losses: readonly string[]

@@ -3,7 +3,7 @@ import * as v from "valibot"
 import type { ConfigChange, ConfigSource } from "../../../../client/admin/configs.js"
 import { allows, answerMsMax, metadataOf, quickAdmin } from "../../../../client/admin/diagnosis/inquirer.js"
 import { switchesTieringOff } from "../../../../client/admin/settings/cleanup-changes.js"
-import { expiryOf } from "../../../../client/admin/settings/expiry.js"
+import { type AnnouncedLoss, expiryOf, isAsAnnounced } from "../../../../client/admin/settings/expiry.js"
 import { describeSettings, type SettingFacts, valueWithout } from "../../../../client/admin/settings/setting-facts.js"
 import { configEntry } from "../../../../core/config/config-tables.js"
 import { describeConfigs } from "../../../../core/protocol/messages/describe-configs.js"
@@ -20,7 +20,7 @@ import type {
   SettingsOwner,
 } from "../../shared/settings.js"
 import { clusterAllows, topicOperations, untilBrokersShow } from "../brokers.js"
-import { previewed } from "../previewed.js"
+import { isSame, previewed } from "../previewed.js"
 import { accepted, isPassing, refused, sentence } from "../requests.js"
 
 /** A text in Kafka's protocol has at most 32,767 bytes, and a character has up to three. */
@@ -116,7 +116,7 @@ async function obstacleOf({ admin }: UserClients, change: SettingChange, facts: 
   return value !== null && value === stored?.value ? "The setting has this value already." : undefined
 }
 
-async function previewChange(clients: UserClients, change: SettingChange): Promise<SettingPreview> {
+async function examine(clients: UserClients, change: SettingChange, earlier?: AnnouncedLoss) {
   const { type, name, setting } = change
   const admin = quickAdmin(clients)
   const topicId = type === "topic" ? accepted(await admin.describeTopics([name]))[0]!.topicId : null
@@ -127,7 +127,8 @@ async function previewChange(clients: UserClients, change: SettingChange): Promi
   const values = all.map((facts, index) => changedValue(owners[index]!, facts, change))
   const obstacle = await obstacleOf(clients, change, all[0]!)
   const changes = obstacle === undefined ? [changeOf(change)] : []
-  const { isStricter, effect } = await expiryOf(admin, { type, name }, changes, clients)
+  const expiry = await expiryOf(admin, { type, name }, changes, clients, earlier)
+  const { isStricter, effect, announced } = expiry
   const endsTiering = switchesTieringOff(all, changes)
   const losses = [
     isStricter && lossOf(setting, values[0]!.after),
@@ -136,8 +137,30 @@ async function previewChange(clients: UserClients, change: SettingChange): Promi
   ].flatMap((text) => text || [])
   const loss = effect !== undefined || endsTiering ? "now" : isStricter ? "later" : "none"
   const delay = all[0]!.effect?.kind === "restart" ? `${all[0]!.effect.text}.` : null
-  return { state: { topicId, values, loss }, obstacle, losses, delay }
+  const preview: SettingPreview = { state: { topicId, values, loss, announced }, obstacle, losses, delay }
+  return { preview, expiry }
 }
+
+const lossKinds = ["none", "later", "now"] as const
+
+/** Errors: Problem 409 if the change has an obstacle. */
+async function isPreviewCurrent(clients: UserClients, change: SettingChange, shown: SettingPreview["state"]) {
+  const { preview, expiry } = await examine(clients, change, shown.announced)
+  const { topicId, values, loss } = preview.state
+  if (!isSame([topicId, values], [shown.topicId, shown.values])) return false
+  if (preview.obstacle !== undefined) throw refused(409, preview.obstacle)
+  return lossKinds.indexOf(loss) <= lossKinds.indexOf(shown.loss) && isAsAnnounced(expiry, shown.announced)
+}
+
+const shownValue = v.nullable(v.string())
+const shownState = v.strictObject({
+  topicId: shownValue,
+  values: v.array(
+    v.strictObject({ owner: v.string(), before: shownValue, after: shownValue, isOverridden: v.boolean() }),
+  ),
+  loss: v.picklist(lossKinds),
+  announced: v.strictObject({ atMs: v.pipe(v.number(), v.finite()), recordsMax: v.nullable(v.number()) }),
+})
 
 async function applyChange(clients: UserClients, change: SettingChange): Promise<null> {
   const { type, name, setting, value } = change
@@ -188,7 +211,8 @@ export const settingHandlers: Handlers<SettingCalls> = {
       setting: protocolText,
       value: v.nullable(protocolText),
     }),
-    preview: previewChange,
+    preview: async (clients, change) => (await examine(clients, change)).preview,
+    pinned: { state: shownState, holds: isPreviewCurrent },
     apply: applyChange,
   }),
 }
