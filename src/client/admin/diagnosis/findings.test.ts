@@ -215,3 +215,14 @@ test("a stalled member of the HTTP API gets the advice for workers that gather p
   assert.match(textOf(stalled, { members: [member("a", { clientId: "ottla-gateway" })] }), /"hold": false/)
   assert.doesNotMatch(textOf(stalled), /hold/)
 })
+
+test("members that die and are replaced are restarts before their sessions expire, but not members that die together", () => {
+  const agesMs = [12_000, 16_000, 20_000, 24_000]
+  const events = agesMs.map((agoMs) => ({ ...rebalance(agoMs), type: "member-joined" }))
+  const hasRestarts = (silentMsOf: (ageMs: number) => number) => {
+    const members = agesMs.map((ageMs) => member(`${ageMs}`, { sinceHeartbeatMs: silentMsOf(ageMs) }))
+    const facts = { type: "consumer", state: "Reconciling", members, events }
+    return titles([partition(0, 9, { unmovedMs: 30_000 })], facts).includes("Members restart")
+  }
+  assert.deepEqual([hasRestarts((ageMs) => ageMs - 100), hasRestarts(() => 12_000)], [true, false])
+})

@@ -146,15 +146,20 @@ interface Restart {
 
 const isSilent = ({ sinceHeartbeatMs }: Member): boolean => (sinceHeartbeatMs ?? 0) >= silentMsMin
 
-/** The joins that follow the end of a member, the newest first. A broker keeps only the last events. */
-function restartsOf({ events = [], nowMs }: GroupFacts): Restart[] {
+/**
+ * The joins that follow the end of a member, the newest first. A broker keeps only the last events. It notices a dead
+ * member only when its session expires, so the last heartbeat of a silent one counts as its end.
+ */
+function restartsOf({ events = [], members, nowMs }: GroupFacts): Restart[] {
+  const lastBeatsMs = (members ?? []).filter(isSilent).map(({ sinceHeartbeatMs }) => nowMs - sinceHeartbeatMs!)
   const changes = events.filter(
     ({ type, atMs }) => /^member-(joined|left|missed-deadline)$/.test(type) && nowMs - atMs <= restarts.withinMs,
   )
   return changes.flatMap(({ type, atMs }, at) => {
     const before = changes[at + 1]?.type ?? "member-joined"
-    if (type !== "member-joined" || before === "member-joined") return []
-    return { agoMs: nowMs - atMs, isAfterLoss: before === "member-missed-deadline" }
+    const followsSilence = lastBeatsMs.some((ms) => ms >= (changes[at + 1]?.atMs ?? atMs) && ms < atMs)
+    if (type !== "member-joined" || (before === "member-joined" && !followsSilence)) return []
+    return { agoMs: nowMs - atMs, isAfterLoss: before !== "member-left" }
   })
 }
 
