@@ -41,6 +41,16 @@ function timesOf(number: bigint): number[] {
   ]
 }
 
+/** The clock of the user's machine may be ahead by this much. */
+const clockSkewMsMax = 60_000
+
+/** Says that a time has not come yet, as 18:00 at noon. Undefined: it is not such a time. */
+export function futureOf(position: Position, nowMs: number): string | undefined {
+  if (position.kind !== "time" || position.timestamp <= nowMs + clockSkewMsMax) return undefined
+  const time = new Date(position.timestamp).toJSON() ?? position.timestamp
+  return `the time ${time} is in the future, so it means the end unless records have such timestamps`
+}
+
 /** `partitions`: all that the position applies to. `nowMs` is wall time. Undefined: the position has one meaning. */
 export function ambiguityOf(position: Position, partitions: readonly Bounds[], nowMs: number): Ambiguity | undefined {
   const nextYear = new Date(nowMs).getUTCFullYear() + 1

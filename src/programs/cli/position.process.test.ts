@@ -118,3 +118,14 @@ test("the offsets that mark closed dead letters are not moved", async () => {
   assert.match((await ottla("group seek mailing.redrive --to latest")).err, /dead letters of mailing/)
   assert.deepEqual(await stateOf("mailing.redrive"), [0n, 4n])
 })
+
+test("a dry run of a trim names unread records, and refuses a compacted topic and a time in the future", async () => {
+  await create("f")
+  assert.match((await ottla("topic trim f --before latest --dry-run")).err, /The group f has not read 6 records/)
+  const tomorrow = `@${new Date(Date.now() + 86_400_000).toISOString()}`
+  assert.equal((await ottla(`topic trim f --before ${tomorrow} --dry-run`)).code, 2)
+  assert.match((await ottla(`group seek f --to ${tomorrow} --dry-run`)).err, /is in the future/)
+  await client.admin().createTopics([{ name: "table", partitions: 1, configs: { "cleanup.policy": "compact" } }])
+  const { code, err } = await ottla("topic trim table --before latest --dry-run")
+  assert.match(`${code} ${err}`, /^1 .*compacted topic/)
+})

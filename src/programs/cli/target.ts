@@ -1,5 +1,5 @@
 /** Finds the offsets to which a command trims a topic or moves a group, and describes the effect of a move. */
-import { ambiguityOf } from "../../client/admin/ambiguous-position.js"
+import { ambiguityOf, futureOf } from "../../client/admin/ambiguous-position.js"
 import { some } from "../../client/admin/diagnosis/health.js"
 import { inquirerOf } from "../../client/admin/diagnosis/inquirer.js"
 import type { CommittedOffset } from "../../client/admin/group-offsets.js"
@@ -10,17 +10,27 @@ import { type RecordCount, sumOfCounts } from "../../core/base/record-count.js"
 import { UsageError } from "../command/errors.js"
 import type { Session } from "../command/session.js"
 
-/** Like `locate`, for a command that changes something. Errors: UsageError for an ambiguous position. */
+/**
+ * Like `locate`, for a command that changes something. Errors: UsageError for an ambiguous position, and for a time in
+ * the future if the command deletes.
+ */
 export async function locateTarget(
-  { admin, env }: Pick<Session, "admin" | "env">,
+  { admin, env, say }: Pick<Session, "admin" | "env" | "say">,
   partitions: readonly TopicPartition[],
   position: Position,
+  purpose: "move" | "delete" = "move",
 ): Promise<LocatedPartition[]> {
   const located = await locate(admin, partitions, position)
   const ambiguity = ambiguityOf(position, located, env.clock.wallMs())
-  if (ambiguity === undefined) return located
-  const time = new Date(ambiguity.timeMs).toISOString()
-  throw new UsageError(`${ambiguity.problem}. Write @${time} for that time, or latest for the end`)
+  if (ambiguity !== undefined) {
+    const time = new Date(ambiguity.timeMs).toISOString()
+    throw new UsageError(`${ambiguity.problem}. Write @${time} for that time, or latest for the end`)
+  }
+  const future = futureOf(position, env.clock.wallMs())
+  if (future === undefined) return located
+  if (purpose === "delete") throw new UsageError(`${future}. Write an earlier time, or latest for the end`)
+  say(future)
+  return located
 }
 
 export interface Move extends LocatedPartition {

@@ -23,9 +23,10 @@ export async function openLettersOf(
   clients: LetterReader,
   groups: readonly NamedGroup[],
   max: number,
+  onlyTopic?: string,
 ): Promise<OpenLetters[]> {
   const { clock } = clients.env
-  const sources = await sourcesOf(clients, groups)
+  const sources = await sourcesOf(clients, groups, onlyTopic)
   const endMs = clock.monotonicMs() + countingMsMax
   const countIn = async ({ group, topic }: Source): Promise<OpenLetters> => {
     const letters =
@@ -42,7 +43,7 @@ export async function openLettersOf(
 }
 
 /** Returns the dead-letter topics that are not known to be empty. */
-async function sourcesOf(clients: Inquirer, groups: readonly NamedGroup[]): Promise<Source[]> {
+async function sourcesOf(clients: Inquirer, groups: readonly NamedGroup[], onlyTopic?: string): Promise<Source[]> {
   const sources = groups.map(({ groupId: group }): Source => ({ group, topic: defaultDeadLetterTopic(group) }))
   const resources = groups
     .filter(({ details }) => allows(details.authorizedOperations, "describeConfigs"))
@@ -60,7 +61,7 @@ async function sourcesOf(clients: Inquirer, groups: readonly NamedGroup[]): Prom
   }
   const logs = await readLogs(
     clients,
-    sources.map(({ topic }) => topic),
+    sources.map(({ topic }) => topic).filter((topic) => topic === (onlyTopic ?? topic)),
   )
   return sources.filter(({ topic }) =>
     logs.get(topic)?.some(({ mayRead, start, end }) => mayRead && (end < 0 || end > start)),

@@ -32,7 +32,7 @@ export const seek = (io: Io, flags: SeekFlags, groupId: string): Promise<number>
       throw new UsageError(`group ${groupId} has no committed offsets: name the topic with --topic`)
     }
     const partitions = topic === undefined ? committed : await partitionsOf({ admin }, topic, partition)
-    const located = await locateTarget({ admin, env }, partitions, position)
+    const located = await locateTarget({ admin, env, say }, partitions, position)
     const moves = await movesOf(admin, located, committed)
     const results = dryRun
       ? undefined

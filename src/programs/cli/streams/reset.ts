@@ -81,7 +81,7 @@ export const reset = (io: Io, flags: ResetFlags, applicationId: string): Promise
       say(`${unknown}. The application starts at its option from, unless you name them with --topic`)
     }
     const partitions = (await Promise.all(sources.map((topic) => partitionsOf({ admin }, topic, undefined)))).flat()
-    const located = await locateTarget({ admin, env }, partitions, position)
+    const located = await locateTarget({ admin, env, say }, partitions, position)
     const committed = await admin.listGroupOffsets(applicationId)
     const moves = await movesOf(admin, located, committed)
     const moving = `move ${sources.join(", ") || "no topic"} to ${flags.to}`

@@ -2,7 +2,9 @@
  * `ottla topic alter`, `delete` and `trim`: change topics, and delete topics or records after a confirmation.
  * `partitionsOf` returns the partitions of a topic for other commands too.
  */
+import { inquirerOf } from "../../../client/admin/diagnosis/inquirer.js"
 import { switchesTieringOff } from "../../../client/admin/settings/cleanup-changes.js"
+import { trimObstacleOf, unfinishedWorkOf } from "../../../client/admin/trim-effects.js"
 import { BrokerError, type ClientError } from "../../../client/index.js"
 import { sumOfCounts } from "../../../core/base/record-count.js"
 import { Errors } from "../../../core/protocol/errors.js"
@@ -98,10 +100,14 @@ export const trim = (io: Io, flags: TrimFlags, topic: string): Promise<number> =
       return found!.error === undefined ? found!.topicId : undefined
     }
     const topicId = await idOfTopic()
-    const located = await locateTarget(session, await partitionsOf(session, topic, flags.partition), position)
+    const located = await locateTarget(session, await partitionsOf(session, topic, flags.partition), position, "delete")
     const mirror = (await mirrorsOfTopics(admin, [topic])).get(topic)
     if (mirror !== undefined)
       throw new CommandError(`${topic} is read-only, because the mirror ${mirror} copies it. Trim it in the source`)
+    const clients = { ...inquirerOf(admin), admin }
+    const obstacle = await trimObstacleOf(clients, topic)
+    if (obstacle !== undefined) throw new CommandError(obstacle)
+    if (dryRun || !flags.yes) for (const text of await unfinishedWorkOf(clients, topic, located)) session.say(text)
     const moves = await movesOf(admin, located, [])
     const records = countedText(sumOfCounts(moves.map(({ passed }) => passed)))
     const isSameTopic = async (): Promise<boolean> => (await idOfTopic()) === topicId

@@ -99,3 +99,23 @@ test("a long reason keeps its first and its last line, and says what it lacks", 
     await fail(`Traceback\n${"  File x\n".repeat(70)}KeyError: total`)
     assert.match((await open(c))[0]!, /^Error: Traceback.*\(162 more characters\).*KeyError: total$/s)
   }))
+
+test("the preview of a deletion names open dead letters and unfinished jobs", () =>
+  inWorld(async ({ c, client, fail }) => {
+    await fail("a", "b")
+    const unfinishedIn = async (name: string) =>
+      (await c.preview("topics.deleteRecords", { name, before: { kind: "latest" } })).unfinished.join()
+    assert.match(await unfinishedIn(source.topic), /^The group q has 2 open dead letters in this topic[^,]*$/)
+    assert.equal(await unfinishedIn("t"), "")
+    await client.producer().send({ topic: "t", value: "new" })
+    assert.match(await unfinishedIn("t"), /^The queue q has not finished up to 1 job of these/)
+  }))
+
+test("a dead letter has its key, and for the filter and the export all of it", () =>
+  inWorld(async ({ c, client, fail }) => {
+    const key = "k".repeat(1000)
+    await client.producer().send({ topic: "t", key, value: "v" })
+    await fail()
+    const [letter] = (await c.call("letters.list", { group: "q", isComplete: true })).rows!
+    assert.deepEqual([letter!.key?.text, letter!.whole!.key], [key.slice(0, 400), key])
+  }))

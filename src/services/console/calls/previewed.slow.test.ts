@@ -164,3 +164,52 @@ test("a subject that has got a version after the preview is not deleted, and a k
     const { outdated } = await c.confirm("schemas.delete", { subject: "s", version: null }, () => register("a"))
     assert.deepEqual(outdated?.state.versions, [1, 2])
   }))
+
+const hourMs = 3_600_000
+const nowOf = (c: ConsoleCaller) => Math.floor(c.g.t.clients.env.clock.wallMs())
+
+test("a shorter retention needs a new preview if more old records have arrived, but not because time passes", () =>
+  inWorld(async (c, client) => {
+    await c.g.t.createTopic("old")
+    const store = (count: number, ageMs: number) =>
+      client.producer().sendAll(Array(count).fill({ topic: "old", value: "v", timestamp: nowOf(c) - ageMs }))
+    const change = { type: "topic", name: "old", setting: "retention.ms", value: String(hourMs) } as const
+    await store(5, 2 * hourMs)
+    const { outdated } = await c.confirm("settings.change", change, () => store(1000, 2 * hourMs))
+    assert.match(outdated!.losses.join(), /lets 1,005 records of old expire at the next check/)
+    await store(7, hourMs - 5000)
+    assert.equal((await c.confirm("settings.change", change, () => c.g.t.passTime(10_000))).outdated, undefined)
+  }))
+
+test("a smaller size limit announces how far arriving records may raise its loss", () =>
+  inWorld(async (c, client) => {
+    const change = { type: "topic", name: "t", setting: "retention.bytes", value: "1" } as const
+    const { shown, outdated } = await c.confirm("settings.change", change, () => send(client, 100))
+    assert.match(shown.losses.join(), /about 10 records .*up to 20/)
+    assert.ok(outdated)
+    assert.equal((await c.confirm("settings.change", change, () => send(client, 10))).outdated, undefined)
+  }))
+
+test("the preview of a deletion names the groups that have not read its records", () =>
+  inWorld(async (c) => {
+    const before = (value: number) => ({ name: "t", before: { kind: "offset", partition: 0, value } }) as const
+    assert.deepEqual((await c.preview("topics.deleteRecords", before(2))).unfinished, [])
+    assert.deepEqual((await c.preview("topics.deleteRecords", everything)).unfinished, [
+      "The group g has not read 6 records of these.",
+    ])
+  }))
+
+test("the preview of a deletion has the obstacle of a compacted topic", () =>
+  inWorld(async (c, client) => {
+    await c.g.t.createTopic("c", 1, { "cleanup.policy": "compact" })
+    await client.producer().send({ topic: "c", key: "k", value: "v" })
+    assert.match((await c.preview("topics.deleteRecords", { ...everything, name: "c" })).obstacle!, /compacted/)
+  }))
+
+test("a time in the future is refused for a deletion, and named for a move", () =>
+  inWorld(async (c) => {
+    const time = { kind: "time", value: nowOf(c) + 6 * hourMs } as const
+    const { status, text } = await c.attempt("topics.deleteRecords", { name: "t", before: time })
+    assert.match(`${status} ${text}`, /^400 .*in the future/)
+    assert.match((await c.preview("groups.moveOffsets", { group: "g", to: time })).warning!, /in the future/)
+  }))

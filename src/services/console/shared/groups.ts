@@ -72,7 +72,11 @@ export interface PlannedOffset extends NewOffset {
   readonly lag: number
 }
 
-export type OffsetsPreview = Preview<readonly NewOffset[]> & { readonly rows: readonly PlannedOffset[] }
+export type OffsetsPreview = Preview<readonly NewOffset[]> & {
+  readonly rows: readonly PlannedOffset[]
+  /** A sentence about a target that may not be meant. */
+  readonly warning?: string | undefined
+}
 
 export type Commit = Place & { readonly offset: number }
 

@@ -93,7 +93,11 @@ export type TopicCalls = SettingCalls /** `partitions` is the new total. */ &
   Previewed<
     "topics.deleteRecords",
     Named & { readonly before: TrimTarget },
-    Preview<Trim> & { readonly count: RecordCount },
+    Preview<Trim> & {
+      readonly count: RecordCount
+      /** Sentences about the groups that still need these records. */
+      readonly unfinished: readonly string[]
+    },
     RecordCount
   > &
   Previewed<"topics.delete", Named, TopicPreview> & {

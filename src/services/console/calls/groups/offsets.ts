@@ -1,6 +1,6 @@
 /** Answers the actions that move and delete the offsets of a group, and that delete the group. */
 import * as v from "valibot"
-import { ambiguityOf } from "../../../../client/admin/ambiguous-position.js"
+import { ambiguityOf, futureOf } from "../../../../client/admin/ambiguous-position.js"
 import { quickAdmin } from "../../../../client/admin/diagnosis/inquirer.js"
 import { locate, type Position, withinBounds } from "../../../../client/admin/positions.js"
 import { deleteGroupWith, retryTopicsToDelete } from "../../../../client/admin/queue-deletion.js"
@@ -20,7 +20,7 @@ import type {
   PlannedOffset,
 } from "../../shared/groups.js"
 import { previewed } from "../previewed.js"
-import { accepted, nameSchema, offsetSchema, partitionSchema, refused } from "../requests.js"
+import { accepted, nameSchema, offsetSchema, partitionSchema, refused, sentence } from "../requests.js"
 import { findGroup } from "./describe.js"
 
 const partitionsMax = 100_000
@@ -101,7 +101,9 @@ async function planOffsets(clients: UserClients, move: OffsetMove): Promise<Offs
   const state = rows.map(({ after }, index) => ({ ...scope[index]!, after }))
   if (rows.length === 0) return { rows, state, obstacle: "The group has no committed offsets. Choose a topic." }
   const isThere = rows.every(({ before, after }) => before === after)
-  return { rows, state, obstacle: isThere ? "The group has these offsets already." : undefined }
+  const future = futureOf(position, clients.env.clock.wallMs())
+  const warning = future && sentence(future)
+  return { rows, state, warning, obstacle: isThere ? "The group has these offsets already." : undefined }
 }
 
 /** Records may arrive. But an offset that was deleted since would make the consumers start elsewhere. */

@@ -1,9 +1,10 @@
 /** Answers the action that deletes the first records of a topic. Records that arrive after its preview stay. */
 import * as v from "valibot"
-import { ambiguityOf } from "../../../../client/admin/ambiguous-position.js"
+import { ambiguityOf, futureOf } from "../../../../client/admin/ambiguous-position.js"
 import { quickAdmin } from "../../../../client/admin/diagnosis/inquirer.js"
 import { locate, type Position } from "../../../../client/admin/positions.js"
 import { RecordCounter } from "../../../../client/admin/record-counts.js"
+import { trimObstacleOf, unfinishedWorkOf } from "../../../../client/admin/trim-effects.js"
 import { type RecordCount, recordsText, sumOfCounts } from "../../../../core/base/record-count.js"
 import { badField } from "../../../../core/http/problem.js"
 import type { UserClients } from "../../handler.js"
@@ -55,12 +56,15 @@ export const trimAction = previewed("topics.deleteRecords", {
       throw refused(400, `the offset is after the end of the partition, which is ${located[0]!.end}`)
     const ambiguity = ambiguityOf(position, located, clients.env.clock.wallMs())
     if (ambiguity !== undefined) throw refused(400, ambiguity.problem, "write a date")
+    const future = futureOf(position, clients.env.clock.wallMs())
+    if (future !== undefined) throw refused(400, future, "write an earlier time, or choose all records")
     const starts = located
       .filter(({ start, offset }) => offset > start)
       .map(({ partition, offset }) => ({ partition, offset: Number(offset) }))
     const count = sumOfCounts(await countsOf(clients, topic, starts))
-    const obstacle = starts.length === 0 ? "There is no record to delete." : undefined
-    return { state: { topicId, starts }, count, obstacle }
+    const obstacle = starts.length === 0 ? "There is no record to delete." : await trimObstacleOf(clients, topic)
+    const unfinished = obstacle === undefined ? await unfinishedWorkOf(clients, topic, located) : []
+    return { state: { topicId, starts }, count, unfinished, obstacle }
   },
   pinned: {
     state: v.strictObject({
