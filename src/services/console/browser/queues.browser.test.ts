@@ -37,7 +37,7 @@ test("a queue shows its workers and dead letters, which are dropped and sent bac
   await c.page.locator(".record-panel").getByText("cannot read b.png").first().waitFor()
   await c.page.goBack()
   await c.button("Send all back").click()
-  assert.match(await c.runShownCommand("--dry-run"), /2 records of/)
+  assert.match(await c.runShownCommand(), /2 records of/)
   await c.submit()
   await c.page.getByText("There are no open dead letters").waitFor()
   await until("the worker has the jobs", () => done.length >= 3)

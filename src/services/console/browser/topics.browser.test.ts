@@ -87,7 +87,7 @@ test("added partitions and deleted records show at once", async (c) => {
   await c.row(/^1\d+352\d/).waitFor()
   await c.checkAccessibility()
   await c.button("Delete records").click()
-  await c.runShownCommand()
+  await c.runShownCommand("--yes")
   const [start] = await c.client.admin().listOffsets([{ topic: name, partition: 1, at: "earliest" }])
   assert.equal(start?.error ?? start?.offset, 5n)
 })

@@ -37,6 +37,24 @@ test("Back keeps the text of a dialog, Close discards it, and an erased key is n
   assert.equal(await field(c, "Value").inputValue(), "")
 })
 
+test("a record whose Produce has failed outlasts Close and a look at the topic, until it is stored", async (c) => {
+  await openTopic(c)
+  const value = c.page.getByRole("textbox", { name: "Value" })
+  await c.button("Produce a record").click()
+  await value.fill("unfinished")
+  await c.page.route("**/records.produce", (route) => route.abort(), { times: 1 })
+  await c.submit()
+  await c.page.getByText("The record may be stored").waitFor()
+  await c.button("Close").click()
+  await c.row("milk").getByRole("link").first().click()
+  await c.button("Produce a record").click()
+  assert.equal(await value.inputValue(), "unfinished")
+  await c.submit()
+  await c.page.locator(".notices .good").waitFor()
+  await c.button("Produce a record").click()
+  assert.equal(await value.inputValue(), "")
+})
+
 test("a change of tabs keeps a search, and what is typed for the next one", async (c) => {
   await openTopic(c)
   await field(c, "Contains").fill("tea")

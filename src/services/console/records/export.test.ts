@@ -1,6 +1,13 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { allRecords, cursorAround, exportRecords, foundRecords, passedOf, type Selection } from "../shared/record-export.js"
+import {
+  allRecords,
+  cursorAround,
+  exportRecords,
+  foundRecords,
+  passedOf,
+  type Selection,
+} from "../shared/record-export.js"
 import type { ReadInput, ShownRecord } from "../shared/records.js"
 import { inRecordsWorld, newest, oldest, query, type RecordsWorld, valuesOf } from "./fixtures/records-world.js"
 

@@ -94,7 +94,8 @@ export async function readPage(clients: UserClients, input: ReadInput, kept: Kep
   await expectSameTopic(clients, query.topic, topicId)
   const next = scan.cursor
   // Only the scan knows how long it has waited.
-  if ((options.isLong && next.length > 0) || scan.waiting.length > 0) kept.keep(clients, JSON.stringify([query, next]), scan)
+  if ((options.isLong && next.length > 0) || scan.waiting.length > 0)
+    kept.keep(clients, JSON.stringify([query, next]), scan)
   return { ...findings, topicId, cursor: next, opened: given === null ? cursor : null, heldPartitions: held }
 }
 

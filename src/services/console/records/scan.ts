@@ -94,7 +94,7 @@ export class Scan {
     return this.#scans.filter((scan) => scan.empty !== undefined).map((scan) => scan.remaining)
   }
 
-  /** Each run makes progress, or leaves partitions `waiting` for a limited time. Errors: ClientError; do not run it again then. */
+  /** Each run makes progress, or leaves some `waiting`. Errors: ClientError; do not run it again then. */
   async run(run: Run): Promise<ScanResult> {
     const { clock, longWork } = this.lookup.env
     const result = new ScanResult(run)

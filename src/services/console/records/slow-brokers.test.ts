@@ -23,10 +23,16 @@ const throttled = (answer: Answer): Answer => ({ ...answer, throttleTimeMs: 100,
 function changeFetches(context: TestContext, change: (answer: Answer) => Answer) {
   const state = { left: 0 }
   const { request } = BrokerConnection.prototype
-  context.mock.method(BrokerConnection.prototype, "request", async function (this: BrokerConnection, ...given: Parameters<typeof request>) {
-    const result = await request.apply(this, given)
-    return given[0] === fetch && state.left-- > 0 ? { ...result, response: change(result.response as Answer) } : result
-  })
+  context.mock.method(
+    BrokerConnection.prototype,
+    "request",
+    async function (this: BrokerConnection, ...given: Parameters<typeof request>) {
+      const result = await request.apply(this, given)
+      return given[0] === fetch && state.left-- > 0
+        ? { ...result, response: change(result.response as Answer) }
+        : result
+    },
+  )
   return state
 }
 
@@ -80,16 +86,16 @@ test("a single record and a page of the HTTP API wait for a download, and fail i
 
 test("a gap of compaction at the end of the wanted offsets is passed without a wait", () =>
   inRecordsWorld(1, async (w) => {
-    const times = { "segment.ms": "1000", "delete.retention.ms": "1000", "max.compaction.lag.ms": "2000" }
-    await w.c.g.t.createTopic("c", 1, { "cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0", ...times })
+    const settings = { "cleanup.policy": "compact", "segment.ms": "1000", "min.cleanable.dirty.ratio": "0" }
+    await w.c.g.t.createTopic("c", 1, settings)
     const producer = w.client.producer()
     await producer.send({ topic: "c", key: "a", value: "kept" })
-    for (const value of ["gone", null]) await producer.send({ topic: "c", key: "b", value })
-    await w.c.g.t.passTime(5000)
-    await producer.send({ topic: "c", key: "c", value: "later" })
-    await w.c.g.t.passTime(120_000)
+    for (const key of "bbc") {
+      await producer.send({ topic: "c", key, value: key })
+      await w.c.g.t.passTime(60_000)
+    }
     for (const input of [oldest, newest]) {
-      const range = { topic: "c", cursor: [[0, 0, 3, null, 0]] } as const
+      const range = { topic: "c", cursor: [[0, 0, 2, null, 0]] } as const
       const { records, problems, cursor } = await w.c.call("records.read", { ...input, ...range })
       assert.deepEqual([valuesOf(records), problems, cursor], [["kept"], [], []])
     }

@@ -70,7 +70,7 @@ export interface Letter {
   /** As in a list of records. */
   readonly key: Content | null
   readonly value: Content | null
-  /** With `isComplete`: the texts without a cut. A key or a value is the stored text, the JSON of its schema, or hex. */
+  /** With `isComplete`: the whole texts. A key or a value is the stored text, the JSON of its schema, or hex. */
   readonly whole?: { readonly reason: string; readonly key: string | null; readonly value: string | null }
   readonly isUnreadable: boolean
   /** It has no content, and a redrive does not look for its record either. */

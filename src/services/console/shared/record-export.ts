@@ -1,6 +1,13 @@
 /** Reads the records of an export with repeated calls, and says what it lacks. */
 import { countText, plural } from "../../../core/base/format.js"
-import { furtherProblems, pageRecordsMax, type ReadInput, type RecordPage, type Remaining, type ShownRecord } from "./records.js"
+import {
+  furtherProblems,
+  pageRecordsMax,
+  type ReadInput,
+  type RecordPage,
+  type Remaining,
+  type ShownRecord,
+} from "./records.js"
 
 /** The file is in the memory of the browser until it is saved. */
 export const exportRecordsMax = 100_000

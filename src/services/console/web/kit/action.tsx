@@ -6,7 +6,7 @@ import { useAccess } from "./access.js"
 import { call, failureOf, type Result, reloadAll, useFixedCall } from "./api.js"
 import { Command } from "./command.js"
 import { Button, TextField } from "./fields.js"
-import { discard, KeptScope } from "./kept.js"
+import { discardUnsent, KeptScope, markSent } from "./kept.js"
 import { Failed, Loaded } from "./layout.js"
 import { announce } from "./notices.js"
 import { currentPlace, setParams, useLocation } from "./router.js"
@@ -75,17 +75,19 @@ export interface ActionProps {
   /** `none`: there is no button, and `openAction` opens the dialog. */
   readonly button?: "primary" | "danger" | "none"
   readonly isWide?: boolean
+  /** What the dialog is about, if the path and the parameter `row` do not say it. Each subject has its own text. */
+  readonly subject?: string
   /** A component with an `ActionForm`. It exists only while the dialog is open. */
   readonly children: ComponentChildren
 }
 
 /** A button and its dialog. It is missing if the user cannot make the change. */
-export function Action({ id, title, isAllowed, button, isWide, children }: ActionProps) {
+export function Action({ id, title, isAllowed, button, isWide, subject, children }: ActionProps) {
   const isOpen = useLocation().query.get("action") === id
   if (!useMayChange(isAllowed)) return null
-  const scope = dialogInAddress()
+  const scope = JSON.stringify([dialogInAddress(), subject])
   const onClose = (): void => {
-    discard(scope)
+    discardUnsent(scope)
     closeAction()
   }
   return (
@@ -104,16 +106,16 @@ export function Action({ id, title, isAllowed, button, isWide, children }: Actio
   )
 }
 
-function dialogInAddress(): string {
+function dialogInAddress(...more: string[]): string {
   const { path, query } = currentPlace()
-  return JSON.stringify([path, query.get("action"), query.get("row"), query.get("record")])
+  return JSON.stringify([path, ...["action", "row", ...more].map((name) => query.get(name))])
 }
 
 /** The result ends the watch, and says whether the present dialog has been open all the time. */
 function watchDialog(): () => boolean {
-  const own = dialogInAddress()
+  const own = dialogInAddress("record")
   let isOpen = true
-  const check = (): boolean => (isOpen &&= dialogInAddress() === own)
+  const check = (): boolean => (isOpen &&= dialogInAddress("record") === own)
   addEventListener("hashchange", check)
   return () => {
     removeEventListener("hashchange", check)
@@ -143,6 +145,8 @@ export interface ActionFormProps {
   readonly children?: ComponentChildren
 }
 
+class OutdatedError extends Error {}
+
 /** It would confirm a new preview unseen. */
 function ignoreHeldEnter(event: KeyboardEvent): void {
   if (event.key === "Enter" && event.repeat && !(event.target instanceof HTMLTextAreaElement)) event.preventDefault()
@@ -161,12 +165,14 @@ export function ActionForm({ submit, command, confirm, run, children, ...rest }:
     setRunning(true)
     setError(undefined)
     const hasStayed = watchDialog()
+    const succeeded = markSent(scope)
     try {
       const result = await run()
       const { text, isShort, leave }: Outcome = typeof result === "string" ? { text: result } : result
       announce(text, isShort ? "warn" : "good")
-      if (hasStayed()) {
-        discard(scope)
+      const isOpen = hasStayed()
+      succeeded(isOpen)
+      if (isOpen) {
         // First, so that the Back button does not open the dialog again.
         closeAction()
         leave?.()
@@ -174,6 +180,8 @@ export function ActionForm({ submit, command, confirm, run, children, ...rest }:
       reloadAll()
     } catch (thrown) {
       const failure = failureOf(thrown)
+      // The name may now mean something else, such as a topic that was created again.
+      if (thrown instanceof OutdatedError) setTyped("")
       if (hasStayed()) setError(failure)
       else announce(`"${submit}" has failed: ${failure.detail}`, "bad")
     } finally {
@@ -202,6 +210,7 @@ export interface PreviewFormProps<N extends ActionName> extends Omit<ActionFormP
   readonly action: N
   /** A text says what the user must still enter. */
   readonly input: ActionInput<N> | string
+  /** It has the effect of the preview, asks by itself, or is a dry run. So it never has `--yes`. */
   readonly command: string | ((preview: PreviewOf<N> | undefined) => string)
   /** Shows what the action will do, after the children. */
   show?(preview: PreviewOf<N>): ComponentChildren
@@ -225,7 +234,7 @@ export function PreviewForm<N extends ActionName>(props: PreviewFormProps<N>) {
     >
     if ("result" in answer) return done(answer.result, preview!)
     setRenewed({ of: loaded.data, preview: answer.outdated })
-    throw new Error(outdatedText)
+    throw new OutdatedError(outdatedText)
   }
   return (
     <ActionForm

@@ -28,11 +28,26 @@ export function keep(scope: string, name: string, value: unknown): void {
 
 export const kept = (scope: string, name: string): unknown => scopes.get(scope)?.[name]
 
-export const discard = (scope: string): void => void scopes.delete(scope)
+const sentName = "(sent)"
+
+/** For a dialog that the user closes. What was sent stays, because its action has failed or may still fail. */
+export function discardUnsent(scope: string): void {
+  if (kept(scope, sentName) !== true) scopes.delete(scope)
+}
+
+/** Call the result when the action has succeeded. What was typed in a dialog that was opened again stays then. */
+export function markSent(scope: string): (hasStayed: boolean) => void {
+  keep(scope, sentName, true)
+  const sent = scopes.get(scope)
+  return (hasStayed) => {
+    if (hasStayed || scopes.get(scope) === sent) scopes.delete(scope)
+    else keep(scope, sentName, false)
+  }
+}
 
 /**
- * Like `useState`. In a dialog the value lasts until the user closes it or its action succeeds. With `of` "page", the
- * dialogs and tabs of a page share it.
+ * Like `useState`. In a dialog the value lasts until its action succeeds, or the user closes it without an attempt.
+ * With `of` "page", the dialogs and tabs of a page share it.
  */
 export function useKept<T>(name: string, initial: T, of: "dialog" | "page" = "dialog") {
   const dialog = useContext(KeptScope)

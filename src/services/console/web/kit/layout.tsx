@@ -118,8 +118,7 @@ export function Note({ tone, children }: Parent & { readonly tone?: Tone | undef
 export function Failed({ error: { detail, remedy } }: { readonly error: Failure }) {
   return (
     <p class="note bad" role="alert">
-      Error: {detail}
-      {remedy && `; ${remedy}`}
+      Error: {remedy ? `${detail.replace(/\.$/, "")}; ${remedy}` : detail}
     </p>
   )
 }

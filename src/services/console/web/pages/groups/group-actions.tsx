@@ -99,7 +99,7 @@ function DeleteGroup({ group }: Props) {
       action="groups.delete"
       input={{ group: group.id }}
       submit="Delete the group"
-      command={useOttla()(["group", "delete"], [group.id], ["--yes"])}
+      command={useOttla()(["group", "delete"], [group.id])}
       confirm={group.id}
       obstacle={membersObstacle(group)}
       show={({ state }) => <Deleted {...state} />}

@@ -78,12 +78,13 @@ function Reason({ finding: { title, tone, text, records = [], transactionalIds }
 function Summary({ group }: { readonly group: Group }) {
   const { state, lag, members, type, assignor, coordinator, partitions } = group
   const oldestMs = partitions.reduce((oldest, { lagMs }) => Math.max(oldest, lagMs ?? 0), 0)
+  const isPartial = lag !== null && partitions.some((each) => each.lag === null)
   const isComplete = partitions.every(({ lagMs }) => lagMs !== null)
   return (
     <Facts
       facts={{
         State: state,
-        "Lag in records": countText(lag),
+        "Lag in records": `${isPartial ? "at least " : ""}${countText(lag)}`,
         "Lag in time":
           lag === null || (!isComplete && oldestMs === 0)
             ? "–"

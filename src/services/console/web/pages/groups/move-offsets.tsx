@@ -3,15 +3,17 @@ import { useMemo } from "preact/hooks"
 import { rangesText } from "../../../../../core/base/partitions-text.js"
 import { sumOfCounts } from "../../../../../core/base/record-count.js"
 import type { Group, OffsetMove, OffsetsPreview, OffsetTarget, PlannedOffset } from "../../../shared/groups.js"
+import { seekFlags } from "../../../shared/seek-flags.js"
+import type { Words } from "../../../shared/shell.js"
 import { PreviewForm } from "../../kit/action.js"
 import { useOttla } from "../../kit/command.js"
 import { Select, TextField } from "../../kit/fields.js"
 import { countText, parseTime, plural, recordsText, timeMsMax, timeZone } from "../../kit/format.js"
 import { useKept } from "../../kit/kept.js"
-import { Time } from "../../kit/layout.js"
+import { Note, Time } from "../../kit/layout.js"
 import { type Column, Rows } from "../../kit/table.js"
 import { placeColumns, placeKey } from "./group-tabs.js"
-import { option, useKafkaTool } from "./kafka-tool.js"
+import { option } from "./kafka-tool.js"
 
 type Kind = OffsetTarget["kind"]
 
@@ -29,7 +31,10 @@ const valueFields = {
     hint: `Such as 2026-01-31 10:00 (${timeZone}), 1h for an hour ago, or milliseconds since 1970.`,
   },
   offset: { label: "Offset", hint: "The next record to read. It is limited to the start and the end of a partition." },
-  shift: { label: "Records", hint: "1 skips one record in each partition. -10 reads ten records again." },
+  shift: {
+    label: "Records",
+    hint: "1 skips one committed record in each partition, and the aborted ones before it. -10 reads ten committed records again.",
+  },
 }
 
 function targetOf(kind: Kind, text: string): OffsetTarget | undefined {
@@ -53,24 +58,16 @@ function partitionsOf(text: string): number[] | undefined {
   return [...new Set(partitions)]
 }
 
+/** `group seek` does not ask, so it is a dry run until there are offsets to name. */
 function useCommand({ group, topic, partitions, to }: Omit<OffsetMove, "to"> & { to: OffsetTarget | undefined }) {
-  const [ottla, tool] = [useOttla(), useKafkaTool("consumer-groups")]
-  const seek = (position: string | number, name: string | undefined, chosen: readonly number[] | undefined) => {
-    const scope = name !== undefined && [option("topic", name), chosen && ["-p", rangesText(chosen)]]
-    return ottla(["group", "seek"], [group], ["--to", position, scope])
-  }
-  return ({ rows }: Pick<OffsetsPreview, "rows"> = { rows: [] }): string => {
-    if (to?.kind !== "shift") {
-      const position =
-        to?.kind === "time" ? `@${new Date(to.value).toISOString()}` : to?.kind === "offset" ? to.value : to?.kind
-      return seek(position ?? "POSITION", topic, partitions)
-    }
-    // Kafka's tool counts offsets, and not all of them are records.
-    if (rows.some(({ before, after, skipped }) => after - before! !== skipped))
-      return rows.map((row) => seek(row.after, row.topic, [row.partition])).join(" && ")
-    const scope = topic === undefined ? "--all-topics" : option("topic", partitions ? `${topic}:${partitions}` : topic)
-    return tool(["--reset-offsets", option("group", group), scope, option("shift-by", to.value), "--execute"])
-  }
+  const ottla = useOttla()
+  const seek = (flags: Words) => ottla(["group", "seek"], [group], flags)
+  const scope = topic !== undefined && [option("topic", topic), partitions && ["-p", rangesText(partitions)]]
+  const position = to?.kind === "earliest" || to?.kind === "latest" ? to.kind : "POSITION"
+  return (preview: OffsetsPreview | undefined): string =>
+    seekFlags(preview?.rows ?? [])
+      .map(seek)
+      .join(" && ") || seek(["--to", position, scope, "--dry-run"])
 }
 
 /** The brokers refuse a change until the members have left. */
@@ -99,7 +96,7 @@ export function MoveOffsets({ group }: { readonly group: Group }) {
       submit="Move the offsets"
       command={useCommand({ ...scope, to })}
       obstacle={membersObstacle(group)}
-      show={({ rows }) => rows.length > 0 && <Preview rows={rows} />}
+      show={(preview) => preview.rows.length > 0 && <Preview {...preview} />}
       done={(_, { rows }) => {
         const moved = rows.filter(({ before, after }) => before !== after)
         return `Moved the offsets of ${plural(moved.length, "partition")}. The group will skip ${sumText(rows, 1)} and read ${sumText(rows, -1)} again.`
@@ -145,11 +142,13 @@ const columns: readonly Column<PlannedOffset>[] = [
   { title: "New lag", show: ({ lag }) => countText(lag), isNumber: true },
 ]
 
-function Preview({ rows }: { readonly rows: readonly PlannedOffset[] }) {
+function Preview({ rows, warning }: OffsetsPreview) {
   return (
     <>
+      {warning && <Note tone="warn">{warning}</Note>}
       <p>
         The group will skip <strong>{sumText(rows, 1)}</strong> and read <strong>{sumText(rows, -1)}</strong> again.
+        Only committed records are counted.
       </p>
       <Rows label="Preview" rows={rows} columns={columns} keyOf={placeKey} />
     </>

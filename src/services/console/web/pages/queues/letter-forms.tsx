@@ -61,7 +61,7 @@ function Route({ ids, counts, appendedTo }: Planned) {
 export function Redrive({ group, topic, id }: Props) {
   const ottla = useOttla()
   const [includeOutdated, setIncludeOutdated] = useKept("includeOutdated", false)
-  const chosen = id === undefined ? ["--max", redrivenLettersMax] : ["--id", id]
+  const chosen = id === undefined ? ["--max", redrivenLettersMax, "--dry-run"] : ["--id", id]
   const flags = ["--dead-letter-topic", topic, chosen, includeOutdated ? ["--include-outdated"] : []]
   return (
     <PreviewForm

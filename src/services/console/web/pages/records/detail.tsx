@@ -40,7 +40,7 @@ export function OpenRecord({ id, query, records, mayWrite, onProduced }: OpenRec
   const leave = (): void => setParams({ record: undefined })
   if (isCopying)
     return (
-      <Action id="copy" title="Produce a changed copy" button="none" isWide>
+      <Action id="copy" title="Produce a changed copy" button="none" subject={id} isWide>
         <Loaded result={result}>
           {(record) => <ProduceForm topic={topic} original={record} onProduced={onProduced} leave={leave} />}
         </Loaded>

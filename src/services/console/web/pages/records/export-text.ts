@@ -47,11 +47,13 @@ function csvRow({ columns = [] }: RecordQuery, record: ShownRecord) {
 export const exportForms = {
   jsonl: {
     startOf: () => "",
-    textOf: ({ topic }: RecordQuery, records: readonly ShownRecord[]) => records.map((each) => jsonLine(topic, each)).join(""),
+    textOf: ({ topic }: RecordQuery, records: readonly ShownRecord[]) =>
+      records.map((each) => jsonLine(topic, each)).join(""),
   },
   csv: {
     startOf: ({ columns = [] }: RecordQuery) => csvOf([[...titles, ...columns.map((path) => `.${path}`)]]),
     // Only the start of the file has the byte order mark.
-    textOf: (query: RecordQuery, records: readonly ShownRecord[]) => csvOf(records.map((each) => csvRow(query, each))).slice(1),
+    textOf: (query: RecordQuery, records: readonly ShownRecord[]) =>
+      csvOf(records.map((each) => csvRow(query, each))).slice(1),
   },
 }

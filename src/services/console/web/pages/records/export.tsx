@@ -1,7 +1,13 @@
 /** Exports the records of a list or a search. It reads them again, because the page has only the start of each. */
 import { useEffect, useRef, useState } from "preact/hooks"
 import type { Failure } from "../../../shared/calls.js"
-import { allRecords, exportLengthMax, exportRecords, exportRecordsMax, type Selection } from "../../../shared/record-export.js"
+import {
+  allRecords,
+  exportLengthMax,
+  exportRecords,
+  exportRecordsMax,
+  type Selection,
+} from "../../../shared/record-export.js"
 import type { RecordQuery, Start } from "../../../shared/records.js"
 import { Dialog } from "../../kit/action.js"
 import { call, failureOf } from "../../kit/api.js"

@@ -24,6 +24,7 @@ interface PanelProps {
 export function Panel({ title, id, records, children }: PanelProps) {
   const own = useRef<HTMLElement>(null)
   const at = records.findIndex((each) => recordId(each) === id)
+  const isLast = at + 1 === records.length
   const move = (step: number) => {
     const record = records[at + step]
     if (record !== undefined) setParams({ record: recordId(record) })
@@ -54,10 +55,20 @@ export function Panel({ title, id, records, children }: PanelProps) {
       <div class="row">
         <h2 aria-live="polite">{title}</h2>
         <div class="row end">
-          <button type="button" title="Key: k or ↑" aria-disabled={at <= 0} onClick={() => move(-1)}>
+          <button
+            type="button"
+            title={at <= 0 ? "The list has no record before this one." : "Key: k or ↑"}
+            aria-disabled={at <= 0}
+            onClick={() => move(-1)}
+          >
             Previous
           </button>
-          <button type="button" title="Key: j or ↓" aria-disabled={at + 1 === records.length} onClick={() => move(1)}>
+          <button
+            type="button"
+            title={isLast ? "The list has no record after this one." : "Key: j or ↓"}
+            aria-disabled={isLast}
+            onClick={() => move(1)}
+          >
             Next
           </button>
           <button type="button" title="Key: Escape" onClick={close}>

@@ -65,7 +65,7 @@ export function DeleteSchema({ subject, version }: DeleteProps) {
       input={{ subject, version }}
       submit="Delete"
       confirm={subject}
-      command={schemaCommand("delete", [subject], [version !== null && ["--version", version], "--yes"])}
+      command={schemaCommand("delete", [subject], [version !== null && ["--version", version]])}
       show={({ state: { versions, id } }) => (
         <p>
           {version === null ? `Versions: ${rangesText(versions)}. The latest` : "It"} has the schema id {id}.

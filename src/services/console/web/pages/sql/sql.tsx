@@ -1,6 +1,6 @@
 /** Shows the page with an editor for SQL, its live results and the running queries. */
 import { useRef } from "preact/hooks"
-import { Checkbox } from "../../kit/fields.js"
+import { Button, Checkbox } from "../../kit/fields.js"
 import { useKept } from "../../kit/kept.js"
 import { Page, Section } from "../../kit/layout.js"
 import { Queries } from "./queries.js"
@@ -59,9 +59,9 @@ export function SqlPage() {
             <button type="button" class="primary" onClick={submit}>
               Run
             </button>
-            <button type="button" aria-disabled={output?.state !== "Running"} onClick={stop}>
+            <Button obstacle={output?.state === "Running" ? undefined : "Nothing runs."} onClick={stop}>
               Stop
-            </button>
+            </Button>
             <span class="muted" role="status">
               {output?.state ?? "Ctrl+Enter runs the selection, or the whole text."}
             </span>

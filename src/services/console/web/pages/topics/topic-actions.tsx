@@ -88,11 +88,17 @@ function DeleteRecords({ topic: { name }, onTrimmed }: TrimProps) {
       input={typeof target === "string" ? target : { name, before: target }}
       submit="Delete"
       confirm={name}
-      command={ottla(["topic", "trim"], [name], [flags[kind], "--yes"])}
-      show={({ count, obstacle }) =>
+      command={ottla(["topic", "trim"], [name], flags[kind])}
+      show={({ count, unfinished, obstacle }) =>
         !obstacle && (
           <Note tone="warn">
-            This deletes {recordsText(count)}. Records that arrive from now on stay. It cannot be undone.
+            This deletes {recordsText(count)}. Records that arrive from now on stay. It cannot be undone. Only committed
+            records are counted.
+            {unfinished.map((text) => (
+              <p key={text}>
+                <strong>{text}</strong>
+              </p>
+            ))}
           </Note>
         )
       }
@@ -107,7 +113,7 @@ function DeleteRecords({ topic: { name }, onTrimmed }: TrimProps) {
           label="Before time"
           value={text}
           onChange={setText}
-          hint={`Such as 2026-01-31 10:00 (${timeZone}), or 7d for a week ago. Each partition keeps all from its first record that is as new.`}
+          hint={`Such as 2026-01-31 10:00 (${timeZone}), or 7d for a week ago. In each partition, the deletion stops at the first record with this time or a later one.`}
         />
       )}
       {timeMs !== undefined && (
@@ -138,7 +144,7 @@ function DeleteTopic({ topic: { name, isInternal } }: Props) {
       input={{ name }}
       submit="Delete"
       confirm={name}
-      command={ottla(["topic", "delete"], [name], ["--yes"])}
+      command={ottla(["topic", "delete"], [name])}
       show={({ state }) => (
         <p>
           The topic has {plural(state.partitions, "partition")} and the id <span class="mono">{state.topicId}</span>.

@@ -32,7 +32,7 @@ export function TransactionPage({ name }: { readonly name: string }) {
         action="transactions.abort"
         input={{ id: name }}
         submit="Abort the transaction"
-        command={useOttla()(["transaction", "abort"], [name], ["--yes"])}
+        command={useOttla()(["transaction", "abort"], [name])}
         confirm={name}
         show={({ state: { startedMs } }) =>
           startedMs !== null && (
