@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { DiskError } from "../env/env.js"
 import type { DiskOptions } from "./disk.js"
-import { pageBytes, sectorBytes } from "./inode.js"
+import { Inode, pageBytes, sectorBytes } from "./inode.js"
 import type { SimulatedNode } from "./node.js"
 import { simulate, type World } from "./world.js"
 
@@ -499,4 +499,14 @@ test("a sync takes longer for each page that it writes", async () => {
     { syncLatencyNs: { least: 100, spread: 0 }, syncNsPerByte: 2, writeBackChance: 0 },
   )
   assert.deepEqual(new Set(times), new Set([100 + 3 * pageBytes * 2]))
+})
+
+test("a slow sync does not undo a later one that has ended before it", () => {
+  const inode = new Inode(1)
+  inode.write(page(1), 0)
+  const slow = inode.beginSync()
+  inode.write(page(2), 0)
+  inode.finishSync(inode.beginSync())
+  inode.finishSync(slow)
+  assert.equal(inode.medium(0, 1)[0], 2)
 })

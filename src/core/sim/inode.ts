@@ -43,6 +43,8 @@ export class Inode {
   #durable: Buffer = Buffer.alloc(0)
   /** Page number to the version of its last change. */
   readonly #dirty = new Map<number, number>()
+  /** Page number to the version that a sync has stored last. */
+  readonly #synced = new Map<number, number>()
   /** Pages that a failed sync marked as clean although they are not on the disk. */
   readonly #lost = new Set<number>()
   /**
@@ -188,6 +190,9 @@ export class Inode {
 
   finishSync(snapshot: SyncSnapshot): void {
     for (const { page, version, bytes } of snapshot.pages) {
+      // A sync of the file system can overtake one of the file. A disk gets the writes of a page in their order.
+      if (version < (this.#synced.get(page) ?? 0)) continue
+      this.#synced.set(page, version)
       this.#store(page, bytes)
       if (this.#dirty.get(page) === version) this.#dirty.delete(page)
     }
