@@ -109,6 +109,12 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
     "replication: a cut leaves what is in memory",
     "replication: a cut is not on the medium before what follows",
   ],
+  "src/broker/storage/directory/clean-stop.test.ts": [
+    "a stop takes a log with new records for unchanged",
+    "a stop takes a truncated log for unchanged",
+    "a start takes a log for closed after a crash",
+    "the logs of a stop share no real sync",
+  ],
   "src/broker/storage/recovery/open-log.slow.test.ts": ["trusts an index above the recovery point"],
   "src/broker/storage/producers/producer-state.test.ts": [
     "does not check sequences",

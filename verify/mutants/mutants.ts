@@ -190,8 +190,8 @@ const logAndBrokerMutants: readonly Mutant[] = [
   one(
     "names a producer snapshot after a later offset",
     "broker/storage/segment/segment-seals.js",
-    "await writeSnapshot(this.#common.home.env.disk, this.#common.path, seal.nextOffset, seal.snapshot);",
-    "await writeSnapshot(this.#common.home.env.disk, this.#common.path, seal.nextOffset + 8, seal.snapshot);",
+    "await writeSnapshot(disk, this.#common.path, seal.nextOffset, seal.snapshot);",
+    "await writeSnapshot(disk, this.#common.path, seal.nextOffset + 8, seal.snapshot);",
   ),
   one(
     "retention passes the high watermark",
@@ -240,7 +240,31 @@ const logAndBrokerMutants: readonly Mutant[] = [
     "const batches = entry.batches.length === 0 ? [void 0] : entry.batches;",
     "const batches = [entry.batches.at(-1)]; count -= Math.max(0, entry.batches.length - 1); writer.patchInt32(6, count);",
   ),
-  one("replaces a file without a sync", "broker/storage/files/rewritten-file.js", "await file.sync();", ""),
+  one("replaces a file without a sync", "broker/storage/files/rewritten-file.js", "await sync?.(file);", ""),
+  one(
+    "a stop takes a log with new records for unchanged",
+    "broker/storage/log/log-writer.js",
+    "this.#common.changed();\n    this.#pending.push(append);",
+    "this.#pending.push(append);",
+  ),
+  one(
+    "a stop takes a truncated log for unchanged",
+    "broker/storage/log/log-writer.js",
+    "this.#common.changed();\n    this.#common.appendsHeld++;",
+    "this.#common.appendsHeld++;",
+  ),
+  one(
+    "a start takes a log for closed after a crash",
+    "broker/storage/directory/log-directory.js",
+    "return this.cleanShutdownEpoch !== void 0 && this.highWatermarks.has(name);",
+    "return true;",
+  ),
+  one(
+    "the logs of a stop share no real sync",
+    "broker/storage/directory/shared-syncs.js",
+    "this.fileSystem.sync();",
+    "Promise.resolve(true);",
+  ),
   one(
     "forgets where logs start",
     "broker/storage/directory/log-directory.js",

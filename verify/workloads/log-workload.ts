@@ -28,6 +28,10 @@ const topicId = "AAAAAAAAAAAAAAAAAAAAAQ"
 /** Kafka remembers this number of batches per producer, so no more may be open. */
 const openBatchesMax = 5
 const capacityBytes = 1 << 28
+/** About the most disk operations of a stop or a start. */
+const operationsOfStop = 256
+
+type Crash = "kill" | "power"
 
 function draw(random: SeededRandom) {
   const faults = (chance: number) => (random.chance(0.5) ? chance : 0)
@@ -204,22 +208,14 @@ class LogRun {
     // that process relied on it.
     const crash = random.chance(followsFailure ? 0.9 : options.crashPower ? 0.7 : 0) ? "power" : "kill"
     const clean = options.cleanClose && random.chance(0.3)
-    if (options.crashAtOperation && !clean) {
-      const operation = node.disk.operationCount + random.magnitude(1, 2048)
-      const when = random.pick(["before", "after"] as const)
-      node.disk.intercept = ({ number }) => {
-        if (number !== operation) return undefined
-        this.#over("crashed")
-        return { crash, when }
-      }
-    }
+    if (options.crashAtOperation && !clean) this.#crashWithin(2048, crash)
     const { disk } = node
     disk.options.slowChance = options.slowChance
     if (this.#incarnation > 1 && !followsFailure) {
       disk.options.syncErrorChance = options.syncErrorChance
       disk.options.writeErrorChance = options.writeErrorChance
     }
-    const work = this.#work(clean).then(
+    const work = this.#work(clean, crash).then(
       () => "finished" as const,
       (error: unknown) => {
         // The disk returns errors: the process ends, and the machine is restarted.
@@ -243,12 +239,38 @@ class LogRun {
     node.restart()
   }
 
+  #crashWithin(operations: number, crash: Crash): void {
+    const { disk } = this.node
+    const operation = disk.operationCount + this.random.magnitude(1, operations)
+    const when = this.random.pick(["before", "after"] as const)
+    disk.intercept = ({ number }) => {
+      if (number !== operation) return undefined
+      this.#over("crashed")
+      return { crash, when }
+    }
+  }
+
+  /** Stops cleanly, and may start and stop again without a write. A crash can interrupt each of these steps. */
+  async #stop(crash: Crash): Promise<void> {
+    const { random } = this
+    const mayCrash = (): void => {
+      if (random.chance(0.3)) this.#crashWithin(operationsOfStop, crash)
+    }
+    for (;;) {
+      mayCrash()
+      await this.#manager.close()
+      if (random.chance(0.5)) return
+      mayCrash()
+      await this.#open()
+    }
+  }
+
   #unknown(state: PartitionState, batch: OpenBatch): void {
     batch.triedBefore = true
     for (const value of batch.values) this.history.observe({ kind: "unknown", partition: state.name, value })
   }
 
-  async #work(clean: boolean): Promise<void> {
+  async #work(clean: boolean, crash: Crash): Promise<void> {
     const { options, random, world } = this
     await this.#open()
     await this.#checkAll()
@@ -274,7 +296,7 @@ class LogRun {
       ]),
     )
     await new Promise<void>((resolve) => this.node.env.timers.after(Math.max(0, untilMs - world.nowMs), resolve))
-    if (clean) await this.#manager.close()
+    if (clean) await this.#stop(crash)
   }
 
   #pause(): Promise<void> {

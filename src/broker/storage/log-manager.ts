@@ -465,6 +465,7 @@ export class LogManager {
   async cameIntoSync(log: Log): Promise<void> {
     const marks = [...(log.neverInSync ? [neverInSyncFile] : []), ...(log.isIncomplete ? [incompleteFile] : [])]
     log.neverInSync = log.isIncomplete = false
+    if (marks.length > 0) log.folderChanged()
     try {
       for (const name of marks) await this.env.disk.unlink(`${log.path}/${name}`)
     } catch (error) {

@@ -16,14 +16,37 @@ export class Slots {
   }
 
   async run<T>(task: () => Promise<T>): Promise<T> {
-    if (this.#free > 0) this.#free--
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve))
+    if (!this.#takeFree()) await this.#turn()
     try {
       return await task()
     } finally {
-      const next = this.#waiting.shift()
-      if (next === undefined) this.#free++
-      else next()
+      this.#give()
     }
+  }
+
+  /** For a task of `run`: another task gets its slot during `wait`. */
+  async aside<T>(wait: () => Promise<T>): Promise<T> {
+    this.#give()
+    try {
+      return await wait()
+    } finally {
+      if (!this.#takeFree()) await this.#turn()
+    }
+  }
+
+  #takeFree(): boolean {
+    if (this.#free <= 0) return false
+    this.#free--
+    return true
+  }
+
+  #turn(): Promise<void> {
+    return new Promise((resolve) => this.#waiting.push(resolve))
+  }
+
+  #give(): void {
+    const next = this.#waiting.shift()
+    if (next === undefined) this.#free++
+    else next()
   }
 }

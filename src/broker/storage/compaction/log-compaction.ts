@@ -369,6 +369,7 @@ class CleaningRun {
             throw new CleaningStopped("retention deleted a segment")
           if (batches.expiredEnd > this.#replicatedOffset)
             throw new CleaningStopped("a replica may need a removed tombstone or marker")
+          common.changed()
           await replaceSegments(this.parts, group, cleaned)
           isReplaced = true
           this.parts.indexes.release(cleaned.segment)

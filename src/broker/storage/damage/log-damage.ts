@@ -222,6 +222,7 @@ export class LogDamage {
         let end = originals.reduce((sum, { length }) => sum + length, damage.position)
         while (originals.length > 0 && dividesBlock(end)) end -= originals.pop()!.length
         if (originals.length === 0 || dividesBlock(damage.position)) return false
+        common.changed()
         try {
           await file.write([Buffer.concat(originals)], damage.position)
           await file.sync()

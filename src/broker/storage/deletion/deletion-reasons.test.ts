@@ -33,6 +33,7 @@ const places: Readonly<Record<string, readonly [number, string]>> = {
   "broker/storage/recovery/open-log.ts": [6, "recovery: only above the recovery point, or below a stored start"],
   "broker/storage/producers/producer-snapshots.ts": [3, "snapshots that are unusable or above the end"],
   "broker/storage/producers/inner-snapshots.ts": [1, "snapshots that later ones replace"],
+  "broker/storage/directory/shared-syncs.ts": [1, "passes on the calls of segment-files.ts"],
   "broker/storage/files/rewritten-file.ts": [1, "indexes and temporary files"],
   "broker/storage/deletion/segment-deletion.ts": [3, checked],
   "broker/storage/segment/segment-files.ts": [3, "an index without entries, or one that is built again"],

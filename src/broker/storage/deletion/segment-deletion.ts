@@ -218,6 +218,7 @@ export class SegmentDeletion {
     const { disk } = this.#common.home.env
     // A truncation must come to its end. Other removals are repeated by the next start.
     const run = (step: () => Promise<void>) => (order === undefined ? step() : this.#common.untilDone(step))
+    if (going.length > 0) this.#common.changed()
     await this.#common.journal?.cancel(this.#common.folder, going)
     this.#common.segments = this.#common.segments.filter((segment) => !going.includes(segment))
     this.#positions.clear()

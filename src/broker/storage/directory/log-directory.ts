@@ -33,6 +33,7 @@ import { ignoresCase } from "../../../core/env/letter-case.js"
 import { type DiskBudgets, diskBudgets } from "./disk-budgets.js"
 import { FolderHolders } from "./folder-holders.js"
 import { Flusher } from "./flusher.js"
+import { SharedSyncs } from "./shared-syncs.js"
 import { WritePath } from "./write-path.js"
 import type { HotCache } from "../log/hot-cache.js"
 import type { IndexCache } from "../segment/index-cache.js"
@@ -55,8 +56,8 @@ import { DiskSpace } from "../space/disk-space.js"
 import { Removals, smallRemovalLimits } from "../space/removals.js"
 import { ranks } from "../space/rules.js"
 
-/** Logs that are closed at the same time. */
-export const logsClosedAtOnceMax = 16
+/** Logs that are closed together, and share their syncs. */
+const logsClosedAtOnceMax = 1024
 
 export interface SharedByDirectories {
   readonly files: FilePool
@@ -233,6 +234,11 @@ export class LogDirectory implements LogHome, JournalHome {
   /** Duration of the syncs. */
   get syncLatency(): Latency {
     return this.#flusher.latency
+  }
+
+  /** Whether the last process has closed this log in a clean stop. That stop has passed over offline logs. */
+  hasClosed(name: string): boolean {
+    return this.cleanShutdownEpoch !== undefined && this.highWatermarks.has(name)
   }
 
   /** See `replayJournal`. Only while no log with a journal is open. */
@@ -430,7 +436,7 @@ export class LogDirectory implements LogHome, JournalHome {
   /** `offset` undefined: the log has no entry in this file. */
   async #writeCheckpoint(name: string, offset: (log: Log) => number | undefined): Promise<void> {
     if (this.#failureReason !== undefined) return
-    // An offline log keeps the entries that were written before.
+    // An offline log keeps the entries that were written before. It has no high watermark: see `hasClosed`.
     const before = {
       [recoveryPointFile]: this.recoveryPoints,
       [logStartOffsetFile]: this.logStartOffsets,
@@ -459,14 +465,15 @@ export class LogDirectory implements LogHome, JournalHome {
   async #closeLogs(): Promise<boolean> {
     let allClosed = true
     const logs = [...this.logs]
-    let next = 0
-    const lane = async () => {
-      while (next < logs.length) {
-        const log = logs[next++]!
-        if (!(await log.close()) && log.offlineReason === undefined) allClosed = false
-      }
+    while (logs.length > 0) {
+      const group = logs.splice(0, logsClosedAtOnceMax)
+      await Promise.all(group.map((log) => log.beginClose()))
+      const syncs = new SharedSyncs(this.env, this.fileSystem, group.filter((log) => log.isChanged).length)
+      const results = await Promise.all(
+        group.map(async (log) => (await log.close(syncs)) || log.offlineReason !== undefined),
+      )
+      if (results.includes(false)) allClosed = false
     }
-    await Promise.all(Array.from({ length: logsClosedAtOnceMax }, lane))
     try {
       if ((await this.journal?.close()) !== false) return allClosed
     } catch (error) {

@@ -7,7 +7,7 @@
 import { type Disk, DiskError } from "../../../core/env/env.js"
 import { type TopicPartition, topicPartitionName, type Uuid } from "../../../core/base/ids.js"
 import type { EpochEntry } from "../log/leader-epoch-cache.js"
-import { rewriteFrom } from "./rewritten-file.js"
+import { replaceContent } from "./rewritten-file.js"
 
 export const recoveryPointFile = "recovery-point-offset-checkpoint"
 export const logStartOffsetFile = "log-start-offset-checkpoint"
@@ -41,10 +41,7 @@ export interface OffsetCheckpoint extends TopicPartition {
 
 /** Resolves when the new content is on the disk under this name. Until then, the old content is. */
 export async function replaceFile(disk: Disk, directory: string, name: string, content: Uint8Array): Promise<void> {
-  const path = `${directory}/${name}`
-  const temporary = `${path}.tmp`
-  await rewriteFrom(disk, temporary, 0, content)
-  await disk.rename(temporary, path)
+  await replaceContent(disk, `${directory}/${name}`, content)
   await disk.syncDirectory(directory)
 }
 

@@ -42,6 +42,7 @@ export class LogCommon extends LogOffsets {
   readonly openedMs: number
   /** Above zero while appends must wait or be refused. */
   appendsHeld = 0
+  #isAsClosed: boolean
   /** The last piece of background work. Only one runs at a time. */
   #work: Promise<void> = Promise.resolve()
 
@@ -60,6 +61,7 @@ export class LogCommon extends LogOffsets {
     this.epochs = state.epochs
     this.producers = state.producers
     this.journal = state.journal
+    this.#isAsClosed = state.isAsClosed === true
     this.setPath(state.path)
     this.config = state.config
     this.segments = state.segments
@@ -122,6 +124,16 @@ export class LogCommon extends LogOffsets {
   get recoveryPoint(): number {
     const unfinished = this.segments.find((segment) => segment.sealed && !segment.indexesDurable)
     return unfinished ? Math.min(this.syncedOffset, unfinished.baseOffset) : this.syncedOffset
+  }
+
+  /** The folder has on the disk all that a clean stop writes, so the next one has nothing to do. */
+  get isAsClosed(): boolean {
+    return this.#isAsClosed && !this.epochs.dirty
+  }
+
+  /** To be called before a change of the records, the files, the indexes or the producers. */
+  changed(): void {
+    this.#isAsClosed = false
   }
 
   advanced(): void {

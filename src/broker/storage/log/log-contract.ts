@@ -172,6 +172,8 @@ export interface LogState {
   readonly producers: ProducerState
   /** The offsets of the producer snapshots in the folder. */
   readonly snapshots?: readonly number[]
+  /** See `LogCommon.isAsClosed`. Default: false. */
+  readonly isAsClosed?: boolean
 }
 
 export interface UnsyncedSegment {

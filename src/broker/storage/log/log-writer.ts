@@ -77,6 +77,7 @@ export class LogWriter implements JournaledLog {
 
   add(append: PendingAppend): void {
     const { journal, config, home } = this.#common
+    this.#common.changed()
     this.#pending.push(append)
     this.#pendingBytes += append.buffer.bytes.length
     this.#memory.add(append.buffer)
@@ -450,6 +451,7 @@ export class LogWriter implements JournaledLog {
    * appends are refused.
    */
   async exclusively(task: () => Promise<void>): Promise<void> {
+    this.#common.changed()
     this.#common.appendsHeld++
     try {
       await this.flush()

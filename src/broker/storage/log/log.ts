@@ -28,6 +28,7 @@ import { AbortedTransactions } from "../producers/aborted-transactions.js"
 import { headerProblem } from "../segment/batch-scan.js"
 import { LogDamage } from "../damage/log-damage.js"
 import type { Reason } from "../deletion/deletion-reasons.js"
+import type { SharedSyncs } from "../directory/shared-syncs.js"
 import { bufferOverheadBytes, HotBuffer } from "./hot-cache.js"
 import { LogCompaction } from "../compaction/log-compaction.js"
 import type { EpochEndOffset, EpochEntry, LeaderEpochCache } from "./leader-epoch-cache.js"
@@ -242,6 +243,7 @@ export class Log {
    * caller has stopped appends to both logs.
    */
   async takeOverProducers(other: Log): Promise<void> {
+    this.#common.changed()
     this.#common.producers.replaceWith(other.producers)
     await this.#common.serially(() => this.#seals.writeProducers())
   }
@@ -645,23 +647,40 @@ export class Log {
 
   /** Removes producers that were idle for `expirationMs`. */
   expireProducers(expirationMs: number, wallMs: number): number {
-    return this.#common.producers.expire(this.#monotonicMs(), expirationMs, wallMs)
+    const count = this.#common.producers.expire(this.#monotonicMs(), expirationMs, wallMs)
+    if (count > 0) this.#common.changed()
+    return count
+  }
+
+  /** The caller changes a file of its own in the folder, and leaves the sync to the next stop. */
+  folderChanged(): void {
+    this.#common.changed()
+  }
+
+  /** `close` has files to write. */
+  get isChanged(): boolean {
+    return !this.#isUntouched && !this.#common.isAsClosed
+  }
+
+  /** Stops appends and compaction, and writes the records to their segments. Many logs then share the sync of `close`. */
+  async beginClose(): Promise<void> {
+    this.#common.closing = true
+    await this.compaction.stop()
+    await this.#writer.writeAll()
   }
 
   /**
-   * Stops appends and syncs everything: records, indexes, epochs, and a producer snapshot at the end, so that the next
-   * open scans nothing. Returns false if this failed.
+   * Follows `beginClose`, and syncs everything: records, indexes, epochs, and a producer snapshot at the end, so that
+   * the next open scans nothing. Returns false if this failed.
    */
-  async close(): Promise<boolean> {
-    this.#common.closing = true
-    await this.compaction.stop()
+  async close(syncs: SharedSyncs): Promise<boolean> {
     const flushed = await this.flush()
     const closed = await this.#common.serially(async () => {
       if (this.#common.offlineReason !== undefined || !flushed) return false
-      if (this.#isUntouched) return true
+      if (!this.isChanged) return true
       try {
-        await this.#deletion.ensureActiveFile()
-        await this.#seals.sealAll()
+        if (!this.#common.active.nameDurable) await this.#deletion.ensureActiveFile()
+        await syncs.run((disk) => this.#seals.sealAll(disk))
         return true
       } catch (error) {
         this.#common.workFailed(error)

@@ -258,6 +258,7 @@ export class LogLoading {
       names,
       isOnMedium,
       wasClosed: directory.cleanShutdownEpoch !== undefined,
+      wasSynced: !isFuture && directory.hasClosed(key),
       progress,
     })
     log.neverInSync = names.includes(neverInSyncFile)

@@ -5,7 +5,7 @@
  * it, the log stays offline and reports the reason.
  * Above the recovery point, a crash may leave an incomplete batch, where the log is truncated. A block that the disk
  * cannot read is no such batch: if the start needs it, the log stays offline.
- * After a clean stop the recovery point is the log's end, so almost nothing is scanned.
+ * After a clean stop the recovery point is the log's end, so almost nothing is scanned, and nothing is synced.
  */
 import { isMissing } from "../log/log-common.js"
 import type { Uuid } from "../../../core/base/ids.js"
@@ -83,6 +83,8 @@ export interface OpenLogOptions extends FolderFacts {
   readonly isOnMedium?: boolean
   /** The log was closed by a clean stop, so it ends at its recovery point. */
   readonly wasClosed?: boolean
+  /** That stop has synced the files and names of this log. See `LogDirectory.hasClosed`. */
+  readonly wasSynced?: boolean
   readonly progress?: { checkedBytes: number }
 }
 
@@ -148,13 +150,19 @@ class LogOpening {
   #passedOffset: number | undefined
   #hasDamagedProducers = false
   #isCutBelowCommit = false
+  /** The scan has found the log as a clean stop has synced it. */
+  #isAsSynced: boolean
+  /** The last timestamp in the time index of the last scanned segment. Undefined: an index file is missing. */
+  #storedTimestamp: number | undefined
 
   constructor(
     readonly home: LogHome,
     readonly options: OpenLogOptions,
     /** Base offsets of segments that this start created from the ends of others. */
     readonly moved: Set<number>,
-  ) {}
+  ) {
+    this.#isAsSynced = options.wasSynced === true && moved.size === 0
+  }
 
   async open(): Promise<Log> {
     const { path } = this.options
@@ -223,6 +231,7 @@ class LogOpening {
     const firstOffset = isTiered ? this.options.logStartOffset : start
     this.#epochs.truncateFromEnd(this.#logEndOffset)
     this.#epochs.truncateFromStart(firstOffset)
+    const isAsClosed = (epochsKnown || this.#epochs.latestEpoch < 0) && (await this.#hasFilesOfStop())
     if (this.#epochs.dirty) await this.#writeEpochs(this.#epochs.latestEpoch === epochBefore)
     const log = new Log(this.home, {
       ...this.options,
@@ -236,11 +245,32 @@ class LogOpening {
       epochs: this.#epochs,
       producers,
       snapshots,
+      isAsClosed,
     })
     log.isIncomplete = isIncomplete || this.#hasDamagedProducers
     log.isCutBelowCommit = this.#isCutBelowCommit
     log.damage.passedOffset = this.#passedOffset
     return log
+  }
+
+  /** Whether the indexes and the producer snapshot are those that a clean stop would write now. */
+  async #hasFilesOfStop(): Promise<boolean> {
+    const active = this.#segments.at(-1)!
+    // A snapshot that could not be used is deleted by now.
+    const snapshot = `${this.options.path}/${segmentName(this.#logEndOffset)}${segmentSuffixes.snapshot}`
+    return (
+      this.#isAsSynced &&
+      !this.#hasRemoved &&
+      this.#logEndOffset === this.options.recoveryPoint &&
+      this.#segments.every((segment) => !segment.hasUnstoredAborts && (segment === active || segment.indexesDurable)) &&
+      !active.hasUnstoredEntries &&
+      (active.size === 0 || this.#storedTimestamp === Math.max(0, active.maxTimestamp)) &&
+      (await this.home.env.disk.stat(snapshot)) !== undefined
+    )
+  }
+
+  get #isOnMedium(): boolean {
+    return this.options.isOnMedium === true || this.#isAsSynced
   }
 
   /** Completes the replay of the journal for this log. Returns the names in the folder. */
@@ -452,7 +482,7 @@ class LogOpening {
     this.#logEndOffset = expected
     // Names of index files, which avoid another scan of a sealed segment.
     const hasNewNames = first < segments.length - 1
-    if (hasNewNames || this.options.isOnMedium !== true) await this.home.env.disk.syncDirectory(this.options.path)
+    if (hasNewNames || !this.#isOnMedium) await this.home.env.disk.syncDirectory(this.options.path)
   }
 
   /**
@@ -475,6 +505,7 @@ class LogOpening {
       segment.size = 0
       segment.sealed = false
       segment.indexesDurable = false
+      this.#storedTimestamp = undefined
       let from = { position: 0, nextOffset: segment.baseOffset }
       if (epochsKnown && recoveryPoint > segment.baseOffset) from = await this.#resumeFromIndex(segment, file, bytes)
       // The file has the epochs below the recovery point. Another one there is damage, which no checksum shows.
@@ -527,11 +558,12 @@ class LogOpening {
    * nothing.
    */
   async #settle(segment: Segment, reads: ComparedReads, tail: TailStart | undefined, scan: ScanResult): Promise<void> {
-    const { isOnMedium, recoveryPoint } = this.options
+    const { recoveryPoint } = this.options
     const { env, files } = this.home
     const { file } = reads
     const wasCut = scan.problem !== undefined
-    if (tail === undefined && !wasCut && (isOnMedium === true || scan.nextOffset < recoveryPoint)) return
+    if (tail !== undefined || wasCut) this.#isAsSynced = false
+    else if (this.#isOnMedium || scan.nextOffset < recoveryPoint) return
     if (!(await syncEarlierWrites(env, file))) await file.sync()
     if (tail === undefined) return
     const durable = await reads.durableUpTo(tail.position, scan.position)
@@ -585,6 +617,7 @@ class LogOpening {
     const offsetIndex = await read(home, pathOf(segmentSuffixes.offsetIndex), parseOffsets, recoveryPoint)
     const timeIndex = await read(home, pathOf(segmentSuffixes.timeIndex), parseTimes, recoveryPoint)
     if (offsetIndex === undefined || timeIndex === undefined) return { position: 0, nextOffset: baseOffset }
+    this.#storedTimestamp = timeIndex.last?.timestamp ?? 0
     const from = await resumeFromIndexes(segment, file, { offsetIndex, timeIndex }, recoveryPoint)
     // A crash can leave further entries, which may not fit the log or each other. The files must be written again
     // before the recovery point passes them. Of a long index, their number is not known.

@@ -3,15 +3,14 @@
  *
  * Resolves when the content is on the disk. The caller syncs the folder for new names.
  */
-import type { Disk } from "../../../core/env/env.js"
-import { rewriteFrom } from "../files/rewritten-file.js"
+import { replaceContent, rewriteFrom, type SyncingDisk } from "../files/rewritten-file.js"
 import { type Segment, segmentName, segmentSuffixes } from "./segment.js"
 import type { TransactionIndex } from "../producers/transaction-index.js"
 
 /**
  * Brings the index files up to date. The file of aborted transactions exists only if there are any.
  */
-export async function persistIndexes(disk: Disk, path: string, segment: Segment): Promise<void> {
+export async function persistIndexes(disk: SyncingDisk, path: string, segment: Segment): Promise<void> {
   const { offsetIndex, timeIndex } = segment
   if (offsetIndex === undefined || timeIndex === undefined) return
   // Entries are copied and counted first, because the active segment grows during the write.
@@ -44,7 +43,7 @@ export async function persistIndexes(disk: Disk, path: string, segment: Segment)
  * the disk before this resolves: the next producer snapshot relies on it.
  */
 export async function persistAborted(
-  disk: Disk,
+  disk: SyncingDisk,
   path: string,
   segment: Segment,
   index: TransactionIndex,
@@ -73,16 +72,12 @@ export async function persistAborted(
 }
 
 /** An existing file keeps its content. */
-export const createEmpty = async (disk: Disk, path: string): Promise<void> =>
+export const createEmpty = async (disk: SyncingDisk, path: string): Promise<void> =>
   (await disk.open(path, { create: true })).close()
 
-const writeTail = (disk: Disk, path: string, tail: Buffer, bytes: number): Promise<void> =>
+const writeTail = (disk: SyncingDisk, path: string, tail: Buffer, bytes: number): Promise<void> =>
   rewriteFrom(disk, path, bytes - tail.length, tail)
 
 /** A file with this name is complete and on the disk, also for a later process that finds it in the page cache. */
-export async function writeSnapshot(disk: Disk, path: string, offset: number, bytes: Buffer): Promise<void> {
-  const name = `${path}/${segmentName(offset)}${segmentSuffixes.snapshot}`
-  const temporary = `${name}.tmp`
-  await rewriteFrom(disk, temporary, 0, bytes)
-  await disk.rename(temporary, name)
-}
+export const writeSnapshot = (disk: SyncingDisk, path: string, offset: number, bytes: Buffer): Promise<void> =>
+  replaceContent(disk, `${path}/${segmentName(offset)}${segmentSuffixes.snapshot}`, bytes)

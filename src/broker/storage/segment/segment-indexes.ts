@@ -180,6 +180,7 @@ export class SegmentIndexes {
       },
     )
     if (segment.sealed) rebuilt.seal()
+    this.#common.changed()
     segment.offsetIndex = rebuilt.offsetIndex
     segment.timeIndex = rebuilt.timeIndex
     segment.persistedOffsetEntries = 0

@@ -6,6 +6,7 @@
  * segments below it are not scanned.
  */
 import { encodeLeaderEpochs, leaderEpochFile, replaceFile } from "../files/checkpoint-files.js"
+import { replaceContent, type SyncingDisk } from "../files/rewritten-file.js"
 import type { LogCommon } from "../log/log-common.js"
 import { isShortage } from "../files/resource-errors.js"
 import type { LogState } from "../log/log-contract.js"
@@ -39,6 +40,7 @@ export class SegmentSeals {
   rollTo(baseOffset: number, nowMs: number): void {
     const full = this.#common.active
     full.seal()
+    this.#common.changed()
     this.#seals.push({ segment: full, nextOffset: baseOffset, snapshot: this.#common.producers.encodeSnapshot() })
     this.#common.segments.push(this.#common.newSegment(baseOffset, nowMs))
   }
@@ -84,15 +86,15 @@ export class SegmentSeals {
    * Writes indexes and snapshots of rolled segments durably, oldest first. Only then may the recovery point pass them,
    * because a sealed segment below it is not scanned.
    */
-  async sealWritten(): Promise<void> {
+  async sealWritten(disk: SyncingDisk = this.#common.home.env.disk): Promise<void> {
     while (this.#seals.length > 0) {
       const seal = this.#seals[0]!
       const { segment } = seal
       if (!segment.sealed || segment.writtenBytes !== segment.size) return
-      if (!segment.nameDurable) await this.#common.home.env.disk.syncDirectory(this.#common.path)
-      await persistIndexes(this.#common.home.env.disk, this.#common.path, segment)
-      await writeSnapshot(this.#common.home.env.disk, this.#common.path, seal.nextOffset, seal.snapshot)
-      await this.#common.home.env.disk.syncDirectory(this.#common.path)
+      if (!segment.nameDurable) await disk.syncDirectory(this.#common.path)
+      await persistIndexes(disk, this.#common.path, segment)
+      await writeSnapshot(disk, this.#common.path, seal.nextOffset, seal.snapshot)
+      await disk.syncDirectory(this.#common.path)
       if (this.#seals[0] !== seal) continue
       this.#seals.shift()
       segment.indexesDurable = true
@@ -115,10 +117,7 @@ export class SegmentSeals {
         await this.persistEpochs()
         const active = this.#common.active
         const hasSnapshot = active.nameDurable && !this.isWaiting && !this.#common.closing && this.#snapshots.take()
-        const isBehind =
-          active.offsetIndex!.entries.count > active.persistedOffsetEntries ||
-          active.rewinds > active.persistedRewinds ||
-          (hasSnapshot && typeof active.aborted === "object" && !active.aborted.isPersisted)
+        const isBehind = active.hasUnstoredEntries || (hasSnapshot && active.hasUnstoredAborts)
         if (isBehind && active.nameDurable) {
           await persistIndexes(this.#common.home.env.disk, this.#common.path, active)
           await this.#common.home.env.disk.syncDirectory(this.#common.path)
@@ -176,15 +175,15 @@ export class SegmentSeals {
    * Writes everything durably that the next open would otherwise have to scan for, with a producer snapshot at the
    * log's end. The file of the active segment exists, and appends have stopped.
    */
-  async sealAll(): Promise<void> {
-    await this.sealWritten()
-    const { home, path, active, producers, logEndOffset } = this.#common
-    const { disk } = home.env
+  async sealAll(disk: SyncingDisk): Promise<void> {
+    await this.sealWritten(disk)
+    const { path, active, epochs, producers, logEndOffset } = this.#common
     if (active.maxTimestamp > 0) active.timeIndex?.maybeAppend(active.maxTimestamp, active.maxTimestampOffset)
     await persistIndexes(disk, path, active)
-    await this.persistEpochs()
+    if (epochs.dirty) await replaceContent(disk, `${path}/${leaderEpochFile}`, encodeLeaderEpochs(epochs.entries))
     await writeSnapshot(disk, path, logEndOffset, producers.encodeSnapshot())
     await disk.syncDirectory(path)
+    epochs.dirty = false
     this.#preparedRecoveryPoint = this.#common.recoveryPoint
   }
 }

@@ -96,6 +96,15 @@ export class Segment {
     return `${segmentName(this.baseOffset)}${suffix}${this.nameSuffix}`
   }
 
+  /** The files of the active segment's indexes lack entries, or have outdated ones. */
+  get hasUnstoredEntries(): boolean {
+    return this.offsetIndex!.entries.count > this.persistedOffsetEntries || this.rewinds > this.persistedRewinds
+  }
+
+  get hasUnstoredAborts(): boolean {
+    return typeof this.aborted === "object" && !this.aborted.isPersisted
+  }
+
   /** Makes it an empty segment that accepts appends. */
   startEmpty(): this {
     this.offsetIndex = new OffsetIndex(this.baseOffset)
