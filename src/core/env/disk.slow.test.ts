@@ -151,3 +151,15 @@ test("syncfs is used only on file systems for which it reports write errors, whi
   const [ext4, overlayfs, nfs] = [0xef53, 0x794c7630, 0x6969]
   assert.deepEqual([ext4, overlayfs, nfs].map(reportsErrorsBySyncfs), [true, false, false])
 })
+
+test("on macOS, a lock needs no socket in TMPDIR, whose path can be too long for one", async (t) => {
+  const root = mkdtempSync(join(tmpdir(), "ottla-lock-"))
+  const long = join(root, "t".repeat(100))
+  mkdirSync(long)
+  t.after(() => rmSync(root, { recursive: true, force: true }))
+  t.mock.property(process, "platform", "darwin")
+  const usual = tmpdir()
+  t.after(() => void (process.env.TMPDIR = usual))
+  process.env.TMPDIR = long
+  await (await new NodeDisk(undefined).lock(join(root, ".lock"))).release()
+})

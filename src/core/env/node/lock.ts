@@ -11,8 +11,8 @@
  *
  * macOS and Windows: the file is opened with a lock, which holds for every spelling of its path.
  *
- * All systems: also a socket whose name is derived from the path. Without the package, earlier versions check only this
- * lock.
+ * All systems but macOS: also a socket whose name is derived from the path. Without the package, earlier versions check
+ * only this lock. On macOS it would be a file in TMPDIR, whose path can be too long for a socket.
  */
 import { createHash } from "node:crypto"
 import * as fs from "node:fs"
@@ -57,7 +57,7 @@ export async function lockDirectory(path: string, native: Native | undefined): P
       if (named !== undefined) ends.push(() => closed(named))
       // The file system does not support sockets, so only the socket with the derived name is used.
       else if (socket === undefined && native === undefined) throw held(path, holder)
-    } else {
+    } else if (process.platform !== "darwin") {
       const named = await listenByName(path)
       if (named === undefined) throw held(path, holder)
       ends.push(() => closed(named))
