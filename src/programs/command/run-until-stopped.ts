@@ -20,17 +20,18 @@ export function whenAskedToStop(io: Io, stop: () => void): void {
 /** `stopAll` resolves with true if the stop was clean. */
 export function runUntilStopped(env: Env, stopAll: () => Promise<boolean>): void {
   const stopping = new AbortController()
+  const giveUp = (reason: string): never => {
+    env.log.log("error", `the stop was not clean: ${reason}`)
+    process.exit(1)
+  }
   const stop = (signal: string) => {
     if (stopping.signal.aborted) process.exit(1)
     stopping.abort()
     env.log.log("info", "stopping", { signal })
-    setTimeout(() => process.exit(1), stopTimeoutMs).unref()
+    setTimeout(() => giveUp(`it has not ended within ${stopTimeoutMs / 1000} s`), stopTimeoutMs).unref()
     stopAll().then(
       (clean) => process.exit(clean ? 0 : 1),
-      (error: unknown) => {
-        env.log.log("error", `the stop was not clean: ${error instanceof Error ? error.message : String(error)}`)
-        process.exit(1)
-      },
+      (error: unknown) => giveUp(error instanceof Error ? error.message : String(error)),
     )
   }
   process.on("SIGINT", stop)
