@@ -20,6 +20,8 @@ const settleMs = 20_000
 /** The same clock in all processes. */
 const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6
 
+const residentMb = (): number => process.resourceUsage().maxRSS / 1024
+
 interface Page {
   readonly key: string
   follower?: Follower
@@ -110,6 +112,20 @@ const steps = {
     return coresDuring(ms)
   },
 
+  /** All pages follow one key from a position, until they have these many records. */
+  async crowd(key: string, from: string, records: number) {
+    const startMs = nowMs()
+    await Promise.all(
+      pages.map(async (page) => {
+        for await (const record of client.follow({ topic, key, from })) {
+          take(page, record)
+          if (page.next === records) break
+        }
+      }),
+    )
+    return { received, repeated, catchUpMs: nowMs() - startMs, residentMb: residentMb() }
+  },
+
   async end(sent: number) {
     for (const endMs = nowMs() + settleMs; received < sent && nowMs() < endMs; ) await sleep(50)
     const times = pages.map(({ catchUpMs }) => catchUpMs)
@@ -118,7 +134,7 @@ const steps = {
       repeated,
       catchUpP99Ms: quantile(times, 0.99)!,
       catchUpMsMax: quantile(times, 1)!,
-      residentMb: process.resourceUsage().maxRSS / 1024,
+      residentMb: residentMb(),
       positionLength: pages[0]!.position?.length ?? 0,
     }
   },
@@ -126,6 +142,6 @@ const steps = {
 
 export type Steps = typeof steps
 
-process.on("message", async ([name, ...args]: [keyof Steps, number, number]) =>
-  process.send!((await steps[name](...args)) ?? {}),
+process.on("message", async ([name, ...args]: [keyof Steps, ...unknown[]]) =>
+  process.send!((await Reflect.apply(steps[name], steps, args)) ?? {}),
 )

@@ -16,6 +16,8 @@ const worker = fileURLToPath(new URL("./followers-worker.js", import.meta.url))
 const [rate, recordBytes, sendEveryMs] = [2000, 200, 5]
 /** The first two together are longer than the interval of heartbeats. */
 const [warmUpMs, liveMs, awayMs, spreadMs, returnedMs] = [8000, 8000, 30_000, 1000, 10_000]
+/** Of the crowded key. */
+const missedRecords = 300
 
 export interface Shape {
   readonly keys: number
@@ -24,30 +26,38 @@ export interface Shape {
 
 type Call = <Name extends keyof Steps>(name: Name, ...args: Parameters<Steps[Name]>) => ReturnType<Steps[Name]>
 
-/** A value has its number within its key, and the time of its send. Returns how many were sent. */
+/** A value has its number within its key, and the time of its send. */
+function numberedValue(number: number): Buffer {
+  const value = Buffer.alloc(recordBytes)
+  value.writeUInt32BE(number, 0)
+  value.writeDoubleBE(Number(process.hrtime.bigint()) / 1e6, 4)
+  return value
+}
+
+/** Returns how many records were sent. */
 async function sendUntil(signal: AbortSignal, client: Client, topic: string, keys: number): Promise<number> {
   const [producer, random, counts] = [client.producer(), new SeededRandom(1), new Uint32Array(keys)]
   const sends: Promise<unknown>[] = []
   for (const startMs = performance.now(); !signal.aborted; await sleep(sendEveryMs))
     while (sends.length < ((performance.now() - startMs) * rate) / 1000) {
-      const [key, value] = [random.int(keys), Buffer.alloc(recordBytes)]
-      value.writeUInt32BE(counts[key]!++, 0)
-      value.writeDoubleBE(Number(process.hrtime.bigint()) / 1e6, 4)
-      sends.push(producer.send({ topic, key: `${key}`, value }))
+      const key = random.int(keys)
+      sends.push(producer.send({ topic, key: `${key}`, value: numberedValue(counts[key]!++) }))
     }
   return (await Promise.all(sends)).length
 }
 
 let topics = 0
 
-/** Runs a worker on a new topic. `afterLive` is what happens between its live records and its end. */
-async function run<T>(
+type Kind = "followers" | "consumer"
+
+/** Runs a worker on a new topic. */
+async function withWorker<T>(
   processes: Processes,
   bootstrap: string,
-  kind: "followers" | "consumer",
+  kind: Kind,
   { keys, partitions }: Shape,
-  afterLive: (call: Call) => Promise<T>,
-) {
+  work: (call: Call, client: Client, topic: string) => Promise<T>,
+): Promise<T> {
   await using client = new Client({ bootstrap })
   const topic = `followed-${topics++}`
   succeeded(await client.admin().createTopics([{ name: topic, partitions }]))
@@ -59,19 +69,44 @@ async function run<T>(
     child.send(message)
     return (await Promise.race([once(child, "message"), ended]))[0]
   }) as Call
-  const sending = new AbortController()
   try {
-    await call("start")
-    const sent = sendUntil(sending.signal, client, topic, keys)
-    await sleep(warmUpMs)
-    const figures = { ...(await call("live", liveMs)), ...(await afterLive(call)) }
-    sending.abort()
-    return { ...figures, sent: await sent, ...(await call("end", await sent)) }
+    return await work(call, client, topic)
   } finally {
-    sending.abort()
     await stop(child, "SIGKILL")
   }
 }
+
+/** `afterLive` is what happens between the worker's live records and its end. */
+const run = <T>(
+  processes: Processes,
+  bootstrap: string,
+  kind: Kind,
+  shape: Shape,
+  afterLive: (call: Call) => Promise<T>,
+) =>
+  withWorker(processes, bootstrap, kind, shape, async (call, client, topic) => {
+    const sending = new AbortController()
+    try {
+      await call("start")
+      const sent = sendUntil(sending.signal, client, topic, shape.keys)
+      await sleep(warmUpMs)
+      const figures = { ...(await call("live", liveMs)), ...(await afterLive(call)) }
+      sending.abort()
+      return { ...figures, sent: await sent, ...(await call("end", await sent)) }
+    } finally {
+      sending.abort()
+    }
+  })
+
+/** As many followers as the shape has keys return to one key. */
+export const measureCrowd = (processes: Processes, bootstrap: string, shape: Shape) =>
+  withWorker(processes, bootstrap, "followers", shape, async (call, client, topic) => {
+    const key = "crowded"
+    const from = await client.position({ topic, key })
+    const records = Array.from({ length: missedRecords }, (_, number) => ({ topic, key, value: numberedValue(number) }))
+    await client.producer().sendAll(records)
+    return call("crowd", key, from, missedRecords)
+  })
 
 export async function measureFollowers(processes: Processes, bootstrap: string, shape: Shape) {
   const consumer = await run(processes, bootstrap, "consumer", shape, async () => ({}))
@@ -86,7 +121,9 @@ export async function measureFollowers(processes: Processes, bootstrap: string, 
 export async function followersText({ processes, directory, runs }: Setup): Promise<string> {
   const shape = { keys: 10_000, partitions: 12 }
   const all: Awaited<ReturnType<typeof measureFollowers>>[] = []
+  const crowds: Awaited<ReturnType<typeof measureCrowd>>[] = []
   await withBroker(directory, async (port) => {
+    while (crowds.length < runs) crowds.push(await measureCrowd(processes, `${host}:${port}`, shape))
     while (all.length < runs) all.push(await measureFollowers(processes, `${host}:${port}`, shape))
   })
   const [followers, consumers] = [all.map((each) => each.followers), all.map((each) => each.consumer)]
@@ -108,5 +145,13 @@ export async function followersText({ processes, directory, runs }: Setup): Prom
 
 | | followers | a plain consumer |
 |---|---:|---:|
-${rows.map((cells) => `| ${cells.join(" | ")} |`).join("\n")}`
+${rows.map((cells) => `| ${cells.join(" | ")} |`).join("\n")}
+
+In a run of its own, ${shown(shape.keys)} followers of one key return together to ${missedRecords} records that they have missed.
+
+| | a crowded key |
+|---|---:|
+| lost and repeated | ${crowds.reduce((sum, { received }) => sum + shape.keys * missedRecords - received, 0)} and ${crowds.reduce((sum, { repeated }) => sum + repeated, 0)} |
+| until all have caught up, ms | ${middle(crowds, "catchUpMs")} |
+| most resident memory, MB | ${middle(crowds, "residentMb")} |`
 }

@@ -1,14 +1,23 @@
 /** Converts the records of a follower to the text of an event stream. */
 import { Buffer } from "node:buffer"
+import type { StreamShare } from "../../core/http/stream-memory.js"
 import { streamOf } from "../../core/http/streams.js"
+import type { ConsumerRecord } from "../consumer/record.js"
 import { ConfigError } from "../errors.js"
 import type { Follower } from "./follower.js"
+import type { Offsets } from "./offsets.js"
 import type { PositionReason } from "./position-error.js"
 
 /** Time after which a quiet event stream gets a sign of life. Proxies end a response after 30 to 60 silent seconds. */
 export const heartbeatMsDefault = 15_000
 /** A browser sends the id back in a header, and nginx accepts 8 KiB for one line of the request. */
 export const eventIdLengthMax = 8_000
+/** A stream that is behind writes its waiting events together, until they have this size. */
+export const pieceBytesMax = 64 << 10
+/** An event of this size is a piece by itself, so that its streams share its memory. */
+const copiedBytesMax = 16 << 10
+/** Events wait no longer for those behind them, whose encoding can be slow. */
+const gatheringMsMax = 100
 
 /** Its name is not `open`, because EventSource has an event of that name. */
 export const positionEvent = (position: string): string => `id: ${position}\nevent: position\ndata: {}\n\n`
@@ -17,11 +26,16 @@ export const positionEvent = (position: string): string => `id: ${position}\neve
 export const reloadEvent = (reason: PositionReason): string => `event: reload\ndata: {"reason":"${reason}"}\n\n`
 
 /** The texts of one kind of stream. */
-export interface EventForms<R> {
+export interface EventForms {
   readonly heartbeatMs: number
   /** Begins the stream, and is its heartbeat. */
   position(position: string): string
-  record(record: R, position: string): Promise<string | Buffer>
+  /** Each record follows a line with its position. */
+  readonly hasIds: boolean
+  /** Streams with the same kind get the same bytes for a record. Undefined: this stream needs its own. */
+  readonly kind: unknown
+  /** The event without its id. It must not change the record, which other followers have too. */
+  record(shared: ConsumerRecord): Promise<Buffer>
   /** Ends the stream. */
   failure(error: unknown): string
 }
@@ -36,30 +50,109 @@ export function eventIdOf(follower: Follower<unknown>): string {
 }
 
 /** The follower is closed when the stream has ended or the client has disconnected. Then `gone` is called. */
-export function eventStreamOf<R>(
-  follower: Follower<R>,
-  forms: EventForms<R>,
+export function eventStreamOf(
+  follower: Follower<unknown>,
+  forms: EventForms,
   gone: () => void = () => {},
+  share?: StreamShare,
 ): ReadableStream<Uint8Array> {
-  return streamOf(eventsOf(follower, forms), () => {
-    follower.end()
-    gone()
-  })
+  follower.share = share
+  return streamOf(
+    eventsOf(follower, forms),
+    () => {
+      follower.end()
+      gone()
+    },
+    share,
+  )
 }
 
 /** Ends with the follower, or after an error. */
-export async function* eventsOf<R>(follower: Follower<R>, forms: EventForms<R>): AsyncGenerator<Buffer> {
+export async function* eventsOf(follower: Follower<unknown>, forms: EventForms): AsyncGenerator<Buffer> {
+  const { clock } = follower.followers.env
+  const encode = (shared: ConsumerRecord): Promise<Encoded> => encodedOnce(shared, forms)
+  const piece = new Piece()
   try {
     await follower.start()
-    for (let record: R | undefined; !follower.isClosed || record !== undefined; ) {
-      const id = eventIdOf(follower)
-      const text = record === undefined ? forms.position(id) : await forms.record(record, id)
-      yield typeof text === "string" ? Buffer.from(text) : text
-      record = (await follower.next(forms.heartbeatMs)).value
+    for (let event: Encoded | undefined; !follower.isClosed || event !== undefined; ) {
+      if (piece.bytes === 0) piece.dueMs = clock.monotonicMs() + gatheringMsMax
+      if (event === undefined) piece.add(Buffer.from(forms.position(eventIdOf(follower))))
+      else {
+        if (forms.hasIds) piece.add(idLineOf(event, follower))
+        if (isLarge(event) && piece.bytes > 0) yield piece.take()
+        piece.add(event.bytes)
+      }
+      const isLast = event === undefined || isLarge(event) || !follower.hasRecord
+      event = undefined
+      if (isLast || piece.bytes >= pieceBytesMax || clock.monotonicMs() >= piece.dueMs) yield piece.take()
+      event = (await follower.next(forms.heartbeatMs, encode)).value
     }
   } catch (error) {
     // The last piece can wait long for a page that does not read.
     await follower.close()
-    yield Buffer.from(forms.failure(error))
+    piece.add(Buffer.from(forms.failure(error)))
   }
+  if (piece.bytes > 0) yield piece.take()
+}
+
+/** The events that are written together. */
+class Piece {
+  bytes = 0
+  /** Monotonic time. */
+  dueMs = 0
+  #parts: Buffer[] = []
+
+  add(part: Buffer): void {
+    this.#parts.push(part)
+    this.bytes += part.length
+  }
+
+  take(): Buffer {
+    const parts = this.#parts
+    this.#parts = []
+    this.bytes = 0
+    return parts.length === 1 ? parts[0]! : joinedOnce(parts)
+  }
+}
+
+/** The last piece that has begun with a part. It is kept only while a stream has it. */
+const joined = new WeakMap<Buffer, WeakRef<Buffer>>()
+const partsOf = new WeakMap<Buffer, readonly Buffer[]>()
+
+/** Streams at the same position write the same parts. */
+function joinedOnce(parts: readonly Buffer[]): Buffer {
+  const last = joined.get(parts[0]!)?.deref()
+  const known = last && partsOf.get(last)
+  if (known?.length === parts.length && parts.every((part, at) => part === known[at])) return last!
+  const piece = Buffer.concat(parts)
+  joined.set(parts[0]!, new WeakRef(piece))
+  partsOf.set(piece, parts)
+  return piece
+}
+
+/** The event of a record. */
+interface Encoded {
+  readonly bytes: Buffer
+  /** That of the last stream. Most others are at the same position. */
+  id?: { readonly offsets: Offsets; readonly line: Buffer }
+}
+
+const isLarge = ({ bytes }: Encoded): boolean => bytes.length >= copiedBytesMax
+
+/** Errors: ConfigError. */
+function idLineOf(event: Encoded, follower: Follower<unknown>): Buffer {
+  const { offsets } = follower
+  const known = event.id?.offsets
+  if (known?.length !== offsets.length || offsets.some((offset, partition) => offset !== known[partition]))
+    event.id = { offsets, line: Buffer.from(`id: ${eventIdOf(follower)}\n`) }
+  return event.id!.line
+}
+
+/** By the record that the followers of a key share, and by `EventForms.kind`. */
+const encoded = new WeakMap<ConsumerRecord, Map<unknown, Promise<Encoded>>>()
+
+function encodedOnce(shared: ConsumerRecord, forms: EventForms): Promise<Encoded> {
+  const encode = async (): Promise<Encoded> => ({ bytes: await forms.record(shared) })
+  if (forms.kind === undefined) return encode()
+  return encoded.getOrInsertComputed(shared, () => new Map()).getOrInsertComputed(forms.kind, encode)
 }

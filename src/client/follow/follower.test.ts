@@ -5,6 +5,7 @@ import { recreate } from "../fixtures/recreated-topic.js"
 import { json, string } from "../typed/codecs.js"
 import { topic } from "../typed/topic.js"
 import { inFollowWorld, valuesOf } from "./fixtures/follow-world.js"
+import { wakesPerTurnMax } from "./wakeups.js"
 
 const upTo = (end: number): string[] => Array.from({ length: end }, (_, index) => String(index))
 const large = (key: string, count: number): string[] => upTo(count).map((at) => `${key}:${at.padEnd(50_000)}@0`)
@@ -240,4 +241,35 @@ test("a follower needs a key, and refuses unknown options", () =>
     await assert.rejects(f.client.position({ topic: typed, key: 7 as never }), /^CodecError: the key /)
     assert.throws(() => f.follow("a", "", { signal: new AbortController() as never }), /^ConfigError: signal: /)
     assert.throws(() => f.follow("a", "", { position: "" } as never), /position: a follower has no such option/)
+  }))
+
+test("a waiting record is kept once for all followers of its key, and each gets a copy that it may change", () =>
+  inFollowWorld(async (f) => {
+    const from = await f.position()
+    await f.send("a:1", "a:2")
+    const followers = [f.follow("a", from), f.follow("a", from)]
+    const waiting = await Promise.all(followers.map((each) => each.next(undefined, async (shared) => shared)))
+    assert.equal(waiting[0]!.value, waiting[1]!.value)
+    const { value: changed } = await followers[0]!.next()
+    changed!.value!.fill("x")
+    changed!.key!.fill("x")
+    ;(changed!.headers as unknown[]).push({ key: "x", value: null })
+    const { value: record } = await followers[1]!.next()
+    assert.deepEqual([String(record!.key), String(record!.value), record!.headers], ["a", "2", []])
+  }))
+
+test("the followers of a crowded key take their waiting records in groups, so few copies exist at a time", () =>
+  inFollowWorld(async (f) => {
+    const from = await f.position()
+    await f.send("a:1", "a:2", "a:3")
+    let [reading, readingMax] = [0, 0]
+    const read = async (): Promise<void> => {
+      for await (const { value } of f.follow("a", from)) {
+        if (String(value) === "1") readingMax = Math.max(readingMax, ++reading)
+        if (String(value) === "3") break
+      }
+      reading--
+    }
+    await Promise.all(Array.from({ length: 3 * wakesPerTurnMax }, read))
+    assert.equal(readingMax, wakesPerTurnMax)
   }))

@@ -4,6 +4,7 @@
  * Invariant: `position` is after each record that was returned and before each other one, also after an error.
  */
 import { type Deferred, deferred } from "../../core/env/waiting.js"
+import type { StreamShare } from "../../core/http/stream-memory.js"
 import { inBackground } from "../background.js"
 import { ClosedError, ConfigError, UnreadableError } from "../errors.js"
 import { limitOption } from "../options/options.js"
@@ -13,13 +14,21 @@ import { distance, type Offsets } from "./offsets.js"
 import { type FollowConfig, type FollowedKey, followedKey, maxGapDefault } from "./options.js"
 import { PositionError } from "./position-error.js"
 import type { PositionTexts } from "./position-text.js"
-import type { Subscription } from "./subscription.js"
+import { ownCopyOf, type Subscription } from "./subscription.js"
 
 const ended = { done: true, value: undefined } as const
+
+/** Converts a record that other followers have too, and must not change it. */
+type Convert<T> = (shared: ConsumerRecord) => Promise<T>
 
 export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisposable {
   /** @internal */
   onClosed: (() => void) | undefined
+  /**
+   * To be set before the first call for a record.
+   * @internal
+   */
+  share: StreamShare | undefined
   readonly #followed: FollowedKey
   readonly #gapMax: number
   readonly #signal: AbortSignal | undefined
@@ -79,12 +88,46 @@ export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisp
    * has no records. Undefined: the follower has not started yet.
    */
   get position(): string | undefined {
-    return this.#texts?.textOf(this.#subscription?.offsets ?? this.#start!.from)
+    return this.#texts?.textOf(this.offsets)
+  }
+
+  /**
+   * Those of `position`, after the start.
+   * @internal
+   */
+  get offsets(): Offsets {
+    return this.#subscription?.offsets ?? this.#start!.from
   }
 
   /** @internal */
   get topic(): string {
     return this.#followed.name
+  }
+
+  /**
+   * Followers with the same decoder return equal records.
+   * @internal
+   */
+  get decoder(): unknown {
+    return this.#followed.topic
+  }
+
+  /**
+   * `next` would not wait.
+   * @internal
+   */
+  get hasRecord(): boolean {
+    return this.#subscription?.first !== undefined
+  }
+
+  /**
+   * The record for a program, which may change it. Errors: those of the topic's codecs.
+   * @internal
+   */
+  recordOf(shared: ConsumerRecord): R | Promise<R> {
+    const { topic } = this.#followed
+    const own = ownCopyOf(shared)
+    return (typeof topic === "string" ? own : topic.decode(own)) as R | Promise<R>
   }
 
   /** @internal */
@@ -114,11 +157,11 @@ export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisp
    * at the same time, and their suspended calls would need most of the memory.
    * @internal
    */
-  next(timeoutMs?: number): Promise<IteratorResult<R | undefined, undefined>> {
+  next<T = R>(timeoutMs?: number, convert?: Convert<T>): Promise<IteratorResult<T | undefined, undefined>> {
     if (this.#isTaking) return Promise.reject(new ConfigError("follow: another iteration is reading this follower"))
     this.#isTaking = true
-    if (this.#starting === undefined) return this.#next(timeoutMs)
-    return this.#starting.promise.then(() => this.#next(timeoutMs))
+    if (this.#starting === undefined) return this.#next(timeoutMs, convert)
+    return this.#starting.promise.then(() => this.#next(timeoutMs, convert))
   }
 
   /** @internal */
@@ -127,34 +170,35 @@ export class Follower<R = ConsumerRecord> implements AsyncIterable<R>, AsyncDisp
     return ended
   }
 
-  #next(timeoutMs: number | undefined): Promise<IteratorResult<R | undefined, undefined>> {
+  #next<T>(timeoutMs: number | undefined, convert?: Convert<T>): Promise<IteratorResult<T | undefined, undefined>> {
     if (this.followers.isClosed) this.end()
-    if (this.#isClosed || this.#texts === undefined) return this.#result()
+    if (this.#isClosed || this.#texts === undefined) return this.#result(convert)
     if (this.#subscription === undefined) this.followers.open.add(this)
     const subscription = (this.#subscription ??= this.followers.subscribe(
       this.#start!,
       this.#start!.from,
       this.#gapMax,
+      this.share,
     ))
     this.#start = undefined
-    if (subscription.first !== undefined || subscription.state === "over") return this.#result()
-    return new Promise((resolve) => subscription.whenReady(timeoutMs, () => resolve(this.#result())))
+    if (subscription.first !== undefined || subscription.state === "over") return this.#result(convert)
+    return new Promise((resolve) => subscription.whenReady(timeoutMs, () => resolve(this.#result(convert))))
   }
 
-  async #result(): Promise<IteratorResult<R | undefined, undefined>> {
+  async #result<T>(convert?: Convert<T>): Promise<IteratorResult<T | undefined, undefined>> {
     // The shared reader may be in the middle of handing out records.
     await undefined
     try {
       if (this.#isClosed) return ended
-      const { topic } = this.#followed
-      const [raw] = this.#subscription?.first ?? []
+      const raw = this.#subscription?.firstRecord
       const failure = this.#failure ?? this.#subscription!.failure
       if (raw === undefined && failure !== undefined) throw failure.error
       if (raw === undefined) return { done: false, value: undefined }
-      const record = typeof topic === "string" ? raw : await topic.decode(raw)
+      const converted = convert === undefined ? this.recordOf(raw) : convert(raw)
+      const record = converted instanceof Promise ? await converted : converted
       if (this.#isClosed) return ended
-      this.#subscription!.shift()
-      return { done: false, value: record as R }
+      this.#subscription!.shiftRecord()
+      return { done: false, value: record as T }
     } catch (error) {
       this.end()
       if (error instanceof ClosedError) return ended

@@ -1,5 +1,6 @@
 /** What the followers of one client share: a reader for each topic, and the searches for the ends of topics. */
 import type { Env } from "../../core/env/env.js"
+import type { StreamShare } from "../../core/http/stream-memory.js"
 import { unlessAborted } from "../abort.js"
 import type { Consumer } from "../consumer/consumer.js"
 import type { ClientCore } from "../core.js"
@@ -60,7 +61,7 @@ export class Followers {
     })
   }
 
-  subscribe({ topic, key, end }: Located, from: Offsets, gapMax: number): Subscription {
+  subscribe({ topic, key, end }: Located, from: Offsets, gapMax: number, share?: StreamShare): Subscription {
     const name = `${topic}/${end.topicId}`
     const reader =
       this.#readers.get(name) ??
@@ -77,7 +78,7 @@ export class Followers {
         closed: () => this.#readers.delete(name),
       })
     this.#readers.set(name, reader)
-    return reader.subscribe({ key, from, gapMax, bytesMax })
+    return reader.subscribe({ key, from, gapMax, bytesMax, share })
   }
 
   /** Ends the present followers and all later ones, so that their pages go to another instance. */

@@ -144,3 +144,54 @@ test("`from` takes a parameter of a query as Express types it, and refuses all b
     const follower = f.client.follow({ topic: "t", key: "a", from: Promise.resolve("") })
     await assert.rejects(follower.start(), /from is not a position that client.position or a follower has given/)
   }))
+
+/** The pieces of a response up to the one with this text. */
+async function piecesUntil(response: Response, text: string): Promise<Buffer[]> {
+  const pieces: Buffer[] = []
+  for await (const piece of response.body!) {
+    pieces.push(piece as Buffer)
+    if (pieces.at(-1)!.includes(text)) break
+  }
+  return pieces
+}
+
+test("the pages of a key share the decoding and the bytes of a record, and get waiting events in one piece", () =>
+  inFollowWorld(async (f) => {
+    let decoded = 0
+    const counted = topic("t", { key: string, value: { ...string, decode: (bytes) => `${++decoded && bytes}` } })
+    const from = await f.position()
+    await f.send(...Array.from({ length: 50 }, (_, index) => `a:${index}`), `a:${"x".repeat(100_000)}end`)
+    const pages = await Promise.all(
+      [1, 2, 3].map(async () =>
+        piecesUntil(await serverSentEvents(f.client.follow({ topic: counted, key: "a", from })), "xend"),
+      ),
+    )
+    assert.equal(decoded, 51)
+    for (const pieces of pages) {
+      assert.ok(pieces.length <= 4, `${pieces.length} pieces`)
+      assert.equal(pieces.at(-1), pages[0]!.at(-1))
+      assert.equal(
+        new Set(
+          Buffer.concat(pieces)
+            .toString()
+            .match(/^id: .*\ndata: .*\n\n/gm),
+        ).size,
+        51,
+      )
+    }
+  }))
+
+test("each page has its own record for its option data, and gets the events before one that fails", () =>
+  inFollowWorld(async (f) => {
+    const from = await f.position()
+    await f.send("a:1", "a:2")
+    const texts = await Promise.all(
+      [1, 2].map(async () => {
+        const response = await serverSentEvents(f.follow("a", from), {
+          data: ({ offset, value }) => (Number(offset) === 0 ? ++value![0]! : assert.fail()),
+        })
+        return response.text()
+      }),
+    )
+    for (const text of texts) assert.match(text, /\ndata: 50\n\nevent: reload\n/)
+  }))

@@ -80,7 +80,7 @@ export async function serverSentEvents<R>(
   if (!(follower instanceof Follower))
     throw new ConfigError("serverSentEvents: its first argument must be the result of client.follow")
   const isNode = typeof (second as Partial<NodeResponse> | null)?.writeHead === "function"
-  let forms: EventForms<R>
+  let forms: EventForms
   try {
     if (!isNode && (third !== undefined || isOfClass(second))) throw new ConfigError(noResponseText)
     forms = formsOf(follower, isNode ? (third ?? {}) : (second as ServerSentEventsOptions<R>))
@@ -95,16 +95,20 @@ export async function serverSentEvents<R>(
 }
 
 /** Errors: ConfigError. */
-function formsOf<R>(follower: Follower<R>, options: ServerSentEventsOptions<R>): EventForms<R> {
+function formsOf<R>(follower: Follower<R>, options: ServerSentEventsOptions<R>): EventForms {
   refuseUnknownOptions("serverSentEvents", options, optionNames.serverSentEvents)
   const { data = defaultData, heartbeat = heartbeatMsDefault } = options
   if (typeof data !== "function") throw optionError("data", "it must be a function of the record")
   return {
     heartbeatMs: durationOption("heartbeat", heartbeat, heartbeatMsDefault, 1),
     position: positionEvent,
-    async record(record, position) {
+    hasIds: true,
+    // A function of the program can return something else for each page.
+    kind: options.data === undefined ? follower.decoder : undefined,
+    async record(shared) {
+      const record = await follower.recordOf(shared)
       try {
-        return `id: ${position}\ndata: ${printJson((await data(record)) ?? null)}\n\n`
+        return Buffer.from(`data: ${printJson((await data(record)) ?? null)}\n\n`)
       } catch (error) {
         throw new CodecError(`a record cannot be sent as an event: ${thrownText(error)}`, error)
       }
@@ -149,7 +153,7 @@ async function refusalOf(follower: Follower<unknown>): Promise<{ status: number;
   }
 }
 
-async function writeTo<R>(response: NodeResponse, follower: Follower<R>, forms: EventForms<R>): Promise<void> {
+async function writeTo<R>(response: NodeResponse, follower: Follower<R>, forms: EventForms): Promise<void> {
   let isGone = response.destroyed === true || response.stream?.destroyed === true
   let wake = (): void => {}
   response.on("drain", () => wake())

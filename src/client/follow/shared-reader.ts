@@ -15,6 +15,7 @@ import { advance, distance, type Offsets } from "./offsets.js"
 import { PositionError } from "./position-error.js"
 import { type Run, Subscription, type SubscriptionOptions, type SubscriptionOwner } from "./subscription.js"
 import { Subscriptions } from "./subscriptions.js"
+import { Wakeups } from "./wakeups.js"
 
 export type ReaderRole = "live" | "gaps"
 
@@ -67,6 +68,7 @@ export class SharedReader implements SubscriptionOwner {
   readonly offsets: number[]
   readonly life: TopicLife
   readonly env: Env
+  readonly wakeups: Wakeups
   readonly #subscriptions = new Subscriptions()
   /** The live subscriptions without waiting records, and those whose gap has stalled. */
   readonly #hungry = new Set<Subscription>()
@@ -83,6 +85,7 @@ export class SharedReader implements SubscriptionOwner {
     this.offsets = Array.from(start, (offset) => offset ?? 0)
     this.#live = this.#open(partitions, "live", ids)
     this.env = this.#live.consumer.env
+    this.wakeups = new Wakeups(this.env.timers)
     this.life = this.#live.consumer.lives.of(topic)
     for (const partition of partitions) this.#seek(partition, start[partition] ?? 0)
     this.#gaps = new GapReader(this.env, {

@@ -6,10 +6,12 @@
  */
 import { Buffer } from "node:buffer"
 import type { Env, Timer } from "../../core/env/env.js"
+import type { StreamShare } from "../../core/http/stream-memory.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import { advance, type Offsets } from "./offsets.js"
+import type { Wakeups } from "./wakeups.js"
 
-/** Adjacent wanted records of one partition. Subscriptions to all records get the same array where they can. */
+/** Adjacent wanted records of one partition. Subscriptions get the same array where they can. */
 export type Run = readonly ConsumerRecord[]
 
 /**
@@ -26,10 +28,13 @@ export interface SubscriptionOptions {
   readonly gapMax: number
   /** The size at which its waiting records are enough. */
   bytesMax(): number
+  /** Counts the waiting records of an event stream. */
+  readonly share?: StreamShare | undefined
 }
 
 export interface SubscriptionOwner {
   readonly env: Pick<Env, "clock" | "timers">
+  readonly wakeups: Wakeups
   /** The offsets of the live reader. */
   readonly offsets: Offsets
   /** Called when the subscription has taken its last waiting record. */
@@ -38,6 +43,8 @@ export interface SubscriptionOwner {
 }
 
 const recordOverheadBytes = 200
+/** The events of a run are kept as long as its records. */
+const heldBytesPerRecordByte = 2
 
 function sizeOf(run: Run): number {
   let bytes = 0
@@ -50,13 +57,22 @@ function sizeOf(run: Run): number {
 
 const copy = (bytes: Buffer | null): Buffer | null => (bytes === null ? null : Buffer.from(bytes))
 
-/** A fetched record refers to the memory of its whole response, which a small record of one key must not keep. */
-const ownCopyOf = (record: ConsumerRecord): ConsumerRecord => ({
+export const ownCopyOf = (record: ConsumerRecord): ConsumerRecord => ({
   ...record,
   key: copy(record.key),
   value: copy(record.value),
   headers: record.headers.map(({ key, value }) => ({ key, value: copy(value) })),
 })
+
+const copiedRecords = new WeakMap<ConsumerRecord, ConsumerRecord>()
+const copiedRuns = new WeakMap<Run, Run>()
+
+/**
+ * A fetched record refers to the memory of its whole response, which a small record of one key must not keep. All
+ * subscriptions to the key get the same copy, so it must not reach a program.
+ */
+const sharedCopyOf = (run: Run): Run =>
+  copiedRuns.getOrInsertComputed(run, () => run.map((record) => copiedRecords.getOrInsertComputed(record, ownCopyOf)))
 
 export class Subscription {
   state: SubscriptionState = "full"
@@ -69,6 +85,8 @@ export class Subscription {
   wasFull = false
   #ready: Run[] = []
   #readyBytes = 0
+  /** The records of the first run that were taken one by one. */
+  #takenCount = 0
   #held: Run[] = []
   #heldBytes = 0
   #wake: (() => void) | undefined
@@ -78,9 +96,9 @@ export class Subscription {
 
   constructor(
     private readonly owner: SubscriptionOwner,
-    { key, from, gapMax, bytesMax }: SubscriptionOptions,
+    { key, from, gapMax, bytesMax, share }: SubscriptionOptions,
   ) {
-    this.options = { key, gapMax, bytesMax }
+    this.options = { key, gapMax, bytesMax, share }
     this.searched = [...from].map((offset) => offset ?? 0)
   }
 
@@ -89,8 +107,18 @@ export class Subscription {
     return this.#ready[0]
   }
 
+  /** The next record, for those who do not use `first`. It stays until `shiftRecord`. */
+  get firstRecord(): ConsumerRecord | undefined {
+    return this.#ready[0]?.[this.#takenCount]
+  }
+
+  shiftRecord(): void {
+    if (++this.#takenCount === this.#ready[0]!.length) this.shift()
+  }
+
   shift(): void {
-    this.#readyBytes -= sizeOf(this.#ready.shift()!)
+    this.#takenCount = 0
+    this.#readyBytes -= this.#letGo(this.#ready.shift()!)
     if (this.#ready.length > 0) return
     // An empty array keeps the room that it once had.
     this.#ready = []
@@ -102,6 +130,8 @@ export class Subscription {
     const offsets = [...this.searched]
     if (this.state === "live") advance(offsets, this.owner.offsets)
     for (const [record] of this.#ready.toReversed()) offsets[record!.partition] = Number(record!.offset)
+    const next = this.firstRecord
+    if (next !== undefined) offsets[next.partition] = Number(next.offset)
     return offsets
   }
 
@@ -130,7 +160,10 @@ export class Subscription {
     const wake = this.#wake
     this.#wake = undefined
     if (this.state === "over") this.#timer?.cancel()
-    wake?.()
+    if (wake === undefined) return
+    // Subscriptions to all records copy nothing.
+    if (this.options.key === undefined) wake()
+    else this.owner.wakeups.add(wake)
   }
 
   close(): void {
@@ -164,7 +197,8 @@ export class Subscription {
   release(): void {
     this.#ready = this.#ready.concat(this.#held)
     this.#readyBytes += this.#heldBytes
-    this.dropHeld()
+    this.#held = []
+    this.#heldBytes = 0
     if (this.#ready.length > 0) this.wakeUp()
   }
 
@@ -172,12 +206,13 @@ export class Subscription {
   keepOnly(bytesMax: number): void {
     while (this.#readyBytes > bytesMax && this.#ready.length > 1) {
       const run = this.#ready.pop()!
-      this.#readyBytes -= sizeOf(run)
+      this.#readyBytes -= this.#letGo(run)
       this.searched[run[0]!.partition] = Number(run[0]!.offset)
     }
   }
 
   dropHeld(): void {
+    for (const run of this.#held) this.#letGo(run)
     this.#held = []
     this.#heldBytes = 0
   }
@@ -190,8 +225,17 @@ export class Subscription {
 
   /** Returns the size of the records. */
   #put(queue: Run[], records: Run): number {
-    if (this.options.key !== undefined) for (const record of records) queue.push([ownCopyOf(record)])
-    else if (records.length > 0) queue.push(records)
-    return sizeOf(records)
+    if (records.length === 0) return 0
+    const run = this.options.key === undefined ? records : sharedCopyOf(records)
+    const bytes = sizeOf(run)
+    queue.push(run)
+    this.options.share?.hold(run, heldBytesPerRecordByte * bytes)
+    return bytes
+  }
+
+  /** Returns the size of the run, which has left its queue. */
+  #letGo(run: Run): number {
+    this.options.share?.release(run)
+    return sizeOf(run)
   }
 }

@@ -12,6 +12,7 @@ export interface BudgetSizes {
   /** Above `connections`, for other nodes and for the command line. */
   readonly spareConnections: number
   readonly httpConnections: number
+  /** Event streams may hold as much again. */
   readonly httpBodyBytes: number
   readonly requestBytes: number
   /** See `RequestMemory`. */

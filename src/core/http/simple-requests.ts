@@ -17,7 +17,7 @@ export interface SimpleRequest {
   readonly url: string
   /** Names and values alternate, unchanged. */
   readonly rawHeaders: readonly string[]
-  readonly socket?: { readonly remoteAddress?: string | undefined } | undefined
+  readonly socket?: { readonly remoteAddress?: string | undefined; destroy?(): unknown } | undefined
 }
 
 /** `name` is in lower case. As in the Fetch standard, repeated headers are joined. */

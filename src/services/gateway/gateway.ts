@@ -16,7 +16,8 @@ import { resultWithin } from "../../core/env/waiting.js"
 import { clientErrors } from "../../client/http-problems.js"
 import { HttpApi } from "../../core/http/api.js"
 import type { MountedAnswer } from "../../core/http/mount.js"
-import { Occupancy } from "../../core/http/occupancy.js"
+import { bodyBytesInAllMax, Occupancy } from "../../core/http/occupancy.js"
+import { StreamMemory } from "../../core/http/stream-memory.js"
 import { bodyBytesMaxDefault } from "../../core/http/request-body.js"
 import type { Route } from "../../core/http/route.js"
 import type { SimpleRequest } from "../../core/http/simple-requests.js"
@@ -47,6 +48,7 @@ export interface GatewayOptions {
   /** Further host names, and origins of pages. Default: none. */
   readonly allowed?: HttpAllowed
   readonly bodyBytesMax?: number
+  /** Event streams may hold as much again. */
   readonly bodyBytesInAllMax?: number | undefined
   /** Largest number of open event streams. */
   readonly streamsMax?: number
@@ -107,6 +109,7 @@ export class Gateway {
     this.#shared = {
       env,
       occupancy,
+      streamMemory: new StreamMemory(env, options.bodyBytesInAllMax ?? bodyBytesInAllMax),
       gatewayKeys: { log: new KeyLog(), topicUsedUntilMs: Number.POSITIVE_INFINITY },
       idleProducerIds: [],
       groups,

@@ -18,6 +18,7 @@ import type { GroupUser } from "./groups/group-user.js"
 import type { BatchSender } from "./keys/batch-sender.js"
 import type { GatewayKeys, KeyStore } from "./keys/key-store.js"
 import type { Occupancy } from "../../core/http/occupancy.js"
+import type { StreamMemory } from "../../core/http/stream-memory.js"
 import type { Isolation, Lookup } from "../../client/cluster/lookup.js"
 import type { Decisions } from "./queues/queue-job.js"
 import type { QueueReceipts } from "./queues/queue-receipts.js"
@@ -41,6 +42,7 @@ export interface ReaderOptions {
 export interface SharedServices {
   readonly env: Env
   readonly occupancy: Occupancy
+  readonly streamMemory: StreamMemory
   readonly gatewayKeys: GatewayKeys
   readonly idleProducerIds: ProducerIdentity[]
   readonly groups: GroupSessions

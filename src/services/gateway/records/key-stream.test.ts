@@ -12,7 +12,16 @@ async function open(g: GatewayWorld, query: string, headers: Record<string, stri
   const response = await g.request("GET", `/topics/t/stream?value=text&${query}`, undefined, { headers })
   assert.equal(response.status, 200)
   const reader = response.body!.getReader()
-  const text = async (): Promise<string> => Buffer.from((await reader.read()).value ?? []).toString()
+  const waiting: string[] = []
+  const text = async (): Promise<string> => {
+    if (waiting.length === 0)
+      waiting.push(
+        ...Buffer.from((await reader.read()).value ?? [])
+          .toString()
+          .split(/(?<=\n\n)/),
+      )
+    return waiting.shift()!
+  }
   const next = async () => {
     const fields = Object.fromEntries([...(await text()).matchAll(/^(\w+): (.*)$/gm)].map((each) => each.slice(1)))
     return { id: fields.id as string, event: fields.event as string, data: JSON.parse(fields.data) }
@@ -86,3 +95,53 @@ test("a lost position gives the event reload, and an error as a line", () =>
     await using lines = await open(g, `key=a&last_event_id=${id}`, { accept: "application/x-ndjson" })
     assert.equal(JSON.parse(await lines.text()).error.type, "urn:ottla:problem:position-lost")
   }))
+
+const large = "x".repeat(100_000)
+
+async function bodyOf(g: GatewayWorld, query: string) {
+  const reader = (await g.request("GET", `/topics/t/stream?${query}`)).body!.getReader()
+  await reader.read()
+  return reader
+}
+
+async function largePieceOf(reader: ReadableStreamDefaultReader<Uint8Array>): Promise<Uint8Array> {
+  for (;;) {
+    const { value } = await reader.read()
+    if (value!.length >= large.length) return value!
+  }
+}
+
+test("the streams of a key share the bytes of a record, unless they want it in another form", () =>
+  inGatewayWorld(async (g) => {
+    await g.t.createTopic()
+    const readers = await Promise.all(["text", "text", "base64"].map((form) => bodyOf(g, `key=a&value=${form}`)))
+    const pieces = Promise.all(readers.map(largePieceOf))
+    await send(g, "a", large)
+    const [first, second, other] = await pieces
+    assert.ok(first === second)
+    assert.ok(!Buffer.from(other!).includes("xxxx"))
+    for (const reader of readers) await reader.cancel()
+  }))
+
+for (const query of ["key=a", "value=text"])
+  test(`above the budget of all streams, one that is not read ends, and one that is read stays: ${query}`, () =>
+    inGatewayWorld(
+      async (g) => {
+        await g.t.createTopic()
+        const [stalled, prompt] = [await bodyOf(g, query), await bodyOf(g, query)]
+        const streams = () => g.gateway.usage().gauges.get("ottla_http_streams")
+        const first = Promise.all([stalled, prompt].map(largePieceOf))
+        await send(g, "a", large)
+        await first
+        for (const expected of [2, 1, 1]) {
+          const piece = largePieceOf(prompt)
+          await g.t.world.sleep(10_000)
+          assert.equal(streams(), expected)
+          await send(g, "a", large.repeat(2))
+          await piece
+        }
+        assert.equal((await stalled.read()).done, true)
+        await prompt.cancel()
+      },
+      { gateway: { bodyBytesInAllMax: 400_000 } },
+    ))

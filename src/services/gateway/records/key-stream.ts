@@ -1,6 +1,5 @@
 /** The event stream of one key: a follower of the caller's client, with the events of the gateway's other streams. */
 import { Buffer } from "node:buffer"
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import {
   type EventForms,
   eventIdOf,
@@ -13,6 +12,7 @@ import type { Follower } from "../../../client/follow/follower.js"
 import { PositionError } from "../../../client/follow/position-error.js"
 import { BodyWriter } from "../../../core/http/body-bytes.js"
 import { badField } from "../../../core/http/problem.js"
+import type { StreamShare } from "../../../core/http/stream-memory.js"
 import type { Services } from "../services.js"
 import type { OutputForms } from "./payload.js"
 import { writeRecord } from "./record-text.js"
@@ -58,7 +58,11 @@ export interface KeyStream extends OutputForms {
 }
 
 /** Returns the body of a response. Errors: Problem, and those of a follower. */
-export async function openKeyStream(services: Services, stream: KeyStream): Promise<ReadableStream<Uint8Array>> {
+export async function openKeyStream(
+  services: Services,
+  stream: KeyStream,
+  newShare: () => StreamShare,
+): Promise<ReadableStream<Uint8Array>> {
   const { client, occupancy } = services
   occupancy.takeStream()
   const release = services.hold()
@@ -74,7 +78,7 @@ export async function openKeyStream(services: Services, stream: KeyStream): Prom
     await follower.close()
     throw error
   }
-  return eventStreamOf(follower, formsOf(services, stream), gone)
+  return eventStreamOf(follower, formsOf(services, stream), gone, newShare())
 }
 
 /** Throws the errors that get a status. A lost position becomes an event, because a page cannot read a status. */
@@ -88,15 +92,17 @@ async function checkStart(follower: Follower, lastEvent: LastEvent): Promise<voi
   }
 }
 
-function formsOf({ schemaRecords }: Services, stream: KeyStream): EventForms<ConsumerRecord> {
-  const { asLines } = stream
+function formsOf({ schemaRecords }: Services, stream: KeyStream): EventForms {
+  const { asLines, key, value, logical_types } = stream
   return {
     heartbeatMs: heartbeatMsDefault,
     position: (position) => (asLines ? "\n" : positionEvent(position)),
-    async record(record, position) {
+    hasIds: !asLines,
+    kind: JSON.stringify([asLines, key, value, logical_types]),
+    async record(record) {
       const [text] = await schemaRecords.outputTexts([record], stream)
       return BodyWriter.bytesOf((body) => {
-        if (!asLines) body.ascii("id: ").ascii(position).ascii("\nevent: record\ndata: ")
+        if (!asLines) body.ascii("event: record\ndata: ")
         writeRecord(body, text!)
         body.ascii(asLines ? "\n" : "\n\n")
       })

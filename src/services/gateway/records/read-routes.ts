@@ -25,6 +25,7 @@ import { accepts, integerText, type Route, route } from "../../../core/http/rout
 import type { Services } from "../services.js"
 import { BodyWriter, movable } from "../../../core/http/body-bytes.js"
 import { streamHeaders } from "../../../core/http/streams.js"
+import type { Bindings } from "../../../core/http/api.js"
 import { followedKeyOf, invalidId, type LastEvent, openKeyStream } from "./key-stream.js"
 import { readPage } from "./record-page.js"
 import { type RecordText, writeRecord } from "./record-text.js"
@@ -231,9 +232,11 @@ export function readRoutes(services: Services): Route[] {
         const headers = { "content-type": asLines ? ndjson : "text/event-stream", ...streamHeaders }
         const { partition, isolation, value, logical_types } = query
         const forms = { value, key: query.key_format, logical_types, asLines } as const
+        const newShare = () => services.streamMemory.open(() => (context.env as Bindings).socket?.destroy?.())
         if (followed !== undefined) {
           if (services.hasSecurity) await checkMayRead(services, topic, [0, offsetMax])
-          return new Response(await openKeyStream(services, { topic, followed, lastEvent, ...forms }), { headers })
+          const body = await openKeyStream(services, { topic, followed, lastEvent, ...forms }, newShare)
+          return new Response(body, { headers })
         }
         const { partitions, topicId, clusterId } =
           partition === undefined ? present : await lookup.findPartition(topic, partition)
@@ -244,7 +247,7 @@ export function readRoutes(services: Services): Route[] {
         services.occupancy.takeStream()
         const kind = { topic, isWhole: partition === undefined, isolation, ...forms }
         return new Response(
-          feeds.open(kind, start, () => services.occupancy.endStream()),
+          feeds.open(kind, start, () => services.occupancy.endStream(), newShare()),
           { headers },
         )
       },

@@ -4,7 +4,7 @@
  */
 import { Buffer } from "node:buffer"
 import type { TopicIds } from "../../../client/consumer/topic-lives.js"
-import { heartbeatMsDefault, positionEvent, reloadEvent } from "../../../client/follow/events.js"
+import { heartbeatMsDefault, pieceBytesMax, positionEvent, reloadEvent } from "../../../client/follow/events.js"
 import type { PositionReason } from "../../../client/follow/position-error.js"
 import type { Jump } from "../../../client/consumer/position.js"
 import { Jumped, SharedReader, type SharingRules, TopicReplaced } from "../../../client/follow/shared-reader.js"
@@ -12,6 +12,7 @@ import type { Run, Subscription } from "../../../client/follow/subscription.js"
 import { problemOf } from "../../../client/http-problems.js"
 import { BodyWriter } from "../../../core/http/body-bytes.js"
 import { defect } from "../../../core/http/problem.js"
+import type { StreamShare } from "../../../core/http/stream-memory.js"
 import { streamOf } from "../../../core/http/streams.js"
 import type { OutputForms } from "./payload.js"
 import { type RecordText, writeRecord } from "./record-text.js"
@@ -26,8 +27,6 @@ const waitingBytesPerStream = 128 << 10
 const waitingBytesMax = 4 << 20
 /** A stream that is behind gets more than is read ahead, because the next stream may need other records. */
 const gapBytesMin = 1 << 20
-/** A stream that is behind takes several chunks at a time, up to this size. */
-const takenBytesMax = 64 << 10
 
 /** The next offset of each partition, and a `topic-mark`. Each event contains it: the client may continue there. */
 export type Cursor = Map<number, number>
@@ -95,6 +94,7 @@ interface Stream {
   reload: PositionReason | undefined
   /** Its id and the position in it, if the topic has replaced another one of this stream. */
   replaced?: { readonly topicId: TopicIds["topicId"]; readonly position: string }
+  readonly share: StreamShare | undefined
   subscription?: Subscription
   isGone: boolean
 }
@@ -108,13 +108,22 @@ export class StreamFeeds {
   constructor(private readonly sources: Pick<Services, "reader" | "schemaRecords">) {}
 
   /** Returns the body of a response. `gone` is called once, when it has ended or the client has disconnected. */
-  open(kind: StreamKind, { cursor, ids, reload }: StreamStart, gone: () => void): ReadableStream<Uint8Array> {
-    const stream: Stream = { kind, position: cursorText(cursor), ids, reload, isGone: false }
-    return streamOf(this.#follow(stream), () => {
-      stream.isGone = true
-      stream.subscription?.close()
-      gone()
-    })
+  open(
+    kind: StreamKind,
+    { cursor, ids, reload }: StreamStart,
+    gone: () => void,
+    share?: StreamShare,
+  ): ReadableStream<Uint8Array> {
+    const stream: Stream = { kind, position: cursorText(cursor), ids, reload, share, isGone: false }
+    return streamOf(
+      this.#follow(stream),
+      () => {
+        stream.isGone = true
+        stream.subscription?.close()
+        gone()
+      },
+      share,
+    )
   }
 
   async *#follow(stream: Stream): AsyncGenerator<Buffer> {
@@ -139,6 +148,7 @@ export class StreamFeeds {
     const feed = this.#feedFor(stream)
     const subscription: Subscription = feed.reader.subscribe({
       key: undefined,
+      share: stream.share,
       from: offsetsOf(cursorOf(stream.position)),
       gapMax: Number.POSITIVE_INFINITY,
       bytesMax: () =>
@@ -190,7 +200,7 @@ export class StreamFeeds {
   /** Returns the bytes of at least one waiting run. */
   async #take(stream: Stream, subscription: Subscription, ids: TopicIds): Promise<Buffer> {
     const parts: Buffer[] = []
-    for (let size = 0, run = subscription.first; run !== undefined && size < takenBytesMax; run = subscription.first) {
+    for (let size = 0, run = subscription.first; run !== undefined && size < pieceBytesMax; run = subscription.first) {
       const encoded = this.#encoded.get(run) ?? { texts: this.#textsOf(run, stream.kind) }
       this.#encoded.set(run, encoded)
       if (encoded.chunk?.from !== stream.position) {

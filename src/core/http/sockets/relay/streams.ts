@@ -24,7 +24,12 @@ export class RelayedRequest extends Readable {
   readonly method: string
   readonly url: string
   readonly rawHeaders: string[]
-  readonly socket: { readonly remoteAddress: string | undefined; readonly encrypted: boolean; destroySoon(): void }
+  readonly socket: {
+    readonly remoteAddress: string | undefined
+    readonly encrypted: boolean
+    destroySoon(): void
+    destroy(): void
+  }
   complete = false
   #headers: Record<string, string> | undefined
   #unreportedBytes = 0
@@ -38,7 +43,12 @@ export class RelayedRequest extends Readable {
     this.method = method
     this.url = url
     this.rawHeaders = rawHeaders
-    this.socket = { remoteAddress: address, encrypted: hasTls, destroySoon: () => outbox.add(["close", id]) }
+    this.socket = {
+      remoteAddress: address,
+      encrypted: hasTls,
+      destroySoon: () => outbox.add(["close", id]),
+      destroy: () => outbox.add(["destroy", id]),
+    }
   }
 
   get headers(): Record<string, string> {
