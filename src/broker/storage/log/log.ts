@@ -662,7 +662,7 @@ export class Log {
     return !this.#isUntouched && !this.#common.isAsClosed
   }
 
-  /** Stops appends and compaction, and writes the records to their segments. Many logs then share the sync of `close`. */
+  /** Stops appends and compaction, and writes the records to their segments, so that logs can share a sync. */
   async beginClose(): Promise<void> {
     this.#common.closing = true
     await this.compaction.stop()
