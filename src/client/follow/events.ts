@@ -6,6 +6,7 @@ import type { ConsumerRecord } from "../consumer/record.js"
 import { ConfigError } from "../errors.js"
 import type { Follower } from "./follower.js"
 import type { Offsets } from "./offsets.js"
+import { Piece } from "./pieces.js"
 import type { PositionReason } from "./position-error.js"
 
 /** Time after which a quiet event stream gets a sign of life. Proxies end a response after 30 to 60 silent seconds. */
@@ -71,11 +72,12 @@ export function eventStreamOf(
 export async function* eventsOf(follower: Follower<unknown>, forms: EventForms): AsyncGenerator<Buffer> {
   const { clock } = follower.followers.env
   const encode = (shared: ConsumerRecord): Promise<Encoded> => encodedOnce(shared, forms)
-  const piece = new Piece()
+  const piece = new Piece(follower.followers.pieces)
+  let dueMs = 0
   try {
     await follower.start()
     for (let event: Encoded | undefined; !follower.isClosed || event !== undefined; ) {
-      if (piece.bytes === 0) piece.dueMs = clock.monotonicMs() + gatheringMsMax
+      if (piece.bytes === 0) dueMs = clock.monotonicMs() + gatheringMsMax
       if (event === undefined) piece.add(Buffer.from(forms.position(eventIdOf(follower))))
       else {
         if (forms.hasIds) piece.add(idLineOf(event, follower))
@@ -84,7 +86,7 @@ export async function* eventsOf(follower: Follower<unknown>, forms: EventForms):
       }
       const isLast = event === undefined || isLarge(event) || !follower.hasRecord
       event = undefined
-      if (isLast || piece.bytes >= pieceBytesMax || clock.monotonicMs() >= piece.dueMs) yield piece.take()
+      if (isLast || piece.bytes >= pieceBytesMax || clock.monotonicMs() >= dueMs) yield piece.take()
       event = (await follower.next(forms.heartbeatMs, encode)).value
     }
   } catch (error) {
@@ -93,41 +95,6 @@ export async function* eventsOf(follower: Follower<unknown>, forms: EventForms):
     piece.add(Buffer.from(forms.failure(error)))
   }
   if (piece.bytes > 0) yield piece.take()
-}
-
-/** The events that are written together. */
-class Piece {
-  bytes = 0
-  /** Monotonic time. */
-  dueMs = 0
-  #parts: Buffer[] = []
-
-  add(part: Buffer): void {
-    this.#parts.push(part)
-    this.bytes += part.length
-  }
-
-  take(): Buffer {
-    const parts = this.#parts
-    this.#parts = []
-    this.bytes = 0
-    return parts.length === 1 ? parts[0]! : joinedOnce(parts)
-  }
-}
-
-/** The last piece that has begun with a part. It is kept only while a stream has it. */
-const joined = new WeakMap<Buffer, WeakRef<Buffer>>()
-const partsOf = new WeakMap<Buffer, readonly Buffer[]>()
-
-/** Streams at the same position write the same parts. */
-function joinedOnce(parts: readonly Buffer[]): Buffer {
-  const last = joined.get(parts[0]!)?.deref()
-  const known = last && partsOf.get(last)
-  if (known?.length === parts.length && parts.every((part, at) => part === known[at])) return last!
-  const piece = Buffer.concat(parts)
-  joined.set(parts[0]!, new WeakRef(piece))
-  partsOf.set(piece, parts)
-  return piece
 }
 
 /** The event of a record. */

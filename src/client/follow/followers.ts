@@ -6,6 +6,7 @@ import type { Consumer } from "../consumer/consumer.js"
 import type { ClientCore } from "../core.js"
 import { encodedKey, type FollowedKey, type PositionConfig } from "./options.js"
 import type { Offsets } from "./offsets.js"
+import { RecentPieces } from "./pieces.js"
 import { PositionTexts } from "./position-text.js"
 import { type ReaderRole, SharedReader, type SharingRules } from "./shared-reader.js"
 import type { Subscription } from "./subscription.js"
@@ -35,6 +36,7 @@ export class Followers {
   readonly open: Set<{ end(): void }> = new Set()
   isClosed = false
   readonly ends: TopicEnds
+  readonly pieces = new RecentPieces()
   /** By the name and the id of their topic. */
   readonly #readers = new Map<string, SharedReader>()
 

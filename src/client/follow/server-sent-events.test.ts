@@ -169,7 +169,7 @@ test("the pages of a key share the decoding and the bytes of a record, and get w
     assert.equal(decoded, 51)
     for (const pieces of pages) {
       assert.ok(pieces.length <= 4, `${pieces.length} pieces`)
-      assert.equal(pieces.at(-1), pages[0]!.at(-1))
+      assert.ok(pieces.slice(1).every((piece, at) => piece === pages[0]![at + 1]))
       assert.equal(
         new Set(
           Buffer.concat(pieces)
