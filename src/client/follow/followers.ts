@@ -1,10 +1,12 @@
 /** What the followers of one client share: a reader for each topic, and the searches for the ends of topics. */
 import type { Env } from "../../core/env/env.js"
+import type { StreamShare } from "../../core/http/stream-memory.js"
 import { unlessAborted } from "../abort.js"
 import type { Consumer } from "../consumer/consumer.js"
 import type { ClientCore } from "../core.js"
 import { encodedKey, type FollowedKey, type PositionConfig } from "./options.js"
 import type { Offsets } from "./offsets.js"
+import { RecentPieces } from "./pieces.js"
 import { PositionTexts } from "./position-text.js"
 import { type ReaderRole, SharedReader, type SharingRules } from "./shared-reader.js"
 import type { Subscription } from "./subscription.js"
@@ -34,6 +36,7 @@ export class Followers {
   readonly open: Set<{ end(): void }> = new Set()
   isClosed = false
   readonly ends: TopicEnds
+  readonly pieces = new RecentPieces()
   /** By the name and the id of their topic. */
   readonly #readers = new Map<string, SharedReader>()
 
@@ -60,7 +63,7 @@ export class Followers {
     })
   }
 
-  subscribe({ topic, key, end }: Located, from: Offsets, gapMax: number): Subscription {
+  subscribe({ topic, key, end }: Located, from: Offsets, gapMax: number, share?: StreamShare): Subscription {
     const name = `${topic}/${end.topicId}`
     const reader =
       this.#readers.get(name) ??
@@ -77,7 +80,7 @@ export class Followers {
         closed: () => this.#readers.delete(name),
       })
     this.#readers.set(name, reader)
-    return reader.subscribe({ key, from, gapMax, bytesMax })
+    return reader.subscribe({ key, from, gapMax, bytesMax, share })
   }
 
   /** Ends the present followers and all later ones, so that their pages go to another instance. */
