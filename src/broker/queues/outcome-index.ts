@@ -6,12 +6,14 @@ import type { RecordView } from "../../core/protocol/record-batch.js"
 import type { Partition } from "../replication/partition.js"
 import { Chunk } from "../share/chunk.js"
 import type { ChunkReader } from "../share/chunk-reader.js"
-import type { FoundOutcome, OutcomeFacts } from "../share/outcome-contract.js"
+import { endings, type FoundOutcome, type OutcomeFacts, type WantedOutcome } from "../share/outcome-contract.js"
 import { factsOf } from "./outcome-records.js"
 
-interface Entry extends Omit<OutcomeFacts, "ending"> {
+interface Entry extends OutcomeFacts {
   /** Of its record. */
   readonly at: Offset
+  /** The last earlier job that has ended by itself. Its waiter may not have asked again yet. */
+  ranBefore: Entry | undefined
 }
 
 const readBytes = 256 << 10
@@ -20,15 +22,22 @@ const waitMsMax = 200
 /** Of one call. Further keys are asked for again. */
 const valueBytesMax = 8 << 20
 
-const isEarlier = (a: Omit<Entry, "at">, b: Entry): boolean =>
-  a.source === b.source && (a.offset - b.offset || a.redriven - b.redriven || a.epoch - b.epoch) < 0
+/** So that a new iterator, which passes all deleted entries again, is rarely needed. */
+const trimmedShare = 1 / 16
+
+function isEarlier(a: Entry, b: Entry): boolean {
+  if (a.source !== b.source) return false
+  const isRedriven = a.redriven >= 0 || (b.redriven >= 0 && a.offset === b.offset)
+  const order = (isRedriven ? 0 : a.jobEpoch - b.jobEpoch) || a.offset - b.offset || a.redriven - b.redriven
+  // A handler that has skipped a repeated job must not replace its result.
+  if (order === 0 && a.ending === "unreported" && b.ending === "done") return true
+  return (order || a.epoch - b.epoch) < 0
+}
 
 export class OutcomeIndex {
   readonly leaderEpoch: LeaderEpoch
   /** The oldest record first. */
   readonly #entries = new Map<string, Entry>()
-  /** A new iterator would pass all deleted entries again. */
-  #oldest: Iterator<[string, Entry]> | undefined
   /** Equal texts share their memory. */
   readonly #sources = new Map<string, string>()
   /** All records before it are read. */
@@ -47,10 +56,10 @@ export class OutcomeIndex {
     this.leaderEpoch = partition.leaderEpoch
   }
 
-  async find(keys: readonly string[]): Promise<FoundOutcome[]> {
+  async find(questions: readonly WantedOutcome[]): Promise<FoundOutcome[]> {
     const { partition } = this
     const { highWatermark } = partition
-    const found: FoundOutcome[] = keys.map(() => "again")
+    const found: FoundOutcome[] = questions.map(() => "again")
     if (!partition.offsets.knowsCommitted) return found
     if (this.#offset < highWatermark) {
       this.#reading ??= this.#read().catch(this.onBroken)
@@ -58,7 +67,7 @@ export class OutcomeIndex {
       if (this.#offset < highWatermark) return found
     }
     const missing = this.#completeFrom > partition.logStartOffset ? "forgotten" : "none"
-    const wanted = Map.groupBy(keys.keys(), (index) => this.#entries.get(keys[index]!)?.at ?? -1)
+    const wanted = Map.groupBy(questions.keys(), (index) => this.#entryFor(questions[index]!)?.at ?? -1)
     let [bytes, readEnd] = [0, 0]
     for (const first of [...wanted.keys()].sort((a, b) => a - b)) {
       if (first < partition.logStartOffset) for (const index of wanted.get(first)!) found[index] = missing
@@ -79,12 +88,18 @@ export class OutcomeIndex {
 
   /** Forgets the oldest outcomes beyond the budget. */
   trim(): void {
-    for (let excess = this.#entries.size - this.entriesMax(); excess > 0; excess--) {
-      this.#oldest ??= this.#entries.entries()
-      const [key, { at }] = this.#oldest.next().value as [string, Entry]
+    const max = this.entriesMax()
+    if (this.#entries.size <= max) return
+    for (const [key, { at }] of this.#entries) {
+      if (this.#entries.size <= Math.ceil(max * (1 - trimmedShare))) return
       this.#entries.delete(key)
       this.#completeFrom = Math.max(this.#completeFrom, at + 1)
     }
+  }
+
+  #entryFor({ key, awaited }: WantedOutcome): Entry | undefined {
+    const entry = this.#entries.get(key)
+    return awaited >= 0 && (entry?.ranBefore?.offset ?? -1) >= awaited ? entry!.ranBefore : entry
   }
 
   async #read(): Promise<void> {
@@ -118,11 +133,22 @@ export class OutcomeIndex {
     const facts = factsOf(record)
     if (facts === undefined || record.key === null) return
     const key = record.key.toString("latin1")
-    const known = this.#entries.get(key)
-    if (known !== undefined && isEarlier(facts, known)) return
-    if (known !== undefined) this.#entries.delete(key)
-    const { offset, redriven, epoch } = facts
+    const { offset, jobEpoch, redriven, epoch } = facts
+    // A part of the header's text would keep all of it in memory.
+    const ending = endings.find((each) => each === facts.ending)!
     const source = this.#sources.getOrInsert(facts.source, facts.source)
-    this.#entries.set(key, { at: record.offset, source, offset, redriven, epoch })
+    const entry: Entry = { at: record.offset, source, ending, offset, jobEpoch, redriven, epoch, ranBefore: undefined }
+    const known = this.#entries.get(key)
+    if (known !== undefined && isEarlier(entry, known)) return void noteEarlier(known, entry)
+    if (known?.source === source) for (const each of [known.ranBefore, known]) if (each) noteEarlier(entry, each)
+    if (known !== undefined) this.#entries.delete(key)
+    this.#entries.set(key, entry)
   }
+}
+
+function noteEarlier(newest: Entry, earlier: Entry): void {
+  const { ranBefore } = newest
+  if (earlier.offset >= newest.offset || (ranBefore && isEarlier(earlier, ranBefore))) return
+  if (earlier.ending !== "cancelled") newest.ranBefore = { ...earlier, ranBefore: undefined }
+  else if (earlier.offset === ranBefore?.offset) newest.ranBefore = undefined
 }

@@ -6,12 +6,14 @@ import type { Refusal } from "./delivery-window.js"
 /** `unreported`: it is done, but its worker reports no results. */
 export const endings = ["done", "unreported", "failed", "cancelled"] as const
 
-/** Of two outcomes with the same source, the one with the higher numbers counts, in this order. */
+/** Of two outcomes with the same source, that of the later job counts. See `isEarlier` in `outcome-index.ts`. */
 export interface OutcomeFacts {
   readonly ending: (typeof endings)[number]
   /** See `sourceOf`. For a job of a redrive, this and `offset` are its first place. */
   readonly source: string
   readonly offset: Offset
+  /** The epoch of this offset in the log, because a fail-over can use it again. -1 after a redrive. */
+  readonly jobEpoch: LeaderEpoch
   /** The offset at which a redrive has stored the job again, or -1. */
   readonly redriven: Offset
   /** Of the leader that has ended the job. The write of a replaced leader can arrive late. */
@@ -31,6 +33,12 @@ export const sourceOf = ({ topicId, partition }: Pick<Partition, "topicId" | "pa
 /** `name`: see `nameOf` of unique jobs. The characters of the result are bytes. */
 export const outcomeKey = (topic: string, name: string): string => `${topic}/${name}`
 
+export interface WantedOutcome {
+  readonly key: string
+  /** The offset of the waiter's job, or -1. If it has ended by itself, the next job of the key does not hide this. */
+  readonly awaited: Offset
+}
+
 /** `forgotten`: it may be among those beyond the budget. `again`: the question must be repeated. */
 export type FoundOutcome = Omit<Outcome, "key"> | "none" | "forgotten" | "again"
 
@@ -38,5 +46,5 @@ export interface OutcomeStore {
   /** Resolves without an error when all are committed. It never rejects, and has a time limit. */
   write(groupId: string, source: Partition, outcomes: readonly Outcome[]): Promise<Error | undefined>
   /** The result includes all outcomes that were committed before the call. */
-  find(groupId: string, keys: readonly string[]): Promise<FoundOutcome[] | Refusal>
+  find(groupId: string, wanted: readonly WantedOutcome[]): Promise<FoundOutcome[] | Refusal>
 }

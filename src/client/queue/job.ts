@@ -46,6 +46,8 @@ export interface JobStatus {
   readonly result?: Buffer | null
   /** Of a failed job. */
   readonly error?: string
+  /** Why a job may be unknown. */
+  readonly cause?: string
 }
 
 /** A call waits so long for the brokers, and `result` for a job that they do not know yet. */
@@ -85,7 +87,7 @@ export class Job<Result = unknown> {
    * `state`.
    */
   async result(options: Abortable = {}): Promise<Result> {
-    const { state, result, error } = await this.outcome(options)
+    const { state, result, error, cause } = await this.outcome(options)
     if (result !== undefined) return (await this.#codec.decode(result)) as Result
     if (state === "failed") throw new JobError("JOB_FAILED", `${this.#name} has failed: ${error}`, error)
     if (state === "cancelled") throw new JobError("JOB_CANCELLED", `${this.#name} was cancelled`)
@@ -96,7 +98,7 @@ export class Job<Result = unknown> {
       )
     throw new JobError(
       "JOB_UNKNOWN",
-      `${this.#name} is unknown: it was not sent, no worker has started the queue, an operator has removed it, or its outcome has expired`,
+      `${this.#name} is unknown: ${cause ?? `it was not sent to ${this.#key.name}, an operator has removed it, or its outcome has expired`}`,
     )
   }
 
@@ -115,14 +117,19 @@ export class Job<Result = unknown> {
   outcome(options: Abortable = {}): Promise<JobStatus> {
     const isLost = ({ state, place }: FoundJob) =>
       (state === "unknown" || state === "forgotten") && (place?.awaited ?? -1) >= 0
-    return this.#askUntil(options, (found) => isEnded(found) || isLost(found))
+    return this.#askUntil(options, (found) => isEnded(found) || isLost(found), ["delayed", "ready", "running", "again"])
   }
 
   get #name(): string {
     return `the job ${inspect(this.#key.key, { breakLength: Number.POSITIVE_INFINITY })} of the queue ${this.#group}`
   }
 
-  async #askUntil(options: Abortable, isFinal: (found: FoundJob) => boolean): Promise<JobStatus> {
+  /** It has no time limit while the brokers answer with one of `patientStates`. */
+  async #askUntil(
+    options: Abortable,
+    isFinal: (found: FoundJob) => boolean,
+    patientStates: readonly FoundJob["state"][] = [],
+  ): Promise<JobStatus> {
     refuseUnknownOptions("a call of a job", options, onlySignal)
     const { finder } = this
     const { clock, timers } = finder.cluster.env
@@ -145,7 +152,7 @@ export class Job<Result = unknown> {
         place = found.state === "unknown" || found.state === "forgotten" ? undefined : found.place
       }
       const isSeen =
-        (place?.awaited ?? -1) >= 0 || (!(found instanceof ClientError) && /delayed|ready|running/.test(found.state))
+        (place?.awaited ?? -1) >= 0 || (!(found instanceof ClientError) && patientStates.includes(found.state))
       if (!isSeen && nowMs - beganMs >= unknownJobMsMax) {
         if (found instanceof ClientError)
           throw new TimeoutError(`${this.#name} cannot be found now: ${found.message}`, found)
@@ -169,6 +176,7 @@ export class Job<Result = unknown> {
     }
     if (state === "done") return { state, result: value }
     if (state === "failed") return { state, error: value?.toString() ?? "" }
+    if (state === "unknown" && obstacle !== null) return { state, cause: obstacle }
     return { state: state === "unreported" ? "done" : state }
   }
 }
