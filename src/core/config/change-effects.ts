@@ -10,14 +10,14 @@ export interface ChangeEffect {
 
 /** Undefined: the change takes effect at once. */
 export function changeEffectOf(setting: Setting | undefined): ChangeEffect | undefined {
-  if (setting === undefined || setting.isDetected) return undefined
+  if (setting === undefined) return undefined
   const { name, effect, updateMode } = setting
   if (isKeySetting(name))
     return {
       kind: "refused",
       text: `a running broker changes ${name} only for a listener, as listener.name.NAME.${name}`,
     }
-  if (effect === "live") return undefined
+  if (effect === "live" || setting.isDetected) return undefined
   if (effect === "none") return { kind: "ignored", text: `${name} has no effect in this version of Ottla` }
   if (updateMode === "read-only")
     return { kind: "refused", text: `put ${name} into the settings file of the node and restart it` }
