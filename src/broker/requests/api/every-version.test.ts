@@ -73,6 +73,13 @@ function requests(name: string, topicId: string): Request[] {
         groupId: "g",
         partitions: [{ topicId, partition, jobs: [{ offset: 0, deliveryCount: 1, action: 1 }] }],
       }))
+    case "FindJobs":
+      return places.map(({ topicId, partition }) => ({
+        groupId: "g",
+        partitions: [{ topicId, partition, jobs: [{ key: Buffer.from("k"), logEnd: -1, awaited: -1 }] }],
+      }))
+    case "FindOutcomes":
+      return places.map(({ topic }) => ({ topic, leaderEpoch: 0, wanted: [{ key: Buffer.from("k"), awaited: -1 }] }))
     case "InitializeShareGroupState":
     case "ReadShareGroupState":
     case "WriteShareGroupState":
