@@ -226,6 +226,7 @@ test("each route except the health checks is in the comparison, and needs valid 
       ["GET /topics"],
       ["GET /groups"],
       ["GET /metrics"],
+      ["GET /queues/{group}/job"],
       ["POST /sql"],
     ].map(([route]) => route)
     const { paths } = JSON.parse((await as().get("/openapi.json")).text)

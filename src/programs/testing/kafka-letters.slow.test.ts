@@ -6,8 +6,23 @@ import { type QueueSite, queueStory } from "../node/fixtures/queue-site.js"
 
 const dlq = "dlq.q"
 const topics = { [dlq]: { partitions: 1, configs: { [kafkaLetterSettings.isEnabled]: "true" } } }
-const lettersOf = ({ client }: QueueSite) => client.deadLetters({ group: "q", deadLetterTopic: dlq })
 const jobOf = (value: string) => ({ key: `key-${value}`, value, headers: [{ key: "trace", value }] })
+
+/** A redrive of Kafka's letters needs a running member. This one takes no job. */
+function lettersOf(site: QueueSite) {
+  const letters = site.client.deadLetters({ group: "q", deadLetterTopic: dlq })
+  const withMember = async <T>(work: () => Promise<T>): Promise<T> => {
+    await using queue = site.queue()
+    await queue.ready()
+    return await work()
+  }
+  return {
+    peek: () => letters.peek(),
+    count: () => letters.count(),
+    preview: (options: object) => withMember(() => letters.preview(options)),
+    redrive: () => withMember(() => letters.redrive()),
+  }
+}
 
 /** Rejects so many deliveries, except those with the value "good". Returns what the others had. */
 async function rejectJobs(site: QueueSite, count: number, copies = false): Promise<string[]> {

@@ -111,7 +111,7 @@ withBroker("each method of the admin client refuses an unknown option, also if i
   const before: [RegExp, unknown[]][] = [
     [/^(list(Topics|ThrottledClients|Groups|Transactions)|describe(Cluster|Quorum|Features)|readCluster)/, []],
     [/^(describe(Deliveries|Jobs)|explainGroup|list(Share)?GroupOffsets|groupLag|\w+DelegationToken)$/, ["g"]],
-    [/^(removeMembers|(alter|delete)(Share)?GroupOffsets)$/, ["g", []]],
+    [/^(removeMembers|listPendingOffsets|(alter|delete)(Share)?GroupOffsets)$/, ["g", []]],
     [/Voter$/, [voter]],
     [/Broker$/, [9]],
     [/^(set|delete)User$/, [{ name: "u", password: "p" }]],

@@ -138,5 +138,5 @@ test("complete dead letters have their whole reason and value", () =>
     await client.producer().send({ topic: "t", value })
     await failAll(c, client, {})
     const { rows } = await c.call("letters.list", { group: "q", isComplete: true })
-    assert.deepEqual(rows!.at(-1)!.whole, { reason: rows![0]!.message, value })
+    assert.deepEqual(rows!.at(-1)!.whole, { key: null, reason: rows![0]!.message, value })
   }))

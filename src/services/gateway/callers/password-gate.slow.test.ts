@@ -58,6 +58,7 @@ test("in read-only mode the password reads, and changes nothing", () =>
       assert.deepEqual(await pathsWithout(403, g), [
         "GET /topics/{topic}/partitions/{partition}/records",
         "GET /topics/{topic}/stream",
+        "GET /queues/{group}/job",
         "POST /sql",
         ...["/topics", "/topics/{topic}", "/groups", "/groups/{group}", "/groups/{group}/lag"].map(
           (path) => `GET ${path}`,
