@@ -11,6 +11,8 @@ export const urgentJobs = 20
 export const urgentHandlerMs = 20
 const questions = 1000
 const finishingHandlers = 256
+/** Different ones, all within the retention of a topic that is no queue yet. */
+const delays = 100_000
 
 /** Counts the jobs that start between the call that sends an urgent job and its start. */
 export async function urgent({ system, server, count }: JobLoad): Promise<Record<"median" | "most", number>> {
@@ -45,7 +47,7 @@ export async function states({
 }: JobLoad): Promise<Record<"medianMs" | "firstMs" | "residentMb", number>> {
   const [worker, client] = [jobClients[system](server.port, resultsName), jobClients[system](server.port, resultsName)]
   await client.create()
-  await add(client, count, (at) => ({ key: `page-${at}`, ...(at % 2 === 1 && { delayMs: delayOf(at, count) }) }))
+  await add(client, count, (at) => ({ key: `page-${at}`, ...(at % 2 === 1 && { delayMs: delayOf(at % delays, delays) }) }))
   let left = count / 2
   await new Promise<void>((resolve) => worker.work(finishingHandlers, () => (--left === 0 ? resolve() : { left })))
   await worker.close()
