@@ -47,7 +47,10 @@ export async function states({
 }: JobLoad): Promise<Record<"medianMs" | "firstMs" | "residentMb", number>> {
   const [worker, client] = [jobClients[system](server.port, resultsName), jobClients[system](server.port, resultsName)]
   await client.create()
-  await add(client, count, (at) => ({ key: `page-${at}`, ...(at % 2 === 1 && { delayMs: delayOf(at % delays, delays) }) }))
+  await add(client, count, (at) => ({
+    key: `page-${at}`,
+    ...(at % 2 === 1 && { delayMs: delayOf(at % delays, delays) }),
+  }))
   let left = count / 2
   await new Promise<void>((resolve) => worker.work(finishingHandlers, () => (--left === 0 ? resolve() : { left })))
   await worker.close()

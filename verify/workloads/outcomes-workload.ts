@@ -112,8 +112,9 @@ class OutcomesRun {
 
   /** Runs an import, and beside it a job that calls `later` once: an urgent one, and one of another tenant. */
   async #probe(send: (record: Omit<ProducerRecord, "topic">) => Promise<unknown>, name: string): Promise<void> {
-    const { priorities, imported, partitions } = this.options
-    const deliveriesMax = partitions * (priorities ? 4 * workers * concurrency : 3 * imported + dueLeadMax)
+    const { priorities, imported, partitions, requests } = this.options
+    // Due jobs may catch up with all new ones so far: the imports, and the requests.
+    const deliveriesMax = partitions * (priorities ? 4 * workers * concurrency : 4 * imported + requests + dueLeadMax)
     this.#isImporting = true
     const jobs = Array.from({ length: imported }, (_, at) => ({
       key: `${name}-${at}`,

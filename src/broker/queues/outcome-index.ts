@@ -97,9 +97,10 @@ export class OutcomeIndex {
     }
   }
 
-  #entryFor({ key, awaited }: WantedOutcome): Entry | undefined {
+  #entryFor({ key, awaited, logEnd }: WantedOutcome): Entry | undefined {
     const entry = this.#entries.get(key)
-    return awaited >= 0 && (entry?.ranBefore?.offset ?? -1) >= awaited ? entry!.ranBefore : entry
+    if (awaited < 0 || entry?.ranBefore === undefined) return entry
+    return entry.offset >= logEnd && entry.ranBefore.offset >= awaited ? entry.ranBefore : entry
   }
 
   async #read(): Promise<void> {

@@ -61,7 +61,7 @@ export class RoutingOutcomeStore implements OutcomeStore {
     const request = {
       topic,
       leaderEpoch,
-      wanted: wanted.map(({ key, awaited }) => ({ key: Buffer.from(key, "latin1"), awaited })),
+      wanted: wanted.map((each) => ({ ...each, key: Buffer.from(each.key, "latin1") })),
     }
     const unavailable = (errorCode: ErrorCode): Refusal => ({ errorCode, errorMessage: `${topic} cannot be read now` })
     try {

@@ -10,7 +10,14 @@ import type { JobStateName } from "../../core/protocol/messages/queue-jobs.js"
 import type { Partition } from "../replication/partition.js"
 import type { Refusal } from "./delivery-window.js"
 import type { LoadedPartition } from "./loaded-partition.js"
-import { type FoundOutcome, type OutcomeFacts, outcomeKey, type OutcomeStore, sourceOf } from "./outcome-contract.js"
+import {
+  type FoundOutcome,
+  type OutcomeFacts,
+  outcomeKey,
+  type OutcomeStore,
+  sourceOf,
+  type WantedOutcome,
+} from "./outcome-contract.js"
 import type { RuleKeeper } from "./rule-keeper.js"
 import { isFinished } from "./runs.js"
 import { notLeading } from "./state-writer.js"
@@ -54,19 +61,25 @@ export async function findJobs(
   const { hasUntracked } = scan
   const jobs: JobAnswer[] = []
   /** `below`: outcomes from this offset on belong to jobs that may be unfinished. */
-  const open: { at: number; key: string; awaited: Offset; below: Offset; isUnfinished: boolean }[] = []
+  const open: (WantedOutcome & { at: number; below: Offset; isUnfinished: boolean })[] = []
   for (const { key, awaited, logEnd: firstEnd } of questions) {
     const name = nameOf(key)
-    const unfinished = scan.jobs.unfinishedOf(name)
-    const [oldest] = unfinished
+    const [oldest] = scan.jobs.unfinishedOf(name)
     const isRead = scan.offset >= (firstEnd < 0 ? logEnd : Math.min(firstEnd, logEnd))
     const at = jobs.length
-    if (oldest !== undefined) jobs.push(answerOf(stateOf(loaded, oldest), isRead ? unfinished.at(-1) : -1))
+    if (oldest !== undefined) jobs.push(answerOf(stateOf(loaded, oldest), isRead ? scan.jobs.newestOf(name) : -1))
     else jobs.push(answerOf(isRead && awaited < 0 && hasUntracked ? "forgotten" : "again"))
     if (!isRead || jobs[at]!.state === "forgotten" || (oldest !== undefined && (awaited < 0 || oldest <= awaited)))
       continue
     const isUnfinished = oldest !== undefined
-    open.push({ at, key: outcomeKey(partition.topic, name), awaited, below: oldest ?? scan.offset, isUnfinished })
+    open.push({
+      at,
+      key: outcomeKey(partition.topic, name),
+      awaited,
+      logEnd: firstEnd,
+      below: oldest ?? scan.offset,
+      isUnfinished,
+    })
   }
   const isBehind = scan.offset < logEnd && loaded.endOffset() < partition.highWatermark
   const obstacle = isBehind ? `a transaction is open at offset ${loaded.endOffset()}` : (keeper.obstacle ?? null)

@@ -35,8 +35,10 @@ export const outcomeKey = (topic: string, name: string): string => `${topic}/${n
 
 export interface WantedOutcome {
   readonly key: string
-  /** The offset of the waiter's job, or -1. If it has ended by itself, the next job of the key does not hide this. */
+  /** The offset of the waiter's job, or -1. */
   readonly awaited: Offset
+  /** At the waiter's first question. A job from there on does not hide that the awaited one has ended by itself. */
+  readonly logEnd: Offset
 }
 
 /** `forgotten`: it may be among those beyond the budget. `again`: the question must be repeated. */

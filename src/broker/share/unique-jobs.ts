@@ -71,6 +71,11 @@ export class UniqueJobs {
     return this.#keys.get(offset)
   }
 
+  /** Undefined: no job is unfinished, or a later record has come while it ran. */
+  newestOf(name: string): Offset | undefined {
+    return this.#offsets.get(name)
+  }
+
   /** The oldest job first. */
   unfinishedOf(name: string): Offset[] {
     const newest = this.#offsets.get(name)

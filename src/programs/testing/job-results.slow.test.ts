@@ -145,6 +145,18 @@ test("the waiter of a running job gets its result, although its successors are c
   assert.deepEqual(await Promise.all([first, second]), ["a1", "JOB_CANCELLED"])
 })
 
+test("a waiter that begins after its job is cancelled does not get the result of the job that still runs", async () => {
+  await using t = await site()
+  await t.send("a1")
+  const [running] = await t.receive()
+  await t.send("a2 a-")
+  const waiter = t.waiter("a")
+  await t.broker.clock.advance("1s")
+  await t.send("a3 a-")
+  await t.during(running!.accept({ result: "a1" }))
+  assert.equal(await waiter, "JOB_CANCELLED")
+})
+
 test("the waiter of a running job gets its result, although its successor fails at once", async () => {
   await using t = await site()
   const gate = Promise.withResolvers<string>()

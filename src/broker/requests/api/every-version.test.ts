@@ -79,7 +79,11 @@ function requests(name: string, topicId: string): Request[] {
         partitions: [{ topicId, partition, jobs: [{ key: Buffer.from("k"), logEnd: -1, awaited: -1 }] }],
       }))
     case "FindOutcomes":
-      return places.map(({ topic }) => ({ topic, leaderEpoch: 0, wanted: [{ key: Buffer.from("k"), awaited: -1 }] }))
+      return places.map(({ topic }) => ({
+        topic,
+        leaderEpoch: 0,
+        wanted: [{ key: Buffer.from("k"), awaited: -1, logEnd: -1 }],
+      }))
     case "InitializeShareGroupState":
     case "ReadShareGroupState":
     case "WriteShareGroupState":

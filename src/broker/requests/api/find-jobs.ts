@@ -68,7 +68,7 @@ export const findOutcomesHandler = handler(findOutcomes, async ({ outcomeIndexes
   const found = await outcomeIndexes.find(
     topic,
     leaderEpoch,
-    wanted.map(({ key, awaited }) => ({ key: key.toString("latin1"), awaited })),
+    wanted.map((each) => ({ ...each, key: each.key.toString("latin1") })),
   )
   if ("errorCode" in found) return { errorCode: found.errorCode, outcomes: [] }
   const outcomes = found.map((each) =>

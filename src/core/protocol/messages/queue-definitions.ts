@@ -70,7 +70,11 @@ export const findOutcomes = api({
   versions: "0",
   flexible: "0+",
   unlisted: true,
-  request: { topic: string(), leaderEpoch: int32(), wanted: array({ key: bytes(), awaited: int64() }) },
+  request: {
+    topic: string(),
+    leaderEpoch: int32(),
+    wanted: array({ key: bytes(), awaited: int64(), logEnd: int64() }),
+  },
   response: {
     errorCode: int16(),
     // one for each key; facts: the header of its record, or "none", "forgotten" or "again"
