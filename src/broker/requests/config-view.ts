@@ -75,7 +75,7 @@ export class ConfigView {
     private readonly nodeId: BrokerId,
     private readonly staticValues: ConfigValues,
     private readonly image: () => MetadataImage,
-    /** Those of `staticValues` that nobody has set. */
+    /** The settings in `staticValues` that have a default, not a value from the operator. */
     private readonly ownDefaults: ReadonlySet<string> = new Set(),
   ) {
     this.#given = givenSettings(staticValues)

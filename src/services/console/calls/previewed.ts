@@ -23,8 +23,8 @@ export interface Action<Input, Shown extends Preview, Result> {
   readonly input: v.GenericSchema<unknown, Input>
   preview(clients: UserClients, input: Input): Promise<Shown>
   /**
-   * For a state with targets that each preview finds anew, such as the end of a partition that grows. Without it, a new
-   * preview must have the same state.
+   * For a state with targets that change between previews, such as the end of a partition that grows. Without it, a
+   * new preview must have the same state.
    */
   readonly pinned?: {
     readonly state: v.GenericSchema<unknown, Shown["state"]>

@@ -3,7 +3,7 @@ import { rangesText } from "../../../core/base/partitions-text.js"
 import type { NewOffset } from "./groups.js"
 import type { Words } from "./shell.js"
 
-/** One command for each offset of a topic. A position such as `latest` would be found anew when it runs. */
+/** One command for each offset of a topic. With `latest`, the command could move to a later offset. */
 export function seekFlags(rows: readonly Pick<NewOffset, "topic" | "partition" | "before" | "after">[]): Words[] {
   const commands = new Map<string, { topic: string; after: number; partitions: number[] }>()
   for (const { topic, partition, before, after } of rows) {

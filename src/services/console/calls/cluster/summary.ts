@@ -119,7 +119,7 @@ function brokersOf({ brokers: listed, partitions }: ClusterState, silent: readon
   const brokers = new Map<number, { -readonly [K in keyof Broker]: Broker[K] }>()
   const counts = { leaders: 0, replicas: 0 }
   for (const { id, host, port, rack, fenced } of listed) {
-    // Without a quorum, nobody fences a broker that has stopped.
+    // Without a quorum, no controller fences a broker that has stopped.
     const state = fenced ? "fenced" : silent.includes(id) ? "silent" : "running"
     brokers.set(id, { id, state, address: addressOf({ host, port }), rack, ...counts })
   }
