@@ -1,21 +1,12 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { setFlagsFromString } from "node:v8"
-import { runInNewContext } from "node:vm"
+import { liveBufferBytes } from "../../../verify/harness/live-memory.js"
 import { simulate } from "../../programs/testing/index.js"
 import type { ConsumerRecord } from "./record.js"
 
-setFlagsFromString("--expose-gc")
-const collect = runInNewContext("gc") as () => void
 const [partitions, perPartition] = [40, 600]
 const bufferBytes = 2 << 20
 const value = "x".repeat(1000)
-
-/** The second collection finishes what the first one frees in the background. */
-function liveBytes(): number {
-  for (const _ of [1, 2]) collect()
-  return process.memoryUsage().arrayBuffers
-}
 
 for (const way of ["loop", "run"] as const)
   test(`a ${way} reads a compressed backlog in little memory, in order, and with turns for all partitions`, async () => {
@@ -26,13 +17,13 @@ for (const way of ["loop", "run"] as const)
       await producer.close()
       const consumer = client().consumer({ group: "g", topics: ["t"], until: "latest", bufferBytes })
       const next = new Array<number>(partitions).fill(0)
-      const before = liveBytes()
+      const before = liveBufferBytes()
       let count = 0
       const handle = async ({ partition, offset }: ConsumerRecord) => {
         assert.equal(Number(offset), next[partition]!++)
         if (++count < 2000) await sleep(50)
         if (count !== 2000) return
-        const grownBytes = liveBytes() - before
+        const grownBytes = liveBufferBytes() - before
         assert.ok(grownBytes < 6 * bufferBytes, `${grownBytes} bytes`)
         assert.ok(!next.includes(0), `${next}`)
       }

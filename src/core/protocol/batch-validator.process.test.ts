@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import * as fc from "fast-check"
+import { liveBufferBytes } from "../../../verify/harness/live-memory.js"
 import { MalformedError } from "../base/reader.js"
 import { batchAttributes, batchMaxTimestamp, compressionTypes, setInt32, setInt64 } from "./batch-header.js"
 import {
@@ -292,13 +293,13 @@ for (const compression of ["gzip", "snappy", "lz4", "zstd"] as const)
     })
     const result = validateBatches(batch, { ...rules, maxMessageBytes: 4 << 20 })
     assert.equal(result.ok, "later")
-    const before = process.memoryUsage().arrayBuffers
+    const before = liveBufferBytes()
     let most = 0
     let steps = 0
     const checked = (result as LargeBatch).check()
     let step = checked.next()
     for (; step.done !== true; step = checked.next(), steps++)
-      most = Math.max(most, process.memoryUsage().arrayBuffers - before)
+      if (steps === 8 || steps % 200 === 199) most = Math.max(most, liveBufferBytes() - before)
     assert.ok(step.value.ok && step.value.bytes === batch && step.value.maxTimestamp === nowMs)
     assert.ok(steps >= 9, `${steps} steps`)
     let count = 0
@@ -307,18 +308,18 @@ for (const compression of ["gzip", "snappy", "lz4", "zstd"] as const)
       assert.ok(record.value!.equals(value))
     }
     assert.equal(count, 40)
-    assert.ok(most < 40 << 20, `${most} bytes`)
+    assert.ok(most < 8 << 20, `${most} bytes`)
   })
 
 test("a decompression bomb with one endless record is checked in steps with limited memory", () => {
   const batch = buildBatch({ compression: "zstd", records: [{ value: Buffer.alloc(200 << 20) }] })
   const result = validateBatches(batch, rules) as LargeBatch
   const checked = result.check()
-  const before = process.memoryUsage().arrayBuffers
+  const before = liveBufferBytes()
   let steps = 0
   let step = checked.next()
   for (; step.done !== true; step = checked.next())
-    if (++steps % 100 === 0) assert.ok(process.memoryUsage().arrayBuffers - before < 100 << 20)
+    if (++steps % 500 === 0) assert.ok(liveBufferBytes() - before < 8 << 20)
   assert.ok(step.value.ok)
   assert.ok(steps > 1_000)
 })

@@ -5,8 +5,7 @@ import { connect } from "node:net"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { test } from "node:test"
-import { setFlagsFromString } from "node:v8"
-import { runInNewContext } from "node:vm"
+import { collectGarbage } from "../../../verify/harness/live-memory.js"
 import { isLong } from "../../../verify/harness/series.js"
 import { hangMs } from "../../../verify/harness/until.js"
 import { Client } from "../../client/index.js"
@@ -131,9 +130,6 @@ if (isLong)
     const grownBytes = (await heapUsed()) - heapBefore
     assert.ok(grownBytes < 4 << 20, `${grownBytes} bytes more`)
   })
-
-setFlagsFromString("--expose-gc")
-const collectGarbage = runInNewContext("gc") as () => void
 
 async function heapUsed(): Promise<number> {
   for (let round = 0; round < 3; round++) {

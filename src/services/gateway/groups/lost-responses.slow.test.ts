@@ -1,12 +1,8 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { setFlagsFromString } from "node:v8"
-import { runInNewContext } from "node:vm"
+import { collectGarbage } from "../../../../verify/harness/live-memory.js"
 import { withBalancedNodes } from "../fixtures/balanced-nodes.js"
 import { GroupSession } from "./group-session.js"
-
-setFlagsFromString("--expose-gc")
-const collectGarbage = runInNewContext("gc") as () => void
 
 for (const workers of [1, 2])
   test(`forwarded polls do not keep the consumer of ${workers} deleted workers in memory`, async () => {
