@@ -114,8 +114,8 @@ export async function onFreshCluster(
 }
 
 /**
- * Runs the systems alternately (A B A B ...), so that changes on the machine affect both equally. A system that fails
- * is left out of this group, and the reason is reported.
+ * Runs the systems alternately and in a changing order (A B B A ...), so that changes on the machine affect both
+ * equally. A system that fails is left out of this group, and the reason is reported.
  */
 export const alternate = (
   context: Context,
@@ -132,7 +132,7 @@ export async function byTurns<S extends Pick<System, "title">>(
 ): Promise<void> {
   const failed = new Set<S>()
   for (let index = 0; index < context.runs; index++) {
-    for (const system of systems) {
+    for (const system of index % 2 === 0 ? systems : systems.toReversed()) {
       if (failed.has(system)) continue
       context.say(`${group}: ${system.title}, run ${index + 1} of ${context.runs}`)
       try {
