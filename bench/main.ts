@@ -9,6 +9,7 @@ const suites: Readonly<Record<string, () => Promise<unknown>>> = {
   aged: () => import("./aged/main.js"),
   beside: () => import("./beside/main.js"),
   clients: () => import("./clients/main.js"),
+  commands: () => import("./commands/main.js"),
   http: () => import("./http/main.js"),
   postgres: () => import("./postgres/main.js"),
   queues: () => import("./queues/main.js"),

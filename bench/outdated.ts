@@ -10,6 +10,7 @@ const reportCommands = {
   "Awaited sends": "npm run bench -- clients awaited",
   "A client with many partitions": "npm run bench -- clients partitions",
   "Followers of keys": "npm run bench -- clients followers",
+  Commands: "npm run bench -- commands",
   "HTTP API": "npm run bench -- http",
   Queues: "npm run bench -- queues throughput memory fail-over",
   "Beside BullMQ": "npm run bench -- queues jobs",
