@@ -34,8 +34,8 @@ export class PendingDelivery implements QueuedDelivery {
   queue: PartitionQueue | undefined
 
   constructor(
-    private readonly resolve: (stored: RecordMetadata) => void,
-    private readonly reject: (error: Error) => void,
+    readonly resolve: (stored: RecordMetadata) => void,
+    readonly reject: (error: Error) => void,
   ) {}
 
   delivered(baseOffset: number, index: number, timestamp: number): void {

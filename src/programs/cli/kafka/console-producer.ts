@@ -3,7 +3,7 @@ import { clientProperties } from "./tool-properties.js"
 import type { ProducerRecord } from "../../../client/index.js"
 import { CommandError, exitCodes, OptionError } from "../../command/errors.js"
 import type { Io } from "../../command/io.js"
-import { linesOf, textLine } from "../records/lines.js"
+import { linesOf } from "../records/lines.js"
 import { PacedSender, type SendOutcome } from "../records/paced-sender.js"
 import type { Session } from "../../command/session.js"
 import {
@@ -81,11 +81,12 @@ export async function consoleProducer(args: readonly string[], io: Io): Promise<
       },
     }
     try {
-      for await (const line of linesOf(io.stdin)) {
-        number++
-        await sender.send(recordOf(textLine(line, number), number), outcome)
-        if (options.has("sync")) await sender.finish()
-      }
+      for await (const lines of linesOf(io.stdin))
+        for (const line of lines) {
+          const room = sender.send(recordOf(line, ++number), outcome)
+          if (room !== undefined) await room
+          if (options.has("sync")) await sender.finish()
+        }
       await sender.finish()
     } finally {
       await producer.close()

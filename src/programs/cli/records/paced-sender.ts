@@ -1,6 +1,6 @@
 /** Sends records to a producer at a limited rate. At most `unstoredMax` records are in flight. */
 import type { ProducerRecord, RecordMetadata } from "../../../client/index.js"
-import type { Producer } from "../../../client/producer/producer.js"
+import { PendingDelivery } from "../../../client/producer/deliveries.js"
 import type { Env } from "../../../core/env/env.js"
 import { pause } from "../../../core/env/waiting.js"
 
@@ -12,6 +12,12 @@ export interface SendOutcome {
   failed(error: Error): void
 }
 
+/** A producer, or its transactions. */
+interface Destination {
+  deliver(record: ProducerRecord, delivery: PendingDelivery): void
+  flush(): Promise<void>
+}
+
 export class PacedSender {
   #underWay = 0
   #sent = 0
@@ -20,7 +26,7 @@ export class PacedSender {
 
   /** `perSecond`: undefined for no limit. */
   constructor(
-    private readonly producer: Pick<Producer, "send" | "flush">,
+    private readonly producer: Destination,
     private readonly env: Env,
     private readonly perSecond?: number,
   ) {}
@@ -36,7 +42,7 @@ export class PacedSender {
     this.#beganMs ??= this.env.clock.monotonicMs()
     this.#sent++
     this.#underWay++
-    void this.producer.send(record).then(
+    const delivery = new PendingDelivery(
       (metadata) => {
         outcome.stored(metadata)
         this.#done()
@@ -46,6 +52,7 @@ export class PacedSender {
         this.#done()
       },
     )
+    this.producer.deliver(record, delivery)
   }
 
   /** If it returns a promise, the next record must wait for it. */

@@ -14,7 +14,7 @@ import type { EncodingFlags } from "../schema/records.js"
 import { runSession, type Session } from "../../command/session.js"
 import { partitionsOf } from "../topic/change.js"
 import { createIfMissing } from "../topic/missing-topic.js"
-import { linesOf, splitKey, textLine } from "./lines.js"
+import { keySplitter, linesOf } from "./lines.js"
 import { PacedSender, type SendOutcome } from "./paced-sender.js"
 
 export interface ProduceFlags extends EncodingFlags {
@@ -66,14 +66,15 @@ export const produce = (io: Io, flags: ProduceFlags, topic: string): Promise<num
       const skipsEmptyLines =
         flags.keyDelimiter === undefined ? flags.schema && !flags.null : flags.schema || flags.keySchema
       const input = new ReadBytes()
-      let number = 0
-      for await (const bytes of linesOf(input.of(io.stdin))) {
+      for await (const lines of linesOf(input.of(io.stdin))) {
+        for (const line of lines) {
+          if (sending.isOver) break
+          if (line.length === 0 && skipsEmptyLines) continue
+          const room = sending.send(recordOf(line, true))
+          if (room !== undefined) await room
+          if (!io.stdin.isTTY) progress.reached(input.count)
+        }
         if (sending.isOver) break
-        const line = textLine(bytes, ++number)
-        if (line.length === 0 && skipsEmptyLines) continue
-        const room = sending.send(recordOf(line, true))
-        if (room !== undefined) await room
-        if (!io.stdin.isTTY) progress.reached(input.count)
       }
     }
     progress.clear()
@@ -118,18 +119,17 @@ export function recordMaker(
   const jobFields = { ...(priority !== undefined && { priority }), ...(tenant !== undefined && { tenant }) }
   const problem = problemOfJobFields({ topic, value: null, ...jobFields })
   if (problem !== undefined) throw new UsageError(`--${problem}`)
+  const splitKey = keyDelimiter === undefined ? undefined : keySplitter(keyDelimiter)
+  const details = {
+    ...(headers.length > 0 && { headers }),
+    ...jobFields,
+    ...(partition !== undefined && { partition }),
+  }
   return (bytes, isLine) => {
-    const split = isLine && keyDelimiter !== undefined ? splitKey(bytes, keyDelimiter) : { key, value: bytes }
+    const split = isLine && splitKey !== undefined ? splitKey(bytes) : { key, value: bytes }
     if (split === undefined)
       throw new CommandError(`a line has no ${JSON.stringify(keyDelimiter)} between key and value: ${shown(bytes)}`)
-    return {
-      topic,
-      value: emptyIsNull && split.value.length === 0 ? null : split.value,
-      headers,
-      ...jobFields,
-      ...(split.key === undefined ? {} : { key: split.key }),
-      ...(partition === undefined ? {} : { partition }),
-    }
+    return { topic, key: split.key, value: emptyIsNull && split.value.length === 0 ? null : split.value, ...details }
   }
 }
 

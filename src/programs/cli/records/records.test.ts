@@ -3,7 +3,7 @@ import { Readable } from "node:stream"
 import { test } from "node:test"
 import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import { jsonKeys } from "../json-schema.js"
-import { linesOf, splitKey, textLine } from "./lines.js"
+import { keySplitter, linesOf } from "./lines.js"
 import { recordMaker } from "./produce.js"
 import { parseFormat, recordData } from "./record-format.js"
 
@@ -48,29 +48,38 @@ test("a record as JSON has the documented keys, and base64 for bytes that are no
   assert.equal(JSON.parse(text("json")).value, "värde")
 })
 
-const lines = async (...chunks: string[]) => {
-  const found: string[] = []
-  for await (const line of linesOf(Readable.from(chunks.map((chunk) => Buffer.from(chunk)))))
-    found.push(line.toString())
+async function lines(chunks: readonly (string | Buffer)[], found: string[] = []) {
+  for await (const read of linesOf(Readable.from(chunks.map((chunk) => Buffer.from(chunk)))))
+    for (const line of read) found.push(line.toString())
   return found
 }
 
 test("lines are split correctly at any boundary of reads, and the last line needs no line end", async () => {
-  assert.deepEqual(await lines("a\nb", "b", "b\n\nc\r\n", "d"), ["a", "bbb", "", "c", "d"])
-  assert.deepEqual(await lines("a\n"), ["a"])
-  assert.deepEqual(await lines(), [])
+  const input = Buffer.from("\ufeffa\nbä東\n\n\r\n\ufeffc\r\n\ufeff\nd")
+  for (let first = 0; first <= input.length; first++)
+    for (let second = first; second <= input.length; second++) {
+      const chunks = [input.subarray(0, first), input.subarray(first, second), input.subarray(second)]
+      assert.deepEqual(await lines(chunks), ["a", "bä東", "", "", "c", "", "d"])
+    }
+  assert.deepEqual(await lines(["a\n"]), ["a"])
+  assert.deepEqual(await lines([]), [])
 })
 
-test("a line of text loses its byte-order mark, and one in another encoding is refused with its number", () => {
-  assert.deepEqual(textLine(Buffer.from("\ufeffk:ä"), 1), Buffer.from("k:ä"))
-  for (const line of [Buffer.from("k:ä", "latin1"), Buffer.from("k:a", "utf16le")])
-    assert.throws(() => textLine(line, 7), /line 7 of standard input .* save it as UTF-8$/)
+test("a line in another encoding is refused with its number, after the lines before it", async () => {
+  for (const line of [Buffer.from("k:ä", "latin1"), Buffer.from("k:a", "utf16le")]) {
+    const found: string[] = []
+    const chunks = ["1\n2\n", Buffer.concat([Buffer.from("3\n"), line, Buffer.from("\n5\n")])]
+    await assert.rejects(lines(chunks, found), /line 4 of standard input .* save it as UTF-8$/)
+    assert.deepEqual(found, ["1", "2", "3"])
+  }
 })
 
 test("the key ends at the first delimiter", () => {
-  const parted = splitKey(Buffer.from("k::v::w"), "::")
-  assert.deepEqual([parted?.key.toString(), parted?.value.toString()], ["k", "v::w"])
-  assert.equal(splitKey(Buffer.from("none"), ":"), undefined)
+  for (const delimiter of [":", "::", "→"]) {
+    const parted = keySplitter(delimiter)(Buffer.from(`k${delimiter}v${delimiter}w`))
+    assert.deepEqual([parted?.key.toString(), parted?.value.toString()], ["k", `v${delimiter}w`])
+    assert.equal(keySplitter(delimiter)(Buffer.from("none")), undefined)
+  }
 })
 
 test("a line becomes a record with the given key, headers and partition", () => {
@@ -89,7 +98,7 @@ test("a line becomes a record with the given key, headers and partition", () => 
     partition: 4,
   })
   const plain = recordMaker({ null: false }, "t")(Buffer.from(""), true)
-  assert.deepEqual(plain, { topic: "t", value: Buffer.alloc(0), headers: [] })
+  assert.deepEqual(plain, { topic: "t", key: undefined, value: Buffer.alloc(0) })
   assert.throws(() => recordMaker({ keyDelimiter: ":", null: false }, "t")(Buffer.from("kv"), true), /has no ":"/)
   assert.throws(() => recordMaker({ header: ["h"], null: false }, "t"), /--header h: write it as name=value/)
 })

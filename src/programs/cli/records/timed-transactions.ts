@@ -1,5 +1,6 @@
 /** Sends records in transactions, and commits each transaction after a given time. */
-import type { ProducerRecord, RecordMetadata, Transaction } from "../../../client/index.js"
+import type { ProducerRecord, Transaction } from "../../../client/index.js"
+import type { PendingDelivery } from "../../../client/producer/deliveries.js"
 import type { TransactionalProducer } from "../../../client/producer/transactional-producer.js"
 import type { Clock } from "../../../core/env/env.js"
 
@@ -13,7 +14,7 @@ export class TimedTransactions {
     private readonly durationMs: number,
   ) {}
 
-  /** Commits a transaction whose time is over, and begins the next one. If it returns a promise, `send` must wait. */
+  /** Commits a transaction whose time is over, and begins the next one. If it returns a promise, `deliver` must wait. */
   ready(): Promise<void> | undefined {
     if (this.#open !== undefined && this.clock.monotonicMs() - this.#beganMs < this.durationMs) return undefined
     return this.#next()
@@ -25,8 +26,8 @@ export class TimedTransactions {
     this.#beganMs = this.clock.monotonicMs()
   }
 
-  send(record: ProducerRecord): Promise<RecordMetadata> {
-    return this.#open!.send(record)
+  deliver(record: ProducerRecord, { resolve, reject }: PendingDelivery): void {
+    this.#open!.send(record).then(resolve, reject)
   }
 
   /** Commits the open transaction. */
