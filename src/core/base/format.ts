@@ -7,12 +7,18 @@ export const orDash =
   (value: Value): string =>
     value === null || value === undefined ? "–" : text(value)
 
-const whole = new Intl.NumberFormat("en", { maximumFractionDigits: 0 })
-const short = new Intl.NumberFormat("en", { maximumSignificantDigits: 3 })
+/** Creates the format at its first use. That takes 20 ms, which most commands need not spend. */
+function numberFormat(options: Intl.NumberFormatOptions): (value: number) => string {
+  let format: Intl.NumberFormat | undefined
+  return (value) => (format ??= new Intl.NumberFormat("en", options)).format(value)
+}
 
-export const countText = orDash(whole.format)
+const whole = numberFormat({ maximumFractionDigits: 0 })
+const short = numberFormat({ maximumSignificantDigits: 3 })
+
+export const countText = orDash(whole)
 /** For rates, which may be below 1. */
-export const rateText = orDash((value) => (Math.abs(value) < 100 ? short : whole).format(value))
+export const rateText = orDash((value) => (Math.abs(value) < 100 ? short : whole)(value))
 /** `plural(2, "record")` is "2 records". */
 export const plural = (count: number, what: string): string => `${countText(count)} ${what}${count === 1 ? "" : "s"}`
 
