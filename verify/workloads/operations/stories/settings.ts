@@ -59,6 +59,16 @@ export const settingsStories: readonly Story[] = [
     name: "min.insync.replicas is set in files, where the cluster overrules it",
     fits: () => true,
     async run(t) {
+      const setForCluster = (value: string) =>
+        t.until("the cluster's value is set", async () => {
+          const changes = [{ name: "min.insync.replicas", value }]
+          const [result] = await t.admin((admin) =>
+            admin.incrementalAlterConfigs([{ type: "broker", name: "", changes }]),
+          )
+          return result!.error?.message
+        })
+      // A minimum that nobody has set gives way to the files.
+      await setForCluster("1")
       for (const node of t.nodes) {
         await t.end(t.drawEnding(), node)
         node.settings = { ...node.settings, "min.insync.replicas": "2" }
@@ -67,13 +77,7 @@ export const settingsStories: readonly Story[] = [
       }
       const named = /min\.insync\.replicas=2 .* node \d+ .*ottla config set broker min\.insync\.replicas=2$/
       await t.warns(named)
-      await t.until("the cluster's value is set", async () => {
-        const changes = [{ name: "min.insync.replicas", value: "2" }]
-        const [result] = await t.admin((admin) =>
-          admin.incrementalAlterConfigs([{ type: "broker", name: "", changes }]),
-        )
-        return result!.error?.message
-      })
+      await setForCluster("2")
       await t.warns(named, false)
     },
   },
