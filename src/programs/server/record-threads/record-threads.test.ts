@@ -1,9 +1,12 @@
 import assert from "node:assert/strict"
 import { randomBytes } from "node:crypto"
 import { once } from "node:events"
+import { performance } from "node:perf_hooks"
 import { type TestContext, test } from "node:test"
+import { setImmediate } from "node:timers/promises"
+import type { Worker } from "node:worker_threads"
 import { buildBatch } from "../../../core/protocol/record-batch.js"
-import { RecordThread } from "./record-threads.js"
+import { NodeRecordThreads, RecordThread } from "./record-threads.js"
 import { ringBytes, slotCount } from "./ring.js"
 
 const rules = { needsKeys: false, timestampMin: 0, timestampMax: Number.POSITIVE_INFINITY }
@@ -50,6 +53,28 @@ test("invalid records are left to the caller", async (t) => {
   assert.equal(await checked(thread, batchAt(5).subarray(0, -3)), undefined)
   for (const broken of [{ needsKeys: true }, { timestampMin: 6 }, { timestampMax: 4 }])
     assert.equal(await checked(thread, batchAt(5), { ...rules, ...broken }), undefined)
+})
+
+test("only work since the first batch starts a thread, and not the start of the node", async (t) => {
+  const [time, workers] = [{ now: 0, active: 0 }, [] as Worker[]]
+  t.mock.method(performance, "now", () => time.now)
+  t.mock.method(performance, "eventLoopUtilization", (since = { now: 0, active: 0 }) => ({
+    ...time,
+    utilization: (time.active - since.active) / (time.now - since.now),
+  }))
+  const started = (worker: Worker) => workers.push(worker)
+  process.on("worker", started)
+  t.after(() => process.off("worker", started))
+  const threads = new NodeRecordThreads({ log: () => {} }, 1)
+  const afterBatch = async (busyShare: number) => {
+    time.now += 300
+    time.active += 300 * busyShare
+    threads.takes(Buffer.alloc(4096))
+    await setImmediate()
+    return workers.length
+  }
+  assert.deepEqual([await afterBatch(1), await afterBatch(0.1), await afterBatch(0.9)], [0, 0, 1])
+  await workers[0]!.terminate()
 })
 
 test("a thread that ends leaves no batch waiting", async (t) => {

@@ -4,7 +4,7 @@
  * Passing a batch costs processor time and a thread costs memory, so threads are used only while the broker's own
  * thread is busy. They start one by one, when the earlier ones are full.
  */
-import { performance } from "node:perf_hooks"
+import { type EventLoopUtilization, performance } from "node:perf_hooks"
 import { Worker } from "node:worker_threads"
 import type { Logger, RecordRules, RecordThreads, ThreadFindings } from "../../../core/env/env.js"
 import { finished, Ring, ringBytes, slotCount } from "./ring.js"
@@ -70,8 +70,9 @@ export class RecordThread {
 export class NodeRecordThreads implements RecordThreads {
   readonly #threads: RecordThread[] = []
   #isWanted = false
-  #lookedMs = performance.now()
-  #looked = performance.eventLoopUtilization()
+  #lookedMs = Number.NEGATIVE_INFINITY
+  /** Undefined before the first batch, so that the start of the node does not count as load. */
+  #looked: EventLoopUtilization | undefined
 
   constructor(
     private readonly log: Logger,
@@ -82,7 +83,7 @@ export class NodeRecordThreads implements RecordThreads {
     if (batch.length < batchBytesMin || batch.length > ringBytes) return false
     const nowMs = performance.now()
     if (nowMs - this.#lookedMs >= lookAgainMs) {
-      const { utilization } = performance.eventLoopUtilization(this.#looked)
+      const utilization = this.#looked === undefined ? 0 : performance.eventLoopUtilization(this.#looked).utilization
       this.#isWanted = utilization > busyShares[this.#isWanted ? "end" : "begin"]
       this.#looked = performance.eventLoopUtilization()
       this.#lookedMs = nowMs
