@@ -84,7 +84,7 @@ export async function loadProducers(
       from = offset
       break
     } else {
-      env.log.log("warn", "an index of aborted transactions is damaged and built again", { path, offset })
+      env.log.log("warn", "an index is missing or damaged: the aborted transactions are found again", { path, offset })
       // A crash while the index is written again can leave a valid part of it, on which this snapshot would rely.
       await env.disk.unlink(file)
       await env.disk.syncDirectory(path)
