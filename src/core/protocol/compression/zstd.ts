@@ -5,7 +5,8 @@
  * decodes them at once. Java decodes them as a stream, which keeps only the declared window. Source: RFC 8878.
  *
  * Node's library reads the usual frames, whose content fits into a small window, so that both ways are the same. The
- * WebAssembly decides about all others, and about those that Node refuses.
+ * WebAssembly decides about all others, and about those that Node refuses. The two differ only for damaged literals:
+ * libzstd checks the end of a Huffman stream less strictly with 64 bits, as Java has them too, than with 32.
  */
 import * as zlib from "node:zlib"
 import { packages } from "../../base/packages.js"
