@@ -18,6 +18,7 @@ export interface Written {
   /** Undefined: the send has failed, so the record may be anywhere or nowhere. */
   offset?: number
   outcome: "committed" | "aborted" | "unknown"
+  transactionalId?: string
 }
 
 /** One life of the topic. */
@@ -129,12 +130,24 @@ function hasCause(history: TopicHistory, failure: NonNullable<Trail["failure"]>,
   // The offsets of a later topic can show first, and give any other reason.
   if (history.deletedMs <= atMs) return reason !== "invalid"
   const isAhead = (partition: number, offset = Number.POSITIVE_INFINITY): boolean => offset >= (offsets[partition] ?? 0)
+  // Compaction removes a commit marker with the last record of its transaction, and its hole looks like any other.
+  const mayHaveMarkerAhead = (own: Written): boolean =>
+    own.transactionalId !== undefined &&
+    own.outcome !== "aborted" &&
+    own ===
+      history.records.findLast(
+        ({ transactionalId, partition, offset }) =>
+          transactionalId === own.transactionalId && partition === own.partition && !isAhead(partition, offset),
+      )
   switch (reason) {
     case "deleted":
       return history.trims.some((trim) => trim.atMs <= atMs && isAhead(trim.partition, trim.before - 1))
     case "compacted":
       return history.records.some(
-        (each) => each.sentMs <= atMs && isAhead(each.partition, each.offset) && isRemovable(history, each),
+        (each) =>
+          each.sentMs <= atMs &&
+          (isAhead(each.partition, each.offset) || mayHaveMarkerAhead(each)) &&
+          isRemovable(history, each),
       )
     case "lost":
       // A deletion inside an open transaction raises the last stable offset. A new leader may not know of it yet.

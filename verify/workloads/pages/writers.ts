@@ -143,6 +143,7 @@ export class Writers {
         const transaction = await producer.begin()
         for (let left = random.between(1, 2); left > 0; left--) {
           const more = this.#draw(random.between(1, 3))
+          for (const each of more) each.transactionalId = transactionalId
           records.push(...more)
           await this.#send(transaction, more)
           await pause()
