@@ -89,6 +89,11 @@ test("an unfinished part keeps its results since the candidate, and a part that 
   assert.deepEqual(kept(), [])
 })
 
+test("only a commit with the last fix has all fixes, whichever checks that names", (t) => {
+  const { release, early, fix, candidate } = afterRelease(t)
+  assert.deepEqual([release, early, candidate.commit!, fix!].map(candidate.hasAllFixes), [false, false, false, true])
+})
+
 test("a fix after the candidate must name checks, and these must pass again", (t) => {
   assert.match(afterRelease(t, "").candidate.problems.join(), /names no checks for the fix/)
   const { part, pass, fix, candidate } = afterRelease(t, "churn")

@@ -77,6 +77,10 @@ export class Candidate {
 
   readonly isAfterRelease = (commit: string): boolean => this.#indexOf(commit) >= 0
 
+  /** Whether the commit has the candidate and all its fixes, whichever checks these name. */
+  readonly hasAllFixes = (commit: string): boolean =>
+    this.commit !== undefined && this.#lines.every(({ at }) => at <= this.#indexOf(commit))
+
   /** Whether a result of this commit counts for the check with this name. */
   readonly counts = (commit: string, name: string): boolean => this.whyOutdated(commit, name) === undefined
 

@@ -51,7 +51,7 @@ test("the results are read as they were written, also with the line ends of Wind
   assert.throws(() => parseHistory("t a old 1 passed"), /separated by tabs/)
 })
 
-test("a failed seed of a block is repeated alone, and only later, finished blocks on the candidate are quiet", () => {
+test("a failed seed of a block is repeated alone, and a finished block after the last fix counts, whatever it finds", () => {
   const history = [
     block("passed"),
     entry("simulation/log", "failed", 7),
@@ -63,6 +63,6 @@ test("a failed seed of a block is repeated alone, and only later, finished block
   assert.deepEqual(nextTurn(["simulation"], history, "new"), { job: "simulation/log", seed: 7 })
   assert.deepEqual(
     searchedIn(history, (commit) => commit === "new"),
-    { seeds: 50, failedSeeds: 1, seconds: 300, quietSeconds: 60 },
+    { seeds: 50, failedSeeds: 1, seconds: 300, lateSeconds: 180 },
   )
 })

@@ -69,21 +69,20 @@ export interface Searched {
   readonly seeds: number
   readonly failedSeeds: number
   readonly seconds: number
-  /** Of the blocks after the last failure, on commits that count. An unfinished block may have a seed that hangs. */
-  readonly quietSeconds: number
+  /** Of the finished blocks after the last fix. An unfinished block may have a seed that hangs. */
+  readonly lateSeconds: number
 }
 
-export function searchedIn(history: readonly Entry[], counts: (commit: string, job: string) => boolean): Searched {
+export function searchedIn(history: readonly Entry[], hasAllFixes: (commit: string) => boolean): Searched {
   const own = history.filter((entry) => searchOf(entry) === "simulation")
   const sum = (entries: readonly Entry[], of: "seeds" | "seconds"): number =>
     entries.reduce((total, { block }) => total + (block?.[of] ?? 0), 0)
-  const quiet = own.slice(own.findLastIndex(({ result }) => result === "failed" || result === "found") + 1)
   return {
     seeds: sum(own, "seeds"),
     failedSeeds: new Set(own.filter(({ result }) => result === "failed").map(({ job, seed }) => `${job} ${seed}`)).size,
     seconds: sum(own, "seconds"),
-    quietSeconds: sum(
-      quiet.filter(({ commit, job, result }) => result === "passed" && counts(commit, job)),
+    lateSeconds: sum(
+      own.filter(({ commit, result }) => (result === "passed" || result === "found") && hasAllFixes(commit)),
       "seconds",
     ),
   }

@@ -22,8 +22,11 @@ const seedMax = 1_000_000_000
 const stopMsMax = 30_000
 /** If the simulation is the only job, a block takes the time that is left, within these limits. */
 const blockSeconds = { min: 30, max: 1800, reserve: 15 } as const
-/** A release needs this much simulation, and this much after its last failure. */
-const neededMinutes = { all: 180, quiet: 60 } as const
+/**
+ * A release needs this much simulation, and this much of it after the last fix. Failures do not extend it, because that
+ * would reward a checker that finds less.
+ */
+const neededMinutes = { all: 120, late: 30 } as const
 
 type OnSeed = (report: { readonly workload: string; readonly seed: number; readonly hasFailed: boolean }) => void
 
@@ -72,16 +75,16 @@ async function runAndStore(
 }
 
 /** Prints how long the simulation has searched since the last release. False: a release needs more. */
-function reportSearch(history: readonly Entry[], { isAfterRelease, counts }: Candidate): boolean {
-  const { seeds, failedSeeds, seconds, quietSeconds } = searchedIn(
+function reportSearch(history: readonly Entry[], { isAfterRelease, hasAllFixes }: Candidate): boolean {
+  const { seeds, failedSeeds, seconds, lateSeconds } = searchedIn(
     history.filter(({ commit }) => isAfterRelease(commit)),
-    counts,
+    hasAllFixes,
   )
-  const [all, quiet] = [Math.floor(seconds / 60), Math.floor(quietSeconds / 60)]
+  const [all, late] = [Math.floor(seconds / 60), Math.floor(lateSeconds / 60)]
   say(
-    `simulation: ${seeds} seeds, ${failedSeeds} failed; ${all} of ${neededMinutes.all} minutes, ${quiet} of ${neededMinutes.quiet} quiet ones on the candidate`,
+    `simulation: ${seeds} seeds, ${failedSeeds} failed; ${all} of ${neededMinutes.all} minutes, ${late} of ${neededMinutes.late} after the last fix`,
   )
-  return all >= neededMinutes.all && quiet >= neededMinutes.quiet
+  return all >= neededMinutes.all && late >= neededMinutes.late
 }
 
 /** Prints the open failures and the jobs that have not passed on the candidate, and returns their numbers. */
@@ -90,9 +93,9 @@ function report(jobs: readonly string[]): { readonly open: number; readonly due:
   const failures = openFailures(history).filter((entry) => jobs.includes(searchOf(entry)))
   for (const { job, seed, commit } of failures) say(`OPEN FAILURE: ${job} with seed ${seed}, last tried on ${commit}`)
   const candidate = new Candidate()
-  const due = notPassed(jobs, history, candidate.counts)
-  if (jobs.includes("simulation") && !reportSearch(history, candidate) && !due.includes("simulation"))
-    due.push("simulation")
+  const others = jobs.filter((job) => job !== "simulation")
+  const due = notPassed(others, history, candidate.counts)
+  if (jobs.includes("simulation") && !reportSearch(history, candidate)) due.push("simulation")
   if (due.length > 0) say(`NOT PASSED on the candidate: ${due.join(", ")}`)
   say(`${jobs.length - due.length} of ${jobs.length} searches have passed, ${failures.length} failures are open`)
   return { open: failures.length, due: due.length }
