@@ -9,7 +9,6 @@ for (const { id } of missionRows.flatMap(({ figures }) => figures)) {
   samples.add(id, "ottla", id.endsWith("/cpu") ? 1234 : 3.04)
   samples.add(id, "limit", id.endsWith("/cpu") ? 617 : 1.52)
 }
-samples.addNote("mission/200", "Not yet flat.")
 const results = samples.results({
   version: "1.0.0",
   date: "2026-01-01",
@@ -17,10 +16,10 @@ const results = samples.results({
   commit: "abc",
 })
 
-test("the table has the model's figures in brackets, and the page names the brokers' Node and their warm-up", () => {
+test("the table has the model's figures in brackets, and the page names the brokers' Node", () => {
   const page = missionText(results)!
   assert.ok(page.includes("| steady | 200 | 3.0 (1.5) | 3.0 (1.5) | 1,230 (617) |"))
-  assert.match(page, /Ottla 1.0.0 \(abc\), on 2026-01-01: Node of the benchmark\..*- steady: Not yet flat\./s)
+  assert.match(page, /Ottla 1.0.0 \(abc\), on 2026-01-01: Node of the benchmark\./)
 })
 
 test("the table is not written from several commits, or without the model", () => {
