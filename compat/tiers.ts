@@ -57,6 +57,8 @@ const releaseChecks: readonly string[] = [
   "shop",
   "shop-canary",
   "smoke-node-26",
+  "smoke-arm",
+  "smoke-macos-path",
   "deploy-workflow",
   "deploy-variables",
   "deploy-chart-install",

@@ -13,9 +13,11 @@ import { delimiter, dirname, join, resolve } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 
-const hangMs = Number(process.env.OTTLA_SMOKE_HANG_MS ?? 120_000)
+/** Multiplies the time limits, for an emulated processor. */
+const slowdown = Number(process.env.OTTLA_SMOKE_SLOWDOWN ?? 1)
+const hangMs = 120_000 * slowdown
 /** Far below the 30 s for which a timer of the function time limit would keep a process. */
-const exitMsMax = 5000
+const exitMsMax = 5000 * slowdown
 const here = dirname(fileURLToPath(import.meta.url))
 const scratch = fs.mkdtempSync(join(tmpdir(), "ottla-smoke-"))
 const runtime = ["bun", "deno", "node"].find((name) => name in process.versions)
@@ -67,6 +69,7 @@ async function startServer(data) {
     "controller.listener.names=CONTROLLER",
     `ottla.http.listeners=http://${http}`,
     "group.initial.rebalance.delay.ms=0",
+    ...(slowdown > 1 ? [`broker.session.timeout.ms=${9000 * slowdown}`] : []),
     "offsets.topic.num.partitions=1",
     "transaction.state.log.num.partitions=1",
     "replica.high.watermark.checkpoint.interval.ms=200",
@@ -125,7 +128,7 @@ const command = join(home, "dist", "ottla.js")
 const parts = join(project, `smoke-parts-${process.pid}.mjs`)
 fs.copyFileSync(join(here, "smoke-parts.mjs"), parts)
 try {
-  console.log(`${runtime} ${process.versions[runtime]} on ${process.platform}: ${await smoke()}`)
+  console.log(`${runtime} ${process.versions[runtime]} on ${process.platform} ${process.arch}: ${await smoke()}`)
 } catch (error) {
   console.error(`The end of the server's log:\n${children[0]?.output().slice(-1000)}\n${error.message}`)
   process.exitCode = 1

@@ -82,7 +82,8 @@ for (const [holderMode, isThere] of Object.entries(modes))
         for (const path of [`${folder}/.lock`, `${root}/link/.lock`, `${root}/./link/../data//.lock`])
           await assert.rejects(disk.lock(path), (error) => {
             assert.ok(error instanceof DiskError && error.code === "EWOULDBLOCK", String(error))
-            assert.ok(error.message.includes(String(holder.pid)), error.message)
+            // Elsewhere the open of the file fails, before the id of the process is read.
+            if (process.platform === "linux") assert.ok(error.message.includes(String(holder.pid)), error.message)
             return true
           })
       await holder.end()
@@ -157,7 +158,7 @@ test("on macOS, a lock needs no socket in TMPDIR, whose path can be too long for
   const long = join(root, "t".repeat(100))
   mkdirSync(long)
   t.after(() => rmSync(root, { recursive: true, force: true }))
-  t.mock.property(process, "platform", "darwin")
+  if (process.platform !== "darwin") t.mock.property(process, "platform", "darwin")
   const usual = tmpdir()
   t.after(() => void (process.env.TMPDIR = usual))
   process.env.TMPDIR = long
