@@ -35,7 +35,7 @@ async function resultOf<T>(response: Response): Promise<T> {
 export async function produce(api: string, topic: string, values: readonly unknown[]): Promise<void> {
   for (let start = 0; start < values.length; start += batchRecords) {
     const messages = values.slice(start, start + batchRecords).map((valueJson) => ({ valueJson }))
-    // With this key a repeated request stores nothing twice, unless the gateway was restarted.
+    // With this key a repeated request stores nothing twice.
     const headers = { "idempotency-key": randomUUID() }
     for (let attempt = 1; ; attempt++) {
       const sent = post(`${api}/topics/${topic}/messages/batch`, { messages }, headers)

@@ -15,7 +15,7 @@ export const jobs = topic("billing-jobs", { key: string, value: json<Job>() })
 /** Runs until `signal` aborts or the client is closed. A job can run twice, so `perform` must tolerate that. */
 export async function work(client: Client, perform: (job: Job) => Promise<void>, signal?: AbortSignal): Promise<void> {
   await using producer = client.producer()
-  await using queue = client.queue({ group: "billing", topics: [jobs], from: "earliest" })
+  await using queue = client.queue({ group: "billing", topics: [jobs] })
   await queue.run(
     async ({ value: job }) => {
       if (job === null) return

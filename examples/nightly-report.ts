@@ -14,7 +14,6 @@ export async function centsByCustomer(client: Client, startMs: number): Promise<
     topics: [orders],
     from: { timestamp: startMs },
     until: { timestamp: startMs + dayMs },
-    isolationLevel: "read_committed",
   })
   const sums = new Map<string, number>()
   for await (const { value } of consumer)

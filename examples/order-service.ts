@@ -56,7 +56,7 @@ export class OrderService {
       ({ value }) => {
         if (value !== null) this.#paid.add(value.orderId)
       },
-      { concurrency: 8, order: "key", signal },
+      { order: "key", signal },
     )
   }
 }

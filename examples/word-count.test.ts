@@ -13,9 +13,7 @@ test("each word is counted, whatever its case and its partition", async () => {
 
 test("a new process continues with the counts of the one before", async () => {
   await using broker = await createBroker({ port: 0, topics: { lines: 2, "word-counts": 1 } })
-  await using consumer = broker
-    .client()
-    .consumer({ topics: [wordCounts], from: "earliest", isolationLevel: "read_committed" })
+  await using consumer = broker.client().consumer({ topics: [wordCounts], from: "earliest" })
   const results = consumer.records()
   for (const expected of [1, 2]) {
     await broker.produce(lines.name, { value: "again" })

@@ -16,9 +16,9 @@ export function createWorkers(client: Client, store: Store, { sendMail, reminder
     topics: [orders],
     from: "earliest",
   })
-  const queue = client.queue({ group: "reminders", topics: [reminders], from: "earliest", unique: "last" })
+  const queue = client.queue({ group: "reminders", topics: [reminders], unique: "last" })
   const daily = client.schedule({ name: "daily-report", cron: "0 6 * * *", topic: reports, value: "owner@example.com" })
-  const reporter = client.queue({ group: "reports", topics: [reports], from: "earliest" })
+  const reporter = client.queue({ group: "reports", topics: [reports] })
 
   const confirm = () =>
     consumer.run(
