@@ -91,7 +91,7 @@ export class Admin {
 
   // Records
 
-  /** Finds offsets at the start or end of partitions, or by time. */
+  /** Finds offsets at the start or end of partitions, or by time: `at` is "earliest", "latest" or `{ timestamp }`. */
   readonly listOffsets = this.#method(records.listOffsets)
   /** Deletes all records before an offset permanently. */
   readonly deleteRecords = this.#method(records.deleteRecords)

@@ -12,6 +12,7 @@ import { BrokerError } from "../errors.js"
 import { type CallOptions, outcome, type Result, results, type Routing } from "./routing.js"
 import type { ValidateOptions } from "./topics.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
+import { refuseUnknownName } from "../options/wrong-values.js"
 
 export interface BrokerDescription {
   readonly id: number
@@ -163,6 +164,7 @@ export async function updateFeatures(
       "minVersion",
       "maxVersion",
     ])
+  for (const { type = "upgrade" } of updates) refuseUnknownName("type", type, upgradeTypes)
   const outcomes = await routing.each(updates, routing.begin(options, "validateOnly"), async (batch, call) => {
     const answer = await routing.controller(
       updateFeaturesApi,

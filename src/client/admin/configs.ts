@@ -7,6 +7,7 @@ import { listConfigResources as listConfigResourcesApi } from "../../core/protoc
 import { type CallOptions, matched, outcome, type ItemOutcome, type Result, results, type Routing } from "./routing.js"
 import type { ValidateOptions } from "./topics.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
+import { refuseUnknownName } from "../options/wrong-values.js"
 
 const resourceCodes = { topic: 2, broker: 4, "broker-logger": 8, "client-metrics": 16, group: 32 } as const
 export type ResourceType = keyof typeof resourceCodes
@@ -91,6 +92,7 @@ export async function describeConfigs(
   resources: readonly (ConfigResource & { readonly keys?: readonly string[] | undefined })[],
   { includeSynonyms = false, includeDocumentation = false, ...options }: DescribeConfigsOptions = {},
 ): Promise<Result<ConfigResource, { readonly configs: readonly ConfigEntry[] }>[]> {
+  for (const { type } of resources) refuseUnknownName("type", type, resourceCodes)
   type Item = (typeof resources)[number]
   type Configs = { readonly configs: readonly ConfigEntry[] }
   const requestOf = (items: readonly Item[]) => ({
@@ -187,8 +189,11 @@ export async function incrementalAlterConfigs(
   resources: readonly (ConfigResource & { readonly changes: readonly ConfigChange[] })[],
   { validateOnly = false, ...options }: ValidateOptions = {},
 ): Promise<Result<ConfigResource>[]> {
-  for (const change of resources.flatMap(({ changes }) => changes))
+  for (const { type } of resources) refuseUnknownName("type", type, resourceCodes)
+  for (const change of resources.flatMap(({ changes }) => changes)) {
     refuseUnknownOptions("a change of a setting", change, { name: true, operation: true, value: true }, entryFields)
+    if (change.operation !== undefined) refuseUnknownName("operation", change.operation, operations)
+  }
   type Item = (typeof resources)[number]
   const requestOf = (items: readonly Item[]) => ({
     resources: items.map(({ type, name, changes }) => ({
@@ -240,6 +245,7 @@ export async function listConfigResources(
   ofTypes: readonly ResourceType[] = [],
   options: CallOptions = {},
 ): Promise<ConfigResource[]> {
+  for (const type of ofTypes) refuseUnknownName("type", type, resourceCodes)
   const { configResources } = await routing.one(routing.begin(options), async (call) => {
     const answer = await routing.any(
       listConfigResourcesApi,

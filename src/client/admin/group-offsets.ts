@@ -24,6 +24,7 @@ import {
   type Routing,
   type TopicPartition,
 } from "./routing.js"
+import { refuseWrongOffset } from "../options/wrong-values.js"
 
 export interface CommittedOffset extends TopicPartition {
   readonly offset: bigint
@@ -175,6 +176,7 @@ export async function alterGroupOffsets(
   offsets: readonly NewOffset[],
   options: CallOptions = {},
 ): Promise<Result<TopicPartition>[]> {
+  for (const { offset } of offsets) refuseWrongOffset("offset", offset)
   const items = offsets.map((each) => ({ ...each, groupId }))
   const outcomes = await routing.byCoordinator(items, routing.begin(options), async (nodeId, batch, call) => {
     const { topics } = await routing.topics([...byTopic(batch).keys()], call)

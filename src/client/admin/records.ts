@@ -16,6 +16,7 @@ import {
   type TopicPartition,
 } from "./routing.js"
 import { ConfigError } from "../errors.js"
+import { isNameIn, isTime, namesOf, refuseWrongOffset, timeForm, wrongValue } from "../options/wrong-values.js"
 
 /**
  * "earliest": the first record. "latest": the end of the partition, after the last record. "maxTimestamp": the record
@@ -60,6 +61,8 @@ export async function listOffsets(
   // A query can be any object with a partition, such as a record, so its other fields are not refused.
   if (queries.some((query) => query.at === undefined && "timestamp" in query && !("offset" in query)))
     throw new ConfigError("timestamp: a query of listOffsets has no such option. Write at: { timestamp }")
+  for (const { at = "latest" } of queries)
+    if (!isNameIn(specials, at) && !isTime(at)) throw wrongValue("at", at, [...namesOf(specials), timeForm])
   const outcomes = await routing.byLeader(
     queries,
     routing.begin(options, "readCommitted"),
@@ -121,6 +124,7 @@ export async function deleteRecords(
   partitions: readonly (TopicPartition & { readonly before: bigint | "latest" })[],
   options: CallOptions = {},
 ): Promise<Result<TopicPartition, { readonly logStartOffset: bigint }>[]> {
+  for (const { before } of partitions) if (before !== "latest") refuseWrongOffset("before", before, ' or "latest"')
   const outcomes = await routing.byLeader(partitions, routing.begin(options), async (nodeId, items, call) => {
     const answer = await routing.node(
       nodeId,

@@ -18,6 +18,7 @@ import {
   type Routing,
   type TopicPartition,
 } from "./routing.js"
+import { refuseUnknownName } from "../options/wrong-values.js"
 
 export interface LogDirectory {
   readonly path: string
@@ -204,6 +205,7 @@ export async function electLeaders(
   } = {},
 ): Promise<Result<TopicPartition, { readonly elected: boolean }>[]> {
   const { type = "preferred", candidate = -1, ...others } = options
+  refuseUnknownName("type", type, electionTypes)
   const call = routing.begin(others, "type")
   const response = await routing.one(call, async () => {
     const request = {

@@ -21,6 +21,7 @@ import {
   type Routing,
   type TopicPartition,
 } from "./routing.js"
+import { refuseWrongOffset } from "../options/wrong-values.js"
 
 export interface ShareOffset extends TopicPartition {
   /** All earlier records are finished. -1n: no member has fetched from the partition yet. */
@@ -84,6 +85,7 @@ export async function alterShareGroupOffsets(
   offsets: readonly (TopicPartition & { readonly offset: bigint })[],
   options: CallOptions = {},
 ): Promise<Result<TopicPartition>[]> {
+  for (const { offset } of offsets) refuseWrongOffset("offset", offset)
   const items = offsets.map((each) => ({ ...each, groupId }))
   const outcomes = await routing.byCoordinator(items, routing.begin(options), async (nodeId, batch, call) => {
     const topics = [...byTopic(batch)].map(([topicName, own]) => ({

@@ -12,6 +12,7 @@ import type { SecurityOptions } from "./security-options.js"
 import { type Duration, optionMs } from "./duration.js"
 import type { ReadTopic } from "./read-topics.js"
 import { problemOfTimeUnit } from "./time-unit.js"
+import { isTime, timeForm, wrongValue } from "./wrong-values.js"
 
 /**
  * Receives the log lines of the client, for example `console` or a logger of winston or pino. A logger of pino gets the
@@ -272,9 +273,20 @@ export function durationOption(
   return limitOption(name, optionMs(name, value ?? fallbackMs), fallbackMs, minMs, maxMs)
 }
 
-/** Refuses seconds and microseconds, with which a reader would get all records or none. Errors: ConfigError. */
-export function checkedTime<T extends Reset>(name: string, place: T): T {
-  const problem = typeof place === "object" ? problemOfTimeUnit(name, Number(place.timestamp)) : undefined
+/**
+ * Refuses what is no position, and seconds and microseconds, with which a reader would get all records or none. Errors:
+ * ConfigError.
+ */
+export function checkedTime<T extends Reset>(name: "from" | "until" | "seek", place: T): T {
+  if (place === "earliest" || place === "latest") return place
+  if (!isTime(place))
+    throw wrongValue(name, place, [
+      ...(name === "seek" ? ["an offset as a bigint"] : []),
+      '"earliest"',
+      '"latest"',
+      timeForm,
+    ])
+  const problem = problemOfTimeUnit(name, place.timestamp)
   if (problem !== undefined) throw new ConfigError(problem)
   return place
 }
