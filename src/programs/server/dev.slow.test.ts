@@ -3,6 +3,7 @@ import { test } from "node:test"
 import { startOttla } from "../../../verify/harness/broker-process.js"
 import { freePort } from "../../../verify/harness/free-port.js"
 import { temporaryDirectory } from "../../../verify/harness/processes.js"
+import { Client } from "../../client/index.js"
 import { createNodeEnv } from "../../core/env/node/index.js"
 import { WireClient } from "../../core/net/wire-client.js"
 import { findGroup } from "../node/fixtures/any-member.js"
@@ -47,4 +48,27 @@ test("ottla dev does not wait for a reloaded member, and its group settings give
     assert.equal((await member.join()).members.length, 1)
     client.close()
   }
+})
+
+test("a client that connects before ottla dev is ready gets the topic with the requested partitions", async (t) => {
+  const [port, data] = [await freePort(), temporaryDirectory("dev")]
+  const flags = ["--port", `${port}`, "--data", data, "--set", "ottla.http.listeners="]
+  const broker = startOttla(["dev", ...flags, "--topic", "orders:6"])
+  t.after(() => broker.kill())
+  await using client = new Client({ bootstrap: `127.0.0.1:${port}`, retryBackoff: 1, maxRetryBackoff: 1 })
+  await client.producer().send({ topic: "orders", value: "x" })
+  assert.equal((await client.admin().listTopics())[0]!.partitions, 6)
+  await broker.end("SIGINT")
+  const again = startOttla(["dev", ...flags, "--topic", "orders:2"])
+  t.after(() => again.kill())
+  await again.printed(/Ctrl-C/)
+  assert.match(again.stderr, /topic orders exists already, and keeps its 6 partitions instead of 2/)
+})
+
+test("ottla dev is not ready without its topics", async (t) => {
+  const flags = ["--port", `${await freePort()}`, "--data", temporaryDirectory("dev"), "--set", "ottla.http.listeners="]
+  const broker = startOttla(["dev", ...flags, "--topic", ".."])
+  t.after(() => broker.kill())
+  await broker.until("it ends or is ready", () => !broker.isAlive || /Ctrl-C/.test(broker.stderr))
+  assert.deepEqual([broker.stdout, await broker.end("SIGINT")], ["", 1])
 })

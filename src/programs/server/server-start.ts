@@ -35,6 +35,7 @@ import { openServerSockets } from "./server-sockets.js"
 import { ServerState } from "./server-state.js"
 import { serviceLines } from "./service-lines.js"
 import { brokersSetting, parseBrokerCount } from "../../core/config/node-brokers.js"
+import { HeldClients } from "./held-clients.js"
 
 export interface StartOptions extends SettingsSource {
   /** Sets `ottla.node.brokers`, with priority over all other sources. */
@@ -45,6 +46,14 @@ export interface StartOptions extends SettingsSource {
   readonly logLevel?: LogLevel
   /** The option of `Node`, for a single broker. */
   readonly isForDevelopment?: boolean
+  readonly preparation?: Preparation
+}
+
+/** Work that is done before the server is ready. With a single broker, the clients of `port` wait for its end. */
+export interface Preparation {
+  readonly port: number
+  /** The connections of `env` do not wait. Resolves with the reasons why the server cannot be used. */
+  run(env: Env): Promise<readonly string[]>
 }
 
 /** One node, or the brokers of a machine. */
@@ -97,12 +106,25 @@ export async function startServer(options: StartOptions, onConsole?: (url: strin
     const { api: http, monitoring } = await openServerSockets(env, config, { insecure, connectionsMax }, state)
     state.sources.push(() => http.samples())
     setCollectorFlags()
+    const { preparation } = options
+    const held = preparation && new HeldClients(env.network, preparation.port)
+    const nodeEnv = held === undefined ? env : { ...env, network: held.network }
     const running = await (count === 1
-      ? startNode(env, config, options, threads, http, state)
+      ? startNode(nodeEnv, config, options, threads, http, state)
       : startMachine(env, config, input, { insecure, log, nodes: count }, http, state))
-    state.isStarting = false
-    stop = () => http.close().then(running.stop)
+    let stopping: Promise<boolean> | undefined
+    stop = () => (stopping ??= http.close().then(running.stop))
     const { brokers, ownAddresses } = running
+    const problems = (await preparation?.run(reachingOwn(nodeEnv, ownAddresses))) ?? []
+    // A signal has come, and its handler ends the process.
+    if (stopping !== undefined) return exitCodes.ok
+    if (problems.length > 0) {
+      for (const problem of problems) failed(problem)
+      await stop()
+      process.exit(exitCodes.failed)
+    }
+    held?.release()
+    state.isStarting = false
     const endpoints = brokers.flatMap((broker) => broker.endpoints)
     if (monitoring.urls.length > 0) env.log.log("info", "probes and metrics are served", { at: monitoring.urls.join() })
     ready(readyText(brokers, [...addressesOf(endpoints), ...http.urls]))
