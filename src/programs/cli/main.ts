@@ -1,6 +1,6 @@
 /** Runs the `ottla` command with the arguments, streams and variables of this process. */
-import { endWithReader } from "../command/broken-pipe.js"
+import { watchOutput } from "../command/broken-pipe.js"
 import { run } from "./run.js"
 
-endWithReader()
+watchOutput()
 process.exitCode = await run(process.argv.slice(2), process)

@@ -7,6 +7,7 @@ import type { Io } from "../../command/io.js"
 import { exitCodeOfAll, listingLines, type Listing, printLines, printListing } from "../output.js"
 import { runSession, type SessionFlags } from "../../command/session.js"
 import { whenAskedToStop } from "../../command/run-until-stopped.js"
+import { endWithReader } from "../../command/broken-pipe.js"
 
 export interface LagFlags extends SessionFlags {
   readonly output: OutputForm
@@ -80,6 +81,7 @@ export const lag = (io: Io, flags: LagFlags, groupIds: readonly string[]): Promi
 
 export const watch = (io: Io, flags: WatchFlags, groupId: string): Promise<number> =>
   runSession(io, flags, async ({ admin, env }) => {
+    endWithReader(io)
     const stopping = new AbortController()
     whenAskedToStop(io, () => stopping.abort())
     let before = new Map<string, LagRow>()

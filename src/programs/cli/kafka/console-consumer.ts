@@ -28,6 +28,7 @@ import { defaultFormatter, recordFormatter } from "./record-formatter.js"
 import { withCluster } from "./tool.js"
 import { whenAskedToStop } from "../../command/run-until-stopped.js"
 import { optionMs } from "../../../client/options/duration.js"
+import { endWithReader } from "../../command/broken-pipe.js"
 
 export const formatterOptions = {
   "key-deserializer": "value",
@@ -81,6 +82,7 @@ export async function consoleConsumer(args: readonly string[], io: Io): Promise<
   const timeoutMs = numberOf(options, "timeout-ms") ?? Number.POSITIVE_INFINITY
   const consume = async (session: Session) => {
     const { env } = session
+    endWithReader(io)
     const stopping = new AbortController()
     whenAskedToStop(io, () => stopping.abort())
     const config = { ...consumerConfigOf(properties), maxBlock: Infinity }

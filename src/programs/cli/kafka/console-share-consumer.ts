@@ -10,6 +10,7 @@ import { createsTopics } from "../../command/connection/client-properties.js"
 import { formatterOf, formatterOptions, timeoutText, withGroupId } from "./console-consumer.js"
 import { numberOf, readOptions } from "./options.js"
 import { withCluster } from "./tool.js"
+import { endWithReader } from "../../command/broken-pipe.js"
 
 const spec = {
   topic: "value",
@@ -59,6 +60,7 @@ export async function consoleShareConsumer(args: readonly string[], io: Io): Pro
   }
 
   const consume = async ({ client }: Session) => {
+    endWithReader(io)
     const stopping = new AbortController()
     whenAskedToStop(io, () => stopping.abort())
     const { signal } = stopping

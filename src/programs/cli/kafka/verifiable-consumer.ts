@@ -13,6 +13,7 @@ import { consumerConfigOf, groupConfigOf, createsTopics } from "../../command/co
 import { numberOf, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 import { stopSignals } from "../../command/run-until-stopped.js"
+import { endWithReader } from "../../command/broken-pipe.js"
 
 const spec = {
   topic: "value",
@@ -67,6 +68,7 @@ export async function verifiableConsumer(args: readonly string[], io: Io): Promi
     maxBlock: Infinity,
   }
   const consume = async ({ client, env }: Session) => {
+    endWithReader(io)
     const stopping = new AbortController()
     const event = (name: string, more: object = {}) =>
       print(io, JSON.stringify({ timestamp: env.clock.wallMs(), name, ...more }))

@@ -13,6 +13,8 @@ import { numberOf, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 import { stopSignals } from "../../command/run-until-stopped.js"
 import { anyTime } from "../../../client/producer/record-problems.js"
+import { endWithReader } from "../../command/broken-pipe.js"
+import { CommandError } from "../../command/errors.js"
 
 const spec = {
   topic: "value",
@@ -37,6 +39,7 @@ export async function verifiableProducer(args: readonly string[], io: Io): Promi
   properties.set("acks", options.value("acks") ?? properties.get("acks") ?? "-1")
   const config = producerConfigOf(properties)
   const produce = async ({ client, env }: Session) => {
+    if (max < 0) endWithReader(io, new CommandError("standard output was closed, so no more records are sent"))
     let isStopped = false
     for (const signal of stopSignals)
       io.once(signal, () => {

@@ -14,6 +14,7 @@ import { whenAskedToStop } from "../../command/run-until-stopped.js"
 import type { RegistryFlags } from "../../command/connection/registry.js"
 import { runSession, type Session, type SessionFlags } from "../../command/session.js"
 import { EventPrinter, type Runner, sqlExitCode } from "./event-printer.js"
+import { handleClosedOutput } from "./closed-output.js"
 
 export interface QueryFlags extends SessionFlags, RegistryFlags {
   readonly file?: string
@@ -76,6 +77,7 @@ async function run(session: Session, flags: QueryFlags, sql: string | undefined)
   const remote = mayBeRemote ? await (await import("./remote.js")).remoteRunner(session, flags) : undefined
   const runner = remote ?? localRunner(session, flags)
   const printer = new EventPrinter(session.io, flags.output, flags.schema ? { "ottla.schema": "true" } : {})
+  handleClosedOutput(session.io, texts)
   if (isPrompt) return (await import("./prompt.js")).prompt(session.io, runner, printer)
   const stopping = new AbortController()
   whenAskedToStop(session.io, () => stopping.abort())

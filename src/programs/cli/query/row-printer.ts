@@ -1,5 +1,4 @@
 /** Prints the rows of a query while they arrive, as a table or as JSON. */
-import { once } from "node:events"
 import type { ShownColumn } from "../../../services/query/contract.js"
 import { textOf } from "../../../streams/sql/conversions.js"
 import { jsonText } from "../../../streams/sql/json.js"
@@ -10,6 +9,7 @@ import type { OutputForm } from "../forms.js"
 import type { Io } from "../../command/io.js"
 import { printLines } from "../output.js"
 import { visible } from "../../command/text.js"
+import { roomForOutput } from "../../command/broken-pipe.js"
 
 /** Records can have any number of fields. With more, a table starts again with those of the current row. */
 const columnsMax = 1000
@@ -45,7 +45,7 @@ export class RowPrinter {
       this.form === "table" ? this.#tableLines(rows) : rows.map((row, index) => this.#jsonLine(row, index)),
     )
     this.count += rows.length
-    if (this.io.stdout.writableNeedDrain) await once(this.io.stdout, "drain")
+    await roomForOutput(this.io)
   }
 
   /** In an array, the comma starts the next line, so that each line is complete at once. */

@@ -15,6 +15,7 @@ import { createIfMissing } from "../topic/missing-topic.js"
 import { defaultFormat } from "../forms.js"
 import { parseFormat } from "./record-format.js"
 import { whenAskedToStop } from "../../command/run-until-stopped.js"
+import { endWithReader } from "../../command/broken-pipe.js"
 
 export interface ReadingFlags extends DecodingFlags {
   readonly format: string
@@ -49,6 +50,7 @@ async function printTopic(io: Io, session: Session, flags: ConsumeFlags, topic: 
   if (!hasSchema && flags.registry !== undefined) throw new UsageError("--registry needs --schema or --key-schema")
   if (!hasSchema && flags.logicalTypes) throw new UsageError("--logical-types needs --schema or --key-schema")
   const decode = hasSchema && (await (await import("../schema/records.js")).recordDecoder(session, flags))
+  endWithReader(io)
   const stopping = new AbortController()
   whenAskedToStop(io, () => stopping.abort())
   const reading =

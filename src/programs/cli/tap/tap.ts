@@ -24,6 +24,7 @@ import { TopicNames } from "./facts.js"
 import { type Tap, TappedConnection } from "./tapped-connection.js"
 import { whenAskedToStop } from "../../command/run-until-stopped.js"
 import { visible } from "../../command/text.js"
+import { endWithReader } from "../../command/broken-pipe.js"
 
 export interface TapFlags extends SessionFlags {
   readonly listen: string
@@ -129,6 +130,7 @@ class TapRun {
       this.#end = resolve
     })
     whenAskedToStop(io, this.#end)
+    endWithReader(io)
     this.#ports = new BrokerPorts(
       env.network,
       listen,
