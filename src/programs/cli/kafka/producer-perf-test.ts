@@ -67,7 +67,9 @@ export async function producerPerfTest(args: readonly string[], io: Io): Promise
     const transactions =
       transactionalProducer && new TimedTransactions(transactionalProducer, env.clock, transactional!.durationMs)
     const nowMs = () => env.clock.monotonicMs()
-    const sender = new PacedSender(transactions ?? producer!, env, perSecond >= 0 ? perSecond : undefined)
+    const sender = new PacedSender(transactions ?? producer!, env, perSecond >= 0 ? perSecond : undefined, {
+      catchesUp: true,
+    })
     const all = new Latencies(nowMs())
     let steady: Latencies | undefined
     let window = new Latencies(nowMs())

@@ -48,7 +48,7 @@ export async function verifiableProducer(args: readonly string[], io: Io): Promi
     const event = (name: string, more: object = {}) =>
       print(io, JSON.stringify({ timestamp: env.clock.wallMs(), name, ...more }))
     const producer = client.producer(config)
-    const sender = new PacedSender(producer, env, perSecond > 0 ? perSecond : undefined)
+    const sender = new PacedSender(producer, env, perSecond > 0 ? perSecond : undefined, { catchesUp: true })
     let sent = 0
     let acked = 0
     const beganMs = env.clock.monotonicMs()

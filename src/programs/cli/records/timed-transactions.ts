@@ -1,8 +1,8 @@
 /** Sends records in transactions, and commits each transaction after a given time. */
 import type { ProducerRecord, Transaction } from "../../../client/index.js"
-import type { PendingDelivery } from "../../../client/producer/deliveries.js"
 import type { TransactionalProducer } from "../../../client/producer/transactional-producer.js"
 import type { Clock } from "../../../core/env/env.js"
+import type { PacedDelivery } from "./paced-sender.js"
 
 export class TimedTransactions {
   #open: Transaction | undefined
@@ -14,7 +14,7 @@ export class TimedTransactions {
     private readonly durationMs: number,
   ) {}
 
-  /** Commits a transaction whose time is over, and begins the next one. If it returns a promise, `deliver` must wait. */
+  /** Commits a transaction whose time is over, and begins the next. If it returns a promise, `deliver` must wait. */
   ready(): Promise<void> | undefined {
     if (this.#open !== undefined && this.clock.monotonicMs() - this.#beganMs < this.durationMs) return undefined
     return this.#next()
@@ -26,8 +26,11 @@ export class TimedTransactions {
     this.#beganMs = this.clock.monotonicMs()
   }
 
-  deliver(record: ProducerRecord, { resolve, reject }: PendingDelivery): void {
-    this.#open!.send(record).then(resolve, reject)
+  deliver(record: ProducerRecord, delivery: PacedDelivery): void {
+    this.#open!.send(record).then(
+      (metadata) => delivery.stored(metadata),
+      (error: Error) => delivery.failed(error),
+    )
   }
 
   /** Commits the open transaction. */
