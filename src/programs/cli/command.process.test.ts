@@ -145,19 +145,19 @@ test("produce reports records that cannot be stored and exits with an error", as
   await fails(
     "(echo ok; head -c 400 /dev/zero | tr '\\0' x; echo) | ottla produce small",
     4,
-    /1 of 2 records were not stored/,
+    /1 record was stored, 1 was not stored/,
   )
   await ok("ottla topic create compacted -c cleanup.policy=compact")
   await fails("echo x | ottla produce compacted", 1, /Compacted topic cannot accept message without key\./)
   await fails("echo x | ottla produce small -k a -K :", 2, /cannot be used together/)
-  await fails("echo x | ottla produce small -K :", 1, /a line has no ":"/)
+  await fails("echo x | ottla produce small -K :", 1, /line 1 has no ":"/)
 })
 
 test("produce removes a byte-order mark, and stores only the lines before one that is not UTF-8", async () => {
   await ok("ottla topic create encoded -p 1")
   await fails(
     "printf '\\357\\273\\277a:1\\nb:\\351\\nc:3\\n' | ottla produce encoded -K :",
-    1,
+    4,
     /line 2 of standard input .* save it as UTF-8/,
   )
   assert.equal(await ok("ottla cat encoded -f '%K %k=%v\\n'"), "1 a=1\n")

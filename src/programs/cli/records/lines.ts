@@ -41,9 +41,11 @@ export async function* linesOf(stream: AsyncIterable<Buffer>): AsyncGenerator<It
     }
     parts.push(chunk.subarray(end))
     length += chunk.length - end
-    if (length > lineBytesMax) throw new CommandError(`a line has more than ${lineBytesMax} bytes`)
+    if (length > lineBytesMax) throw new CommandError(`line ${number + 1} has more than ${lineBytesMax} bytes`)
   }
-  yield linesIn(Buffer.concat(parts))
+  const last = Buffer.concat(parts)
+  // An empty file can have a mark.
+  if (last.length > 3 || !hasMarkAt(last, 0)) yield linesIn(last)
 }
 
 /** Any line can begin with one, because `cat` joins files with their marks. */

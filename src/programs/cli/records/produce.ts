@@ -1,8 +1,7 @@
 /** `ottla produce`: stores a record per stdin line, or per file. */
 import { fstatSync } from "node:fs"
-import { once } from "node:events"
+import { setImmediate } from "node:timers/promises"
 import type { ProducerRecord } from "../../../client/index.js"
-import { ClientError } from "../../../client/errors.js"
 import { problemOfJobFields } from "../../../client/producer/job-fields.js"
 import { CommandError, exitCodes, UsageError } from "../../command/errors.js"
 import type { Io } from "../../command/io.js"
@@ -11,11 +10,14 @@ import { readText } from "../../command/connection/client-properties.js"
 import { jsonText } from "../output.js"
 import { Progress } from "../progress.js"
 import type { EncodingFlags } from "../schema/records.js"
-import { runSession, type Session } from "../../command/session.js"
+import { runSession, say, type Session } from "../../command/session.js"
 import { partitionsOf } from "../topic/change.js"
 import { createIfMissing } from "../topic/missing-topic.js"
 import { keySplitter, linesOf } from "./lines.js"
 import { PacedSender, type SendOutcome } from "./paced-sender.js"
+import { atLine, Tally } from "./tally.js"
+import { outputStateOf, roomForOutput } from "../../command/broken-pipe.js"
+import { whenAskedToStop } from "../../command/run-until-stopped.js"
 
 export interface ProduceFlags extends EncodingFlags {
   readonly key?: string
@@ -33,9 +35,12 @@ export interface ProduceFlags extends EncodingFlags {
   readonly output: "none" | "json" | "jsonl"
 }
 
+/** After a signal, the records in flight have this time to be stored. */
+const stopWaitMs = 5000
+
 export const produce = (io: Io, flags: ProduceFlags, topic: string): Promise<number> =>
   runSession(io, flags, async (session) => {
-    const { client, admin, say, env } = session
+    const { client, admin, env } = session
     if (flags.key !== undefined && flags.keyDelimiter !== undefined)
       throw new UsageError(
         "--key and --key-delimiter cannot be used together: --key sets the key of all records, --key-delimiter reads a key from each line",
@@ -54,36 +59,73 @@ export const produce = (io: Io, flags: ProduceFlags, topic: string): Promise<num
     })
     const sender = new PacedSender(producer, env, flags.rate)
     const progress = new Progress(env.clock, "bytes", inputBytes(io), io.stderr)
-    const sending = new Sending(io, sender, encode, flags.output, (line) => {
+    const tally = new Tally((text) => {
       progress.clear()
-      say(line)
+      say(io, text)
+    })
+    const sending = new Sending(io, sender, encode, flags.output, tally)
+    const signalled = Promise.withResolvers<void>()
+    let isReadToEnd = flags.file !== undefined
+    whenAskedToStop(io, () => {
+      // Ctrl-C also ends the program that writes into a pipe, and that looks like the end of the input.
+      if (flags.file === undefined && inputBytes(io) === undefined) isReadToEnd = false
+      tally.end()
+      signalled.resolve()
     })
     if (flags.file !== undefined)
-      await sending.send(recordOf(flags.schema ? Buffer.from(readText(flags.file)) : readWhole(flags.file), false))
+      void sending.send(recordOf(flags.schema ? Buffer.from(readText(flags.file)) : readWhole(flags.file), 0))
     else {
-      if (io.stdin.isTTY) say("write one record per line; Ctrl-D ends the input")
-      // An empty line is not JSON. With --null and without a key in the line, it is a deletion.
-      const skipsEmptyLines =
-        flags.keyDelimiter === undefined ? flags.schema && !flags.null : flags.schema || flags.keySchema
-      const input = new ReadBytes()
-      for await (const lines of linesOf(input.of(io.stdin))) {
-        for (const line of lines) {
-          if (sending.isOver) break
-          if (line.length === 0 && skipsEmptyLines) continue
-          const room = sending.send(recordOf(line, true))
-          if (room !== undefined) await room
-          if (!io.stdin.isTTY) progress.reached(input.count)
-        }
-        if (sending.isOver) break
-      }
+      if (io.stdin.isTTY) say(io, "write one record per line; Ctrl-D ends the input")
+      // The reading may be waiting for input, for the rate or for the reader of the output.
+      await Promise.race([sendLines(io, flags, recordOf, sending, tally, progress), tally.over])
+      isReadToEnd = !tally.isOver
+      if (!isReadToEnd) io.stdin.destroy()
     }
     progress.clear()
-    await sender.finish()
-    await producer.close()
-    if (sending.failed === 0) return exitCodes.ok
-    say(`${sending.failed} of ${sending.failed + sending.stored} records were not stored`)
-    return sending.stored > 0 ? exitCodes.partial : sending.exitCode
+    await Promise.race([sender.finish(), signalled.promise])
+    await producer.close({ timeout: stopWaitMs })
+    // The error of a write is reported in a later turn.
+    await setImmediate()
+    if (isReadToEnd && !tally.hasFailures && outputStateOf(io) !== "failed") return exitCodes.ok
+    say(io, tally.summary(isReadToEnd))
+    return tally.exitCode
   })
+
+/** Sends the lines of stdin until its end, or until the tally is over. A line that cannot be read ends the tally. */
+async function sendLines(
+  io: Io,
+  flags: ProduceFlags,
+  recordOf: ReturnType<typeof recordMaker>,
+  sending: Sending,
+  tally: Tally,
+  progress: Progress,
+): Promise<void> {
+  // An empty line is not JSON. With --null and without a key in the line, it is a deletion.
+  const skipsEmptyLines =
+    flags.keyDelimiter === undefined ? flags.schema && !flags.null : flags.schema || flags.keySchema
+  const input = new ReadBytes()
+  try {
+    for await (const lines of linesOf(input.of(io.stdin)))
+      for (const line of lines) {
+        if (tally.isOver) return
+        const record = line.length === 0 && skipsEmptyLines ? undefined : recordOf(line, tally.line + 1)
+        tally.line++
+        const room = record && sending.send(record)
+        if (room !== undefined) await room
+        if (!io.stdin.isTTY && !tally.isOver) progress.reached(input.count)
+      }
+  } catch (error) {
+    if (tally.isOver) return
+    if (error instanceof CommandError) {
+      tally.line++
+      tally.notSent(error.message)
+    } else if ((error as NodeJS.ErrnoException).syscall !== undefined) {
+      progress.clear()
+      say(io, `standard input cannot be read: ${(error as Error).message}`)
+    } else throw error
+    tally.end()
+  }
+}
 
 type Encode = (record: ProducerRecord) => ProducerRecord
 
@@ -98,7 +140,10 @@ async function encoderOf(session: Session, flags: ProduceFlags, topic: string): 
   return (record) => record
 }
 
-/** Errors: UsageError for the flags. The returned function throws CommandError for a line without a delimiter. */
+/**
+ * Errors: UsageError for the flags. The returned function gets the number of a line, or 0 for a whole file. It throws
+ * CommandError for a line without a delimiter.
+ */
 export function recordMaker(
   {
     key,
@@ -110,7 +155,7 @@ export function recordMaker(
     null: emptyIsNull,
   }: Pick<ProduceFlags, "key" | "keyDelimiter" | "header" | "partition" | "priority" | "tenant" | "null">,
   topic: string,
-): (bytes: Buffer, isLine: boolean) => ProducerRecord {
+): (bytes: Buffer, line: number) => ProducerRecord {
   const headers = header.map((text) => {
     const at = text.indexOf("=")
     if (at <= 0) throw new UsageError(`--header ${text}: write it as name=value`)
@@ -125,10 +170,12 @@ export function recordMaker(
     ...jobFields,
     ...(partition !== undefined && { partition }),
   }
-  return (bytes, isLine) => {
-    const split = isLine && splitKey !== undefined ? splitKey(bytes) : { key, value: bytes }
+  return (bytes, line) => {
+    const split = line > 0 && splitKey !== undefined ? splitKey(bytes) : { key, value: bytes }
     if (split === undefined)
-      throw new CommandError(`a line has no ${JSON.stringify(keyDelimiter)} between key and value: ${shown(bytes)}`)
+      throw new CommandError(
+        `line ${line} has no ${JSON.stringify(keyDelimiter)} between key and value: ${shown(bytes)}`,
+      )
     return { topic, key: split.key, value: emptyIsNull && split.value.length === 0 ? null : split.value, ...details }
   }
 }
@@ -163,52 +210,39 @@ function readWhole(path: string): Buffer {
   }
 }
 
-/** Records in flight; reports each when it is stored. */
+/** Encodes and sends records, and prints each when it is stored. */
 class Sending {
-  stored = 0
-  failed = 0
-  exitCode: number = exitCodes.failed
-  /** After an error that will occur again. */
-  isOver = false
   readonly #outcome: SendOutcome
-  #count = 0
-  #refusals = 0
 
   constructor(
     private readonly io: Io,
     private readonly sender: PacedSender,
     private readonly encode: Encode,
     output: ProduceFlags["output"],
-    say: (line: string) => void,
+    private readonly tally: Tally,
   ) {
     this.#outcome = {
       stored: (metadata) => {
-        this.stored++
-        if (output !== "none") io.stdout.write(`${jsonText(metadata)}\n`)
+        tally.stored()
+        if (output !== "none" && outputStateOf(io) === "open") io.stdout.write(`${jsonText(metadata)}\n`)
       },
-      failed: (error) => {
-        // An error of the brokers is the same for many records.
-        this.failed++
-        if (error instanceof CommandError || this.#refusals++ === 0) say(error.message)
-        if (!(error instanceof ClientError)) return
-        this.isOver ||= error.code === "TIMED_OUT" || error.code === "INVALID_CONFIG"
-        if (error.code === "TIMED_OUT") this.exitCode = exitCodes.timedOut
-      },
+      failed: (error, line) => tally.failed(error, line),
     }
   }
 
-  /** If it returns a promise, the next record must wait for it. */
+  /** Sends the record of the current line. If it returns a promise, the next record must wait for it. */
   send(record: ProducerRecord): Promise<unknown> | undefined {
-    this.#count++
+    const { line } = this.tally
     let encoded: ProducerRecord
     try {
       encoded = this.encode(record)
     } catch (error) {
       if (!(error instanceof CommandError)) throw error
-      this.#outcome.failed(new CommandError(`record ${this.#count}: ${error.message}`))
+      this.tally.notSent(atLine(line, error.message))
       return undefined
     }
-    const room = this.sender.send(encoded, this.#outcome)
-    return this.io.stdout.writableNeedDrain ? Promise.all([room, once(this.io.stdout, "drain")]) : room
+    const room = this.sender.send(encoded, this.#outcome, line)
+    const printed = roomForOutput(this.io)
+    return printed === undefined ? room : Promise.all([room, printed])
   }
 }

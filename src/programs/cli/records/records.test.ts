@@ -65,6 +65,11 @@ test("lines are split correctly at any boundary of reads, and the last line need
   assert.deepEqual(await lines([]), [])
 })
 
+test("a file that has only a byte-order mark has no lines", async () => {
+  assert.deepEqual(await lines(["\ufeff"]), [])
+  assert.deepEqual(await lines(["a\n\ufeff"]), ["a"])
+})
+
 test("a line in another encoding is refused with its number, after the lines before it", async () => {
   for (const line of [Buffer.from("k:ä", "latin1"), Buffer.from("k:a", "utf16le")]) {
     const found: string[] = []
@@ -85,7 +90,7 @@ test("the key ends at the first delimiter", () => {
 test("a line becomes a record with the given key, headers and partition", () => {
   const made = recordMaker({ keyDelimiter: ":", header: ["h=1=2", "h=3"], partition: 4, null: true }, "t")(
     Buffer.from("k:"),
-    true,
+    1,
   )
   assert.deepEqual(made, {
     topic: "t",
@@ -97,8 +102,8 @@ test("a line becomes a record with the given key, headers and partition", () => 
     ],
     partition: 4,
   })
-  const plain = recordMaker({ null: false }, "t")(Buffer.from(""), true)
+  const plain = recordMaker({ null: false }, "t")(Buffer.from(""), 1)
   assert.deepEqual(plain, { topic: "t", key: undefined, value: Buffer.alloc(0) })
-  assert.throws(() => recordMaker({ keyDelimiter: ":", null: false }, "t")(Buffer.from("kv"), true), /has no ":"/)
+  assert.throws(() => recordMaker({ keyDelimiter: ":", null: false }, "t")(Buffer.from("kv"), 7), /line 7 has no ":"/)
   assert.throws(() => recordMaker({ header: ["h"], null: false }, "t"), /--header h: write it as name=value/)
 })

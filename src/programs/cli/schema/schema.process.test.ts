@@ -110,7 +110,10 @@ test("JSON is produced and consumed with all digits, and records that do not mat
   const value = '{"id":1,"big":9223372036854775807}'
   const sent = await ottla("produce f --schema --key-schema -K | --null", `"k"|${value}\n"k"|{"id":"x"}\n"k"|\n`)
   assert.equal(sent.code, 4)
-  assert.match(sent.err, /record 2: the value cannot be encoded: .* subject f-value at \/id: .*1 of 3 records/s)
+  assert.match(
+    sent.err,
+    /line 2: the value cannot be encoded: .* subject f-value at \/id: .*2 records were stored, 1 was not/s,
+  )
   const lines = await printed("cat f --schema --key-schema -f json")
   assert.ok(lines.includes(`"key":"k","keyEncoding":"json","value":${value},"valueEncoding":"json"`), lines)
   await printed("produce f", "plain\n")
