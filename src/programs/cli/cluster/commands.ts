@@ -52,7 +52,7 @@ const moving = {
   throttle: {
     kind: "parsed",
     parse: throttleRate,
-    brief: "Rate at which the moves copy into and out of each node, such as 50MB/s; default: no limit",
+    brief: "Rate at which the moves copy into and out of each node, such as 100MB/s; default: the balancer's rate",
     optional: true,
     placeholder: "rate",
   },

@@ -23,7 +23,7 @@ const work = defineCommand({
   docs: {
     brief: "Run a program for each record of a queue",
     fullDescription:
-      "The program gets the value on its standard input, and the variables OTTLA_TOPIC, OTTLA_PARTITION, OTTLA_OFFSET, OTTLA_KEY and OTTLA_ATTEMPT. Exit code 0 accepts the record. Otherwise it is tried again, and after the last attempt it becomes a dead letter. Ctrl-C waits for the running programs.\nExample: ottla queue work resizers --topic jobs --from earliest -- ./resize.sh --width 200",
+      "The program gets the value on its standard input, and the variables OTTLA_TOPIC, OTTLA_PARTITION, OTTLA_OFFSET, OTTLA_KEY and OTTLA_ATTEMPT. Exit code 0 accepts the record. Otherwise it is tried again, and after the last attempt it becomes a dead letter. Ctrl-C waits for the running programs.\nExample: ottla queue work resizers --topic jobs -- ./resize.sh --width 200",
   },
   parameters: {
     flags: {
@@ -214,6 +214,6 @@ export const queueRoutes = buildRouteMap({
   routes: { work, list, describe, job, schedules, pause, resume, peek, redrive, drop },
   docs: {
     brief: "Work on queues, and show or send back their dead letters",
-    fullDescription: "Example: ottla queue work resizers --topic jobs --from earliest -- ./resize.sh",
+    fullDescription: "Example: ottla queue work resizers --topic jobs -- ./resize.sh",
   },
 })
