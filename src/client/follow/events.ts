@@ -8,6 +8,7 @@ import type { Follower } from "./follower.js"
 import type { Offsets } from "./offsets.js"
 import { Piece } from "./pieces.js"
 import type { PositionReason } from "./position-error.js"
+import { sizeOf } from "./subscription.js"
 
 /** Time after which a quiet event stream gets a sign of life. Proxies end a response after 30 to 60 silent seconds. */
 export const heartbeatMsDefault = 15_000
@@ -71,8 +72,10 @@ export function eventStreamOf(
 /** Ends with the follower, or after an error. */
 export async function* eventsOf(follower: Follower<unknown>, forms: EventForms): AsyncGenerator<Buffer> {
   const { clock } = follower.followers.env
-  const encode = (shared: ConsumerRecord): Promise<Encoded> => encodedOnce(shared, forms)
   const piece = new Piece(follower.followers.pieces)
+  const encode = (shared: ConsumerRecord): Promise<Encoded> =>
+    follower.share?.reserve(piece.bytes + sizeOf([shared]))?.then(() => encodedOnce(shared, forms)) ??
+    encodedOnce(shared, forms)
   let dueMs = 0
   try {
     await follower.start()
@@ -81,7 +84,11 @@ export async function* eventsOf(follower: Follower<unknown>, forms: EventForms):
       if (event === undefined) piece.add(Buffer.from(forms.position(eventIdOf(follower))))
       else {
         if (forms.hasIds) piece.add(idLineOf(event, follower))
-        if (isLarge(event) && piece.bytes > 0) yield piece.take()
+        if (isLarge(event) && piece.bytes > 0) {
+          follower.share?.queued(event.bytes.length)
+          yield piece.take()
+          follower.share?.queued(0)
+        }
         piece.add(event.bytes)
       }
       const isLast = event === undefined || isLarge(event) || !follower.hasRecord

@@ -25,6 +25,8 @@ export interface GapOwner {
   /** How long the consumer stays open for the next gap. */
   readonly idleMs: number
   open(partitions: readonly number[]): OpenConsumer
+  /** Resolves when the consumer may poll. Undefined: at once. */
+  room(): Promise<void> | undefined
   /** Whether a subscription is full, and so may need the consumer where it has stopped. */
   expectsGaps(): boolean
   /** The subscription has got all records of its gap. */
@@ -68,6 +70,10 @@ export class GapReader {
     private readonly env: Env,
     private readonly owner: GapOwner,
   ) {}
+
+  get waiting(): ReadonlySet<Subscription> {
+    return this.#waiting
+  }
 
   add(subscription: Subscription): void {
     this.#waiting.add(subscription)
@@ -166,6 +172,13 @@ export class GapReader {
     const consumer = this.#consumerAtStarts()
     let endMs = clock.monotonicMs() + emptyTurnMs
     while (unfinished.size > 0 && this.#riders.has(leader) && clock.monotonicMs() < endMs) {
+      const room = this.owner.room()
+      if (room !== undefined) {
+        const leftMs = endMs - clock.monotonicMs()
+        await room
+        if (consumer !== this.#opened?.consumer) return
+        endMs = clock.monotonicMs() + leftMs
+      }
       const records = await consumer.poll({ timeout: pollMs })
       if (consumer !== this.#opened?.consumer) return
       const filled = this.#handOut(records)

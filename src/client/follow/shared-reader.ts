@@ -3,8 +3,10 @@
  *
  * The live consumer reads while at least one subscription waits for records. A subscription that is full is left out,
  * and joins again when it has taken its records, so it delays no other. The reader closes with its last subscription.
+ * For event streams, both consumers also wait while the memory of all streams is full.
  */
 import type { Env } from "../../core/env/env.js"
+import type { StreamShare } from "../../core/http/stream-memory.js"
 import { inBackground } from "../background.js"
 import type { Consumer } from "../consumer/consumer.js"
 import type { Jump } from "../consumer/position.js"
@@ -77,6 +79,8 @@ export class SharedReader implements SubscriptionOwner {
   readonly #gaps: GapReader
   /** A copy of `offsets` for the ends of gaps. Undefined: they have changed since. */
   #snapshot: Offsets | undefined
+  /** That of its event streams. */
+  #memory: StreamShare["memory"] | undefined
   #isReading = false
   #isClosed = false
 
@@ -93,6 +97,7 @@ export class SharedReader implements SubscriptionOwner {
       subscriptions: this.#subscriptions,
       idleMs: gapIdleMs,
       open: (needed) => this.#open(needed, "gaps", this.life),
+      room: () => this.#room(),
       expectsGaps: () => this.#full.size > 0,
       closed: (subscription) => this.#goLive(subscription),
       filled: (subscription) => this.#leaveOut(subscription),
@@ -104,6 +109,7 @@ export class SharedReader implements SubscriptionOwner {
 
   subscribe(options: SubscriptionOptions): Subscription {
     const subscription = new Subscription(this, options)
+    this.#memory ??= options.share?.memory
     this.#subscriptions.add(subscription)
     this.#join(subscription)
     return subscription
@@ -241,6 +247,9 @@ export class SharedReader implements SubscriptionOwner {
     // Other subscriptions that take their last records in this turn of the event loop do not fall behind.
     await new Promise<void>((resolve) => this.env.timers.soon(resolve))
     while (this.#hungry.size > 0) {
+      const room = this.#room()
+      if (room !== undefined) await room
+      if (this.#isClosed) break
       let records: Run
       try {
         records = await consumer.poll()
@@ -252,6 +261,20 @@ export class SharedReader implements SubscriptionOwner {
       if (!this.#isClosed) this.#handOut(records, consumer)
     }
     this.#isReading = false
+  }
+
+  /** Resolves when a consumer may poll. Undefined: at once. */
+  #room(): Promise<void> | undefined {
+    const room = this.#memory?.roomToRead()
+    // Held records could fill the memory, and no client can take them before its gap is read.
+    if (room !== undefined) for (const each of this.#gaps.waiting) if (each.holdsRecords) this.#widenGap(each)
+    return room
+  }
+
+  /** The held records become a part of its gap. */
+  #widenGap(subscription: Subscription): void {
+    subscription.dropHeld()
+    this.#goToGap(subscription)
   }
 
   #handOut(polled: Run, consumer: Consumer): void {
@@ -270,9 +293,7 @@ export class SharedReader implements SubscriptionOwner {
       } else if (subscription.state === "gap") {
         subscription.hold(wanted)
         if (!subscription.holdsTooMuch) return
-        // The held records become a part of its gap.
-        subscription.dropHeld()
-        this.#goToGap(subscription)
+        this.#widenGap(subscription)
       }
     })
   }

@@ -46,7 +46,7 @@ const recordOverheadBytes = 200
 /** The events of a run are kept as long as its records. */
 const heldBytesPerRecordByte = 2
 
-function sizeOf(run: Run): number {
+export function sizeOf(run: Run): number {
   let bytes = 0
   for (const { key, value, headers } of run) {
     bytes += recordOverheadBytes + (key?.length ?? 0) + (value?.length ?? 0)
@@ -172,6 +172,10 @@ export class Subscription {
 
   get isFull(): boolean {
     return this.#readyBytes >= this.options.bytesMax()
+  }
+
+  get holdsRecords(): boolean {
+    return this.#held.length > 0
   }
 
   get holdsTooMuch(): boolean {

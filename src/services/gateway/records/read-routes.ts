@@ -233,7 +233,7 @@ export function readRoutes(services: Services): Route[] {
         const headers = { "content-type": asLines ? ndjson : "text/event-stream", ...streamHeaders }
         const { partition, isolation, value, logical_types } = query
         const forms = { value, key: query.key_format, logical_types, asLines } as const
-        const newShare = () => services.streamMemory.open(() => (context.env as Bindings).socket?.destroy?.())
+        const newShare = () => services.streamMemory.open((context.env as Bindings).socket)
         if (followed !== undefined) {
           if (services.hasSecurity) await checkMayRead(services, topic, [0, offsetMax])
           const body = await openKeyStream(services, { topic, followed, lastEvent, ...forms }, newShare)

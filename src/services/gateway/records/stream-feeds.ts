@@ -8,7 +8,7 @@ import { heartbeatMsDefault, pieceBytesMax, positionEvent, reloadEvent } from ".
 import type { PositionReason } from "../../../client/follow/position-error.js"
 import type { Jump } from "../../../client/consumer/position.js"
 import { Jumped, SharedReader, type SharingRules, TopicReplaced } from "../../../client/follow/shared-reader.js"
-import type { Run, Subscription } from "../../../client/follow/subscription.js"
+import { type Run, type Subscription, sizeOf } from "../../../client/follow/subscription.js"
 import { problemOf } from "../../../client/http-problems.js"
 import { BodyWriter } from "../../../core/http/body-bytes.js"
 import { defect } from "../../../core/http/problem.js"
@@ -72,6 +72,11 @@ interface Feed {
   streams: number
 }
 
+interface Reading extends Disposable {
+  readonly feed: Feed
+  readonly subscription: Subscription
+}
+
 /** The bytes of a run for the streams at one position. */
 interface Chunk {
   readonly from: string
@@ -133,7 +138,9 @@ export class StreamFeeds {
       if (opening !== "") yield Buffer.from(opening)
       if (stream.isGone) return
       try {
-        yield* this.#chunks(stream)
+        using reading = this.#subscribe(stream)
+        // A `yield*` would keep its last piece in memory until the next one.
+        while (!stream.isGone) yield await this.#next(stream, reading)
         return
       } catch (error) {
         if (error instanceof TopicReplaced) beginAgain(stream, error.successor)
@@ -143,8 +150,7 @@ export class StreamFeeds {
     }
   }
 
-  /** Ends when the stream is gone. Errors: those of its subscription, after the records before them. */
-  async *#chunks(stream: Stream): AsyncGenerator<Buffer> {
+  #subscribe(stream: Stream): Reading {
     const feed = this.#feedFor(stream)
     const subscription: Subscription = feed.reader.subscribe({
       key: undefined,
@@ -159,20 +165,24 @@ export class StreamFeeds {
     })
     stream.subscription = subscription
     feed.streams++
-    try {
-      const ready = (resolve: () => void): void => subscription.whenReady(heartbeatMsDefault, resolve)
-      for (;;) {
-        if (subscription.first === undefined && subscription.state !== "over") await new Promise<void>(ready)
-        if (stream.isGone) return
-        if (subscription.first !== undefined) yield await this.#take(stream, subscription, feed.reader.life)
-        else if (subscription.failure !== undefined) throw subscription.failure.error
-        else yield Buffer.from(stream.kind.asLines ? "\n" : ": alive\n\n")
-      }
-    } finally {
-      stream.ids = feed.reader.life
-      feed.streams--
-      subscription.close()
+    return {
+      feed,
+      subscription,
+      [Symbol.dispose]() {
+        stream.ids = feed.reader.life
+        feed.streams--
+        subscription.close()
+      },
     }
+  }
+
+  /** Returns records or a heartbeat. Errors: those of the subscription, after the records before them. */
+  async #next(stream: Stream, { feed, subscription }: Reading): Promise<Buffer> {
+    if (subscription.first === undefined && subscription.state !== "over")
+      await new Promise<void>((resolve) => subscription.whenReady(heartbeatMsDefault, resolve))
+    if (subscription.first !== undefined) return this.#take(stream, subscription, feed.reader.life)
+    if (subscription.failure !== undefined) throw subscription.failure.error
+    return Buffer.from(stream.kind.asLines ? "\n" : ": alive\n\n")
   }
 
   #feedFor({ kind, position, ids }: Stream): Feed {
@@ -197,16 +207,18 @@ export class StreamFeeds {
     return feed
   }
 
-  /** Returns the bytes of at least one waiting run. */
+  /** Returns the bytes of at least one waiting run, unless the stream is gone. */
   async #take(stream: Stream, subscription: Subscription, ids: TopicIds): Promise<Buffer> {
     const parts: Buffer[] = []
     for (let size = 0, run = subscription.first; run !== undefined && size < pieceBytesMax; run = subscription.first) {
       const encoded = this.#encoded.get(run) ?? { texts: this.#textsOf(run, stream.kind) }
       this.#encoded.set(run, encoded)
-      if (encoded.chunk?.from !== stream.position) {
-        const texts = await encoded.texts
-        if (encoded.chunk?.from !== stream.position) encoded.chunk = chunkOf(stream, texts, ids)
-      }
+      const texts = await encoded.texts
+      const isShared = parts.length === 0 && encoded.chunk?.from === stream.position
+      const room = stream.share?.reserve(size + sizeOf(run), isShared)
+      if (room !== undefined) await room
+      if (stream.isGone) break
+      if (encoded.chunk?.from !== stream.position) encoded.chunk = chunkOf(stream, texts, ids)
       parts.push(encoded.chunk.bytes)
       size += encoded.chunk.bytes.length
       stream.position = encoded.chunk.to
