@@ -187,9 +187,10 @@ export class Gateway {
   }
 
   usage(): GatewayUsage {
-    const { occupancy, groups, queueRoom } = this.#shared
+    const { occupancy, groups, queueRoom, streamMemory } = this.#shared
     return {
       routes: this.#api.usage(),
+      streamMemory: { bytes: streamMemory.bytes, bytesMax: streamMemory.bytesMax, endedCount: streamMemory.endedCount },
       gauges: new Map([
         ["ottla_http_requests_in_flight", occupancy.requests],
         ["ottla_http_body_bytes", occupancy.bodyBytes],

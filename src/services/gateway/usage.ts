@@ -1,11 +1,13 @@
 /** Turns the numbers of one or more gateways into metrics. They are plain values, so that threads can send them. */
 import type { RouteUsage } from "../../core/http/counts.js"
+import type { StreamMemory } from "../../core/http/stream-memory.js"
 import { Samples, type Series } from "../../core/observe/exposition.js"
 import type { MetricName } from "../../core/observe/metrics.js"
 
 export interface GatewayUsage {
   readonly routes: ReadonlyMap<string, RouteUsage>
   readonly gauges: ReadonlyMap<MetricName, number>
+  readonly streamMemory: Pick<StreamMemory, "bytes" | "bytesMax" | "endedCount">
 }
 
 const sums = (these: readonly number[], others: readonly number[] = []): number[] =>
@@ -22,5 +24,11 @@ export function usageSeries(own: GatewayUsage, other: GatewayUsage | undefined):
     samples.add("ottla_http_request_duration_seconds", durations, { route })
   }
   for (const [name, value] of own.gauges) samples.add(name, value + (other?.gauges.get(name) ?? 0))
+  // Only one of the gateways serves streams.
+  const { bytes, bytesMax, endedCount } = (other ?? own).streamMemory
+  const labels = { budget: "stream-memory" }
+  samples.add("ottla_budget_used", bytes, labels)
+  samples.add("ottla_budget_limit", bytesMax, labels)
+  samples.add("ottla_budget_refused_total", endedCount, labels)
   return samples.finish()
 }
