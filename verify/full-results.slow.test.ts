@@ -91,7 +91,7 @@ test("an unfinished part keeps its results since the candidate, and a part that 
 
 test("only a commit with the last fix has all fixes, whichever checks that names", (t) => {
   const { release, early, fix, candidate } = afterRelease(t)
-  assert.deepEqual([release, early, candidate.commit!, fix!].map(candidate.hasAllFixes), [false, false, false, true])
+  assert.deepEqual([release!, early!, candidate.commit!, fix!].map(candidate.hasAllFixes), [false, false, false, true])
 })
 
 test("a fix after the candidate must name checks, and these must pass again", (t) => {
