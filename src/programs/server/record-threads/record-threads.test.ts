@@ -66,10 +66,11 @@ test("only work since the first batch starts a thread, and not the start of the 
   process.on("worker", started)
   t.after(() => process.off("worker", started))
   const threads = new NodeRecordThreads({ log: () => {} }, 1)
+  const batch = buildBatch({ compression: "zstd", records: [{ value: randomBytes(4096) }] })
   const afterBatch = async (busyShare: number) => {
     time.now += 300
     time.active += 300 * busyShare
-    threads.takes(Buffer.alloc(4096))
+    threads.takes(batch)
     await setImmediate()
     return workers.length
   }

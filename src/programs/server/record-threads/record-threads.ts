@@ -7,12 +7,13 @@
 import { type EventLoopUtilization, performance } from "node:perf_hooks"
 import { Worker } from "node:worker_threads"
 import type { Logger, RecordRules, RecordThreads, ThreadFindings } from "../../../core/env/env.js"
+import { batchCompression, type CompressionType, compressionTypes } from "../../../core/protocol/batch-header.js"
 import { finished, Ring, ringBytes, slotCount } from "./ring.js"
 
 /** With more, the rest of the broker's work is the limit. */
 const threadsMax = 2
 /** Smaller batches are checked faster than they are passed. */
-const batchBytesMin = 2048
+const batchBytesMin: Partial<Record<CompressionType, number>> = { gzip: 2048, zstd: 2048, lz4: 32_768, snappy: 32_768 }
 /** The threads are used from the first share of busy time on, until it is below the second. */
 const busyShares = { begin: 0.6, end: 0.2 } as const
 const lookAgainMs = 250
@@ -80,7 +81,8 @@ export class NodeRecordThreads implements RecordThreads {
   ) {}
 
   takes(batch: Buffer): boolean {
-    if (batch.length < batchBytesMin || batch.length > ringBytes) return false
+    const bytesMin = batchBytesMin[compressionTypes[batchCompression(batch)]!]
+    if (bytesMin === undefined || batch.length < bytesMin || batch.length > ringBytes) return false
     const nowMs = performance.now()
     if (nowMs - this.#lookedMs >= lookAgainMs) {
       const utilization = this.#looked === undefined ? 0 : performance.eventLoopUtilization(this.#looked).utilization
