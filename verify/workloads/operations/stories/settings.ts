@@ -67,7 +67,7 @@ export const settingsStories: readonly Story[] = [
           )
           return result!.error?.message
         })
-      // A minimum that nobody has set gives way to the files.
+      // The cluster overrules the files only if its own min.insync.replicas was set explicitly.
       await setForCluster("1")
       for (const node of t.nodes) {
         await t.end(t.drawEnding(), node)
