@@ -28,14 +28,14 @@ export interface QueuedDelivery extends Delivery {
 }
 
 /** A broker may no longer know the offset of a repeated batch, and there is no offset with acks=0. */
-const offsetOf = (baseOffset: number, index: number): number => (baseOffset < 0 ? -1 : baseOffset + index)
+export const offsetOf = (baseOffset: number, index: number): number => (baseOffset < 0 ? -1 : baseOffset + index)
 
 export class PendingDelivery implements QueuedDelivery {
   queue: PartitionQueue | undefined
 
   constructor(
-    readonly resolve: (stored: RecordMetadata) => void,
-    readonly reject: (error: Error) => void,
+    private readonly resolve: (stored: RecordMetadata) => void,
+    private readonly reject: (error: Error) => void,
   ) {}
 
   delivered(baseOffset: number, index: number, timestamp: number): void {

@@ -1,6 +1,6 @@
 /** Sends records to a producer at a limited rate. At most `unstoredMax` records are in flight. */
 import type { ProducerRecord, RecordMetadata } from "../../../client/index.js"
-import type { QueuedDelivery } from "../../../client/producer/deliveries.js"
+import { offsetOf, type QueuedDelivery } from "../../../client/producer/deliveries.js"
 import type { Env } from "../../../core/env/env.js"
 import { pause } from "../../../core/env/waiting.js"
 
@@ -34,7 +34,7 @@ export class PacedDelivery implements QueuedDelivery {
 
   delivered(baseOffset: number, index: number, timestamp: number): void {
     const { topic, partition } = this.queue!
-    this.stored({ topic, partition, offset: BigInt(baseOffset < 0 ? -1 : baseOffset + index), timestamp })
+    this.stored({ topic, partition, offset: BigInt(offsetOf(baseOffset, index)), timestamp })
   }
 
   stored(metadata: RecordMetadata): void {
