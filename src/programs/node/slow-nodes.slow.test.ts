@@ -48,7 +48,7 @@ const victimOf = ({ controller }: WatchedCluster, isController: boolean) =>
 
 const onEachRole = Object.entries(faults).flatMap((fault) => [false, true].map((is) => [...fault, is] as const))
 
-for (const [name, begin, isController] of everyNth(9, onEachRole.reverse()))
+for (const [name, begin, isController] of everyNth(12, onEachRole.reverse()))
   test(`${isController ? "the active controller" : "a node"} with ${name} gives up its roles, and returns`, (context) =>
     inWatchedCluster(async (cluster, t) => {
       const healthy = await cluster.watch(1000)

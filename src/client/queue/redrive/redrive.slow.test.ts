@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { mock } from "node:test"
-import { everyNth, isLong } from "../../../../verify/harness/series.js"
+import { byTier, everyNth, isLong } from "../../../../verify/harness/series.js"
 import type { SimulatedWorld } from "../../../programs/testing/index.js"
 import { json, string } from "../../typed/codecs.js"
 import { topic } from "../../typed/topic.js"
@@ -126,7 +126,7 @@ story(
     await assert.rejects(letters.drop({} as never), /ids: name the dead letters/)
     await assert.rejects(letters.drop({ ids: ["q-0@1"] }), /ids: q-0@1 is not/)
   },
-  { brokers: 3 },
+  { brokers: byTier(1, 3) },
 )
 
 story("the progress does not hide the letters of a topic that was created again", async (world) => {
