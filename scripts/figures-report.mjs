@@ -1,4 +1,5 @@
-// Fails if the README, the performance page or bench/RESULTS.md has figures that were not measured with this version.
+// Fails if the README or the performance page has figures that were not measured with this version. It only names such
+// parts of bench/RESULTS.md, because each of them says which version it has measured.
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { outdatedResults } from "../build/bench/outdated.js"
@@ -9,12 +10,9 @@ import { root } from "./prepare.mjs"
 
 const store = readStore(root)
 const { outdated } = pagesOf(store, version, (path) => readFileSync(join(root, path), "utf8"))
-const lines = [
-  ...outdated.map((section) => `${section} is NOT MEASURED with ${version}`),
-  ...outdatedResults(store, version).map(
-    ({ title, command }) => `"${title}" in bench/RESULTS.md is NOT MEASURED with ${version}: ${command}`,
-  ),
-]
-const success = `the README, the performance page and bench/RESULTS.md have figures of ${version}`
-process.stdout.write(`${lines.length === 0 ? success : lines.join("\n")}\n`)
-process.exitCode = lines.length === 0 ? 0 : 1
+const say = (line) => process.stdout.write(`${line}\n`)
+for (const { title, command } of outdatedResults(store, version))
+  say(`"${title}" in bench/RESULTS.md is of an earlier version: ${command}`)
+for (const section of outdated) say(`${section} is NOT MEASURED with ${version}`)
+if (outdated.length === 0) say(`the README and the performance page have figures of ${version}`)
+process.exitCode = outdated.length === 0 ? 0 : 1
