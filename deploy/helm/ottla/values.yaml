@@ -1,4 +1,4 @@
-# Required. Build deploy/Dockerfile and push it to your registry: registry.example.com/ottla:0.6.0.
+# Required. Build deploy/Dockerfile and push it to your registry: registry.example.com/ottla:0.7.0.
 image: ""
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []
