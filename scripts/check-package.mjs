@@ -66,7 +66,7 @@ export function joins(): void {
   const [stream, table, global] = [app.stream(visits), app.table(visits), app.globalTable(visits)]
   const both = (left: string | null, right: string | null) => \`\${left}\${right}\`
   table.join(table, both).leftJoin(table, both, { on: (value) => value }).outerJoin(table, both)
-  stream.join(stream, both, { within: 1, grace: 0 }).leftJoin(table, both).join(global, both).outerJoin(stream, both, { within: 1, grace: 0 })
+  stream.join(stream, both, { within: 1, grace: 0 }).leftJoin(table, both, { row: "current" }).join(global, both).outerJoin(stream, both, { within: 1, grace: 0 })
   stream.groupByKey().cogroup(() => 0, (sum) => sum + 1).cogroup(stream.groupByKey(), (sum) => sum + 1).aggregate()
   // @ts-expect-error: a join of streams needs a window.
   stream.join(stream, both)

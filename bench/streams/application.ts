@@ -51,7 +51,7 @@ else if (work === "count") {
     .count({ store: "counts" })
     .to(topic(output.name, { key: windowed(string, minutes), value: long }))
 } else if (work === "join")
-  input.join(app.table(topic("rows", texts)), (value, row) => value!.slice(0, 10) + row).to(output)
+  input.join(app.table(topic("rows", texts)), (value, row) => value!.slice(0, 10) + row, { row: "current" }).to(output)
 else {
   const rows = keyValueStore("rows", texts)
   input

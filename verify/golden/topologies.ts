@@ -177,7 +177,9 @@ export class CaseTopology {
             : {
                 name: this.#name,
                 value: from.value,
-                ...(step.window ? { grace: 0, ...step.window, otherValue: other.value } : { grace: step.grace }),
+                ...(step.window
+                  ? { grace: 0, ...step.window, otherValue: other.value }
+                  : { grace: step.grace, row: (other.node as AnyTable).table.isVersioned ? undefined : "current" }),
               }
         return next(stream[step.op as "join"](other.node as AnyTable, joiner, options), typeOf(step))
       }

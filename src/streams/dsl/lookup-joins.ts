@@ -2,16 +2,41 @@
 import { TopologyError } from "../errors.js"
 import { stored } from "../formats/stored-codec.js"
 import { type Joiner, synchronous } from "../operators/functions.js"
-import { joinTable, type TableJoin } from "../operators/stream-table-join.js"
-import type { StoreSpec } from "../plan/graph.js"
+import { joinTable, type Lookup, type TableJoin } from "../operators/stream-table-join.js"
+import { type Graph, type GraphNode, type StoreSpec, withUpstream } from "../plan/graph.js"
 import { heldValueIn } from "../stores/held-record.js"
 import { rawSpec } from "../stores/key-value-store.js"
 import type { LoggedStore } from "../stores/logged-store.js"
 import { byKey, copartition, type Flow, pathOf, sameTopology } from "./flow.js"
-import { checkOptions, milliseconds } from "./options.js"
+import { checkOptions, milliseconds, oneOf } from "./options.js"
 import { type AnyJoinOptions, sharedNames } from "./stream-joins.js"
 import type { JoinKind } from "./table-joins.js"
 import { storeSettings, type TableNode, viewOf } from "./table-node.js"
+
+/** There is no default: versions need a store with a history, and the current row can be later than the record. */
+function meetsCurrentRow(name: string, table: TableNode, { row }: AnyJoinOptions): boolean {
+  if (row !== undefined) return oneOf("row", row, ["current"]) === "current"
+  if (table.isVersioned || table.keepsHistory) return false
+  throw new TopologyError(
+    `the join ${name} must say which row of the table ${table.path} a record meets. For the row of the record's ` +
+      'time, give the table the option { versioned: "1h" }, with how late a record can be. For the row that the ' +
+      'table has when the record is processed, which can be a later one, give the join the option { row: "current" }',
+  )
+}
+
+const withoutTime =
+  (lookup: Lookup): Lookup =>
+  (key) =>
+    lookup(key)
+
+/** A cache before one of these stores would keep rows from the records that look for them, and leave versions out. */
+function feedAtOnce({ nodes }: Graph, stores: readonly StoreSpec[]): void {
+  const sendersOf = ({ source, parents }: GraphNode): readonly GraphNode[] =>
+    source === undefined ? parents : nodes.filter(({ sink }) => source.topics.some((topic) => topic === sink?.topic))
+  // The first node with a store is the one that writes it.
+  const writers = stores.map((store) => nodes.find((node) => node.stores?.().includes(store))!)
+  for (const node of withUpstream(writers.flatMap(sendersOf), sendersOf)) node.sendsAtOnce = true
+}
 
 export function joinWithTable(
   kind: JoinKind,
@@ -20,7 +45,7 @@ export function joinWithTable(
   joiner: Joiner,
   options: AnyJoinOptions,
 ): Flow {
-  checkOptions(kind, options, sharedNames)
+  checkOptions(kind, options, [...sharedNames, "row"])
   sameTopology(flow, table)
   const { graph } = flow
   const name = options.name ?? pathOf(flow.path, kind, table.path)
@@ -28,10 +53,12 @@ export function joinWithTable(
     throw new TopologyError(
       `the join ${name} has the option \`grace\`, so the table ${table.path} needs the option \`versioned\``,
     )
+  const isCurrent = meetsCurrentRow(name, table, options)
   const isLeft = kind === "leftJoin"
   const key = options.key ?? table.key ?? flow.key
   const stream = byKey(flow, name, { key, value: options.value, keepsNullKeys: isLeft })
   const view = table.view()
+  feedAtOnce(graph, view.stores)
   const keys = stored(name, undefined, key)
   const values = stored(name, options.value, stream.value)
   const grace: TableJoin["grace"] =
@@ -53,7 +80,7 @@ export function joinWithTable(
     kind,
     parents: [stream.node],
     stores: () => [...view.stores, ...(grace ? [grace.store] : [])],
-    create: (step) => joinTable(step, view.open(step), join),
+    create: (step) => joinTable(step, isCurrent ? withoutTime(view.open(step)) : view.open(step), join),
   })
   graph.meetings.push({ sides: [stream.node, table.node], isSecondFirst: table.keepsHistory })
   return { ...stream, node, path: options.name ?? flow.path, key, value: undefined }

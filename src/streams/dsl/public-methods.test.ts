@@ -11,7 +11,13 @@ for (const kind of ["stream", "table"])
     const isUnwanted = (value: string | null): boolean => value === "unwanted"
     const joined = (a: unknown, b: unknown): string => `${a}+${b ?? "none"}`
     if (kind === "table") app.table(left).filterNot(isUnwanted).leftJoin(app.table(right), joined).to(out)
-    else app.stream(left).filterNot(isUnwanted).repartition().leftJoin(app.table(right), joined).to(out)
+    else
+      app
+        .stream(left)
+        .filterNot(isUnwanted)
+        .repartition()
+        .leftJoin(app.table(right), joined, { row: "current" })
+        .to(out)
     const driver = await testTopology(app)
     await driver.send(right, { key: "a", value: "partner" })
     await driver.send(

@@ -27,6 +27,7 @@ export interface AnyJoinOptions extends Named, StorageOptions {
   readonly before?: Duration
   readonly after?: Duration
   readonly grace?: Duration | undefined
+  readonly row?: "current" | undefined
   readonly on?: Mapper
   readonly key?: AnyCodec | undefined
   readonly value?: AnyCodec | undefined

@@ -71,6 +71,11 @@ export type TableJoinOptions<K, V> = Named &
   Codecs<K, V> & {
     /** Holds each record for this time, so that it meets updates of a versioned table that arrive late. */
     readonly grace?: Duration | undefined
+    /**
+     * A record meets the row that the table has when it is processed, which can be later than the record. Required
+     * unless the table is `versioned`.
+     */
+    readonly row?: "current" | undefined
   }
 export interface GlobalJoinOptions<K, V, OtherK> extends Named {
   /** Returns the key to look up. Default: the key of the record. */
@@ -338,7 +343,8 @@ export class Stream<K, V> {
 
   /**
    * Combines each record with its partners in a stream, a table or a global table. Records without a value are dropped.
-   * A stream or a table needs the same number of partitions as this stream.
+   * A stream or a table needs the same number of partitions as this stream. A table needs the option `versioned`, or the
+   * join the option `row`.
    */
   join<W, R>(
     other: StreamOf<K | null, W | null>,

@@ -40,7 +40,7 @@ test("types follow from the topic to the result, and a result of another type do
     .stream(orders)
     .dropNullValues()
     .selectKey((order) => order.customer)
-    .join(app.table(customers), (order, customer) => ({ ...order, name: customer.name }))
+    .join(app.table(customers, { versioned: "1h" }), (order, customer) => ({ ...order, name: customer.name }))
     .mapValues(async (order) => order.cents)
     .groupByKey()
     .windowedBy(minutes)
@@ -173,7 +173,7 @@ const refused: Record<string, readonly [(app: Topology) => unknown, RegExp]> = {
     /Add it to its option `stores`/,
   ],
   "joined topics with different numbers of partitions": [
-    (app) => app.stream(texts).join(app.table(numbers), () => 1),
+    (app) => app.stream(texts).join(app.table(numbers), () => 1, { row: "current" }),
     /same number of partitions/,
   ],
 }
@@ -196,7 +196,7 @@ test("a key that is grouped anew meets the table of its topic in every partition
   app
     .stream(numbers)
     .selectKey((value) => value)
-    .join(app.table(byNumber), (_, name) => name)
+    .join(app.table(byNumber), (_, name) => name, { row: "current" })
     .mapValues((name) => name)
     .selectKey(() => "")
     .to(texts)
@@ -282,7 +282,7 @@ test("topics with their own codecs for keys can be merged and then joined", asyn
     app
       .stream(numbers)
       .selectKey((id) => id)
-      .join(merged(app).toTable(), (_, name) => name)
+      .join(merged(app).toTable(), (_, name) => name, { row: "current" })
       .selectKey(() => "")
       .to(texts)
     const driver = testTopology(app, { partitions: 4 })

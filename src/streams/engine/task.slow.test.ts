@@ -131,7 +131,7 @@ test("a later update of a table does not overtake a record that waits for an asy
   app
     .stream(input)
     .mapValues(call)
-    .join(app.table(rows), (value, row) => value + row)
+    .join(app.table(rows), (value, row) => value + row, { row: "current" })
     .to(output)
   const { add, values, process } = taskOf(app)
   add("rows", ["k", "old", 1], ["k", "new", 3])
@@ -146,7 +146,7 @@ test("a task waits for a topic that has more records on the broker", () => {
   const app = topology()
   app
     .stream(input)
-    .join(app.table(rows), (value, row) => value + row)
+    .join(app.table(rows), (value, row) => value + row, { row: "current" })
     .to(output)
   const { task, add, values, process } = taskOf(app)
   add("in", ["k", "x", 2])

@@ -25,7 +25,7 @@ function joining(key: Codec<Loose>, kind: "stream" | "foreign key" | "repartitio
     app
       .stream(orders)
       .selectKey(on)
-      .leftJoin(table, (_, row) => row)
+      .leftJoin(table, (_, row) => row, { row: "current" })
       .to(out)
   return app
 }

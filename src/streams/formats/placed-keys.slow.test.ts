@@ -32,7 +32,7 @@ function built(add: (app: Topology) => unknown): Topology {
 }
 
 const counting = (): Topology => built((app) => app.stream(a).groupByKey().count())
-const joining = (): Topology => built((app) => app.stream(a).join(app.table(b), String).to(text))
+const joining = (): Topology => built((app) => app.stream(a).join(app.table(b), String, { row: "current" }).to(text))
 
 async function processed(t: AppWorld, app: Topology): Promise<void> {
   const instance = await t.start("one", app)
@@ -60,7 +60,7 @@ test("a new topology is refused each time if a key is in two partitions, until i
   }))
 
 for (const [name, build] of Object.entries<(app: Topology) => unknown>({
-  "a join with a table": (app) => app.stream(a).join(app.table(b), String),
+  "a join with a table": (app) => app.stream(a).join(app.table(b), String, { row: "current" }),
   "a join of streams": (app) => app.stream(a).join(app.stream(b), String, { within: 1, grace: 0 }),
   "a merge before a grouping": (app) => app.stream(a).merge(app.stream(b)).groupByKey().count(),
   "one table of two topics": (app) => app.stream([a, b]).toTable({ store: "rows" }),
@@ -80,7 +80,7 @@ test("a join is refused if only one side is placed by murmur2, also without a co
   }))
 
 for (const [name, build] of Object.entries<(app: Topology) => unknown>({
-  "new keys": (app) => app.stream(a).selectKey(String).join(app.table(b), String),
+  "new keys": (app) => app.stream(a).selectKey(String).join(app.table(b), String, { row: "current" }),
   "a foreign key": (app) => app.table(a).join(app.table(b), String, { on: String }),
 }))
   test(`a source that meets a repartition topic must be placed by murmur2: ${name}`, () =>
@@ -90,12 +90,12 @@ for (const [name, build] of Object.entries<(app: Topology) => unknown>({
     }))
 
 for (const [name, build] of Object.entries<(app: Topology) => unknown>({
-  "both sides of a join": (app) => app.stream(a).join(app.table(b), String),
+  "both sides of a join": (app) => app.stream(a).join(app.table(b), String, { row: "current" }),
   "a repartition topic with a partitioner": (app) =>
     app
       .stream(a)
       .repartition({ partition: (_, key) => other(key!) })
-      .join(app.table(b), String),
+      .join(app.table(b), String, { row: "current" }),
   "the left side of a foreign key": (app) => app.table(a).join(app.table(text), String, { on: String }),
 }))
   test(`another partitioner is accepted where all agree on it: ${name}`, () =>

@@ -53,7 +53,7 @@ const lookup =
     const table = app[kind](rows, { store: "s", ...options }) as Table<Loose, Loose>
     app
       .stream(questions)
-      .join(table, (_, found) => found)
+      .join(table, (_, found) => found, kind === "table" ? { row: "current" } : {})
       .to(out)
     return { app, feed: () => (row === undefined ? w.send(questions, ["k", "?"]) : w.send(rows, ["k", row])) }
   }

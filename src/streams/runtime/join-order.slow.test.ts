@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import type { Stream } from "../dsl/stream.js"
 import type { Table } from "../dsl/table.js"
-import { topology } from "../dsl/topology.js"
+import { type Topology, topology } from "../dsl/topology.js"
 import { type AppWorld, inAppWorld } from "./fixtures/app-world.js"
 import { texts } from "./fixtures/topologies.js"
 
@@ -14,10 +14,11 @@ const range = (length: number) => Array.from({ length }, (_, index) => index)
 function priced(
   tableOf: (built: ReturnType<typeof topology>) => Table<string, string>,
   before = (orders: Stream<string | null, string | null>) => orders.selectKey((product) => product),
+  options: { row?: "current" } = {},
 ) {
   const built = topology()
   before(built.stream(texts("orders")))
-    .leftJoin(tableOf(built), (product, price) => `${product} ${price}`)
+    .leftJoin(tableOf(built), (product, price) => `${product} ${price}`, options)
     .to(texts("copies"))
   return built
 }
@@ -27,6 +28,7 @@ async function results(t: AppWorld, count: number) {
   return (await t.values("copies")).sort()
 }
 
+const current = { row: "current" } as const
 const hours = range(10).flatMap((h) => range(10).map((index) => [h, `p${index}`] as const))
 const history = [
   ...hours.map(([h, key]) => ({ topic: "prices", key, value: String(h), timestamp: h * hour })),
@@ -44,6 +46,33 @@ test("after a repartition, a backlog that is longer than the history of a table 
     assert.deepEqual(await results(t, 100), hourlyPrices)
   }))
 
+const cached = (built: Topology) => built.table(texts("prices"), { store: "cached" })
+const versioned = { versioned: "1h" } as const
+const behindCaches: Record<string, (built: Topology) => Table<string, string>> = {
+  mapValues: (built) => cached(built).mapValues(String, versioned),
+  "a join": (built) => cached(built).leftJoin(built.table(texts("discounts")), String, versioned),
+  "a repartition": (built) => cached(built).toStream().repartition().toTable(versioned),
+}
+
+for (const [way, table] of Object.entries(behindCaches))
+  test(`a backlog meets the rows of its times in a table that ${way} makes from a stored table`, () =>
+    inAppWorld({ topics: { ...topics, discounts: 3 } }, async (t) => {
+      await t.send(...history)
+      await t.start("a", priced(table))
+      assert.deepEqual(await results(t, 100), hourlyPrices)
+    }))
+
+test("a backlog meets the current rows of a table that is made from a stored table", () =>
+  inAppWorld({ topics }, async (t) => {
+    await t.send(...history.map((record) => (record.topic === "orders" ? { ...record, key: record.value } : record)))
+    const table = (built: Topology) => cached(built).mapValues(String, { store: "texts" })
+    await t.start(
+      "a",
+      priced(table, (orders) => orders, current),
+    )
+    assert.deepEqual(await results(t, 100), hourlyPrices)
+  }))
+
 test("a record waits for the older rows of a table that are on their way through a repartition topic", () =>
   inAppWorld({ topics }, async (t) => {
     await t.send(
@@ -57,7 +86,7 @@ test("a record waits for the older rows of a table that are on their way through
         .toTable()
     await t.start(
       "a",
-      priced(table, (orders) => orders),
+      priced(table, (orders) => orders, current),
     )
     assert.deepEqual(
       await results(t, 30),
@@ -72,7 +101,7 @@ test("a deletion waits for the older records of the stream that are on their way
     await t.send(...range(10).map((index) => ({ topic: "prices", key: `p${index}`, value: "1" })))
     await t.start(
       "a",
-      priced((built) => built.table(texts("prices"))),
+      priced((built) => built.table(texts("prices")), undefined, current),
     )
     await t.broker.passTime(5_000)
     for (const index of range(10)) {
@@ -94,7 +123,7 @@ test("a join does not wait for a table that is made from its own waiting records
     const built = topology()
     const orders = built.stream(texts("orders"))
     const counts = orders.groupBy((product) => product, { key: texts("").codecs.key }).count()
-    orders.leftJoin(counts, (product) => product).to(texts("copies"))
+    orders.leftJoin(counts, (product) => product, current).to(texts("copies"))
     await t.start("a", built)
     assert.equal((await results(t, 5)).length, 5)
   }))

@@ -36,7 +36,7 @@ for (const [ofApp, ofStream, ofTable, expected] of [
       const app = topology()
       app
         .stream(texts("lines"), { from: ofStream })
-        .leftJoin(app.table(texts("rows"), { from: ofTable }), (line, row) => `${line} ${row}`)
+        .leftJoin(app.table(texts("rows"), { from: ofTable }), (line, row) => `${line} ${row}`, { row: "current" })
         .to(texts("copies"))
       await t.send({ topic: "rows", key: "k", value: "row" }, { topic: "lines", key: "k", value: "old" })
       await t.start("a", app)

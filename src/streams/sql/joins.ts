@@ -156,7 +156,8 @@ export function joined(
         }
       return { stream: streams[0]![method](streams[1]!, joiner, { ...options, before, after, grace }) }
     }
-    if (a.table === undefined) return { stream: keyed(a, left, key)[method](b.table, joiner, options) }
+    const row = b.table.table.keepsHistory ? undefined : "current"
+    if (a.table === undefined) return { stream: keyed(a, left, key)[method](b.table, joiner, { ...options, row }) }
     if (isByForeignKey) {
       const on = keyOfTerm(other.key, left.term)
       return { table: a.table[method]<Key, Row, Row>(b.table, joiner, { ...options, on }) }

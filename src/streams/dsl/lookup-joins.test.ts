@@ -1,0 +1,70 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { string, type Table, type Topology, TopologyError, testTopology, topic, topology } from "../index.js"
+
+const codecs = { key: string, value: string }
+const [orders, prices, out] = [topic("orders", codecs), topic("prices", codecs), topic("out", codecs)]
+const same = (price: string): string => price
+const lastPrices = (app: Topology, options = {}): Table<string, string, never> =>
+  app
+    .stream(prices)
+    .groupByKey()
+    .reduce((_, price) => price, options)
+
+/** Each has the rows of `prices`. */
+const tables: Record<string, (app: Topology, options: { versioned?: "1h" }) => Table<string, string>> = {
+  "a source": (app, options) => app.table(prices, options),
+  toTable: (app, options) => app.stream(prices).toTable(options),
+  "an aggregation": lastPrices,
+  "a filter of a table": (app, options) => app.table(prices, options).filter(() => true),
+  "a stored mapValues": (app, options) => app.table(prices).mapValues(same, { ...options, store: "same" }),
+  "a join of tables": (app, options) => app.table(prices).leftJoin(app.table(topic("other", codecs)), same, options),
+}
+
+/** The price that an order meets which arrives after the next price. */
+async function lateOrderIn(app: Topology, table: Table<string, string>, options = {}): Promise<unknown[]> {
+  app
+    .stream(orders)
+    .join(table, (_, price) => price, options)
+    .to(out)
+  const driver = testTopology(app)
+  await driver.send(prices, { key: "tea", value: "old", timestamp: 10 })
+  await driver.send(prices, { key: "tea", value: "new", timestamp: 30 })
+  await driver.send(orders, { key: "tea", value: "", timestamp: 20 })
+  return (await driver.read(out)).map(({ value }) => value)
+}
+
+for (const [way, tableOf] of Object.entries(tables)) {
+  test(`a join of a stream with ${way} is refused with both forms unless it says which row it needs`, () => {
+    for (const kind of ["join", "leftJoin"] as const) {
+      const app = topology()
+      assert.throws(
+        () => app.stream(orders)[kind as "join"](tableOf(app, {}), String),
+        (error) => error instanceof TopologyError && /\{ versioned: "1h" \}.*\{ row: "current" \}/.test(error.message),
+      )
+    }
+  })
+
+  test(`a late record meets the row of its time in ${way} with versions, and the current row if it asks`, async () => {
+    for (const [table, join, price] of [
+      [{ versioned: "1h" }, {}, "old"],
+      [{ versioned: "1h" }, { row: "current" }, "new"],
+      [{}, { row: "current" }, "new"],
+    ] as const) {
+      const app = topology()
+      assert.deepEqual(await lateOrderIn(app, tableOf(app, table), join), [price])
+    }
+  })
+}
+
+test("the option `row` has only one value", async () => {
+  const app = topology()
+  await assert.rejects(lateOrderIn(app, app.table(prices), { row: "latest" }), /row: "latest" is not one of "current"/)
+})
+
+test("a table that a stream looks up keeps its cache", () => {
+  const app = topology()
+  const table = lastPrices(app)
+  app.stream(orders).join(table.mapValues(same), String, { row: "current" })
+  assert.equal(table.table.node.sendsAtOnce, undefined)
+})
