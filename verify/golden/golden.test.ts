@@ -30,6 +30,27 @@ const corrections: Record<string, Record<number, Shown[]>> = {
   "table-self-join-delete": { 1: [out("a", null, 2)] },
 }
 
+/** Java drops a record of these cases that lacks a key. Ottla stops, and has the same answers if it is skipped. */
+const withMissingKeys = [
+  "aggregate",
+  "cogroup",
+  "fk-join-fans-out",
+  "fk-join-null-keys",
+  "group-by-repartitions",
+  "repartition-null-key",
+  "stream-global-left-join",
+  "stream-to-table",
+  "table-group-by-count",
+  "table-join-cached",
+  "table-join-stored",
+  "table-left-join",
+  "table-outer-join",
+  "table-outer-join-stored",
+  "table-source",
+  "table-source-unstored",
+  "tumbling-null-key-and-value",
+]
+
 const ways: Record<string, RunOptions> = {
   "has the answers of Kafka Streams": {},
   "has them with asynchronous functions": { isAsynchronous: true },
@@ -37,7 +58,8 @@ const ways: Record<string, RunOptions> = {
 }
 
 for (const golden of cases)
-  for (const [rule, options] of Object.entries(ways)) {
+  for (const [rule, way] of Object.entries(ways)) {
+    const options = { ...way, skipsMissingKeys: withMissingKeys.includes(golden.name) }
     // Without a changelog there is nothing to restore, and schedules of the wall clock start again.
     if (options.restarts && golden.topology.some(({ logged, clock }) => logged === false || clock === "wall")) continue
     test(`the case ${golden.name} ${rule}`, async () => {
@@ -52,3 +74,9 @@ for (const golden of cases)
       )
     })
   }
+
+for (const name of withMissingKeys)
+  test(`the case ${name} stops at a record that Kafka Streams drops`, async () => {
+    const differences = await runCase(cases.find((golden) => golden.name === name)!)
+    assert.deepEqual(differences[0]?.ottla, [{ error: "stopped" }])
+  })

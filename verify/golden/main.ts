@@ -31,7 +31,7 @@ try {
 const started = performance.now()
 const counts = { equal: 0, quirk: 0, different: 0 }
 for (const golden of cases) {
-  const differences = await runCase(golden).catch((error: unknown) => [
+  const differences = await runCase(golden, { skipsMissingKeys: true }).catch((error: unknown) => [
     { part: "error", java: undefined, ottla: (error as Error).stack },
   ])
   const isQuirk = golden.quirk !== undefined && differences.every(({ part }) => part !== "error" && part !== "refused")

@@ -9,6 +9,8 @@ export interface RunOptions {
   /** Restores all tasks from their changelogs and commits after each input. */
   readonly restarts?: boolean
   readonly isAsynchronous?: boolean
+  /** `onError` skips the records that Java drops unasked: those without a key, and rows without a group. */
+  readonly skipsMissingKeys?: boolean
 }
 
 export interface Difference {
@@ -40,11 +42,14 @@ function comparable(records: readonly Shown[]): Shown[] {
   return cleaned.toSorted((one, other) => windowOf(one).localeCompare(windowOf(other), "en"))
 }
 
-function driverOf({ config = {} }: GoldenCase, { topology }: CaseTopology): streams.TestDriver {
+const missingKey = /^(it has no key|the function of groupBy has returned no (key|value))\./
+
+function driverOf({ config = {} }: GoldenCase, { topology }: CaseTopology, options: RunOptions): streams.TestDriver {
   return streams.testTopology(topology, {
     cacheBytes: config.cache,
     deadLetterTopic: config.deadLetters,
-    onError: ({ kind }) => {
+    onError: ({ kind, error }) => {
+      if (options.skipsMissingKeys && missingKey.test((error as Error).message)) return "skip"
       if ((kind === "process" ? config.onError : kind === "decode" ? config.onUnreadable : undefined) !== "continue")
         return "stop"
       return config.deadLetters === undefined ? "skip" : "deadLetter"
@@ -211,7 +216,7 @@ export async function runCase(golden: GoldenCase, options: RunOptions = {}): Pro
   let driver: streams.TestDriver
   try {
     built = new CaseTopology(golden.topology, options.isAsynchronous === true)
-    driver = driverOf(golden, built)
+    driver = driverOf(golden, built, options)
   } catch (error) {
     if (!(error instanceof streams.TopologyError)) throw error
     return golden.refused === undefined ? [{ part: "refused", java: undefined, ottla: error.message }] : []

@@ -5,6 +5,7 @@ import type { WindowedCodec } from "../codecs.js"
 import { type Message, message, type Processor, type Step } from "../engine/step.js"
 import { TopologyError } from "../errors.js"
 import { keyAndValue, StoredCodec, stored } from "../formats/stored-codec.js"
+import { withoutKey } from "../operators/missing-keys.js"
 import { type SinkSettings, sink } from "../operators/sink.js"
 import type { Graph, GraphNode, TimestampExtractor, TopicUse } from "../plan/graph.js"
 import { defaultCodec } from "../default-codec.js"
@@ -82,12 +83,12 @@ export interface Repartitioning {
   readonly value?: AnyCodec | undefined
   readonly partitions?: number | undefined
   readonly partitionOf?: SinkSettings["partitionOf"]
-  /** For the sides of a join that have results without a partner. */
-  readonly keepsNullKeys?: boolean
+  /** For records without a key. A join drops them if only a partner would give them a result. Default: they fail. */
+  readonly nullKeys?: "pass" | "drop"
 }
 
 export function repartitioned(flow: Flow, name: string, options: Repartitioning = {}): Flow {
-  const { key = flow.key ?? defaultCodec, partitions, keepsNullKeys } = options
+  const { key = flow.key ?? defaultCodec, partitions, nullKeys } = options
   const topic = `${name}-repartition`
   const waits = options.value !== undefined && !isSynchronous(options.value)
   const values = waits ? new StoredCodec(topic, options.value!, "fixed") : stored(topic, options.value, flow.value)
@@ -95,9 +96,12 @@ export function repartitioned(flow: Flow, name: string, options: Repartitioning 
   const use = { name: topic, key: parts[0].codec.ofTopic, value: waits ? values.ofTopic : values, partitions, parts }
   const withKey =
     (step: Step): Processor =>
-    (record) =>
-      record.key === null ? step.counts.drop("null key") : step.forward(record)
-  const parent = keepsNullKeys ? flow.node : addNode(flow, "filter", `${name}-repartition-filter`, withKey)
+    (record) => {
+      if (record.key !== null) step.forward(record)
+      else if (nullKeys === "drop") step.counts.drop("null key")
+      else withoutKey(step, record)
+    }
+  const parent = nullKeys === "pass" ? flow.node : addNode(flow, "filter", `${name}-repartition-filter`, withKey)
   const node = through(flow.graph, parent, use, options.partitionOf)
   return { ...flow, node, key, value: values.given, isRekeyed: false }
 }

@@ -57,8 +57,8 @@ function checkedWindows(windows: Windows): Windows {
 }
 
 /**
- * Records without a key are dropped. Records without a value are dropped too, except in tumbling, hopping and session
- * windows.
+ * A record without a key fails. Records without a value are deletions and are not added, except in tumbling, hopping
+ * and session windows.
  */
 export class GroupedStream<K, V> {
   constructor(readonly grouping: Grouping) {}

@@ -56,7 +56,7 @@ export function joinWithTable(
   const isCurrent = meetsCurrentRow(name, table, options)
   const isLeft = kind === "leftJoin"
   const key = options.key ?? table.key ?? flow.key
-  const stream = byKey(flow, name, { key, value: options.value, keepsNullKeys: isLeft })
+  const stream = byKey(flow, name, { key, value: options.value, nullKeys: isLeft ? "pass" : "drop" })
   const view = table.view()
   feedAtOnce(graph, view.stores)
   const keys = stored(name, undefined, key)

@@ -45,19 +45,28 @@ interface Member {
   readonly value: unknown
 }
 
+const isInGroup = ({ key, value }: Member): boolean => key !== null && value !== null
+
 function regroup(step: Step, select: Mapper, keys: BinaryCodec): Processor {
-  const memberOf = (row: unknown, key: unknown): Member | undefined => {
+  const memberOf = (row: unknown, key: unknown): Member => {
     const { key: group = null, value = null } = (row === null ? {} : (select(row, key) ?? {})) as Partial<Member>
-    return group === null || value === null ? undefined : { key: group, value }
+    return { key: group, value }
   }
   return ({ key, value, old, timestamp, headers, isLatest }) => {
     if (!isLatest) return step.counts.drop("older version")
     const [after, before] = [memberOf(value, key), memberOf(old, key)]
+    const [joins, leaves] = [isInGroup(after), isInGroup(before)]
     const send = (group: unknown, change: GroupChange): void => step.forward(message(group, change, timestamp, headers))
-    if (after && before && (after.key === before.key || keys.encode(after.key) === keys.encode(before.key)))
+    if (joins && leaves && (after.key === before.key || keys.encode(after.key) === keys.encode(before.key)))
       return send(after.key, { added: after.value, removed: before.value })
-    if (before) send(before.key, { added: null, removed: before.value })
-    if (after) send(after.key, { added: after.value, removed: null })
+    // The table has replaced the old row, so that leaves its group also if the new one fails and is skipped.
+    if (leaves) send(before.key, { added: null, removed: before.value })
+    if (joins) send(after.key, { added: after.value, removed: null })
+    else if (value !== null && !step.node.dropsNullKeys)
+      throw new Error(
+        `the function of groupBy has returned no ${after.key === null ? "key" : "value"}. Return { key, value } ` +
+          "with both, or remove such rows with filter",
+      )
   }
 }
 

@@ -33,7 +33,7 @@ export function deduplicated(from: Flow, within: Duration, options: DeduplicateO
   checkOptions("deduplicate", options, ["name", "by", ...storageOptionNames])
   const name = options.name ?? pathOf(from.path, "deduplicate")
   const withinMs = milliseconds("within", within)
-  const flow = byKey(from, name, { keepsNullKeys: true })
+  const flow = byKey(from, name, { nullKeys: "pass" })
   const raw = stored(name, directCodec(unchanged), undefined)
   const side = joinSideSpec({
     ...storeSettings(`${name}-store`, options),
@@ -59,7 +59,7 @@ export function debounced(from: Flow, wait: Duration, options: DebounceOptions<u
   const name = options.name ?? pathOf(from.path, "debounce")
   const waitMs = milliseconds("wait", wait, 1)
   const clock = oneOf("clock", options.clock ?? "wall", ["wall", "stream"])
-  const flow = byKey(from, name, { key: options.key, value: options.value, keepsNullKeys: true })
+  const flow = byKey(from, name, { key: options.key, value: options.value, nullKeys: "pass" })
   const key = stored(name, options.key, flow.key)
   const value = stored(name, options.value, flow.value)
   const settings = {

@@ -57,8 +57,12 @@ export function joinWithStream(
   const [keepsLeft, keepsRight] = [kind !== "join", kind === "outerJoin"]
   // A side that is not repartitioned decides where a key belongs.
   const key = options.key ?? (leftFlow.isRekeyed ? (rightFlow.key ?? leftFlow.key) : (leftFlow.key ?? rightFlow.key))
-  const left = byKey(leftFlow, `${name}-left`, { key, value: options.value, keepsNullKeys: keepsLeft })
-  const right = byKey(rightFlow, `${name}-right`, { key, value: options.otherValue, keepsNullKeys: keepsRight })
+  const left = byKey(leftFlow, `${name}-left`, { key, value: options.value, nullKeys: keepsLeft ? "pass" : "drop" })
+  const right = byKey(rightFlow, `${name}-right`, {
+    key,
+    value: options.otherValue,
+    nullKeys: keepsRight ? "pass" : "drop",
+  })
   // Each side looks for the bytes of its keys in the other store.
   const keys = stored(name, undefined, key)
   const side = (store: string, value: StoredCodec, aheadMs: number, isKept: boolean): JoinSide => ({

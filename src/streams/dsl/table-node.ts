@@ -8,6 +8,7 @@ import type { Message, Processor, Step } from "../engine/step.js"
 import { message } from "../engine/step.js"
 import { stored, storedCodecOf } from "../formats/stored-codec.js"
 import { synchronous, type Mapper } from "../operators/functions.js"
+import { withoutKey } from "../operators/missing-keys.js"
 import type { Lookup } from "../operators/stream-table-join.js"
 import { TableWriter } from "../operators/table-writer.js"
 import type { Graph, GraphNode, StoreSettings, StoreSpec } from "../plan/graph.js"
@@ -94,7 +95,7 @@ export function tableOfRecords(from: Upstream, name: string, options: AnyTableOp
     create: (step) => {
       const writer = isStored ? new TableWriter(step, spec, output) : undefined
       return (record) => {
-        if (record.key === null) step.drop("null key")
+        if (record.key === null) withoutKey(step, record)
         else if (writer === undefined) step.forward(record)
         else writer.put(record, record.value)
       }

@@ -102,7 +102,7 @@ export class Table<K, V, Deleted = null> {
     return new Table(suppressed(this.table, until, options))
   }
 
-  /** Groups the rows by a new key, for an aggregation. A row whose new key or value is null belongs to no group. */
+  /** Groups the rows by a new key, for an aggregation. A row fails if its new key or value is null. */
   groupBy<NewK, NewV>(
     selector: (value: V, key: K) => { readonly key: NewK; readonly value: NewV },
     options: Named & Codecs<NoInfer<NewK>, NoInfer<NewV>> = {},

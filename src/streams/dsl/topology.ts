@@ -113,6 +113,11 @@ export class Topology {
     this.#graph.writers = writers
   }
 
+  /** @internal For SQL, where a row whose key is NULL belongs to no group and to no table. */
+  dropNullKeys(): void {
+    this.#graph.dropsNullKeys = true
+  }
+
   /** @internal Errors: TopologyError. */
   plan(applicationId: string): Plan {
     return compile(this.#graph, applicationId)

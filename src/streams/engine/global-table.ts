@@ -37,7 +37,8 @@ export class GlobalTableWriter {
     counts.lastTimestamp = record.timestamp
     try {
       if (decoded instanceof Refused) throw decoded.error
-      if (decoded.key === null) return void counts.drop("null key")
+      if (decoded.key === null && decoded.value === null) return void counts.drop("null value")
+      if (decoded.key === null) throw new Error("it has no key. Produce the rows of a global table with keys")
       const value = decoded.value === null ? null : store.values.encode(decoded.value)
       store.write(store.idOf(decoded.key), value, Math.max(0, record.timestamp))
     } catch (error) {

@@ -2,13 +2,15 @@
 import type { Processor, Step } from "../engine/step.js"
 import { rowTime, rowValue } from "../stores/logged-store.js"
 import { type Adder, type Aggregation, added } from "./functions.js"
+import { withoutKey } from "./missing-keys.js"
 import type { TableWriter } from "./table-writer.js"
 
 export function aggregateStreams(step: Step, writer: TableWriter, aggregation: Aggregation): Processor[] {
   const { store } = writer
   return aggregation.adders.map((add) => (record) => {
     const { key, value, timestamp } = record
-    if (key === null || value === null) return step.drop(key === null ? "null key" : "null value")
+    if (key === null) return withoutKey(step, record)
+    if (value === null) return step.drop("null value")
     const id = store.idOf(key)
     const row = store.read(id)
     const aggregate = added(aggregation, add, row === undefined ? null : store.values.decode(rowValue(row)), value, key)

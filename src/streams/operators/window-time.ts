@@ -5,6 +5,7 @@ import { type Message, message, type Processor, type Step } from "../engine/step
 import { noHeaders, rowValue } from "../stores/logged-store.js"
 import type { WindowedValues } from "../stores/window-store.js"
 import type { Adder, Aggregation } from "./functions.js"
+import { withoutKey } from "./missing-keys.js"
 
 export interface WindowClosing {
   readonly storeName: string
@@ -55,7 +56,7 @@ export function windowedProcessors(
       sendClosed(time.value - graceMs, headers)
     }
     return (record) => {
-      if (record.key === null) return step.drop("null key")
+      if (record.key === null) return withoutKey(step, record)
       // Closed windows are sent first: the record cannot change them, but its write may remove them.
       if (record.timestamp > time.value) advance(record.timestamp, record.headers)
       else counts.latenessMsMax = Math.max(counts.latenessMsMax, time.value - record.timestamp)

@@ -79,6 +79,8 @@ export interface GraphNode {
   readonly joinsTables?: boolean
   /** Its table has no cache, because a stream looks up the rows of a later table. The join sets this. */
   sendsAtOnce?: boolean
+  /** See `Graph.dropsNullKeys`. */
+  readonly dropsNullKeys?: boolean
   /** The stores that it reads or writes. Operators that are added later can add stores. */
   stores?(): readonly StoreSpec[]
   /** Returns one processor for all parents, or one for each. */
@@ -116,6 +118,8 @@ export class Graph {
   readonly tableTopics = new Set<string>()
   /** Of the option `retry`. */
   readonly deadLetterTopics = new Set<string>()
+  /** In the nodes that are added from now on, a record that lacks a key is dropped and does not fail. */
+  dropsNullKeys = false
   readonly #names = new Set<string>()
 
   /** A name that is in use gets a number. No state depends on the name of a node. */
@@ -129,7 +133,7 @@ export class Graph {
     let name = node.name
     for (let number = 2; this.#names.has(name); number++) name = `${node.name}-${number}`
     this.#names.add(name)
-    return { ...node, name }
+    return { ...node, name, dropsNullKeys: this.dropsNullKeys }
   }
 }
 

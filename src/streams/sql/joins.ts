@@ -83,7 +83,7 @@ function joinEagerly(join: Join, name: string, streams: RowStream[], joiner: Joi
   const { before, after } = join.within!
   const [left, right] = streams.map(
     ({ flow }, index): RowStream =>
-      new Stream(byKey(flow, `${name}-${index}`, { key: binaryCodec as never, keepsNullKeys: true })),
+      new Stream(byKey(flow, `${name}-${index}`, { key: binaryCodec as never, nullKeys: "pass" })),
   ) as [RowStream, RowStream]
   left.flow.graph.meetings.push({ sides: [left.flow.node, right.flow.node] })
   let matched: readonly Row[] = []

@@ -170,7 +170,9 @@ export class Sources {
     private readonly use: SourceUse = {},
     /** A topology reads a topic once, so all queries must name it with the same codecs. */
     private readonly topics = new Map<Definition, [SourceTopic<Key, Payload>, SourceOptions<Key, Payload>]>(),
-  ) {}
+  ) {
+    topology.dropNullKeys()
+  }
 
   /** For a table that a stream is joined with. */
   get lookedUp(): Sources {
