@@ -343,8 +343,8 @@ export class Stream<K, V> {
 
   /**
    * Combines each record with its partners in a stream, a table or a global table. Records without a value are dropped.
-   * A stream or a table needs the same number of partitions as this stream. A table needs the option `versioned`, or the
-   * join the option `row`.
+   * A stream or a table needs the same number of partitions as this stream. A table needs the option `versioned`, or
+   * the join the option `row`.
    */
   join<W, R>(
     other: StreamOf<K | null, W | null>,
