@@ -69,6 +69,7 @@ export function classicMembership(parts: ProtocolParts, rejoin: () => void): Cla
   const assignor: GroupAssignor = {
     name: `sticky-1-${crc32c(Buffer.from(JSON.stringify(shape))).toString(16)}`,
     isCooperative: true,
+    endsByItself: true,
     subscription: ({ owned, generationId }) =>
       encoded({
         processId,

@@ -1,12 +1,13 @@
 import assert from "node:assert/strict"
-import { test } from "node:test"
+import { mock, test } from "node:test"
 import { expiringIds, idExpiredMs } from "../../client/fixtures/expiring-ids.js"
 import { type Codec, string } from "../../client/typed/codecs.js"
 import { SchemaRegistryError } from "../../client/schema/errors.js"
 import { topic } from "../../client/typed/topic.js"
 import { topology } from "../dsl/topology.js"
-import { inAppWorld, protocols } from "./fixtures/app-world.js"
+import { inAppWorld, protocols, sessionTimeoutMs } from "./fixtures/app-world.js"
 import { texts, wordCount } from "./fixtures/topologies.js"
+import { Topics } from "./topics.js"
 
 const topics = { lines: 2, counts: 1, copies: 1 }
 
@@ -119,4 +120,19 @@ test("an idle application continues after its transactional id has expired", () 
     await t.until("all are copied", async () => (await t.values("copies")).length >= 3)
     assert.deepEqual(await t.values("copies"), ["first", "schema", "last"])
     assert.match(warnings.join(), /is dropped/)
+  }))
+
+test("a leader that stands still while it assigns the tasks joins again", () =>
+  inAppWorld({ topics, options: { groupProtocol: "classic" } }, async (t) => {
+    await t.sendLines(10)
+    const { app, node } = t.create("a", wordCount())
+    const { create } = Topics.prototype
+    const creating = mock.method(Topics.prototype, "create", function (this: Topics, withinMs) {
+      creating.mock.restore()
+      node.pause(2 * sessionTimeoutMs)
+      return create.call(this, withinMs)
+    })
+    await app.start()
+    await t.counted()
+    assert.equal(Topics.prototype.create, create)
   }))

@@ -34,6 +34,8 @@ export interface GroupAssignor {
   readonly name: string
   /** See `ClassicAssignor`. */
   readonly isCooperative: boolean
+  /** `assign` ends by itself and gets no time limit, which a pause of the process would exceed. */
+  readonly endsByItself?: boolean
   subscription(data: SubscriptionData): Buffer
   assign(group: GroupToAssign): Promise<readonly MemberAssignment[]>
   /** What the program should change about such a result of `assign`. A consumer logs only its first warning. */
@@ -69,6 +71,7 @@ export function assignWithin(
   withinMs: number,
   signal: AbortSignal,
 ): Promise<readonly MemberAssignment[]> {
+  if (assignor.endsByItself) return assignor.assign(group)
   return new Promise((resolve, reject) => {
     const timer = env.timers.after(withinMs, () => {
       end()
