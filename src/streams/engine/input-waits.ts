@@ -73,7 +73,7 @@ export class InputWaits {
   constructor(
     private readonly context: TaskContext,
     { waits, awaited }: TaskOrder,
-    queues: readonly SourceQueue[],
+    private readonly queues: readonly SourceQueue[],
   ) {
     for (const queue of queues) {
       if (awaited.includes(queue.topic)) this.inputs.set(queue.topic, new AwaitedInput(queue))
@@ -86,12 +86,14 @@ export class InputWaits {
   /** Returns the queue that must continue before this one, if possible one with records. */
   blockerOf(queue: SourceQueue): SourceQueue | undefined {
     let blocker: SourceQueue | undefined
-    for (const { topic, other, isForAll } of this.#waits.get(queue)!) {
+    for (const { topic, other, isForAll, through } of this.#waits.get(queue)!) {
       const input = this.inputs.get(other)!
       if (!isForAll && input.queue.size > 0) continue
       if (queue.firstBufferedOffset! < (input.passed?.ends.get(topic) ?? 0)) continue
       input.isWanted ||= (input.newest?.ends.get(topic) ?? 0) < this.inputs.get(topic)!.end
       if (blocker === undefined || blocker.size === 0) blocker = input.queue
+      if (blocker.size === 0)
+        blocker = this.queues.find((each) => each.size > 0 && through.includes(each.topic)) ?? blocker
     }
     return blocker
   }

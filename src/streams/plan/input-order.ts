@@ -10,6 +10,8 @@ export interface Wait {
   readonly other: string
   /** For all of them. Otherwise only until one has arrived, whose time then decides the order. */
   readonly isForAll: boolean
+  /** Topics of the same task from which `other` is made, as in a foreign-key join. They continue during the wait. */
+  readonly through: readonly string[]
 }
 
 export interface TaskOrder {
@@ -42,17 +44,18 @@ export function inputOrderOf(plan: Plan): InputOrder {
   const tasks = new Map<Subtopology, TaskOrder>()
   const before = (node: GraphNode): string[] => topicsBefore(applicationId, [node])
 
-  /** The records of `topic` arrive only if the tasks of `waiting` continue, so these would wait for themselves. */
-  const dependsOn = (topic: string, waiting: Subtopology): boolean => {
+  /** The topics that must be processed before the records of `topic` arrive. */
+  const neededFor = (topic: string): string[] => {
     const needed = new Set(feeders.get(topic))
     for (const each of needed) {
-      const reader = readers.get(each)!
-      if (reader === waiting) return true
-      const others = tasks.get(reader)?.waits.map(({ other }) => other) ?? []
+      const others = tasks.get(readers.get(each)!)?.waits.map(({ other }) => other) ?? []
       for (const next of [each, ...others]) for (const feeder of feeders.get(next) ?? []) needed.add(feeder)
     }
-    return false
+    return [...needed]
   }
+  /** No operator gets its records beside those of another topic, so it can run ahead of them. */
+  const isAlone = (topic: string): boolean =>
+    readers.get(topic)!.nodes.every((node) => !before(node).includes(topic) || before(node).length === 1)
 
   for (const subtopology of subtopologies) {
     const waits: Wait[] = []
@@ -65,8 +68,10 @@ export function inputOrderOf(plan: Plan): InputOrder {
       if (!isSecondFirst && !inputs.some((topic) => feeders.has(topic))) continue
       for (const topic of inputs) awaited.add(topic)
       const add = (topic: string, other: string): void => {
-        if (topic === other || !(isSecondFirst || feeders.has(other)) || dependsOn(other, subtopology)) return
-        waits.push({ topic, other, isForAll: isSecondFirst })
+        if (topic === other || !(isSecondFirst || feeders.has(other))) return
+        const through = neededFor(other).filter((each) => readers.get(each) === subtopology)
+        // Otherwise the task would wait for itself.
+        if (through.every(isAlone)) waits.push({ topic, other, isForAll: isSecondFirst, through })
       }
       for (const one of first)
         for (const other of second) {

@@ -127,3 +127,23 @@ test("a join does not wait for a table that is made from its own waiting records
     await t.start("a", built)
     assert.equal((await results(t, 5)).length, 5)
   }))
+
+for (const [way, before] of Object.entries({
+  "a backlog": (orders: Stream<string | null, string | null>) => orders,
+  "a repartitioned backlog": (orders: Stream<string | null, string | null>) => orders.selectKey((product) => product),
+}))
+  test(`${way} waits for the rows of a table that a foreign-key join makes`, () =>
+    inAppWorld({ topics: { ...topics, products: 3 } }, async (t) => {
+      const products = range(30).map((index) => `p${index}`)
+      await t.send(
+        ...range(3).map((index) => ({ topic: "prices", key: `class${index}`, value: `${index}`, timestamp: 1 })),
+        ...products.map((key, index) => ({ topic: "products", key, value: `class${index % 3}`, timestamp: 1 })),
+        ...products.map((key) => ({ topic: "orders", key, value: key, timestamp: 2 })),
+        // It is later than the orders, and the table is complete only when it has been answered too.
+        ...products.map((key) => ({ topic: "products", key: `new ${key}`, value: "class0", timestamp: 3 })),
+      )
+      const table = (built: Topology) =>
+        built.table(texts("products")).join(built.table(texts("prices")), (_, price) => price, { on: (name) => name })
+      await t.start("a", priced(table, before, current))
+      assert.deepEqual(await results(t, 30), products.map((key, index) => `${key} ${index % 3}`).sort())
+    }))
