@@ -62,7 +62,8 @@ export function addSink(
   topic: TopicUse | undefined,
   settings: SinkSettings,
 ): void {
-  graph.add({ name, kind: "sink", parents: [parent], sink: { topic }, create: (step) => sink(step, settings) })
+  const target = { topic, hasPartitioner: settings.partitionOf !== undefined }
+  graph.add({ name, kind: "sink", parents: [parent], sink: target, create: (step) => sink(step, settings) })
 }
 
 /** Writes the records of `parent` to an internal topic, and returns the node that reads them. */

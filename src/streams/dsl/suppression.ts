@@ -55,6 +55,7 @@ export function suppressed(table: TableNode, until: "close" | Duration, options:
       name,
       kind: "suppress",
       parents: [table.node],
+      isFinal: isUntilClose,
       stores: () => [store],
       create: (step) => suppress(step, suppression),
     }),

@@ -6,6 +6,7 @@ import type { Header } from "../../client/producer/producer-batch.js"
 import type { Logger, Timer } from "../../core/env/env.js"
 import type { ErrorPolicy } from "../errors.js"
 import type { Binary } from "../binary.js"
+import type { GraphNode } from "../plan/graph.js"
 import type { ByteStore } from "../state/byte-store.js"
 import type { Settled } from "../stores/logged-store.js"
 import type { OperatorCounts } from "./counts.js"
@@ -70,6 +71,8 @@ export interface TaskHost {
 export interface TaskOptions {
   /** For the updates of all stores of this task that wait for `flush`. 0: each update is sent at once. */
   cacheBytes(): number
+  /** Tables that send each update to their next operators at once. Only their changelogs wait for `flush`. */
+  readonly observed?: ReadonlySet<GraphNode> | undefined
   readonly onError: ErrorPolicy
   /** Needed if `onError` may choose "deadLetter". */
   readonly deadLetterTopic: string | undefined

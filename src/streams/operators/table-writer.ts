@@ -2,7 +2,7 @@
  * Stores the updates of a table, and sends them to its changelog and to the next operators.
  *
  * The store changes at once, so streams always find the newest row. With a cache, changelog and next operators get only
- * the last update of each key, when the task flushes its caches.
+ * the last update of each key, when the task flushes its caches. An observed table caches only for its changelog.
  */
 import type { Header } from "../../client/producer/producer-batch.js"
 import type { Binary } from "../binary.js"
@@ -47,6 +47,8 @@ const copied = ({ key, value }: Header): Header => ({
 export class TableWriter<Store extends LoggedStore = LoggedStore> {
   readonly store: Store
   readonly #cache: Map<Binary, CachedUpdate> | undefined
+  /** The next operators get their updates from the cache. */
+  readonly #sendsAtFlush: boolean = false
   /** Other changelogs have the time of the row. */
   readonly #logsRecordTime: boolean
 
@@ -60,7 +62,8 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
     if (spec.kind === "versioned" || step.task.options.cacheBytes() === 0) return
     this.#cache = new Map()
     // Final results are sent from the store, not from the cache.
-    this.store.cached = output.isSilent ? new Map() : this.#cache
+    this.#sendsAtFlush = !output.isSilent && !step.task.options.observed?.has(step.node)
+    this.store.cached = this.#sendsAtFlush ? this.#cache : new Map()
     step.task.caches.push(() => this.#flush())
   }
 
@@ -88,7 +91,7 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
     timestamp: number,
     encoded: Binary | null = this.encode(id, value, timestamp),
   ): void {
-    if (this.#cache !== undefined || this.store.watchers.length === 0)
+    if (this.#sendsAtFlush || this.store.watchers.length === 0)
       this.#write(cause, key, id, before, value, timestamp, encoded)
     else this.store.watched(key, this.#write.bind(this, cause, key, id, before, value, timestamp, encoded))
   }
@@ -105,9 +108,9 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
     const { store, step } = this
     const written = store.write(id, encoded, timestamp)
     if (written === "refused") return void step.drop("late")
-    if (this.#cache !== undefined) return void this.#hold(this.#cache, cause, id, before, encoded, timestamp)
-    store.log(id, encoded, encoded === null || this.#logsRecordTime ? cause.timestamp : timestamp)
-    if (this.output.isSilent) return
+    if (this.#cache !== undefined) this.#hold(this.#cache, cause, id, before, encoded, timestamp)
+    else store.log(id, encoded, encoded === null || this.#logsRecordTime ? cause.timestamp : timestamp)
+    if (this.#sendsAtFlush || this.output.isSilent) return
     step.forward(message(key, value, timestamp, cause.headers, this.#old(before), written === "latest"))
   }
 
@@ -118,22 +121,23 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
 
   #hold(
     cache: Map<Binary, CachedUpdate>,
-    { timestamp: causeTime, headers }: Message,
+    cause: Message,
     id: Binary,
     before: Binary | undefined,
     value: Binary | null,
     timestamp: number,
   ): void {
     const { task } = this.step
+    const headers = this.#sendsAtFlush ? cause.headers : noHeaders
     const earlier = cache.get(id)
     if (earlier === undefined) task.cachedBytes += updateBytes + 2 * id.length + (before?.length ?? 0)
     // Updates are sent in the order of their last change.
     else cache.delete(id)
     task.cachedBytes += (value?.length ?? 0) - (earlier?.value?.length ?? 0)
     for (const header of headers) task.cachedBytes += updateBytes + (header.value?.length ?? 0)
-    const trace = task.tracing?.keep(task.record)
+    const trace = this.#sendsAtFlush ? task.tracing?.keep(task.record) : undefined
     if (trace !== undefined && earlier === undefined) task.cachedBytes += keptTraceBytes
-    const mayBeLetter = task.hasDeadLetters && !this.output.isSilent && this.step.edges.length > 0
+    const mayBeLetter = task.hasDeadLetters && this.#sendsAtFlush && this.step.edges.length > 0
     const source = mayBeLetter && task.record !== undefined ? new CopiedContent(task.record) : undefined
     task.cachedBytes += (source?.bytes ?? 0) - (earlier?.source?.bytes ?? 0)
     cache.set(id, {
@@ -143,7 +147,7 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
       value,
       timestamp,
       isSent: false,
-      causeTime,
+      causeTime: cause.timestamp,
       topic: task.record?.topic,
       offset: task.record?.offset,
       headers: headers.length === 0 ? noHeaders : headers.map(copied),
@@ -155,7 +159,7 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
     const cache = this.#cache!
     if (cache.size === 0) return
     for (const [id, update] of cache)
-      if (store.watchers.length === 0) this.#send(id, update)
+      if (!this.#sendsAtFlush || store.watchers.length === 0) this.#send(id, update)
       else store.watched(store.keyOf(id), () => this.#send(id, update))
     cache.clear()
   }
@@ -167,7 +171,7 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
     update.isSent = true
     if (before === undefined && value === null) return
     store.log(id, value, value === null || this.#logsRecordTime ? causeTime : timestamp)
-    if (this.output.isSilent || step.edges.length === 0) return
+    if (!this.#sendsAtFlush || step.edges.length === 0) return
     const record =
       topic === undefined || offset === undefined
         ? undefined

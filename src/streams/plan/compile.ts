@@ -2,6 +2,7 @@
 import type { InternalTopic } from "../../core/assignment/streams-topology.js"
 import { TopologyError } from "../errors.js"
 import { type Graph, type GraphNode, internalName, type StoreSpec, sourcesOf, type TopicUse } from "./graph.js"
+import { observedTables } from "./observed-tables.js"
 import type { Plan, StorePlan, Subtopology } from "./plan.js"
 
 const topicName = /^[a-zA-Z0-9._-]{1,249}$/
@@ -110,5 +111,6 @@ export function compile(graph: Graph, applicationId: string): Plan {
   const starts = new Map([...Array.from(graph.tableTopics, (topic) => [topic, "earliest"] as const), ...graph.starts])
   const { meetings, writers } = graph
   const deadLetterTopics = [...graph.deadLetterTopics]
-  return { applicationId, subtopologies, globalTables, starts, meetings, writers, deadLetterTopics }
+  const observed = observedTables(graph)
+  return { applicationId, subtopologies, globalTables, starts, observed, meetings, writers, deadLetterTopics }
 }

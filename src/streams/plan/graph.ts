@@ -71,7 +71,9 @@ export interface GraphNode {
   readonly parents: readonly GraphNode[]
   readonly source?: { readonly topics: readonly TopicUse[]; readonly timestamp?: TimestampExtractor | undefined }
   /** `topic` is undefined if a function chooses it. */
-  readonly sink?: { readonly topic: TopicUse | undefined }
+  readonly sink?: { readonly topic: TopicUse | undefined; readonly hasPartitioner?: boolean }
+  /** It sends only the last update of each window. */
+  readonly isFinal?: boolean
   /**
    * It joins tables, so its lookups must not find updates that it has not received yet. Otherwise two rows that change
    * between two flushes of the caches would be joined twice, or their result would not be deleted.
@@ -112,6 +114,8 @@ export class Graph {
   readonly starts = new Map<string, Start>()
   /** Source topics that are read as tables. */
   readonly tableTopics = new Set<string>()
+  /** Nodes of `toStream` whose later operators need only the last update of each key. */
+  readonly mergedStreams = new Set<GraphNode>()
   /** Of the option `retry`. */
   readonly deadLetterTopics = new Set<string>()
   readonly #names = new Set<string>()
@@ -146,6 +150,12 @@ export function withUpstream(
   const upstream = new Set(nodes)
   for (const node of upstream) for (const parent of parentsOf(node)) upstream.add(parent)
   return upstream
+}
+
+/** Returns a `parentsOf` that also leads from the source of an internal topic to its sinks. */
+export function sendersIn(nodes: readonly GraphNode[]): (child: GraphNode) => readonly GraphNode[] {
+  const sinks = Map.groupBy(nodes, ({ sink }) => sink?.topic)
+  return ({ source, parents }) => source?.topics.flatMap((topic) => sinks.get(topic) ?? []) ?? parents
 }
 
 export const internalName = (applicationId: string, { name, isInternal }: TopicUse): string =>

@@ -43,6 +43,8 @@ export interface Plan {
   readonly globalTables: readonly GlobalTablePlan[]
   /** By source topic. The others start where the option `from` of the application says. */
   readonly starts: ReadonlyMap<string, Start>
+  /** The tables among these nodes send each update, unless the application has the option `cacheBytes`. */
+  readonly observed: ReadonlySet<GraphNode>
   readonly meetings: readonly Meeting[]
   /** By topic. */
   readonly writers: ReadonlyMap<string, Writer>

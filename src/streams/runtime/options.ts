@@ -52,7 +52,10 @@ export interface StreamsConfig extends ClientOptions {
   readonly isolationLevel?: "read_committed" | "read_uncommitted"
   /** Default: "100ms". With "at_least_once": "30s", or "1s" if there are windows behind a repartition topic. */
   readonly commitInterval?: Duration
-  /** Memory for updates of stores that wait for the next commit. 0: each update is sent. Default: 10 MiB per thread. */
+  /**
+   * Memory in which tables merge the updates of a key until the next commit. 0: each update is sent. Default: 10 MiB
+   * per thread, but operators of streams get each update.
+   */
   readonly cacheBytes?: number
   /** Where streams start in partitions without a committed offset. Default: "earliest". */
   readonly from?: "earliest" | "latest"
@@ -182,6 +185,7 @@ export function settingsOf(options: Renewable<StreamsConfig>) {
     isolationLevel: choice("isolationLevel", options.isolationLevel, ["read_committed", "read_uncommitted"]),
     commitIntervalMs: duration("commitInterval", 0),
     cacheBytes: optional("cacheBytes", 0, Number.MAX_SAFE_INTEGER) ?? 10 << 20,
+    mergesAllUpdates: options.cacheBytes !== undefined,
     from: choice("from", options.from, ["earliest", "latest"]) ?? "earliest",
     groupProtocol: choice("groupProtocol", options.groupProtocol, ["auto", "streams", "classic"]) ?? "auto",
     standbyReplicas: optional("standbyReplicas", 0),

@@ -258,11 +258,12 @@ export class StreamThread {
     for (const topic of topics.sources) fetcher.lives.of(topic)
     const { onError, deadLetterTopic, functionTimeoutMs, idleTimeoutMs, futureMsMax } = settings
     const cacheBytes = () => Math.ceil(settings.cacheBytes / Math.max(1, loop.size))
+    const observed = settings.mergesAllUpdates ? undefined : plan.observed
     const parts: SlotParts = {
       ...{ env, plan, settings, topics, fetcher, group, output, local, copies },
       upstream,
       arrivals,
-      taskOptions: { cacheBytes, onError, deadLetterTopic, functionTimeoutMs, idleTimeoutMs, futureMsMax },
+      taskOptions: { cacheBytes, observed, onError, deadLetterTopic, functionTimeoutMs, idleTimeoutMs, futureMsMax },
       host: {
         partitionCount: (topic) => topics.partitionCount(topic),
         log: env.log,

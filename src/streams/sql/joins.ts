@@ -9,6 +9,7 @@ import { joinedKey, keyLayout, keyOfTerm, type Relation } from "./relation.js"
 import type { Scope, Source, Term } from "./scope.js"
 import { binaryCodec, innerKey, type Key, type Rows, type RowStream, type Sources } from "./sources.js"
 import type { Expression, Join } from "./syntax.js"
+import { updatesOf } from "./table-updates.js"
 import { commonType, isKnown, isNumeric } from "./types.js"
 import { defaultGraceMs, joinUntilTheEnd, untilTheEnd } from "./windows.js"
 
@@ -163,8 +164,7 @@ export function joined(
     }
     const table = hasSameBytes(one.key, other.key)
       ? b.table
-      : b.table
-          .toStream()
+      : updatesOf(b.table)
           .selectKey<Key | null>((_, each) => joinedKey(innerKey(each), other.key, one.key))
           .toTable({ ...options, name: `${name}-right` })
     const rows = mayLackKey && !keepsLeft(kind) ? a.table.filter((row) => !lacksKey(row)) : a.table

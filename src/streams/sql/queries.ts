@@ -28,6 +28,7 @@ import type { Registry } from "./schema-sources.js"
 import { compileSelect, type ResultColumn, type SelectContext, type Selection } from "./select.js"
 import { binaryCodec, boundsOf, emptySlot, innerKey, type Key, keyCodec, type Sources } from "./sources.js"
 import type { Create, Select } from "./syntax.js"
+import { updatesOf } from "./table-updates.js"
 import { type Column, isKnown, structOf, types } from "./types.js"
 import { declaredField, type Fields, type Value } from "./values.js"
 
@@ -65,7 +66,7 @@ export interface WrittenQuery extends Query {
 
 function changesOf({ relation }: Selection, sources: Sources): Stream<Key | null, Row | null> {
   const rows = relation.build(sources)
-  return (rows.table === undefined ? rows.stream : rows.table.toStream()) as Stream<Key | null, Row | null>
+  return (rows.table === undefined ? rows.stream : updatesOf(rows.table)) as Stream<Key | null, Row | null>
 }
 
 function setField(fields: Record<string, Value>, name: string, value: Value): void {

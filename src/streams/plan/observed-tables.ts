@@ -1,0 +1,29 @@
+/**
+ * Finds the tables whose updates must not be merged, because an operator of a stream would notice.
+ *
+ * Other tables have the same last rows with fewer updates, so their caches can hold updates back until a commit.
+ */
+import { type Graph, type GraphNode, type StoreSpec, sendersIn, withUpstream } from "./graph.js"
+
+const writesDirectly = ({ sink }: GraphNode): boolean => sink?.topic?.isInternal === false && !sink.hasPartitioner
+
+/** A stream finds the newest row in a store, but that row depends on the updates that the store's table has received. */
+function beforeLookups(nodes: readonly GraphNode[]): GraphNode[] {
+  const owners = new Map<StoreSpec, GraphNode>()
+  return nodes.flatMap((node) =>
+    (node.stores?.() ?? []).flatMap((store) => {
+      const owner = owners.getOrInsert(store, node)
+      return owner === node || node.joinsTables ? [] : owner.parents
+    }),
+  )
+}
+
+/** Returns these tables among other nodes. */
+export function observedTables({ nodes, mergedStreams }: Graph): Set<GraphNode> {
+  const sendersOf = sendersIn(nodes)
+  const streams = nodes
+    .flatMap((node) => (writesDirectly(node) ? [] : node.parents))
+    .filter((node) => node.kind === "toStream" && !mergedStreams.has(node))
+  const sending = withUpstream(streams, (node) => (node.isFinal ? [] : sendersOf(node)))
+  return sending.union(withUpstream(beforeLookups(nodes), sendersOf))
+}
