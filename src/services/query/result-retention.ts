@@ -1,23 +1,15 @@
-/**
- * Chooses the retention of the topic of a new query.
- *
- * A result has the time of its source record, and retention counts from that time. With the default, the results of old
- * records would be deleted a few minutes after they are written.
- */
+/** Finds what the retention of the topic of a new query depends on: the retentions of its sources, and their times. */
 import { Topology } from "../../streams/dsl/topology.js"
-import { Refused } from "../../streams/engine/record-decoder.js"
+import { type ResultSource, resultTimeOf, retentionsOf } from "../../streams/runtime/result-retention.js"
 import type { Definition } from "../../streams/sql/definitions.js"
 import { type SchemaAccess, Sources } from "../../streams/sql/sources.js"
 import type { QuerySession } from "./contract.js"
 import { mergedRecords } from "./merged-reader.js"
 
-const dayMs = 86_400_000
-/** Kafka's default. A source with a shorter retention does not shorten that of the result. */
-const usualMs = 7 * dayMs
 /** The first records of a source, in which its oldest time is looked for. */
 const sampledRecordsMax = 10_000
 
-/** How much older than its record a time in the column of a source is at most, in whole days. */
+/** How much older than its record a time in the column of a source is at most. */
 async function ageOf(
   session: QuerySession,
   source: Definition,
@@ -35,40 +27,24 @@ async function ageOf(
     false,
     signal,
   )) {
-    for (const record of records) {
-      const decoded = await decoder.decode(record)
-      const timed = decoded instanceof Refused ? decoded : decoder.timed(record, decoded, 0, Number.POSITIVE_INFINITY)
-      if (timed !== undefined && !(timed instanceof Refused))
-        ageMs = Math.max(ageMs, record.timestamp - timed.timestamp)
-    }
+    for (const record of records)
+      ageMs = Math.max(ageMs, record.timestamp - ((await resultTimeOf(decoder, record)) ?? record.timestamp))
     count += records.length
     if (count >= sampledRecordsMax) break
   }
-  return Math.floor(ageMs / dayMs) * dayMs
+  return ageMs
 }
 
-/**
- * Returns `retention.ms` with which each result is kept as long as its source record, and for `minimumMs`. Undefined:
- * the default of the cluster does that.
- */
-export async function resultRetention(
+export async function resultSources(
   session: QuerySession,
-  sources: readonly Definition[],
-  minimumMs: number | undefined,
+  definitions: readonly Definition[],
   access: SchemaAccess,
   signal: AbortSignal,
-): Promise<number | undefined> {
-  let longestMs = minimumMs ?? 0
-  for (const source of sources.filter(({ isTable }) => !isTable)) {
-    const [described] = await session.admin.describeConfigs([
-      { type: "topic", name: source.topic, keys: ["retention.ms"] },
-    ])
-    const own = described!.error === undefined ? described!.configs[0] : undefined
-    const ownMs = Number(own?.value ?? usualMs)
-    const ageMs = await ageOf(session, source, access, signal)
-    if (minimumMs === undefined && ageMs === 0 && own?.source !== "topic") continue
-    if (ownMs < 0) return -1
-    if (minimumMs !== undefined || ownMs + ageMs > usualMs) longestMs = Math.max(longestMs, ownMs + ageMs)
+): Promise<ResultSource[]> {
+  const sources: ResultSource[] = []
+  for (const source of definitions.filter(({ isTable }) => !isTable)) {
+    const retention = (await retentionsOf(session.admin, [source.topic])).get(source.topic)
+    sources.push({ retention, ageMs: await ageOf(session, source, access, signal) })
   }
-  return longestMs === 0 ? undefined : longestMs
+  return sources
 }

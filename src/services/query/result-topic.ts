@@ -1,10 +1,11 @@
 /** Gives the topic of a CREATE the partitions, the replicas and the retention that the statement asks for. */
+import { resultRetention } from "../../streams/runtime/result-retention.js"
 import { SqlError } from "../../streams/sql/errors.js"
 import type { Created } from "../../streams/sql/program.js"
 import type { SchemaAccess } from "../../streams/sql/sources.js"
 import type { QuerySession } from "./contract.js"
 import { createTopic } from "./catalog.js"
-import { resultRetention } from "./result-retention.js"
+import { resultSources } from "./result-retention.js"
 
 export interface KnownTopic {
   readonly topicId: string
@@ -54,7 +55,9 @@ export async function prepareTopic(
   const configs: Record<string, string> = {}
   if (isTable) configs["cleanup.policy"] = window === undefined ? "compact" : "compact,delete"
   const expires = query !== undefined && configs["cleanup.policy"] !== "compact"
-  const keptMs = expires ? await resultRetention(session, query.sources, retentionMs, access, signal) : undefined
+  const keptMs = expires
+    ? resultRetention(await resultSources(session, query.sources, access, signal), retentionMs)
+    : undefined
   if (keptMs !== undefined) configs["retention.ms"] = String(keptMs)
   const topicId = await createTopic(session, { name, partitions, replicationFactor, configs })
   known.set(name, { topicId, partitions, replicationFactor })

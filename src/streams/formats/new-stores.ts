@@ -1,10 +1,10 @@
 /** Refuses a new store that would lack the rows which the table before it already has. */
 import { StreamsError } from "../errors.js"
-import type { GraphNode } from "../plan/graph.js"
+import { type GraphNode, parentsIn } from "../plan/graph.js"
 import type { Plan } from "../plan/plan.js"
 import { historyShape } from "../stores/history-store.js"
 import type { EarlierRun } from "./earlier-run.js"
-import { type Place, parentsIn } from "./places.js"
+import type { Place } from "./places.js"
 
 /** Each table begins at one of these operators. */
 const tableKinds = ["table", "count", "reduce", "aggregate"]
@@ -17,7 +17,7 @@ export async function refuseNewStores(
   isUnrecorded: (place: Place) => boolean,
 ): Promise<void> {
   const { applicationId, removedStores } = run.settings
-  const parentsOf = parentsIn(plan)
+  const parentsOf = parentsIn(plan.subtopologies.flatMap(({ nodes }) => nodes))
   const stores = places.filter(({ kind }) => kind === "changelog")
   const hasRows = async (table: GraphNode): Promise<boolean> => {
     const store = stores.find(({ node }) => node === table)

@@ -1,5 +1,5 @@
 /** Lists the stores and repartition topics of a plan with their codecs. */
-import { type GraphNode, internalName, sourcesOf } from "../plan/graph.js"
+import { type GraphNode, internalName, parentsIn, sourcesOf } from "../plan/graph.js"
 import type { Plan, StorePlan } from "../plan/plan.js"
 import type { StoredPart } from "./stored-codec.js"
 
@@ -19,15 +19,9 @@ export interface Place {
   readonly placesState: boolean
 }
 
-/** Returns a function that finds the parents of a node, also across internal topics. */
-export function parentsIn(plan: Plan): (node: GraphNode) => readonly GraphNode[] {
-  const sinks = new Map(plan.subtopologies.flatMap(({ nodes }) => nodes.map((node) => [node.sink?.topic, node])))
-  return (node) => node.source?.topics.flatMap((use) => (use.isInternal && sinks.get(use)) || []) ?? node.parents
-}
-
 export function placesOf(plan: Plan): Place[] {
   const { applicationId } = plan
-  const parentsOf = parentsIn(plan)
+  const parentsOf = parentsIn(plan.subtopologies.flatMap(({ nodes }) => nodes))
   const withSources = (node: GraphNode, parts: readonly StoredPart[] = []): StoredPart[] =>
     parts.map((each) => ({ sources: sourcesOf([node], parentsOf), ...each }))
   const ofStore = ({ name, changelog, spec }: StorePlan, node: GraphNode): Place => ({

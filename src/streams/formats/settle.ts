@@ -117,9 +117,9 @@ class Settlement {
   }
 }
 
-function registryFailed(error: unknown): never {
+export function registryFailed(error: unknown): never {
   if (!(error instanceof SchemaRegistryError)) throw error
-  throw new StreamsError(error.code, `the schemas of the stores cannot be loaded: ${thrownText(error)}`, error)
+  throw new StreamsError(error.code, `the schemas of the application cannot be loaded: ${thrownText(error)}`, error)
 }
 
 /** `user` relies on the formats until `releaseFormats`. Errors: StreamsError; TopologyError; those of the client. */

@@ -152,8 +152,8 @@ export function withUpstream(
   return upstream
 }
 
-/** Returns a `parentsOf` that also leads from the source of an internal topic to its sinks. */
-export function sendersIn(nodes: readonly GraphNode[]): (child: GraphNode) => readonly GraphNode[] {
+/** Returns a function that finds the parents of a node, also across internal topics. */
+export function parentsIn(nodes: readonly GraphNode[]): (child: GraphNode) => readonly GraphNode[] {
   const sinks = Map.groupBy(nodes, ({ sink }) => sink?.topic)
   return ({ source, parents }) => source?.topics.flatMap((topic) => sinks.get(topic) ?? []) ?? parents
 }

@@ -3,7 +3,7 @@
  *
  * Other tables have the same last rows with fewer updates, so their caches can hold updates back until a commit.
  */
-import { type Graph, type GraphNode, type StoreSpec, sendersIn, withUpstream } from "./graph.js"
+import { type Graph, type GraphNode, type StoreSpec, parentsIn, withUpstream } from "./graph.js"
 
 const writesDirectly = ({ sink }: GraphNode): boolean => sink?.topic?.isInternal === false && !sink.hasPartitioner
 
@@ -20,10 +20,10 @@ function beforeLookups(nodes: readonly GraphNode[]): GraphNode[] {
 
 /** Returns these tables among other nodes. */
 export function observedTables({ nodes, mergedStreams }: Graph): Set<GraphNode> {
-  const sendersOf = sendersIn(nodes)
+  const parentsOf = parentsIn(nodes)
   const streams = nodes
     .flatMap((node) => (writesDirectly(node) ? [] : node.parents))
     .filter((node) => node.kind === "toStream" && !mergedStreams.has(node))
-  const sending = withUpstream(streams, (node) => (node.isFinal ? [] : sendersOf(node)))
-  return sending.union(withUpstream(beforeLookups(nodes), sendersOf))
+  const sending = withUpstream(streams, (node) => (node.isFinal ? [] : parentsOf(node)))
+  return sending.union(withUpstream(beforeLookups(nodes), parentsOf))
 }

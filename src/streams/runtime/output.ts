@@ -44,6 +44,8 @@ export interface Refusal {
 }
 
 export interface OutputEvents {
+  /** The broker has created a topic for a record, which waits until this resolves. */
+  created(topic: string): Promise<void>
   /** The record can never be stored. */
   refused(refusal: Refusal): void
   /** Records are lost, so the work since the last commit must be repeated. */
@@ -258,8 +260,13 @@ export class Output {
       if (missing.length === 0) this.#routes.set(topic, null)
       else this.#missing.set(topic, this.env.clock.monotonicMs() + missingMs)
     }
-    this.#lookUp = this.topics
-      .missingOf([topic])
+    const findMissing = async (): Promise<string[]> => {
+      if (await this.topics.exists(topic)) return []
+      const missing = await this.topics.missingOf([topic])
+      if (missing.length === 0) await this.events.created(topic)
+      return missing
+    }
+    this.#lookUp = findMissing()
       .then(found, (error: unknown) => this.#broken(session, error))
       .finally(() => (this.#lookUp = undefined))
     inBackground(this.env, "looking for a topic", this.#lookUp)

@@ -16,7 +16,7 @@ import { pause, within } from "../../core/env/waiting.js"
 import type { OperatorCounts } from "../engine/counts.js"
 import { StreamsError } from "../errors.js"
 import { EarlierRun } from "../formats/earlier-run.js"
-import { releaseFormats, settleFormats } from "../formats/settle.js"
+import { registryFailed, releaseFormats, settleFormats } from "../formats/settle.js"
 import { WarningCounts } from "../observe/warning-counts.js"
 import type { Plan } from "../plan/plan.js"
 import type { LocalState } from "../state/contract.js"
@@ -30,6 +30,7 @@ import { Output } from "./output.js"
 import { type ProcessId, processIdIn } from "./process-id.js"
 import { handleRefusal } from "./refused-records.js"
 import { Remains } from "./remains.js"
+import { ResultTopics } from "./result-topics.js"
 import { Retries } from "./retries.js"
 import { TaskLoop } from "./task-loop.js"
 import { TaskSet } from "./task-set.js"
@@ -165,8 +166,12 @@ export class StreamThread {
     const run = new EarlierRun(this.#client, this.#admin, settings, existing)
     const copies = new OffsetCopies(run)
     await new Remains(run, plan, copies, features.isTransactional).settle()
-    await refuseOrphans(run, new Set(this.topics.all))
-    const settle = () => settleFormats(run.again(), plan, this)
+    const results = new ResultTopics(run, plan)
+    const settle = async (): Promise<void> => {
+      if (options.index === 0) await results.prepare().catch(registryFailed)
+      await refuseOrphans(run, new Set(this.topics.all))
+      await settleFormats(run.again(), plan, this)
+    }
     await settle().catch((error: unknown) => this.#startRetries.untilRegistryAnswers(error, settle))
     if (features.protocol === "streams") await this.topics.createChangelogs(() => run.hasMembers())
     if (this.#isClosed) return
@@ -180,7 +185,7 @@ export class StreamThread {
     const process = options.process ?? (await processIdIn(env, settings.state.directory, settings.applicationId))
     if (this.#isClosed) return
     this.events.identified?.(process)
-    const { loop, tasks, parts } = this.#assemble(features, local, process, copies)
+    const { loop, tasks, parts } = this.#assemble(features, local, process, copies, results)
     loop.begin()
     local.loadGlobalTables().then(() => tasks.globalTablesLoaded(), this.#fail)
     this.#housekeeping = env.timers.after(housekeepingMs, () => this.#keepHouse(parts, tasks))
@@ -188,7 +193,13 @@ export class StreamThread {
     else parts.group.join(features.protocol).catch(this.#fail)
   }
 
-  #assemble({ isTransactional }: Features, local: LocalState, process: ProcessId, copies: OffsetCopies) {
+  #assemble(
+    { isTransactional }: Features,
+    local: LocalState,
+    process: ProcessId,
+    copies: OffsetCopies,
+    results: ResultTopics,
+  ) {
     const { env, plan, settings, topics, events } = this
     const { cluster } = this.#client
     const { index } = this.options
@@ -220,6 +231,7 @@ export class StreamThread {
       transactionalId,
       commitIntervalMs,
       {
+        created: (topic) => results.created(topic).catch(registryFailed),
         broken: (error) => loop.broken(error),
         refused: (refusal) => {
           try {

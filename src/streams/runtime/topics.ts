@@ -234,6 +234,10 @@ export class Topics {
     return taskCounts
   }
 
+  async exists(topic: string): Promise<boolean> {
+    return (await this.#ask([topic], false)).topics.some(({ partitions }) => partitions.length > 0)
+  }
+
   /** Lets the broker create these topics, if it may. Returns those that do not exist. Errors: BrokerError. */
   async missingOf(topics: readonly string[]): Promise<string[]> {
     const { clock, timers } = this.env
