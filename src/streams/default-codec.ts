@@ -12,7 +12,7 @@ import { type Binary, binaryOf, bytesOf, textOf } from "./binary.js"
 import { type DirectCodec, directCodec } from "./codecs.js"
 
 /** Also true for objects of another realm, as under Jest. */
-function isPlainObject(value: object): value is Record<string, unknown> {
+export function isPlainObject(value: object): value is Record<string, unknown> {
   const prototype: unknown = Object.getPrototypeOf(value)
   return prototype === null || prototype === Object.prototype || Object.getPrototypeOf(prototype) === null
 }

@@ -124,7 +124,7 @@ export function registryFailed(error: unknown): never {
 
 /** `user` relies on the formats until `releaseFormats`. Errors: StreamsError; TopologyError; those of the client. */
 export async function settleFormats(run: EarlierRun, plan: Plan, user: object): Promise<void> {
-  await checkPlacedKeys(run, plan)
+  await checkPlacedKeys(run, plan).catch(registryFailed)
   const places = placesOf(plan)
   // Such stores begin empty at each start.
   if (places.every(({ kind }) => kind === "local" && run.settings.state.directory === undefined))
