@@ -10,7 +10,7 @@ import { SchemaMismatchError } from "../../client/schema/errors.js"
 import { prefixBytes } from "../../client/schema/wire-format.js"
 import { validateStored } from "../../client/typed/stored-types.js"
 import { checkNoLoss } from "../../core/schema/json/losses.js"
-import { parseSent } from "../../core/schema/json/sent-json.js"
+import { longInteger, parseSent } from "../../core/schema/json/sent-json.js"
 import { type Binary, binaryOf, binaryOfBytes, bytesOf, textOf } from "../binary.js"
 import { directCodec } from "../codecs.js"
 import { defaultCodec, isJson, isMarked, marked } from "../default-codec.js"
@@ -19,14 +19,23 @@ import type { StoredPart } from "./stored-codec.js"
 
 const fallback = defaultCodec.binary
 
+/**
+ * A store writes a large `number` as digits, and a bigint with the mark. So only in an entry that `JSON.stringify` cannot
+ * have written, such as one of Java, are the digits of an integer beyond 2^53 a bigint.
+ */
+function parseStored(text: string): unknown {
+  const value: unknown = JSON.parse(text)
+  return longInteger.test(text) && JSON.stringify(value) !== text ? parseSent(text) : value
+}
+
 /** `given` is `json()`, with or without a schema, or the default codec. */
 export function inJson(given: AnyCodec, part: StoredPart["part"]): AnyCodec {
   const schema = jsonCodecs.get(given)
   if (jsonCodecs.has(given) && schema === undefined) return part === "key" ? plainKeys(given) : plainValues(given)
   let isAsynchronous = false
-  const parse = (text: string): unknown => {
-    if (schema === undefined) return JSON.parse(text)
-    const result = validateStored(schema, () => JSON.parse(text))
+  const parse = (text: string, read = parseStored): unknown => {
+    if (schema === undefined) return read(text)
+    const result = validateStored(schema, () => read(text))
     if (!isThenable(result)) return result
     isAsynchronous = true
     result.then(undefined, () => {})
@@ -40,13 +49,24 @@ export function inJson(given: AnyCodec, part: StoredPart["part"]): AnyCodec {
       return false
     }
   }
+  /** A store writes as text only what its schema returns as plain JSON. In any other entry, it may want a bigint. */
+  const parseEntry = (text: string): unknown => {
+    if (schema === undefined || !longInteger.test(text)) return parse(text)
+    try {
+      const value = parse(text)
+      if (isJson(value, 0)) return value
+    } catch {
+      // The second attempt reports an entry that the schema refuses in both forms.
+    }
+    return parse(text, parseSent)
+  }
   return directCodec<unknown>({
     encode: (value) => {
       if (!isJson(value, 0)) return marked(value)
       const text = JSON.stringify(value)
       return schema === undefined || isKept(text, value) ? binaryOf(text) : marked(value)
     },
-    decode: (binary) => (isMarked(binary) ? fallback.decode(binary) : parse(textOf(binary))),
+    decode: (binary) => (isMarked(binary) ? fallback.decode(binary) : parseEntry(textOf(binary))),
   })
 }
 
@@ -73,7 +93,7 @@ function withTexts(
 /** Keys have the bytes of their topic, because those decide their partitions. */
 const plainKeys = (given: AnyCodec): AnyCodec => withTexts(forKeys(given).encode as (key: unknown) => string, parseSent)
 
-/** Digits in an entry are always a `number`, as in all releases. So a value with a bigint gets the mark. */
+/** The digits that a store writes are a `number`, as in all releases. So a value with a bigint gets the mark. */
 function plainValues(given: AnyCodec): AnyCodec {
   const asRead = (value: unknown): unknown => parseSent(given.encode(value as never) as string)
   const print = (value: unknown): string | undefined => {
@@ -81,7 +101,7 @@ function plainValues(given: AnyCodec): AnyCodec {
     if (kept === undefined) return JSON.stringify(value) ?? given.encode(value as never)
     return isJson(kept, 0) ? JSON.stringify(kept) : undefined
   }
-  return withTexts(print, JSON.parse, (value) => marked(asRead(value)))
+  return withTexts(print, parseStored, (value) => marked(asRead(value)))
 }
 
 export const hasSchemaId = (binary: Binary): boolean => binary.length >= prefixBytes && binary.charCodeAt(0) === 0

@@ -47,7 +47,7 @@ function refuseLargeNumbers(value: unknown, path: string): void {
 }
 
 /** An integer beyond 2^53 has at least 16 digits. A match within a string only costs time. */
-const longInteger = /(?:^|[\s:,[])-?\d{16}/
+export const longInteger = /(?:^|[\s:,[])-?\d{16}/
 
 /** Like `JSON.parse`, but an integer beyond 2^53 is a bigint. Errors: SyntaxError; SchemaValueError. */
 export function parseSent(text: string): unknown {
