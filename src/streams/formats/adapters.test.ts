@@ -45,7 +45,10 @@ for (const [name, given] of [
 test("a schema decides the type of a large integer in a store", () => {
   const read = (schema: v.GenericSchema, text: string): unknown =>
     binaryCodec(inJson(json(schema), "value"), "sums").decode(text)
-  const coerced = v.pipe(v.union([v.number(), v.bigint()]), v.transform(BigInt))
+  const coerced = v.pipe(
+    v.union([v.number(), v.bigint()]),
+    v.transform((digits: number | bigint) => BigInt(digits)),
+  )
   for (const text of ["9007199254740993", "1152921504606847000"])
     assert.deepEqual(
       [v.bigint(), coerced, v.number()].map((schema) => read(schema, text)),

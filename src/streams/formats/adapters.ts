@@ -20,8 +20,8 @@ import type { StoredPart } from "./stored-codec.js"
 const fallback = defaultCodec.binary
 
 /**
- * A store writes a large `number` as digits, and a bigint with the mark. So only in an entry that `JSON.stringify` cannot
- * have written, such as one of Java, are the digits of an integer beyond 2^53 a bigint.
+ * A store writes a large `number` as digits, and a bigint with the mark. So only in an entry that `JSON.stringify`
+ * cannot have written, such as one of Java, are the digits of an integer beyond 2^53 a bigint.
  */
 function parseStored(text: string): unknown {
   const value: unknown = JSON.parse(text)

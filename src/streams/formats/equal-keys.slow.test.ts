@@ -23,8 +23,10 @@ const withIds = (w: VersionsWorld): Keys => [
 
 async function fill(w: VersionsWorld, [left, right]: Keys, partitionOf?: (id: number) => number): Promise<void> {
   for (const to of [named("b", string, right), named("a", string, left)])
-    for (const id of ids)
-      await w.t.send({ ...(await to.encode({ key: { id, shop: 1 }, value: "found" })), partition: partitionOf?.(id) })
+    for (const id of ids) {
+      const record = await to.encode({ key: { id, shop: 1 }, value: "found" })
+      await w.t.send(partitionOf === undefined ? record : { ...record, partition: partitionOf(id) })
+    }
 }
 
 function joining([left, right]: Keys, rekey?: (value: unknown, key: Loose) => object): Topology {

@@ -1,8 +1,8 @@
 /**
  * Finds keys of two source topics that are equal when they are decoded, but that an operator would not bring together.
  *
- * Schema ids, spaces in JSON and the order of fields change the bytes, and so the partition. A store encodes keys again,
- * so within one partition only the order of the fields of JSON matters.
+ * Schema ids, spaces in JSON and the order of fields change the bytes, and so the partition. A store encodes keys
+ * again, so within one partition only the order of the fields of JSON matters.
  */
 import type { SampledKey } from "./key-samples.js"
 

@@ -7,7 +7,7 @@ import { type Graph, type GraphNode, type StoreSpec, parentsIn, withUpstream } f
 
 const writesDirectly = ({ sink }: GraphNode): boolean => sink?.topic?.isInternal === false && !sink.hasPartitioner
 
-/** A stream finds the newest row in a store, but that row depends on the updates that the store's table has received. */
+/** A stream finds the newest row in a store, but that row depends on the updates that its table has received. */
 function beforeLookups(nodes: readonly GraphNode[]): GraphNode[] {
   const owners = new Map<StoreSpec, GraphNode>()
   return nodes.flatMap((node) =>
