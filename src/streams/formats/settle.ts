@@ -117,14 +117,14 @@ class Settlement {
   }
 }
 
-function registryFailed(error: unknown): never {
+export function registryFailed(error: unknown): never {
   if (!(error instanceof SchemaRegistryError)) throw error
-  throw new StreamsError(error.code, `the schemas of the stores cannot be loaded: ${thrownText(error)}`, error)
+  throw new StreamsError(error.code, `the schemas of the application cannot be loaded: ${thrownText(error)}`, error)
 }
 
 /** `user` relies on the formats until `releaseFormats`. Errors: StreamsError; TopologyError; those of the client. */
 export async function settleFormats(run: EarlierRun, plan: Plan, user: object): Promise<void> {
-  await checkPlacedKeys(run, plan)
+  await checkPlacedKeys(run, plan).catch(registryFailed)
   const places = placesOf(plan)
   // Such stores begin empty at each start.
   if (places.every(({ kind }) => kind === "local" && run.settings.state.directory === undefined))

@@ -71,7 +71,9 @@ export interface GraphNode {
   readonly parents: readonly GraphNode[]
   readonly source?: { readonly topics: readonly TopicUse[]; readonly timestamp?: TimestampExtractor | undefined }
   /** `topic` is undefined if a function chooses it. */
-  readonly sink?: { readonly topic: TopicUse | undefined }
+  readonly sink?: { readonly topic: TopicUse | undefined; readonly hasPartitioner?: boolean }
+  /** It sends only the last update of each window. */
+  readonly isFinal?: boolean
   /**
    * It joins tables, so its lookups must not find updates that it has not received yet. Otherwise two rows that change
    * between two flushes of the caches would be joined twice, or their result would not be deleted.
@@ -116,6 +118,8 @@ export class Graph {
   readonly starts = new Map<string, Start>()
   /** Source topics that are read as tables. */
   readonly tableTopics = new Set<string>()
+  /** Nodes of `toStream` whose later operators need only the last update of each key. */
+  readonly mergedStreams = new Set<GraphNode>()
   /** Of the option `retry`. */
   readonly deadLetterTopics = new Set<string>()
   /** In the nodes that are added from now on, a record that lacks a key is dropped and does not fail. */
@@ -152,6 +156,12 @@ export function withUpstream(
   const upstream = new Set(nodes)
   for (const node of upstream) for (const parent of parentsOf(node)) upstream.add(parent)
   return upstream
+}
+
+/** Returns a function that finds the parents of a node, also across internal topics. */
+export function parentsIn(nodes: readonly GraphNode[]): (child: GraphNode) => readonly GraphNode[] {
+  const sinks = Map.groupBy(nodes, ({ sink }) => sink?.topic)
+  return ({ source, parents }) => source?.topics.flatMap((topic) => sinks.get(topic) ?? []) ?? parents
 }
 
 export const internalName = (applicationId: string, { name, isInternal }: TopicUse): string =>
