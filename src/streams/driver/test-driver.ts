@@ -92,8 +92,10 @@ export class TestDriver {
   ) {
     checkOptions("testTopology", options, names)
     const { partitions = 1, cacheBytes = 0, onError = "stop", deadLetterTopic, idleTimeout } = options
+    this.#plan = topology.plan(options.group ?? "app")
     this.#options = {
       cacheBytes: () => cacheBytes,
+      observed: this.#plan.observed.always,
       onError,
       deadLetterTopic,
       functionTimeoutMs: optionMs("timeout", options.timeout ?? 2000),
@@ -103,7 +105,6 @@ export class TestDriver {
     if (onError === "deadLetter" && deadLetterTopic === undefined)
       throw new ConfigError('onError: "deadLetter" needs the option deadLetterTopic')
     this.#now = Number(options.now ?? 0)
-    this.#plan = topology.plan(options.group ?? "app")
     const given = (topic: string): number =>
       wholeNumber("partitions", typeof partitions === "number" ? partitions : (partitions[topic] ?? 1), 1, 10_000)
     const sources = new Set(this.#plan.subtopologies.flatMap(({ sourceTopics }) => sourceTopics))

@@ -3,7 +3,7 @@ import { TopologyError } from "../errors.js"
 import { stored } from "../formats/stored-codec.js"
 import { type Joiner, synchronous } from "../operators/functions.js"
 import { joinTable, type Lookup, type TableJoin } from "../operators/stream-table-join.js"
-import { type Graph, type GraphNode, type StoreSpec, withUpstream } from "../plan/graph.js"
+import type { StoreSpec } from "../plan/graph.js"
 import { heldValueIn } from "../stores/held-record.js"
 import { rawSpec } from "../stores/key-value-store.js"
 import type { LoggedStore } from "../stores/logged-store.js"
@@ -29,15 +29,6 @@ const withoutTime =
   (key) =>
     lookup(key)
 
-/** A cache before one of these stores would keep rows from the records that look for them, and leave versions out. */
-function feedAtOnce({ nodes }: Graph, stores: readonly StoreSpec[]): void {
-  const sendersOf = ({ source, parents }: GraphNode): readonly GraphNode[] =>
-    source === undefined ? parents : nodes.filter(({ sink }) => source.topics.some((topic) => topic === sink?.topic))
-  // The first node with a store is the one that writes it.
-  const writers = stores.map((store) => nodes.find((node) => node.stores?.().includes(store))!)
-  for (const node of withUpstream(writers.flatMap(sendersOf), sendersOf)) node.sendsAtOnce = true
-}
-
 export function joinWithTable(
   kind: JoinKind,
   flow: Flow,
@@ -58,7 +49,6 @@ export function joinWithTable(
   const key = options.key ?? table.key ?? flow.key
   const stream = byKey(flow, name, { key, value: options.value, nullKeys: isLeft ? "pass" : "drop" })
   const view = table.view()
-  feedAtOnce(graph, view.stores)
   const keys = stored(name, undefined, key)
   const values = stored(name, options.value, stream.value)
   const grace: TableJoin["grace"] =

@@ -59,7 +59,7 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
   ) {
     this.store = step.task.store(spec)
     this.#logsRecordTime = spec.kind === "session"
-    if (spec.kind === "versioned" || step.node.sendsAtOnce || step.task.options.cacheBytes() === 0) return
+    if (spec.kind === "versioned" || step.task.options.cacheBytes() === 0) return
     this.#cache = new Map()
     // Final results are sent from the store, not from the cache.
     this.#sendsAtFlush = !output.isSilent && !step.task.options.observed?.has(step.node)

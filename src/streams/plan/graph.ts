@@ -79,8 +79,6 @@ export interface GraphNode {
    * between two flushes of the caches would be joined twice, or their result would not be deleted.
    */
   readonly joinsTables?: boolean
-  /** Its table has no cache, because a stream looks up the rows of a later table. The join sets this. */
-  sendsAtOnce?: boolean
   /** See `Graph.dropsNullKeys`. */
   readonly dropsNullKeys?: boolean
   /** The stores that it reads or writes. Operators that are added later can add stores. */

@@ -72,6 +72,7 @@ const eachUpdate: Record<string, Use> = {
       .join(
         counts.mapValues((count) => count, { store: "copy" }),
         (_, count) => count,
+        { row: "current" },
       )
       .to(out),
 }
@@ -104,6 +105,6 @@ for (const [until, isObserved] of [
       .suppress(until as "close")
       .toStream()
       .forEach(() => {})
-    const names = [...app.plan("app").observed].map(({ name }) => name)
+    const names = [...app.plan("app").observed.byDefault].map(({ name }) => name)
     assert.equal(names.includes("counts"), isObserved)
   })

@@ -18,12 +18,20 @@ function beforeLookups(nodes: readonly GraphNode[]): GraphNode[] {
   )
 }
 
-/** Returns these tables among other nodes. */
-export function observedTables({ nodes, mergedStreams }: Graph): Set<GraphNode> {
+/** Each set has the tables among other nodes. */
+export interface ObservedTables {
+  /** A stream looks up the rows of a later table. */
+  readonly always: ReadonlySet<GraphNode>
+  /** Without the option `cacheBytes`. */
+  readonly byDefault: ReadonlySet<GraphNode>
+}
+
+export function observedTables({ nodes, mergedStreams }: Graph): ObservedTables {
   const parentsOf = parentsIn(nodes)
   const streams = nodes
     .flatMap((node) => (writesDirectly(node) ? [] : node.parents))
     .filter((node) => node.kind === "toStream" && !mergedStreams.has(node))
   const sending = withUpstream(streams, (node) => (node.isFinal ? [] : parentsOf(node)))
-  return sending.union(withUpstream(beforeLookups(nodes), parentsOf))
+  const always = withUpstream(beforeLookups(nodes), parentsOf)
+  return { always, byDefault: sending.union(always) }
 }

@@ -3,6 +3,7 @@ import type { SubtopologyTopics } from "../../core/assignment/streams-topology.j
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { ByteStore } from "../state/byte-store.js"
 import type { GraphNode, Meeting, Start, StoreSpec, Writer } from "./graph.js"
+import type { ObservedTables } from "./observed-tables.js"
 
 export interface StorePlan {
   readonly name: string
@@ -43,8 +44,8 @@ export interface Plan {
   readonly globalTables: readonly GlobalTablePlan[]
   /** By source topic. The others start where the option `from` of the application says. */
   readonly starts: ReadonlyMap<string, Start>
-  /** The tables among these nodes send each update, unless the application has the option `cacheBytes`. */
-  readonly observed: ReadonlySet<GraphNode>
+  /** The tables that send each update. */
+  readonly observed: ObservedTables
   readonly meetings: readonly Meeting[]
   /** By topic. */
   readonly writers: ReadonlyMap<string, Writer>

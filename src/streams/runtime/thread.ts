@@ -270,7 +270,7 @@ export class StreamThread {
     for (const topic of topics.sources) fetcher.lives.of(topic)
     const { onError, deadLetterTopic, functionTimeoutMs, idleTimeoutMs, futureMsMax } = settings
     const cacheBytes = () => Math.ceil(settings.cacheBytes / Math.max(1, loop.size))
-    const observed = settings.mergesAllUpdates ? undefined : plan.observed
+    const observed = settings.mergesAllUpdates ? plan.observed.always : plan.observed.byDefault
     const parts: SlotParts = {
       ...{ env, plan, settings, topics, fetcher, group, output, local, copies },
       upstream,
