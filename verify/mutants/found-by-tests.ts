@@ -74,6 +74,10 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
   "src/broker/replication/replica-logs.test.ts": [
     "replication: what was moved away or deleted while a broker was down stays",
   ],
+  "src/broker/replication/replicated-offset.test.ts": [
+    "replication: a new replica continues its copy at another leader",
+    "replication: a replica on a new disk does not count as new",
+  ],
   "src/broker/replication/replication.slow.test.ts": [
     "replication: a leader does not notice that a follower's log diverges",
     "replication: a follower goes on without cutting where its log diverges",

@@ -216,6 +216,18 @@ export const replicationMutants: readonly Mutant[] = [
     "",
   ),
   one(
+    "replication: a new replica continues its copy at another leader",
+    "broker/replication/replica-manager.js",
+    "after.leader !== before.leader ||",
+    "before.leader === -1 ||",
+  ),
+  one(
+    "replication: a replica on a new disk does not count as new",
+    "broker/replication/replica-logs.js",
+    "const isNew = log.neverInSync ||",
+    "const isNew =",
+  ),
+  one(
     "replication: who was refused need not come first",
     "broker/storage/producers/refused-batches.js",
     "home.awaitAgain(records);",

@@ -112,13 +112,14 @@ export class ReplicaLogs {
   }
 
   /**
-   * Whether a replica that is being added must start without the log that it already has. The log may be from an
-   * earlier assignment, after which compaction has removed tombstones and markers that it lacks. Without a leader it
-   * stays, because it may be the only copy.
+   * Whether a new replica must start without the log that it already has. The log may be from an earlier assignment or
+   * another leader, and this leader may have removed tombstones and markers that it lacks. Without a leader it stays,
+   * because it may be the only copy.
    */
   isOutdated(log: Log, state: PartitionImage): boolean {
     const { nodeId, configOf } = this.options
-    if (!state.addingReplicas.includes(nodeId) || state.leader === -1 || this.isCountedOn(state)) return false
+    const isNew = log.neverInSync || state.addingReplicas.includes(nodeId)
+    if (!isNew || state.leader === -1 || this.isCountedOn(state)) return false
     return log.offlineReason === undefined && log.logEndOffset > 0 && configOf(log.topic).cleanupPolicy.compact
   }
 
@@ -131,7 +132,7 @@ export class ReplicaLogs {
     const future = logs.getFuture(log.topic, log.partition)
     if (future !== undefined) await this.delete(future, reasons.otherCopy(current))
     if (!(await this.#setAside(current))) return false
-    env.log.log("info", "an added replica starts again, because its old log may lack deletions", { log: log.name })
+    env.log.log("info", "a new replica starts again, because its old log may lack deletions", { log: log.name })
     return true
   }
 

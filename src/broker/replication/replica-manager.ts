@@ -594,10 +594,10 @@ export class ReplicaManager implements PartitionHome {
 const creationOf = (image: MetadataImage, topicId: Uuid): Uuid => topicMirror(image, topicId)?.creationId ?? zeroUuid
 
 /**
- * Whether a running replica may have a log from an earlier assignment: it kept the log for lack of a leader, or it has
- * missed a change that may have removed it. Each removal raises the leader epoch.
+ * Whether a running replica may have a log from another leader or an earlier assignment: the leader has changed, or the
+ * replica has missed a change. Each election and each removal raises the leader epoch.
  */
 function needsLogCheck(before: PartitionImage, after: PartitionImage): boolean {
   if (after.leaderEpoch === before.leaderEpoch) return false
-  return before.leader === -1 || after.partitionEpoch > before.partitionEpoch + 1
+  return after.leader !== before.leader || after.partitionEpoch > before.partitionEpoch + 1
 }

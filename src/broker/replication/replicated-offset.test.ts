@@ -18,7 +18,7 @@ const deleteRetentionMs = 100
 const all = [0, 1, 2]
 
 /** Broker 0 leads, and all three replicas have the key "user". */
-const inCompactedTopic = (story: (t: ReplicationTest) => Promise<void>): Promise<void> =>
+const inCompactedTopic = (story: (t: ReplicationTest) => Promise<void>, cluster = {}): Promise<void> =>
   inReplicationWorld(
     async (t) => {
       await t.createTopic()
@@ -26,6 +26,7 @@ const inCompactedTopic = (story: (t: ReplicationTest) => Promise<void>): Promise
       await story(t)
     },
     {
+      cluster,
       directories: ["/a", "/b"],
       config: { cleanupPolicy: { compact: true, delete: false }, deleteRetentionMs, minCleanableDirtyRatio: 0 },
     },
@@ -43,6 +44,10 @@ async function write(t: ReplicationTest, key: Bytes, value: Bytes | null, more?:
   )
   await t.pass(50)
 }
+
+const producer = { isTransactional: true, producerId: 7, producerEpoch: 0 }
+const end = (t: ReplicationTest, how: "abort" | "commit"): Promise<void> =>
+  write(t, controlRecordKey(controlRecordTypes[how]), endTransactionMarkerValue(0), { ...producer, isControl: true })
 
 /** Ends the active segment, and waits until the followers know the high watermark. */
 async function roll(t: ReplicationTest): Promise<void> {
@@ -94,18 +99,12 @@ for (const [missed, next, left] of [
 ] as const)
   test(`a late replica gets the ${missed} of a transaction whose records are gone, and then all remove the marker`, () =>
     inCompactedTopic(async (t) => {
-      const producer = { isTransactional: true, producerId: 7, producerEpoch: 0 }
-      const end = (how: "abort" | "commit") =>
-        write(t, controlRecordKey(controlRecordTypes[how]), endTransactionMarkerValue(0), {
-          ...producer,
-          isControl: true,
-        })
       await write(t, "a", "first", { ...producer, baseSequence: 0 })
       t.crash(2)
-      await end(missed)
+      await end(t, missed)
       await write(t, "a", "newer")
       await write(t, "b", "second", { ...producer, baseSequence: 1 })
-      await end(next)
+      await end(t, next)
       await compact(t, [0, 1])
       await bringBack(t, 2)
       const aborted = await t.log(2).abortedTransactions(0, t.log(2).logEndOffset)
@@ -218,6 +217,59 @@ test("an added replica keeps its log while the metadata relies on it", () =>
   inCompactedTopic(async (t) => {
     for (const id of [1, 2]) t.crash(id)
     t.controller.change("t", 0, { addingReplicas: [2], isr: [0], elr: [2] })
+    await bringBack(t, 2)
+    assert.ok(!isSetAside(t))
+  }))
+
+const newReplicas: Record<string, (t: ReplicationTest) => void> = {
+  "an added replica": (t) => t.controller.change("t", 0, { addingReplicas: [2] }),
+  "a replica on a new disk": () => {},
+}
+const leaderChanges: Record<string, (t: ReplicationTest) => Promise<void>> = {
+  "while it runs": async (t) => t.controller.elect("t", 0, 1),
+  "while it is stopped": async (t) => {
+    for (const id of [2, 0]) t.crash(id)
+    await t.start(2)
+  },
+}
+
+for (const [replica, assign] of Object.entries(newReplicas))
+  for (const [when, changeLeader] of Object.entries(leaderChanges))
+    test(`${replica} misses no deletion and no abort if it gets a leader that has compacted further ${when}`, () =>
+      inCompactedTopic(
+        async (t) => {
+          await write(t, "a", "aborted", { ...producer, baseSequence: 0 })
+          await roll(t)
+          await write(t, "user", null)
+          await end(t, "abort")
+          await write(t, "b", "committed", { ...producer, baseSequence: 1 })
+          await end(t, "commit")
+          await compact(t, [1])
+          const left = "b=committed marker"
+          assert.equal(await content(t, 1), left)
+          t.crash(2)
+          t.nodes[2]!.disk.replaceWithEmpty()
+          assign(t)
+          await t.start(2)
+          while (t.log(2).logEndOffset < 2) await t.world.sleep(0.01)
+          t.cut(0, 2)
+          await t.pass(100)
+          assert.ok(t.log(2).logEndOffset <= 4, "it lacks the tombstone")
+          await changeLeader(t)
+          await t.pass(2000)
+          assert.ok(t.controller.partition("t").isr.includes(2))
+          assert.equal(await content(t, 2), left)
+        },
+        { fetchMaxBytes: 1 },
+      ))
+
+test("a replica that has been in sync keeps its log when the leader changes", () =>
+  inCompactedTopic(async (t) => {
+    t.crash(2)
+    t.nodes[2]!.disk.replaceWithEmpty()
+    await bringBack(t, 2)
+    t.crash(2)
+    t.controller.elect("t", 0, 1)
     await bringBack(t, 2)
     assert.ok(!isSetAside(t))
   }))
