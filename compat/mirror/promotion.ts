@@ -69,19 +69,19 @@ async function move(source: Site, copy: Site, mode: "exact" | "translated", id: 
   })
   await writing
 
-  await expectRefusal(copy.mirror("promote", mode, ...now), /--accept group/)
   const comparison: MirrorComparison = JSON.parse(
     await copy.mirror("promote", mode, "--dry-run", "-o", "json"),
   ).comparison
   const harmful = comparison.differences.filter(({ isHarmful }) => isHarmful).map(({ name }) => name)
-  expectEqual(harmful, [`connect-${mode}`], JSON.stringify(comparison))
-  await copy.mirror("promote", mode, "--accept", "group")
+  expectEqual(harmful, [], JSON.stringify(comparison))
+  await copy.mirror("promote", mode)
+  expectEqual((await copy.admin.listGroupOffsets(`connect-${mode}`)).length, 1, "the offsets of the connector")
   expectEqual((await copy.records(topic)).length, sent, "the records")
   const schemas = await withRegistry(copy, (store) => store.read(versionsOf))
   expectEqual(schemas.find(({ subject }) => subject === `${topic}-value`)?.id, id, "the id of the schema")
   expectEqual(await settingOf(copy, "group", queue, "share.isolation.level"), "read_committed", "the queue")
   expectEqual(await settingOf(copy, "topic", topic, "message.timestamp.type"), "LogAppendTime", "the topic")
-  return `${mode}: refused a slow producer and ${harmful.join(", ")}; moved ${sent} of ${sent} records, schema id ${id}, read_committed and LogAppendTime`
+  return `${mode}: refused a slow producer; moved ${sent} of ${sent} records, schema id ${id}, read_committed and LogAppendTime`
 }
 
 async function conflictAndDeletedKey(kafka: Site, ottla: Site): Promise<string> {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { mirrorText } from "../../core/config/mirror-configs.js"
 import {
   copiedSettings,
   groupFilter,
@@ -28,9 +29,10 @@ test("internal topics are never mirrored, topics of vendors by name only, and sc
   assert.deepEqual(topics.filter(topicFilter(topics)), ["_confluent-metrics"])
 })
 
-test("groups of tools are left out unless the exclusions are replaced", () => {
+test("groups of console consumers are left out unless the exclusions are replaced", () => {
   const groups = ["billing", "console-consumer-1", "connect-s3"]
-  assert.deepEqual(groups.filter(groupFilter()), ["billing"])
+  const byDefault = groupFilter(".*", mirrorText(new Map(), "mirror.groups.exclude"))
+  assert.deepEqual(groups.filter(byDefault), ["billing", "connect-s3"])
   assert.deepEqual(groups.filter(groupFilter("con.*", "")), ["console-consumer-1", "connect-s3"])
 })
 

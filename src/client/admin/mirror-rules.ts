@@ -13,8 +13,6 @@ export type NameFilter = (name: string) => boolean
 export const patternsMax = 1000
 /** A filter remembers its results, because a mirror asks about the same names every few seconds. */
 const rememberedNamesMax = 100_000
-/** Groups that belong to tools of one cluster, as in MirrorMaker 2. */
-export const defaultExcludedGroups = "console-consumer-.*,connect-.*,__.*"
 
 /** Splits a list of patterns at its commas. The comma of a count such as `{1,3}` stays. */
 export const patternsOf = (list = ""): string[] =>
@@ -85,7 +83,7 @@ export function topicFilter(include: readonly string[], exclude: readonly string
 }
 
 /** The arguments are the values of `mirror.groups.include` and `mirror.groups.exclude`. Errors: ConfigError. */
-export function groupFilter(include = ".*", exclude = defaultExcludedGroups): NameFilter {
+export function groupFilter(include: string, exclude: string): NameFilter {
   const [isIncluded, isExcluded] = [matching(patternsOf(include)), matching(patternsOf(exclude))]
   return (groupId) => isIncluded(groupId) && !isExcluded(groupId)
 }

@@ -53,7 +53,7 @@ export const mirrorConfigs: readonly ConfigEntry[] = [
   define("mirror.topics.exclude", "string", ""),
   define("mirror.topic.properties.exclude", "string", ""),
   define("mirror.groups.include", "string", ".*"),
-  define("mirror.groups.exclude", "string", "console-consumer-.*,connect-.*,__.*"),
+  define("mirror.groups.exclude", "string", "console-consumer-.*,__.*"),
   define("mirror.acl.include", "string", "*"),
   define("mirror.replication.factor", "short", "-1", { valid: "[1,...,32767] or -1" }),
   define("mirror.metadata.refresh.interval.ms", "int", "30000", positive),

@@ -75,7 +75,7 @@ for (const { kind, start } of bothKinds) {
         await Promise.all([a.create("t"), b.create("local")])
         all(await a.admin.alterShareGroupOffsets("queue", [{ topic: "t", partition: 0, offset: 0n }]))
         await Promise.all([a.commit("reader", "t", 0), b.commit("other", "local", 0)])
-        const groups = ["queue", "reader", "not-started", "other", "connect-excluded"]
+        const groups = ["queue", "reader", "not-started", "other", "console-consumer-1"]
         const setting = { "share.isolation.level": "read_committed" }
         for (const group of groups) await setSettings(a, "group", group, setting)
         await start(a, b)

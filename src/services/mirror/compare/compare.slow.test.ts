@@ -118,19 +118,22 @@ for (const mode of ["exact", "translated"] as const) {
     await b.has("t", ["1", "2", "3", "late"])
   })
 
-  rule("a connector's group refuses a promotion until that is accepted", async (a, b, mirrors) => {
-    for (const group of ["connect-sink", "console-consumer-1"]) await a.commit(group, "t", 1)
+  rule("a connector's group moves, and one that cannot refuses a promotion until accepted", async (a, b, mirrors) => {
+    for (const group of ["g", "connect-sink", "console-consumer-1"]) await a.commit(group, "t", 1)
+    await b.create("own")
+    all(await b.admin.alterShareGroupOffsets("g", [{ topic: "own", partition: 0, offset: 0n }]))
     await set(a, "topic", "t", "message.timestamp.type", "LogAppendTime")
     await mirrors.start("m")
     await assert.rejects(mirrors.promote("m", { ...quick, accept: ["acl"] }), {
       code: "MIRROR_DIFFERENT",
-      message: /connect-sink.*--accept group$/,
+      message: /group g: .*--accept group$/,
     })
     await a.send("t", ["4"])
     await b.has("t", ["1", "2", "3", "4"])
     const seen: MirrorComparison[] = []
     await mirrors.promote("m", { ...quick, accept: ["group"], onComparison: (each) => seen.push(each) })
-    assertHas(seen[0]!, /harm group connect-sink.*leaves it out/, /note group console-consumer-1/)
+    assertHas(seen[0]!, /harm group g: it is a share group in only one/, /note group console-consumer-1.*leaves it out/)
+    assert.deepEqual(await b.unread("connect-sink", "t"), ["2", "3", "4"])
   })
 
   rule(

@@ -12,8 +12,6 @@ import type { Comparing } from "./subject.js"
 import type { PartitionPair } from "./topics.js"
 
 const groupsPerRequestMax = 100
-/** No one misses the groups of these tools. A sink connector, in contrast, keeps its position in `connect-NAME`. */
-const disposableGroups = "console-consumer-.*,__.*"
 /** A user who may describe this group may describe all. */
 const unusedGroup = "any-group.ottla-mirror"
 
@@ -46,9 +44,8 @@ interface Group {
   readonly groupId: string
   readonly source: ListedGroup | undefined
   readonly here: ListedGroup | undefined
-  readonly isCopied: boolean
   /** False: the operator has excluded it, or it belongs to a tool. */
-  readonly isNeeded: boolean
+  readonly isCopied: boolean
 }
 
 interface Position {
@@ -66,7 +63,6 @@ export async function compareGroups(comparing: Comparing, pairs: readonly Partit
   const { settings } = subject
   const include = mirrorText(settings, "mirror.groups.include")
   const isCopied = groupFilter(include, mirrorText(settings, "mirror.groups.exclude"))
-  const isNeeded = groupFilter(include, settings.get("mirror.groups.exclude") ?? disposableGroups)
   const groups = { source: await listGroups(subject.source), here: await listGroups(subject.destination) }
   if (!(await seesAllGroups(subject.source))) {
     const text = `the mirror's user sees ${counted(groups.source.size, "group")} of the source, which may have more. Allow it Describe on all groups, or set mirror.groups.include to nothing`
@@ -85,12 +81,12 @@ export async function compareGroups(comparing: Comparing, pairs: readonly Partit
     }
     for (const groupId of part) {
       const [source, here] = [groups.source.get(groupId), groups.here.get(groupId)]
-      const group = { groupId, source, here, isCopied: isCopied(groupId), isNeeded: isNeeded(groupId) }
+      const group = { groupId, source, here, isCopied: isCopied(groupId) }
       const positions = new Map<PartitionPair, Position>()
       for (const side of ["source", "here"] as const) {
         const own = offsets[side].get(groupId) ?? []
         if (own instanceof ClientError) {
-          found.add("unread", `group ${groupId}`, own.message, group.isNeeded && source !== undefined)
+          found.add("unread", `group ${groupId}`, own.message, group.isCopied && source !== undefined)
           positions.clear()
           break
         }
@@ -104,7 +100,7 @@ export async function compareGroups(comparing: Comparing, pairs: readonly Partit
       const isSame = await compareGroup(comparing, group, positions)
       if (source === undefined && !isFailBack) continue
       if (isSame) same++
-      compared.push({ groupId, isQueue: source?.type === "share" && group.isNeeded })
+      compared.push({ groupId, isQueue: source?.type === "share" && group.isCopied })
     }
   }
   await compareGroupSettings(comparing, compared)
@@ -130,7 +126,7 @@ async function compareGroup(
   if (worst === undefined) return true
   const more = verdicts.length > 1 ? ` (and in ${counted(verdicts.length - 1, "other partition")})` : ""
   const excluded = group.isCopied ? "" : ". mirror.groups.include or mirror.groups.exclude leaves it out"
-  comparing.found.add("group", group.groupId, worst.text + more + excluded, worst.isHarmful && group.isNeeded)
+  comparing.found.add("group", group.groupId, worst.text + more + excluded, worst.isHarmful && group.isCopied)
   return false
 }
 
