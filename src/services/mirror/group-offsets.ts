@@ -2,7 +2,8 @@
 import type { Admin } from "../../client/admin/admin.js"
 import type { CommittedOffset, NewOffset } from "../../client/admin/group-offsets.js"
 import type { ListedGroup } from "../../client/admin/groups.js"
-import type { Result, TopicPartition } from "../../client/admin/routing.js"
+import { nameOf, type Result, type TopicPartition } from "../../client/admin/routing.js"
+import type { ShareOffset } from "../../client/admin/share-groups.js"
 import type { ClientError } from "../../client/errors.js"
 import { chunks } from "./chunks.js"
 
@@ -25,6 +26,34 @@ export const isShareGroup = (group: ListedGroup | undefined): boolean => group?.
 export const hasMembers = (group: ListedGroup | undefined): boolean =>
   !["Empty", "Dead", ""].includes(group?.state ?? "")
 
+/**
+ * Like `listOffsetsOfShareGroups`, but a group that has finished all records of a partition is at its end. The start
+ * offset that Apache Kafka reports can be one acknowledgement behind.
+ */
+export async function readShareOffsets(
+  admin: Admin,
+  groupIds: readonly string[],
+): ReturnType<Admin["listOffsetsOfShareGroups"]> {
+  const first = await admin.listOffsetsOfShareGroups(groupIds)
+  const isDone = ({ offset, lag }: ShareOffset): boolean => offset >= 0n && lag === 0n
+  const done = first.flatMap((group) => (group.error === undefined ? group.offsets.filter(isDone) : []))
+  if (done.length === 0) return first
+  const places = new Map(done.map(({ topic, partition }) => [nameOf({ topic, partition }), { topic, partition }]))
+  const listed = await admin.listOffsets([...places.values()])
+  const ends = new Map(listed.flatMap((end) => (end.error === undefined ? [[nameOf(end), end.offset] as const] : [])))
+  const isBehind = (each: ShareOffset): boolean => isDone(each) && each.offset < (ends.get(nameOf(each)) ?? 0n)
+  if (!done.some(isBehind)) return first
+  // Only a lag that is read after an end proves that all records before this end are finished.
+  return (await admin.listOffsetsOfShareGroups(groupIds)).map((group) =>
+    group.error === undefined
+      ? {
+          ...group,
+          offsets: group.offsets.map((each) => (isBehind(each) ? { ...each, offset: ends.get(nameOf(each))! } : each)),
+        }
+      : group,
+  )
+}
+
 /** Groups with an error are left out. */
 export async function readOffsets(
   { admin }: Site,
@@ -36,7 +65,7 @@ export async function readOffsets(
   for (const isShare of [false, true]) {
     const ids = groupIds.filter((groupId) => isShareGroup(groups.get(groupId)) === isShare)
     for (const part of chunks(ids, groupsPerRequestMax))
-      for (const found of await (isShare ? admin.listOffsetsOfShareGroups(part) : admin.listOffsetsOfGroups(part))) {
+      for (const found of await (isShare ? readShareOffsets(admin, part) : admin.listOffsetsOfGroups(part))) {
         if (found.error !== undefined) {
           errors.push(found.error)
           continue

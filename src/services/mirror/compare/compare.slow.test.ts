@@ -6,12 +6,12 @@ import { records } from "../../registry/records.js"
 import { RegistryStore } from "../../registry/store.js"
 import { inTwoClusters } from "../exact/fixtures/two-clusters.js"
 import { loadMirrorLinks } from "../exact/links.js"
+import { copyingSubject } from "../fixtures/copying-subject.js"
 import { type Place, withTwoClusters } from "../translated/fixtures/two-clusters.js"
 import { all } from "../translated/side.js"
 import { compareClusters } from "./compare.js"
 import { Findings } from "./findings.js"
 import { versionsOf } from "./schema-merge.js"
-import type { Subject } from "./subject.js"
 
 const textOf = ({ differences, compared }: MirrorComparison): string =>
   [
@@ -294,17 +294,7 @@ test("a record that differs in its key, value, timestamp or headers is found", (
     await Promise.all([a.create("t"), b.create("t")])
     await a.producer.sendAll(changes.map(() => record))
     await b.producer.sendAll(changes.map((change) => ({ ...record, ...change })))
-    const subject: Subject = {
-      source: a.admin,
-      destination: b.admin,
-      settings: new Map(),
-      wants: () => true,
-      nameHere: (name) => name,
-      isCopying: () => true,
-      copyOf: () => ({ state: "copying", partition: () => ({ copiedEnd: Infinity }) }),
-      appliedLater: [],
-      copiesAcl: () => true,
-    }
+    const subject = copyingSubject(a.admin, b.admin)
     assertHas(
       await compareClusters(async () => subject, comparisonRequest("compare", {})),
       /harm records t-0: .*0 are missing here and 4 differ. The first has offset 1/,

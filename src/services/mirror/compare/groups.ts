@@ -6,7 +6,9 @@ import { groupFilter } from "../../../client/admin/mirror-rules.js"
 import { nameOf } from "../../../client/admin/routing.js"
 import { ClientError } from "../../../client/errors.js"
 import { mirrorText } from "../../../core/config/mirror-configs.js"
+import { readShareOffsets } from "../group-offsets.js"
 import { counted, requestError } from "./findings.js"
+import { harmOfMove } from "./queues.js"
 import { type ComparedGroup, compareGroupSettings } from "./settings.js"
 import type { Comparing } from "./subject.js"
 import type { PartitionPair } from "./topics.js"
@@ -16,7 +18,7 @@ const groupsPerRequestMax = 100
 const unusedGroup = "any-group.ottla-mirror"
 
 type Groups = ReadonlyMap<string, ListedGroup>
-type Offsets = readonly Pick<CommittedOffset, "topic" | "partition" | "offset">[]
+type Offsets = readonly (Pick<CommittedOffset, "topic" | "partition" | "offset"> & { readonly lag?: bigint })[]
 
 const listGroups = async (admin: Admin): Promise<Groups> =>
   new Map((await admin.listGroups()).map((group) => [group.groupId, group]))
@@ -29,7 +31,7 @@ async function readOffsets(
 ): Promise<Map<string, Offsets | ClientError>> {
   const of = (isShare: boolean): string[] =>
     ids.filter((id) => groups.has(id) && (groups.get(id)!.type === "share") === isShare)
-  const all = [...(await admin.listOffsetsOfGroups(of(false))), ...(await admin.listOffsetsOfShareGroups(of(true)))]
+  const all = [...(await admin.listOffsetsOfGroups(of(false))), ...(await readShareOffsets(admin, of(true)))]
   return new Map(all.map((each) => [each.groupId, each.error ?? each.offsets]))
 }
 
@@ -51,6 +53,8 @@ interface Group {
 interface Position {
   source?: number
   here?: number
+  /** Of a share group in the source. */
+  lag?: bigint | undefined
 }
 
 interface Verdict {
@@ -93,7 +97,8 @@ export async function compareGroups(comparing: Comparing, pairs: readonly Partit
         for (const each of own) {
           const pair = places[side].get(nameOf(each))
           if (pair === undefined) continue
-          positions.set(pair, { ...positions.get(pair), [side]: each.offset < 0n ? undefined : Number(each.offset) })
+          const offset = each.offset < 0n ? undefined : Number(each.offset)
+          positions.set(pair, { ...positions.get(pair), [side]: offset, ...(side === "source" && { lag: each.lag }) })
         }
       }
       if (positions.size === 0) continue
@@ -120,7 +125,8 @@ async function compareGroup(
     const verdict = comparing.isFailBack
       ? atFailBack(group, pair, position)
       : await atMove(comparing, group, pair, position)
-    if (verdict !== undefined) verdicts.push(verdict)
+    const worse = verdict?.isHarmful ? undefined : await ofJobs(comparing, group, pair, position)
+    if (worse !== undefined || verdict !== undefined) verdicts.push(worse ?? verdict!)
   }
   const worst = verdicts.find(({ isHarmful }) => isHarmful) ?? verdicts[0]
   if (worst === undefined) return true
@@ -128,6 +134,24 @@ async function compareGroup(
   const excluded = group.isCopied ? "" : ". mirror.groups.include or mirror.groups.exclude leaves it out"
   comparing.found.add("group", group.groupId, worst.text + more + excluded, worst.isHarmful && group.isCopied)
   return false
+}
+
+/** A group that has members here has moved already. */
+async function ofJobs(
+  comparing: Comparing,
+  { groupId, source, here, isCopied }: Group,
+  pair: PartitionPair,
+  position: Position,
+): Promise<Verdict | undefined> {
+  if (source?.type !== "share" || !isCopied || pair.topic.state !== "copying" || hasMembers(here)) return undefined
+  const queue = {
+    groupId,
+    hasWorkers: hasMembers(source),
+    startOffset: position.source,
+    lag: Number(position.lag ?? -1),
+  }
+  const text = await harmOfMove(comparing, pair, queue)
+  return text === undefined ? undefined : { text, isHarmful: true }
 }
 
 function atFailBack(group: Group, { name, copiedEnd }: PartitionPair, { source, here }: Position): Verdict | undefined {

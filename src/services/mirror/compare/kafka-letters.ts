@@ -9,7 +9,7 @@ import { kafkaLettersLevel, kafkaLetterTopicProblem } from "../../../core/config
 import type { Comparing } from "./subject.js"
 
 /** Undefined: the resource does not exist. Errors: those of the admin client. */
-async function settingsOf(admin: Admin, type: "topic" | "broker", name: string) {
+export async function settingsOf(admin: Admin, type: "topic" | "broker" | "group", name: string) {
   const found = (await admin.describeConfigs([{ type, name }]))[0]!
   if (isNotFound(found.error)) return undefined
   if (found.error !== undefined) throw found.error
