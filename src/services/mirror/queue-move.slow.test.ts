@@ -57,13 +57,14 @@ for (const { kind, start } of bothKinds) {
 }
 
 /** A source that reports this for the queue "q", as Apache Kafka can. */
-const reporting = ({ admin }: Place, report: () => { offset: bigint; lag: bigint }): Admin => ({
-  ...admin,
-  cluster: admin.cluster,
-  capabilities: async () => ({ ...(await admin.capabilities()), isOttla: false }),
-  listOffsetsOfShareGroups: async (ids) =>
-    ids.map((groupId) => ({ groupId, offsets: [{ topic: "t", partition: 0, leaderEpoch: 0, ...report() }] })),
-})
+function reporting({ admin }: Place, report: () => { offset: bigint; lag: bigint }): Admin {
+  const own: Partial<Admin> = {
+    capabilities: async () => ({ ...(await admin.capabilities()), isOttla: false }),
+    listOffsetsOfShareGroups: async (ids) =>
+      ids.map((groupId) => ({ groupId, offsets: [{ topic: "t", partition: 0, leaderEpoch: 0, ...report() }] })),
+  }
+  return new Proxy(admin, { get: (_, name: keyof Admin) => own[name] ?? admin[name] })
+}
 
 test("a start offset that is behind counts as the end only if no job before this end is unfinished", () =>
   withTwoClusters(async (a) => {

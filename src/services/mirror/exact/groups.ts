@@ -53,13 +53,13 @@ export class GroupCopier {
   /** Returns false if offsets had to wait for records or for a partition. */
   async run(run: LinkRun): Promise<boolean> {
     const topics = activeTopics(run.image(), run.name).filter((topic) => !isPaused(topic))
-    const [include, exclude] = ["include", "exclude"].map((name) => mirrorText(run.settings, `mirror.groups.${name}`))
+    const include = mirrorText(run.settings, "mirror.groups.include")
     const failedBack = markedTopics(run, topics)
     if (failedBack.length === 0) this.uncorrected = []
     const names = new Set(topics.map(({ name }) => name))
     if (include === "") await noteQueues(run, new Map(), [...names])
     if (topics.length === 0 || (include === "" && failedBack.length === 0)) return true
-    const isSelected = groupFilter(include, exclude)
+    const isSelected = groupFilter(include, mirrorText(run.settings, "mirror.groups.exclude"))
     const listed = await listGroups(run.source)
     const groupIds = [...new Set([...listed.keys(), ...this.#copies.keys()])].filter(isSelected)
     const errors: ClientError[] = []
