@@ -34,13 +34,13 @@ test("a fail-back moves groups that the source lacks back to the first removed r
     assert.deepEqual(offsets, [2, 1, 2])
   }))
 
-test("after a promotion, a share group continues at its oldest unfinished record", () =>
+test("after a promotion that accepts repeated jobs, a share group continues at its oldest unfinished record", () =>
   withSites(async (a, b) => {
     await a.createTopic(1)
     await a.send(["1", "2", "3"])
     await b.follow(a)
     await Promise.all([a.work("done"), a.work("open", "2")])
-    await b.admin.mirrors.promote(mirrorName)
+    await b.admin.mirrors.promote(mirrorName, { accept: ["group"] })
     await b.send(["4"])
     assert.deepEqual([await b.work("done"), await b.work("open")], [["4"], ["2", "3", "4"]])
   }))
@@ -71,7 +71,7 @@ test("after a fail-back, share groups get the records that have replaced finishe
     await Promise.all([b.work("both"), b.work("both, open", "2")])
     await b.send(["b2"])
     await a.follow(b, { failBack: true })
-    await a.admin.mirrors.promote(mirrorName)
+    await a.admin.mirrors.promote(mirrorName, { accept: ["group"] })
     const keys = await Promise.all(["here", "here, open", "both", "both, open"].map((group) => a.work(group)))
     assert.deepEqual(keys.map(String), ["b1,b2", "2,b1,b2", "b2", "2,b1,b2"])
   }))
