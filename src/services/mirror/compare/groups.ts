@@ -6,19 +6,19 @@ import { groupFilter } from "../../../client/admin/mirror-rules.js"
 import { nameOf } from "../../../client/admin/routing.js"
 import { ClientError } from "../../../client/errors.js"
 import { mirrorText } from "../../../core/config/mirror-configs.js"
+import { readShareOffsets } from "../group-offsets.js"
 import { counted, requestError } from "./findings.js"
+import { harmOfMove } from "./queues.js"
 import { type ComparedGroup, compareGroupSettings } from "./settings.js"
 import type { Comparing } from "./subject.js"
 import type { PartitionPair } from "./topics.js"
 
 const groupsPerRequestMax = 100
-/** No one misses the groups of these tools. A sink connector, in contrast, keeps its position in `connect-NAME`. */
-const disposableGroups = "console-consumer-.*,__.*"
 /** A user who may describe this group may describe all. */
 const unusedGroup = "any-group.ottla-mirror"
 
 type Groups = ReadonlyMap<string, ListedGroup>
-type Offsets = readonly Pick<CommittedOffset, "topic" | "partition" | "offset">[]
+type Offsets = readonly (Pick<CommittedOffset, "topic" | "partition" | "offset"> & { readonly lag?: bigint })[]
 
 const listGroups = async (admin: Admin): Promise<Groups> =>
   new Map((await admin.listGroups()).map((group) => [group.groupId, group]))
@@ -31,7 +31,7 @@ async function readOffsets(
 ): Promise<Map<string, Offsets | ClientError>> {
   const of = (isShare: boolean): string[] =>
     ids.filter((id) => groups.has(id) && (groups.get(id)!.type === "share") === isShare)
-  const all = [...(await admin.listOffsetsOfGroups(of(false))), ...(await admin.listOffsetsOfShareGroups(of(true)))]
+  const all = [...(await admin.listOffsetsOfGroups(of(false))), ...(await readShareOffsets(admin, of(true)))]
   return new Map(all.map((each) => [each.groupId, each.error ?? each.offsets]))
 }
 
@@ -46,14 +46,15 @@ interface Group {
   readonly groupId: string
   readonly source: ListedGroup | undefined
   readonly here: ListedGroup | undefined
-  readonly isCopied: boolean
   /** False: the operator has excluded it, or it belongs to a tool. */
-  readonly isNeeded: boolean
+  readonly isCopied: boolean
 }
 
 interface Position {
   source?: number
   here?: number
+  /** Of a share group in the source. */
+  lag?: bigint | undefined
 }
 
 interface Verdict {
@@ -66,7 +67,6 @@ export async function compareGroups(comparing: Comparing, pairs: readonly Partit
   const { settings } = subject
   const include = mirrorText(settings, "mirror.groups.include")
   const isCopied = groupFilter(include, mirrorText(settings, "mirror.groups.exclude"))
-  const isNeeded = groupFilter(include, settings.get("mirror.groups.exclude") ?? disposableGroups)
   const groups = { source: await listGroups(subject.source), here: await listGroups(subject.destination) }
   if (!(await seesAllGroups(subject.source))) {
     const text = `the mirror's user sees ${counted(groups.source.size, "group")} of the source, which may have more. Allow it Describe on all groups, or set mirror.groups.include to nothing`
@@ -85,26 +85,27 @@ export async function compareGroups(comparing: Comparing, pairs: readonly Partit
     }
     for (const groupId of part) {
       const [source, here] = [groups.source.get(groupId), groups.here.get(groupId)]
-      const group = { groupId, source, here, isCopied: isCopied(groupId), isNeeded: isNeeded(groupId) }
+      const group = { groupId, source, here, isCopied: isCopied(groupId) }
       const positions = new Map<PartitionPair, Position>()
       for (const side of ["source", "here"] as const) {
         const own = offsets[side].get(groupId) ?? []
         if (own instanceof ClientError) {
-          found.add("unread", `group ${groupId}`, own.message, group.isNeeded && source !== undefined)
+          found.add("unread", `group ${groupId}`, own.message, group.isCopied && source !== undefined)
           positions.clear()
           break
         }
         for (const each of own) {
           const pair = places[side].get(nameOf(each))
           if (pair === undefined) continue
-          positions.set(pair, { ...positions.get(pair), [side]: each.offset < 0n ? undefined : Number(each.offset) })
+          const offset = each.offset < 0n ? undefined : Number(each.offset)
+          positions.set(pair, { ...positions.get(pair), [side]: offset, ...(side === "source" && { lag: each.lag }) })
         }
       }
       if (positions.size === 0) continue
       const isSame = await compareGroup(comparing, group, positions)
       if (source === undefined && !isFailBack) continue
       if (isSame) same++
-      compared.push({ groupId, isQueue: source?.type === "share" && group.isNeeded })
+      compared.push({ groupId, isQueue: source?.type === "share" && group.isCopied })
     }
   }
   await compareGroupSettings(comparing, compared)
@@ -124,14 +125,33 @@ async function compareGroup(
     const verdict = comparing.isFailBack
       ? atFailBack(group, pair, position)
       : await atMove(comparing, group, pair, position)
-    if (verdict !== undefined) verdicts.push(verdict)
+    const worse = verdict?.isHarmful ? undefined : await ofJobs(comparing, group, pair, position)
+    if (worse !== undefined || verdict !== undefined) verdicts.push(worse ?? verdict!)
   }
   const worst = verdicts.find(({ isHarmful }) => isHarmful) ?? verdicts[0]
   if (worst === undefined) return true
   const more = verdicts.length > 1 ? ` (and in ${counted(verdicts.length - 1, "other partition")})` : ""
   const excluded = group.isCopied ? "" : ". mirror.groups.include or mirror.groups.exclude leaves it out"
-  comparing.found.add("group", group.groupId, worst.text + more + excluded, worst.isHarmful && group.isNeeded)
+  comparing.found.add("group", group.groupId, worst.text + more + excluded, worst.isHarmful && group.isCopied)
   return false
+}
+
+/** A group that has members here has moved already. */
+async function ofJobs(
+  comparing: Comparing,
+  { groupId, source, here, isCopied }: Group,
+  pair: PartitionPair,
+  position: Position,
+): Promise<Verdict | undefined> {
+  if (source?.type !== "share" || !isCopied || pair.topic.state !== "copying" || hasMembers(here)) return undefined
+  const queue = {
+    groupId,
+    hasWorkers: hasMembers(source),
+    startOffset: position.source,
+    lag: Number(position.lag ?? -1),
+  }
+  const text = await harmOfMove(comparing, pair, queue)
+  return text === undefined ? undefined : { text, isHarmful: true }
 }
 
 function atFailBack(group: Group, { name, copiedEnd }: PartitionPair, { source, here }: Position): Verdict | undefined {
