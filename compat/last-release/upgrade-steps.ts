@@ -23,4 +23,10 @@ export const upgradeSteps: readonly UpgradeStep[] = [
     replace: /.* partitionAssigners\.(name|version|assign|protocol)\n/g,
     by: "",
   },
+  {
+    changelog: "is refused without `row`",
+    files: ["docs/build/streams.md"],
+    replace: /(?<=for \$\{customer\.name\}`)\)/g,
+    by: ', { row: "current" })',
+  },
 ]
