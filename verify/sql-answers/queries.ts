@@ -19,8 +19,9 @@ export interface Query {
   readonly isTable: boolean
   /** They are named c0, c1 and so on. */
   readonly columns: readonly Column[]
-  /** Without EMIT. */
+  /** Without EMIT. It leaves out the rows with NULL in GROUP BY, which the topic of a saved query cannot hold. */
   readonly select: string
+  readonly selectForPull: string
   readonly emit: "CHANGES" | "FINAL"
   /** Its records are later than a saved or a push query accepts them. */
   readonly isOnlyPulled: boolean
@@ -84,15 +85,16 @@ export function generateQuery(choices: Choices): Query {
     ? [...keys, ...random.pick(sides).aggregates(relation.isTable)]
     : [...(relation.columns ?? []), ...sides.flatMap((side) => side.columns())]
 
-  const postgres = (from: string, due: string | undefined): string =>
+  const keyed = (language: "ottla" | "postgres"): string[] => groups.map((each) => `${each[language]} IS NOT NULL`)
+  const postgres = (from: string, due: string | undefined, conditions: readonly string[]): string =>
     `SELECT ${listOf(columns, "postgres")}, ${due ?? "TRUE"} FROM ${from}` +
-    clause("WHERE", [where?.postgres, ...groups.map((each) => `${each.postgres} IS NOT NULL`)]) +
+    clause("WHERE", [where?.postgres, ...conditions]) +
     clause("GROUP BY", [listOf(keys, "postgres")]) +
     clause("HAVING", having)
-  const select =
+  const select = (conditions: readonly string[]): string =>
     `SELECT ${columns.map(({ ottla }, index) => `${ottla} AS c${index}`).join(", ")} FROM ${relation.ottla}` +
     (window ? ` ${window.ottla}` : "") +
-    clause("WHERE", [where?.ottla]) +
+    clause("WHERE", [where?.ottla, ...conditions]) +
     clause("GROUP BY", [listOf(groups, "ottla")]) +
     clause("HAVING", having)
   return {
@@ -100,10 +102,11 @@ export function generateQuery(choices: Choices): Query {
     relation,
     isTable: relation.isTable || isGrouped,
     columns,
-    select,
+    select: select(keyed("ottla")),
+    selectForPull: select([]),
     emit: window?.isFinal ? "FINAL" : "CHANGES",
     isOnlyPulled,
-    postgres: postgres(relation.postgres, window?.isFinal ? isClosed(window, groups) : isDue),
-    postgresForPull: postgres(relation.postgresForPull ?? relation.postgres, isDue),
+    postgres: postgres(relation.postgres, window?.isFinal ? isClosed(window, groups) : isDue, keyed("postgres")),
+    postgresForPull: postgres(relation.postgresForPull ?? relation.postgres, isDue, []),
   }
 }

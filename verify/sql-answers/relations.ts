@@ -105,7 +105,7 @@ export function streamWithDerivedTable(choices: Choices): Relation {
     sources: [orders, payments],
     sides: [side],
     columns: [column("number", "b.n"), column("number", "b.qty")],
-    writer: `CREATE TABLE totals AS SELECT ${customer} AS id, MAX(p.n) AS n, COUNT(*) AS qty FROM payments p GROUP BY ${customer}`,
+    writer: `CREATE TABLE totals AS SELECT ${customer} AS id, MAX(p.n) AS n, COUNT(*) AS qty FROM payments p WHERE ${customer} IS NOT NULL GROUP BY ${customer}`,
     ...withLookups([{ kind, table: "totals", alias: "b", key: side.customer }]),
   }
 }

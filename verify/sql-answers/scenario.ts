@@ -77,7 +77,7 @@ export function generateScenario(seed: number, allowed: readonly Trait[]): Scena
     declarations: relation.sources.map(declarationOf).join(";\n"),
     saved: relation.writer === undefined ? saved : `${relation.writer};\n${saved}`,
     push: `${select} EMIT ${emit}`,
-    pull: select,
+    pull: query.selectForPull,
   }
   return {
     seed,

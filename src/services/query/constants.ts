@@ -3,6 +3,7 @@ import { losesMeaning, withDoubles } from "../../streams/sql/assignment.js"
 import { converted } from "../../streams/sql/conversions.js"
 import { SqlError } from "../../streams/sql/errors.js"
 import { compile, type Resolver } from "../../streams/sql/expressions.js"
+import { NoResult } from "../../streams/sql/no-result.js"
 import { Overflow } from "../../streams/sql/numbers.js"
 import type { Expression } from "../../streams/sql/syntax.js"
 import {
@@ -17,9 +18,10 @@ import {
   typeText,
 } from "../../streams/sql/types.js"
 import { NeedsCast } from "../../streams/sql/undeclared.js"
-import { isFields, isList, type Value } from "../../streams/sql/values.js"
+import type { Value } from "../../streams/sql/values.js"
 
 const resolverAt = (nowMs: number): Resolver => ({
+  isLenient: false,
   resolve: ({ kind, at }) => {
     if (kind === "column") throw new SqlError(at, "VALUES cannot use a column. A text needs single quotes")
     return kind === "now" ? { type: types.timestamp, run: () => nowMs } : undefined
@@ -43,21 +45,15 @@ function isAssignable(from: Type, to: Type): boolean {
   })
 }
 
-const hasNull = (value: Value): boolean =>
-  value === null || ((isList(value) || isFields(value)) && Object.values(value).some(hasNull))
-const namesNull = (each: Expression): boolean =>
-  each.kind === "literal" ? each.value === null : each.at.name === "NULLIF" || each.args.some(namesNull)
-
 /** Errors: SqlError. */
 export function constantFor({ name, type }: Column, expression: Expression, nowMs: number): Value {
   const compiled = compile(expression, resolverAt(nowMs))
   try {
     const given = compiled.run([])
-    if (hasNull(given) && !namesNull(expression))
-      throw new SqlError(expression.at, `an operation in the value of the column ${name} has no result`)
     const value = converted(withDoubles(given, type), type, compiled.type, "exact")
     if (value !== undefined && isAssignable(compiled.type, type) && !losesMeaning(given, type)) return value
   } catch (error) {
+    if (error instanceof NoResult) throw new SqlError(expression.at, error.message)
     if (!(error instanceof Overflow || error instanceof NeedsCast)) throw error
   }
   throw new SqlError(expression.at, `this value does not fit the column ${name} of the type ${typeText(type)}`)

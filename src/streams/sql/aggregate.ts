@@ -1,9 +1,10 @@
 /** Declares what an aggregate function is, and when its group has no result. */
+import { NoResult } from "./no-result.js"
 import { Overflow } from "./numbers.js"
 import type { Compiled } from "./resolver.js"
 import type { Type } from "./types.js"
 import { NeedsCast } from "./undeclared.js"
-import { isFields, type Value } from "./values.js"
+import type { Fields, Value } from "./values.js"
 
 /** The offset of a record. With `needsTime` also its partition and its time, except in the state of 0.6. */
 export type Order = number | readonly [offset: number, partition: number, time: number]
@@ -47,21 +48,24 @@ export function complete<T>(values: readonly T[]): readonly T[] {
 interface Spoiled {
   readonly refused: number
   readonly state: unknown
+  /** Of the last one. */
+  readonly reason: string
 }
 
 const isSpoiled = (state: unknown): state is Spoiled =>
   typeof state === "object" && state !== null && "refused" in state
 
-/** In place of an argument that needs a CAST. It passes a repartition topic, so only its field identifies it. */
-const refusal: Value = { "\0refused": true }
-const isRefusal = (value: Value): boolean => isFields(value) && "\0refused" in value
+/** In place of an argument that has failed. It passes a repartition topic, so only its field identifies it. */
+const refusedField = "\0refused"
+const reasonOf = (value: unknown): string | undefined =>
+  (value as Partial<Record<string, string>> | null)?.[refusedField]
 
-/** Undefined: it needs a CAST. */
-function attempted<T>(work: () => T): T | undefined {
+/** Returns a refusal if a value needs a CAST, or an operation has no result. */
+function attempted<T>(work: () => T): T | Fields {
   try {
     return work()
   } catch (error) {
-    if (error instanceof NeedsCast) return undefined
+    if (error instanceof NeedsCast || error instanceof NoResult) return { [refusedField]: error.message }
     throw error
   }
 }
@@ -71,28 +75,27 @@ export interface AggregateCall extends Compiled {
 }
 
 /**
- * Makes an aggregate of a table count the rows that need a CAST, and have no result while there is one. If such a
+ * Makes an aggregate of a table count the rows whose argument fails, and have no result while there is one. If such a
  * change were skipped, the earlier value of its row would stay in the group for ever.
  */
 export function ofTable({ type, run, aggregate }: AggregateCall): AggregateCall {
   const changed = (given: unknown, value: Value, sign: number, change: (state: unknown) => unknown): unknown => {
-    const { refused, state } = isSpoiled(given) ? given : { refused: 0, state: given }
-    const next = isRefusal(value) ? undefined : attempted(() => change(state))
-    const spoiled: Spoiled = next === undefined ? { refused: refused + sign, state } : { refused, state: next }
-    return spoiled.refused > 0 ? spoiled : spoiled.state
+    const before: Spoiled = isSpoiled(given) ? given : { refused: 0, state: given, reason: "" }
+    const next = reasonOf(value) === undefined ? attempted(() => change(before.state)) : value
+    const reason = reasonOf(next)
+    const after =
+      reason === undefined ? { ...before, state: next } : { ...before, refused: before.refused + sign, reason }
+    return after.refused > 0 ? after : after.state
   }
   return {
     type,
-    run: (row) => {
-      const value = attempted(() => run(row))
-      return value === undefined ? refusal : value
-    },
+    run: (row) => attempted(() => run(row)),
     aggregate: {
       ...aggregate,
       add: (given, value, order) => changed(given, value, 1, (state) => aggregate.add(state, value, order)),
       subtract: (given, value) => changed(given, value, -1, (state) => aggregate.subtract!(state, value)),
       result: (state) => {
-        if (isSpoiled(state)) throw new Overflow("a row of the group has a value of another kind, so use CAST")
+        if (isSpoiled(state)) throw new Overflow(`a row of the group has failed: ${state.reason}`)
         return aggregate.result(state)
       },
     },

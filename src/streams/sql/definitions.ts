@@ -33,7 +33,7 @@ export interface Definition extends TimeColumn {
   readonly schemas?: TopicSchemas | undefined
   /**
    * Of the meaning of `query`. Without it, 1.5 is a DOUBLE, and the result of a source with a schema is JSON. Before 3,
-   * the keys of its sources are unchecked.
+   * its sources are unchecked, and it is lenient.
    */
   readonly version?: 2 | 3 | undefined
 }

@@ -118,10 +118,16 @@ export class ExpressionParser {
   readonly expression = (): Expression =>
     this.#nested(() => this.#chain(["OR"], () => this.#chain(["AND"], () => this.#negation())))
 
+  /** Its last word has just been read. */
+  #spanned({ source, start }: Token, expression: Expression): Expression {
+    return expression.span ? expression : { ...expression, span: { source, start, end: this.tokens.peek(-1).end } }
+  }
+
   #chain(names: readonly string[], operand: () => Expression): Expression {
-    let left = operand()
+    const first = this.tokens.peek()
+    let left = this.#spanned(first, operand())
     for (let at = this.tokens.skip(...names); at !== undefined; at = this.tokens.skip(...names))
-      left = operator(at, at.name, [left, operand()])
+      left = this.#spanned(first, operator(at, at.name, [left, this.#spanned(this.tokens.peek(), operand())]))
     return left
   }
 
@@ -132,15 +138,17 @@ export class ExpressionParser {
 
   #predicate(): Expression {
     const { tokens } = this
+    const first = tokens.peek()
     const left = this.#sum()
     const comparison = tokens.skip("=", "<>", "!=", "<", "<=", ">", ">=")
-    if (comparison) return operator(comparison, comparison.name.replace("!=", "<>"), [left, this.#sum()])
+    if (comparison)
+      return this.#spanned(first, operator(comparison, comparison.name.replace("!=", "<>"), [left, this.#sum()]))
     const is = tokens.skip("IS")
     const not = is ? tokens.accept("NOT") : tokens.skip("NOT")
     const names = is ? ["NULL", "DISTINCT"] : ["BETWEEN", "IN", "LIKE"]
     const at = is || not ? tokens.expect(...names) : tokens.skip(...names)
     if (at === undefined) return left
-    const test = operator(at, at.name, [left, ...this.#operandsAfter(at.name)])
+    const test = this.#spanned(first, operator(at, at.name, [left, ...this.#operandsAfter(at.name)]))
     return not ? operator(not, "NOT", [test]) : test
   }
 
@@ -200,7 +208,7 @@ export class ExpressionParser {
     if (tokens.is("ARRAY") && tokens.is("[", 1))
       return operator(tokens.take(), "ARRAY", this.#enclosed("[", "]", this.expression))
     tokens.name("an expression")
-    if (at.kind === "word" && tokens.is("(")) return this.#call(at)
+    if (at.kind === "word" && tokens.is("(")) return this.#spanned(at, this.#call(at))
     const slot = this.#variables.lastIndexOf(at.name)
     if (slot >= 0 && !tokens.is(".")) return node(at, { kind: "variable", slot })
     if (!tokens.skip(".")) return node(at, { kind: "column", qualifier: undefined })
@@ -240,13 +248,19 @@ export class ExpressionParser {
       const values = fields.map(([, value]) => value)
       return node(at, { kind: "struct", names: fields.map(([name]) => name) }, values)
     }
-    if (at.name === "CAST") {
+    if (at.name === "TRY") {
+      tokens.take()
+      const value = this.expression()
+      tokens.expect(")")
+      return operator(at, "TRY", [value])
+    }
+    if (at.name === "CAST" || at.name === "TRY_CAST") {
       tokens.take()
       const value = this.expression()
       tokens.expect("AS")
       const type = this.type()
       tokens.expect(")")
-      return node(at, { kind: "cast", type }, [value])
+      return node(at, { kind: "cast", type, isTry: at.name === "TRY_CAST" }, [value])
     }
     if (/^(DATE|TIME|TIMESTAMP)(ADD|SUB)$/.test(at.name)) {
       tokens.take()

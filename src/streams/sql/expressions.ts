@@ -1,17 +1,18 @@
 /**
  * Compiles expressions to functions.
  *
- * NULL follows three-valued logic. An operation that has no result, such as a division by 0, returns NULL. One that
- * would have to guess what an undeclared value is fails the record.
+ * NULL follows three-valued logic. An operation fails the record if it has no result, as a division by 0, or if it
+ * would have to guess what an undeclared value is.
  */
 import { aggregateFunctions } from "./aggregates.js"
 import { boundedMap } from "./budget.js"
 import { canonical, compare } from "./comparisons.js"
 import { booleanOf, converted, textOf } from "./conversions.js"
-import { advice, type Place, SqlError, unsupported } from "./errors.js"
+import { advice, SqlError, unsupported } from "./errors.js"
 import { argumentOf, scalarFunctions } from "./functions.js"
 import { checkCharacters, type ScalarFunction } from "./functions/scalar.js"
 import { lambdaCall, lambdaFunctions } from "./lambdas.js"
+import { BadInput, badInput, outOfRange, type Rules, rulesFor, tried } from "./no-result.js"
 import { calculate, doubleOf, isNumber, type Operator, Overflow, resultType } from "./numbers.js"
 import { isLike } from "./patterns.js"
 import type { Compiled, Resolver, Row } from "./resolver.js"
@@ -41,6 +42,7 @@ import {
   neededNumber,
   type Order,
   orderWithLiteral,
+  quoted,
   refuse,
 } from "./undeclared.js"
 import { fieldOf, isList, isTime, type Value } from "./values.js"
@@ -48,7 +50,7 @@ import { fieldOf, isList, isTime, type Value } from "./values.js"
 export type { Compiled, Resolver, Row }
 
 type Present = NonNullable<Value>
-type Operation = (args: readonly Compiled[], expression: Expression) => Compiled
+type Operation = (args: readonly Compiled[], expression: Expression, rules: Rules) => Compiled
 
 function need(expression: Expression, { type }: Compiled, what: string, fits: (type: Type) => boolean): void {
   if (isKnown(type) && !fits(type)) throw new SqlError(expression.at, `expected ${what}, but this is ${type.kind}`)
@@ -65,9 +67,21 @@ const truth = (value: Value): boolean | null =>
   typeof value === "boolean" || value === null ? value : (booleanOf(value) ?? refuse(value, "TRUE or FALSE"))
 
 function bounded(value: Value | undefined): Value {
-  if (typeof value === "number") return Number.isFinite(value) ? value : null
   if (typeof value === "string" || Buffer.isBuffer(value)) checkCharacters(value.length)
   return value ?? null
+}
+
+const isNaNOrInfinite = (value: Value): boolean => typeof value === "number" && !Number.isFinite(value)
+
+/** For a result that has NaN or an infinity only from its arguments. */
+const passedOn = (value: Value, { isLenient }: Rules): Value => (isLenient && isNaNOrInfinite(value) ? null : value)
+
+const misfit = (value: Value, type: Type): string => `${quoted(value)} does not fit ${typeText(type)}`
+
+/** Errors: NoResult. */
+function convertedOrFailed(value: Value, type: Type, rules: Rules): Value {
+  const result = converted(value, type)
+  return result === undefined ? rules.noResult(misfit(value, type)) : result
 }
 
 const binary = (type: Type, [left, right]: readonly Compiled[], run: (a: Present, b: Present) => Value): Compiled => ({
@@ -84,33 +98,51 @@ const joinedTexts: Operation = (args) =>
 
 const arithmetic =
   (operator: Operator): Operation =>
-  (args, expression) => {
+  (args, expression, rules) => {
     if (
       operator === "+" &&
       args.some(({ type }) => type.kind === "STRING") &&
       !args.some(({ type }) => isNumeric(type))
     )
-      return joinedTexts(args, expression)
+      return joinedTexts(args, expression, rules)
     for (const [index, each] of args.entries()) needNumber(expression.args[index]!, each)
     const type = resultType(operator, args[0]!.type, args[1]!.type)
     const calculatedAs = args.some((each) => each.type.kind === "DOUBLE") ? types.double : type
-    return binary(type, args, (a, b) => calculate(operator, neededNumber(a), neededNumber(b), calculatedAs))
+    return binary(type, args, (one, other) => {
+      const a = neededNumber(one)
+      const b = neededNumber(other)
+      const result = calculate(operator, a, b, calculatedAs)
+      if (!isNaNOrInfinite(result)) return result
+      if ((operator === "/" || operator === "%") && doubleOf(b) === 0)
+        return rules.noResult("division by 0", "divide by NULLIF(divisor, 0), or put it into TRY(...)")
+      return isNaNOrInfinite(a) || isNaNOrInfinite(b) ? passedOn(result, rules) : rules.noResult(outOfRange)
+    })
   }
 
 const needsOrder = (expression: Expression): boolean =>
   expression.kind === "operator" && ["<", "<=", ">", ">=", "BETWEEN"].includes(expression.name)
 
-/** `convert` returns undefined for a value that is no time. That fails the record if it is undeclared. */
-const asTime = ({ type: from, run }: Compiled, type: Type, convert: (value: Value) => Value | undefined): Compiled => ({
+/** `convert` returns undefined for a value that is no time. Even a lenient query fails if it must order that value. */
+const asTime = (
+  { type: from, run }: Compiled,
+  type: Type,
+  convert: (value: Value) => Value | undefined,
+  isOrdered: boolean,
+  rules: Rules,
+): Compiled => ({
   type,
   run: (row) => {
     const value = run(row)
-    return convert(value) ?? (value !== null && isUndeclared(from) ? refuse(value, "a time") : null)
+    if (value === null) return null
+    return (
+      convert(value) ??
+      (isOrdered && isUndeclared(from) ? refuse(value, "a time") : rules.noResult(misfit(value, type)))
+    )
   },
 })
 
 /** Converts the texts that are compared with a time. Refuses values that can never be equal. */
-function comparable(args: readonly Compiled[], expression: Expression): Compiled[] {
+function comparable(args: readonly Compiled[], expression: Expression, rules: Rules): Compiled[] {
   const family = ({ type }: Compiled): string => (isNumeric(type) || type.kind === "TIMESTAMP" ? "number" : type.kind)
   const isTimestamp = (each: Expression, index: number): boolean =>
     args[index]!.type.kind === "TIMESTAMP" ||
@@ -132,9 +164,8 @@ function comparable(args: readonly Compiled[], expression: Expression): Compiled
     }
     if (hasTime && ["TIME", "BYTES"].includes(each.type.kind))
       throw new SqlError(given.at, `TIMESTAMP cannot be compared with ${each.type.kind}`)
-    if (hasTime && isUndeclared(each.type) && needsOrder(expression)) return asTime(each, types.timestamp, timestampOf)
     if (hasTime && family(each) !== "number")
-      return { type: types.timestamp, run: (row) => timestampOf(each.run(row)) ?? null }
+      return asTime(each, types.timestamp, timestampOf, needsOrder(expression), rules)
     // The number is compared faster than the Decimal.
     const number = given.kind === "literal" && isLiteralDecimal(each.type) ? canonical(given.value) : undefined
     const isTimeText =
@@ -174,8 +205,8 @@ function ordered(args: readonly Compiled[], index: number, expression: Expressio
 
 const comparison =
   (holds: Holds): Operation =>
-  (args, expression) =>
-    ordered(comparable(args, expression), 1, expression, holds)
+  (args, expression, rules) =>
+    ordered(comparable(args, expression, rules), 1, expression, holds)
 
 /** `decisive` is the value that decides alone: false for AND, true for OR. */
 const connected = (args: readonly Compiled[], decisive: boolean): Compiled => ({
@@ -201,10 +232,10 @@ const logic =
 /** Evaluates the first argument once, and the test with its value. */
 const withSubject =
   (test: Operation): Operation =>
-  (args, expression) => {
-    const [subject, ...others] = comparable(args, expression) as [Compiled, ...Compiled[]]
+  (args, expression, rules) => {
+    const [subject, ...others] = comparable(args, expression, rules) as [Compiled, ...Compiled[]]
     let value: Value = null
-    const { run } = test([{ type: subject.type, run: () => value }, ...others], expression)
+    const { run } = test([{ type: subject.type, run: () => value }, ...others], expression, rules)
     return {
       type: types.boolean,
       run: (row) => {
@@ -256,8 +287,9 @@ const operations: Readonly<Record<string, Operation>> = {
     }
   },
   NULL: ([inner]) => ({ type: types.boolean, run: (row) => inner!.run(row) === null }),
-  DISTINCT: (args, expression) => {
-    const both = comparable(args, expression)
+  TRY: ([inner]) => ({ type: inner!.type, run: tried(inner!.run) }),
+  DISTINCT: (args, expression, rules) => {
+    const both = comparable(args, expression, rules)
     const [left, right] = both
     const order = orderOf(both, 1, expression)
     return {
@@ -280,8 +312,8 @@ const operations: Readonly<Record<string, Operation>> = {
       true,
     ),
   ),
-  LIKE: (args, expression) =>
-    called({ parameters: "ss?s", type: () => types.boolean, run: isLike, patternsFrom: 1 }, args, expression),
+  LIKE: (args, expression, rules) =>
+    called({ parameters: "ss?s", type: () => types.boolean, run: isLike, patternsFrom: 1 }, args, expression, rules),
   CASE: (args, expression) => {
     for (let index = 0; index < args.length - 1; index += 2) needBoolean(expression.args[index]!, args[index]!)
     return choice(
@@ -298,23 +330,26 @@ const operations: Readonly<Record<string, Operation>> = {
       args.map((_, index) => orderOf(all, index + 1, expression)),
     )
   },
-  "[]": (args, expression) => {
+  "[]": (args, expression, rules) => {
     need(expression.args[0]!, args[0]!, "an ARRAY or a MAP", (type) => "item" in type)
     return binary(itemOf(args[0]!.type), args, (whole, index) => {
-      if (!isList(whole)) return fieldOf(whole, textOf(index), true) ?? null
+      if (!isList(whole)) return passedOn(fieldOf(whole, textOf(index), true) ?? null, rules)
       const at = isNumber(index) ? doubleOf(index) : 0
-      return at === 0 ? null : (whole.at(at > 0 ? at - 1 : at) ?? null)
+      return at === 0 ? null : passedOn(whole.at(at > 0 ? at - 1 : at) ?? null, rules)
     })
   },
-  ARRAY: (args) => {
-    const { type, values } = alike(args)
+  ARRAY: (args, _, rules) => {
+    const { type, values } = alike(args, rules)
     return { type: arrayOf(type), run: values }
   },
-  MAP: (args) => {
-    const { type, values } = alike(args.filter((_, index) => index % 2 === 1))
+  MAP: (args, _, rules) => {
+    const { type, values } = alike(
+      args.filter((_, index) => index % 2 === 1),
+      rules,
+    )
     const entry = (row: Row, value: Value, index: number): [string, Value][] => {
       const key = args[2 * index]!.run(row)
-      return key === null ? [] : [[textOf(key), value]]
+      return key === null ? (rules.noResult("a key is NULL") ?? []) : [[textOf(key), value]]
     }
     return {
       type: { kind: "MAP", item: type },
@@ -324,7 +359,7 @@ const operations: Readonly<Record<string, Operation>> = {
 }
 
 /** Texts among other values are converted to the type of those. */
-function alike(args: readonly Compiled[]): { type: Type; values: (row: Row) => Value[] } {
+function alike(args: readonly Compiled[], rules: Rules): { type: Type; values: (row: Row) => Value[] } {
   const all = args.map(({ type }) => type)
   const others = commonType(all.filter(({ kind }) => kind !== "STRING"))
   const common = isKnown(others) ? others : commonType(all)
@@ -334,7 +369,7 @@ function alike(args: readonly Compiled[]): { type: Type; values: (row: Row) => V
     type,
     values: (row) =>
       boundedMap(args, (each) =>
-        each.type.kind === "STRING" ? (converted(each.run(row), type) ?? null) : each.run(row),
+        each.type.kind === "STRING" ? convertedOrFailed(each.run(row), type, rules) : each.run(row),
       ),
   }
 }
@@ -353,9 +388,9 @@ const parameterTypes: Readonly<Record<string, readonly [string, (type: Type) => 
 
 const argumentsMax = 1000
 
-function called(scalar: ScalarFunction, args: readonly Compiled[], expression: Expression): Compiled {
+function called(scalar: ScalarFunction, args: readonly Compiled[], expression: Expression, rules: Rules): Compiled {
   if (scalar.forBytes && args.some(({ type }) => type.kind === "BYTES"))
-    return called(scalar.forBytes, args, expression)
+    return called(scalar.forBytes, args, expression, rules)
   const { parameters, patternsFrom = args.length, forUndeclared } = scalar
   const all = parameters.replace(/[?*]/g, "")
   const min = parameters.includes("?") ? parameters.indexOf("?") : all.length
@@ -374,11 +409,8 @@ function called(scalar: ScalarFunction, args: readonly Compiled[], expression: E
   if (parameters === "V*" && timeKind !== undefined) {
     const type = commonType(args.map((each) => each.type).filter(({ kind }) => kind === timeKind))
     const convert = (value: Value): Value | undefined => converted(value, type)
-    const times = args.map(
-      (each): Compiled =>
-        forUndeclared ? asTime(each, type, convert) : { type, run: (row) => convert(each.run(row)) ?? null },
-    )
-    return called({ ...scalar, parameters: "V?V*" }, times, expression)
+    const times = args.map((each) => asTime(each, type, convert, forUndeclared !== undefined, rules))
+    return called({ ...scalar, parameters: "V?V*" }, times, expression, rules)
   }
   const holdsUndeclared = ({ type }: Compiled): boolean => isUndeclared("item" in type ? type.item : type)
   const hasUndeclared = kinds[0] === "a" ? holdsUndeclared(args[0]!) : args.some(({ type }) => isUndeclared(type))
@@ -388,26 +420,44 @@ function called(scalar: ScalarFunction, args: readonly Compiled[], expression: E
     try {
       const example = (each: Expression, index: number): Value =>
         (each.kind === "literal" ? argumentOf(kinds[index]!, each.value, each.type) : null) ??
-        argumentOf(kinds[index]!, !"sy".includes(kinds[index]!) ? 0 : index === 2 ? "UTC" : "", types.any)
+        argumentOf(kinds[index]!, !"sy".includes(kinds[index]!) ? 0 : index === 2 ? "UTC" : "", types.any) ??
+        null
       run(...expression.args.map(example))
     } catch (error) {
-      throw new SqlError(pattern.at, (error as Error).message, "UNSUPPORTED_SQL")
+      if (!(error instanceof BadInput)) throw new SqlError(pattern.at, (error as Error).message, "UNSUPPORTED_SQL")
     }
   const computesTime = /[idos]/.test(parameters)
   const type = scalar.type(args.map((each) => each.type))
+  const calculates = "nx".includes(kinds[0]!)
+  const resultOf = (values: Value[]): Value => {
+    const result = bounded(run(...values))
+    if (isTime(result) && computesTime) return converted(result, type) ?? badInput(misfit(result, type))
+    if (!isNaNOrInfinite(result)) return kinds[0] === "x" ? inType(result, type) : result
+    if (scalar.keepsNaN) return result
+    return calculates && !values.some(isNaNOrInfinite) ? badInput(outOfRange) : passedOn(result, rules)
+  }
   return {
     type,
     run: (row) => {
-      const argument = (each: Compiled, index: number): Value => argumentOf(kinds[index]!, each.run(row), each.type)
+      const argument = (each: Compiled, index: number): Value => {
+        const given = each.run(row)
+        const value = argumentOf(kinds[index]!, given, each.type)
+        return value === undefined ? rules.noResult(`${quoted(given)} does not fit argument ${index + 1}`) : value
+      }
+      if (scalar.takesFirstValue) {
+        let value: Value = null
+        for (let index = 0; value === null && index < args.length; index++) value = argument(args[index]!, index)
+        return resultOf([value])
+      }
       const values = max === argumentsMax ? boundedMap(args, argument) : args.map(argument)
       if (values.some((value, index) => value === null && letters[index] === kinds[index])) return null
       try {
-        const result = scalar.keepsNaN ? (run(...values) ?? null) : bounded(run(...values))
-        if (isTime(result) && computesTime) return converted(result, type) ?? null
-        return kinds[0] === "x" ? inType(result, type) : result
+        return resultOf(values)
       } catch (error) {
         if (error instanceof Overflow || error instanceof NeedsCast) throw error
-        return null
+        // A lenient query with another result than NULL gets no note that it is NULL.
+        if (rules.isLenient && error instanceof BadInput && error.lenientResult !== null) return error.lenientResult
+        return rules.noResult((error as Error).message)
       }
     },
   }
@@ -438,16 +488,20 @@ function field(inner: Compiled, expression: Expression, resolver: Resolver): Com
   return { type: itemOf(type), run }
 }
 
-function cast({ type: from, run }: Compiled, type: Type, at: Place, resolver: Resolver): Compiled {
+function cast(
+  { type: from, run }: Compiled,
+  { at, type, isTry }: Expression & { kind: "cast" },
+  rules: Rules,
+): Compiled {
   const shape = (each: Type): unknown => isContainer(each) && each.kind.replace("MAP", "STRUCT")
   if (isKnown(from) && type.kind !== "STRING" && shape(from) !== shape(type))
     throw new SqlError(at, `${from.kind} cannot be converted to ${type.kind}`)
   return {
     type,
     run: (row) => {
-      const result = converted(run(row), type, from)
-      if (result === undefined) resolver.warn(at, `a value does not fit ${typeText(type)}, so this is NULL`)
-      return result ?? null
+      const value = run(row)
+      const result = converted(value, type, from)
+      return result !== undefined || isTry ? (result ?? null) : rules.noResult(misfit(value, type), "use TRY_CAST")
     },
   }
 }
@@ -477,15 +531,16 @@ export function compile(expression: Expression, resolver: Resolver): Compiled {
   }
   const args = expression.args.map((each) => compile(each, resolver))
   const [first] = args as [Compiled]
+  const rules = rulesFor(expression, resolver)
   switch (expression.kind) {
     case "literal":
       return { type: expression.type, run: () => expression.value }
     case "operator":
-      return guarded(operations[expression.name]!(args, expression))
+      return guarded(operations[expression.name]!(args, expression, rules))
     case "call":
-      return guarded(called(scalarFunctions.get(expression.name)!, args, expression))
+      return guarded(called(scalarFunctions.get(expression.name)!, args, expression, rules))
     case "cast":
-      return cast(first, expression.type, at, resolver)
+      return cast(first, expression, rules)
     case "struct": {
       const { names } = expression
       return {

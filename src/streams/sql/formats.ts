@@ -185,9 +185,13 @@ export function presumedText(value: Value): Value {
   throw new Error(`its key cannot be read: ${notTextKey}`)
 }
 
+/** The key of the group whose only column is NULL. It is no text and no number, and no topic of a result has it. */
+export const nullGroupKey: Binary = "\xffNULL in GROUP BY"
+
 /** A presumed text that is not UTF-8 stays a Buffer, because it must not fail a query that does not use it. */
 export function decodeKey(layout: Layout, key: Binary | null): Value[] {
   const first = layout.columns[0]
+  if (key === nullGroupKey) return [null]
   // The usual key needs no Buffer.
   if (key !== null && layout.format === "KAFKA" && (first?.type.kind === "STRING" || first?.type.kind === "ANY")) {
     const text = utf8Of(key)

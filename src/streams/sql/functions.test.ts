@@ -17,21 +17,20 @@ async function check(cases: Readonly<Record<string, Value>>): Promise<void> {
     assert.deepEqual(await resultOf(expression), expected, expression)
 }
 
-test("a distance is measured on the sphere, and a place outside of it has none", () =>
+test("a distance is measured on the sphere", () =>
   check({
     "ROUND(GEO_DISTANCE(0, 0, 90, 0))": 10_008,
     "ROUND(GEO_DISTANCE(0, 179.5, 0, -179.5, 'miles'))": 69,
-    "GEO_DISTANCE(91, 0, 0, 0)": null,
     "DEGREES(ACOS(-1)) + LOG(2, 8)": 183,
-    "ASIN(2)": Number.NaN,
+    "COT(0)": Number.POSITIVE_INFINITY,
   }))
 
 test("a time is read only if it fits its pattern and exists", () =>
   check({
     "PARSE_TIMESTAMP('3 feb 24 12:05 AM', 'd MMM yy hh:mm a')": Date.parse("2024-02-03T00:05Z"),
     "PARSE_TIMESTAMP('20240203+05:30', 'yyyyMMdd[ HH]XXX')": Date.parse("2024-02-02T18:30Z"),
-    "PARSE_TIMESTAMP('2023-02-29', 'yyyy-MM-dd')": null,
-    "PARSE_TIMESTAMP('2023-02-01 x', 'yyyy-MM-dd')": null,
+    "TRY(PARSE_TIMESTAMP('2023-02-29', 'yyyy-MM-dd'))": null,
+    "TRY(PARSE_TIMESTAMP('2023-02-01 x', 'yyyy-MM-dd'))": null,
     "CAST(PARSE_DATE('0050/032', 'yyyy/DDD') AS STRING)": "0050-02-01",
     "CAST(PARSE_TIME('7.30.5', 'H.m.s') AS STRING)": "07:30:05",
     "FORMAT_DATE(FROM_DAYS(-1), 'EEEE, d MMMM')": "Wednesday, 31 December",
@@ -60,8 +59,8 @@ test("functions keep all digits of times and numbers", () =>
 test("functions of texts also take bytes that are no UTF-8", () =>
   check({
     "FROM_BYTES(LPAD(SUBSTRING(TO_BYTES('80fffe', 'hex'), 2), 3, TO_BYTES('c3', 'hex')), 'hex')": "C3FFFE",
-    "TO_BYTES('fg', 'hex')": null,
-    "INT_FROM_BYTES(TO_BYTES('abcde', 'ascii'))": null,
+    "TRY(TO_BYTES('fg', 'hex'))": null,
+    "TRY(INT_FROM_BYTES(TO_BYTES('abcde', 'ascii')))": null,
     "ENCODE('é', 'utf8', 'hex')": "c3a9",
   }))
 
@@ -72,7 +71,7 @@ test("NULL is an item of an array like others, and is sorted last", () =>
     "ARRAY_UNION(list, ARRAY[4])": [3, null, 1, 4],
     "ARRAY_REMOVE(list, NULL)": [3, 1, 3],
     "SLICE(list, 2, 3)": [null, 1],
-    "ENTRIES(MAP_UNION(stock, AS_MAP(ARRAY['rice'], list)), TRUE)[1]": { K: "rice", V: 3 },
+    "ENTRIES(MAP_UNION(stock, AS_MAP(ARRAY['rice'], ARRAY[3])), TRUE)[1]": { K: "rice", V: 3 },
   }))
 
 test("texts are split into their parts as they are written", () =>
@@ -91,7 +90,7 @@ test("a lambda function sees columns and outer variables, unless its own hide th
     "TRANSFORM(ARRAY[1, 2], n => REDUCE(stock, t.n, (s, k, v) => s + v * n))": [17, 24],
     "TRANSFORM(ARRAY[1], x => TRANSFORM(ARRAY[5], x => x)[1] + x)": [6],
     "FILTER(stock, (k, v) => v > 2)": { rice: 5 },
-    "TRANSFORM(stock, (k, v) => 'same', (k, v) => v)": null,
+    "TRY(TRANSFORM(stock, (k, v) => 'same', (k, v) => v))": null,
     "REDUCE(missing, 4, (s, x) => s + x)": 4,
   }))
 

@@ -80,7 +80,7 @@ function matches(pattern: string, text: string, group: number, countMax: number)
   return found
 }
 
-const coalesce = scalar("V*", commonType, (...values: List) => values.find((value) => value !== null))
+const coalesce: ScalarFunction = { ...scalar("V*", commonType, (value: Value) => value), takesFirstValue: true }
 const upper = scalar("s", string, (text: string) => text.toUpperCase())
 const lower = scalar("s", string, (text: string) => text.toLowerCase())
 const length = scalar("b", int, (value: string | Buffer) => value.length)
@@ -144,7 +144,8 @@ const table: Record<string, ScalarFunction> = {
   REGEXP_EXTRACT: scalar(
     "ss?n",
     string,
-    (pattern: string, text: string, group = 0) => matches(pattern, text, group, 1)[0],
+    (pattern: string, text: string, group = 0) =>
+      group > regularExpression(pattern).groupCount() ? null : matches(pattern, text, group, 1)[0],
     0,
   ),
   REGEXP_EXTRACT_ALL: scalar(
@@ -197,18 +198,18 @@ const argumentTypes: Readonly<Record<string, Type>> = {
   o: { kind: "TIME", digits: 9 },
 }
 
-/** Returns a value of the type of a parameter, or null. Errors: NeedsCast. */
-export function argumentOf(letter: string, value: Value, type: Type): Value {
-  if (letter === "a") return isList(value) ? value : null
-  if (letter === "m") return isFields(value) ? value : null
-  if (letter === "v") return value
-  if (value !== null && isUndeclared(type) && "nxl".includes(letter)) {
+/** Returns a value of the type of a parameter. Undefined: it cannot have that type. Errors: NeedsCast. */
+export function argumentOf(letter: string, value: Value, type: Type): Value | undefined {
+  if (letter === "v" || value === null) return value
+  if (letter === "a") return isList(value) ? value : undefined
+  if (letter === "m") return isFields(value) ? value : undefined
+  if (isUndeclared(type) && "nxl".includes(letter)) {
     const number = neededNumber(value)
-    return letter === "x" ? number : (converted(number, argumentTypes[letter]!) ?? null)
+    return letter === "x" ? number : converted(number, argumentTypes[letter]!)
   }
-  if (letter === "x") return numberOf(value) ?? null
+  if (letter === "x") return numberOf(value)
   if (letter === "j")
     return mapScalars(value, type, (each, of) => (of.kind.startsWith("TIME") ? textOf(each, of) : each))
   if (letter === "b") return Buffer.isBuffer(value) ? value : argumentOf("s", value, type)
-  return converted(value, argumentTypes[letter]!, type) ?? null
+  return converted(value, argumentTypes[letter]!, type)
 }

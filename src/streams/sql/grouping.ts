@@ -1,4 +1,5 @@
 /** Compiles GROUP BY with its windows, its aggregates and HAVING. */
+import { Stream } from "../dsl/stream.js"
 import type { Table } from "../dsl/table.js"
 import type { Windows } from "../dsl/windows.js"
 import { type Aggregate, collectedMax, type Order, ofTable } from "./aggregate.js"
@@ -6,12 +7,12 @@ import { aggregateFunctions } from "./aggregates.js"
 import { boundedMap } from "./budget.js"
 import { type Place, SqlError } from "./errors.js"
 import { compile, type Compiled, condition, needNumber, type Resolver, type Row } from "./expressions.js"
-import { decodeKey, keyOfValues, recordOf } from "./formats.js"
+import { decodeKey, keyOfValues, nullGroupKey, recordOf } from "./formats.js"
 import { doubleOf, isNumber } from "./numbers.js"
-import { keyLayout, namer, type Relation } from "./relation.js"
+import { failingOnce, keyLayout, namer, type Relation } from "./relation.js"
 import type { Scope, Term } from "./scope.js"
 import { binaryCodec, boundsOf, innerKey, type Key, type Rows, type Sources } from "./sources.js"
-import type { Expression, Select } from "./syntax.js"
+import { type Expression, expressionText, type Select } from "./syntax.js"
 import { isKnown, itemOf, structOf, types } from "./types.js"
 import { isUndeclared, neededNumber } from "./undeclared.js"
 import type { Value } from "./values.js"
@@ -47,6 +48,10 @@ export class Grouping implements Resolver {
     private readonly input: Relation,
   ) {
     this.#keys = select.groupBy.map((each) => scope.term(each))
+  }
+
+  get isLenient(): boolean {
+    return this.scope.isLenient
   }
 
   warn(at: Place, reason: string): void {
@@ -140,8 +145,15 @@ export class Grouping implements Resolver {
     return { type, run, aggregate: { ...aggregate, result: this.scope.nullOnOverflow(at, aggregate.result) } }
   }
 
+  #refuseNull(index: number): never {
+    const text = expressionText(this.select.groupBy[index]!)
+    throw new Error(
+      `${text} is NULL, which the key of this result cannot hold. Add WHERE ${text} IS NOT NULL, or group by COALESCE(${text}, ...)`,
+    )
+  }
+
   /** Call it after the expressions of SELECT are compiled. */
-  relation(name: string): Relation {
+  relation(name: string, isWritten: boolean): Relation {
     const { scope, select, input } = this
     if (select.window !== undefined && input.isTable) throw new SqlError(select.window.at, "WINDOW needs a stream")
     const having = select.having && condition(select.having, this)
@@ -156,13 +168,22 @@ export class Grouping implements Resolver {
       input.window === undefined &&
       input.keyIds[0]?.[0] === keyIds[0]?.[0] &&
       select.joins.length === 0
-    const keyOf = ([group]: Input): Key | null =>
-      group.includes(null) ? null : group.length === 0 ? "\0" : keyOfValues(key, group)
+    const keyOf = ([group]: Input): Key | null => {
+      if (group.includes(null) && scope.isLenient) return null
+      if (group.includes(null) && isWritten) this.#refuseNull(group.indexOf(null))
+      return group.length === 0 ? "\0" : (keyOfValues(key, group) ?? nullGroupKey)
+    }
     // A state without the text of its key is smaller and is parsed faster.
     const isInKey = keepsKey && columns[0]?.type.kind === "STRING" && !input.isTable && !windows && !having
+    // Records without a key are in any partition, so only a single task can make one group of them.
+    const withKeys = (rows: Rows, { use }: Sources): Rows => {
+      if (!keepsKey || scope.isLenient || rows.table !== undefined) return rows
+      const { flow } = rows.stream.selectKey((_, own) => own ?? (use.isOneTask ? nullGroupKey : this.#refuseNull(0)))
+      return { stream: new Stream({ ...rows.stream.flow, node: flow.node }) }
+    }
     const build = (sources: Sources): Rows => {
       const states = this.#aggregated(
-        input.build(sources),
+        withKeys(input.build(sources), sources),
         sources,
         sources.named(name),
         windows,
@@ -227,7 +248,7 @@ export class Grouping implements Resolver {
         return { key: keyOf === undefined ? key : keyOf(value), value }
       }
       return rows.table
-        .groupBy(member, grouping)
+        .groupBy(failingOnce(rows.table, member, { key: null, value: [[], [], 0] }), grouping)
         .aggregate(empty, counted(add, 1) as never, counted(subtract, -1) as never, options)
     }
     const inputs = rows.stream.mapValues(inputOf)

@@ -2,10 +2,12 @@
 import { textOf } from "./conversions.js"
 import { SqlError } from "./errors.js"
 import { depthMax } from "./json.js"
+import { type Rules, rulesFor } from "./no-result.js"
 import { Overflow } from "./numbers.js"
 import type { Compiled, Resolver, Row } from "./resolver.js"
 import type { Expression } from "./syntax.js"
 import { arrayOf, commonType, isKnown, itemOf, mapOf, type Type, types } from "./types.js"
+import { quoted } from "./undeclared.js"
 import { type Fields, isFields, isList, type Value } from "./values.js"
 
 /** For one call, with the calls inside it. A step is a value that is read or computed, or a part of a text. */
@@ -28,6 +30,10 @@ class Variables implements Resolver {
   steps = 0
 
   constructor(private readonly outer: Resolver) {}
+
+  get isLenient(): boolean {
+    return this.outer.isLenient
+  }
 
   readonly warn: Resolver["warn"] = (at, reason) => this.outer.warn(at, reason)
   readonly sighting: Resolver["sighting"] = (id, at, inSchema) => this.outer.sighting(id, at, inSchema)
@@ -60,6 +66,7 @@ interface Call {
   readonly type: Type
   readonly isMap: boolean
   readonly args: readonly Expression[]
+  readonly rules: Rules
   value(index: number): Compiled
   /** Its variables have the types `before`, and then those of an entry. */
   lambda(index: number, ...before: readonly Type[]): Lambda
@@ -70,15 +77,15 @@ interface Loop {
   readonly run: (row: Row, entries: readonly Entry[] | null) => Value
 }
 
-/** Null: a key is NULL, or two are equal. */
-function mapOfEntries(entries: readonly Entry[]): Fields | null {
+/** Errors: NoResult. */
+function mapOfEntries(entries: readonly Entry[], rules: Rules): Fields | null {
   const map: Fields = Object.fromEntries(
     entries.flatMap(([key, value]) => (key === null ? [] : [[textOf(key!), value!]])),
   )
-  return Object.keys(map).length === entries.length ? map : null
+  return Object.keys(map).length === entries.length ? map : rules.noResult("a key is NULL, or two are equal")
 }
 
-function transform({ isMap, lambda }: Call): Loop {
+function transform({ isMap, rules, lambda }: Call): Loop {
   const first = lambda(1)
   if (!isMap)
     return { type: arrayOf(first.type), run: (row, entries) => entries?.map((each) => first.run(row, each)) ?? null }
@@ -86,15 +93,20 @@ function transform({ isMap, lambda }: Call): Loop {
   return {
     type: mapOf(second.type),
     run: (row, entries) =>
-      entries && mapOfEntries(entries.map((each) => [first.run(row, each), second.run(row, each)])),
+      entries &&
+      mapOfEntries(
+        entries.map((each) => [first.run(row, each), second.run(row, each)]),
+        rules,
+      ),
   }
 }
 
-function filter({ type, isMap, args, lambda }: Call): Loop {
+function filter({ type, isMap, args, rules, lambda }: Call): Loop {
   const test = lambda(1)
   if (isKnown(test.type) && test.type.kind !== "BOOLEAN")
     throw new SqlError(args[1]!.at, `expected a condition, but this is ${test.type.kind}`)
-  const whole = (entries: readonly Entry[]): Value => (isMap ? mapOfEntries(entries) : entries.map(([item]) => item!))
+  const whole = (entries: readonly Entry[]): Value =>
+    isMap ? mapOfEntries(entries, rules) : entries.map(([item]) => item!)
   return { type, run: (row, entries) => entries && whole(entries.filter((each) => test.run(row, each) === true)) }
 }
 
@@ -146,7 +158,9 @@ export const lambdaFunctions: ReadonlyMap<string, LambdaFunction> = new Map<stri
 ])
 
 /** Errors: SqlError. */
-export function lambdaCall({ at, args }: Expression, resolver: Resolver, compile: Compile): Compiled {
+export function lambdaCall(expression: Expression, resolver: Resolver, compile: Compile): Compiled {
+  const { at, args } = expression
+  const rules = rulesFor(expression, resolver)
   const { shapes, examples, create } = lambdaFunctions.get(at.name)!
   const variables = resolver instanceof Variables ? resolver : new Variables(resolver)
   const value = (index: number): Compiled => compile(args[index]!, resolver)
@@ -168,14 +182,19 @@ export function lambdaCall({ at, args }: Expression, resolver: Resolver, compile
       },
     }
   }
-  const { type, run } = create({ type: collection.type, isMap, args, value, lambda })
+  const { type, run } = create({ type: collection.type, isMap, args, rules, value, lambda })
   return {
     type,
     run: (row) => {
       if (variables !== resolver) variables.steps = 0
       const whole = collection.run(row)
-      if (isMap) return run(row, isFields(whole) ? Object.entries(whole) : null)
-      return run(row, isList(whole) ? whole.map((item) => [item]) : null)
+      if (isMap && isFields(whole)) return run(row, Object.entries(whole))
+      if (!isMap && isList(whole))
+        return run(
+          row,
+          whole.map((item) => [item]),
+        )
+      return run(row, whole === null ? null : rules.noResult(`${quoted(whole)} is not ${isMap ? "a map" : "an array"}`))
     },
   }
 }

@@ -72,7 +72,10 @@ export class LocalQuery {
     this.#left = Number(limit?.text ?? Number.POSITIVE_INFINITY)
     this.#table = emit === undefined && query.isTable ? new Map() : undefined
     const topology = new Topology()
-    const sources = new Sources(topology, { logged: false }, options.access, { meetsPresentRows: emit === undefined })
+    const sources = new Sources(topology, { logged: false }, options.access, {
+      meetsPresentRows: emit === undefined,
+      isOneTask: true,
+    })
     query.build(sources, (row) => this.#add(row))
     this.#timeDecoders = sources.timeDecoders()
     const host: TaskHost = {

@@ -110,7 +110,7 @@ class Compiler implements Program {
       sources.set(definition, source)
       return source
     }
-    return { name, definitionOf, onWarning }
+    return { name, definitionOf, onWarning, isLenient: version < 3 }
   }
 
   #written(statement: Create, earlier: Definition | undefined): WrittenQuery {

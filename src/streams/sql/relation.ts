@@ -16,7 +16,7 @@ import {
   presumedText,
 } from "./formats.js"
 import type { Scope } from "./scope.js"
-import type { Rows, Sources } from "./sources.js"
+import type { Key, Rows, RowTable, Sources } from "./sources.js"
 import type { Expression } from "./syntax.js"
 import { type Column, isLiteralDecimal, types } from "./types.js"
 import type { Value } from "./values.js"
@@ -32,6 +32,25 @@ export interface Relation {
   readonly window: Definition["window"]
   /** Adds the nodes to a topology. */
   build(sources: Sources): Rows
+}
+
+/**
+ * For a table that is grouped: a row for which `compute` throws fails its record, and counts as `absent`. An update
+ * computes the old row again. If that threw, skipping would lose the update, and the groups would stay wrong.
+ */
+export function failingOnce<T>(
+  table: RowTable,
+  compute: (row: Row, key: Key) => T,
+  absent: T,
+): (row: Row, key: Key) => T {
+  table.toStream().forEach((row, key) => void (row && compute(row, key)))
+  return (row, key) => {
+    try {
+      return compute(row, key)
+    } catch {
+      return absent
+    }
+  }
 }
 
 export const literalAsDouble = (column: Column): Column =>

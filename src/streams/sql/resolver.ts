@@ -16,11 +16,13 @@ export interface Compiled {
 
 /** Compiles the expressions whose meaning depends on their place: columns, aggregates and the keys of groups. */
 export interface Resolver {
+  /** The query was saved before version 3: an operation without a result is NULL. */
+  readonly isLenient: boolean
   resolve(expression: Expression): Compiled | undefined
   /** Tells the user why a result is NULL. */
   warn(at: Place, reason: string): void
   /** The same object for each use of the field `id`. */
   sighting(id: string, at: Token, inSchema: readonly Column[]): Sighting
-  /** Wraps an operation that can overflow. */
+  /** Wraps an operation that can fail. */
   guarded?(at: Place, operation: Compiled): Compiled
 }

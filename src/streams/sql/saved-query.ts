@@ -36,6 +36,17 @@ export function savedQuery(query: string): SavedQuery {
 
 const isSame = (one: unknown, other: unknown): boolean => JSON.stringify(one) === JSON.stringify(other)
 
+/** TRY changes only the results of records that have failed, so the state of a query stays right without it. */
+function withoutTry(words: readonly string[]): string[] {
+  const areOfTry: boolean[] = []
+  return words.flatMap((word, index) => {
+    if (word === "(") areOfTry.push(words[index - 1] === "TRY")
+    const isOfTry =
+      word === "(" ? areOfTry.at(-1) : word === ")" ? areOfTry.pop() : word === "TRY" && words[index + 1] === "("
+    return isOfTry ? [] : word === "TRY_CAST" && words[index + 1] === "(" ? "CAST" : word
+  })
+}
+
 /** The words of each clause, by its first word. */
 function clausesOf({ text }: SavedQuery): Map<string, string[]> {
   const clauses = new Map<string, string[]>()
@@ -69,7 +80,9 @@ export function checkReplacement(create: Create, earlier: Definition, later: Def
     ...(isGrouped ? ["SELECT", "HAVING"] : []),
     ...(select.window ? ["EMIT"] : []),
   ]
-  const changed = fixed.find((clause) => !isSame(before.get(clause), after.get(clause)))
+  const changed = fixed.find(
+    (clause) => !isSame(withoutTry(before.get(clause) ?? []), withoutTry(after.get(clause) ?? [])),
+  )
   if (changed !== undefined) throw refusal(`OR REPLACE cannot change the clause ${changed} of this query`)
   const sourcesOf = ({ sources }: SavedQuery): unknown =>
     later.isTable ? sources : sources.map(({ topic, isTable }) => [topic, isTable])

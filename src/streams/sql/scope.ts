@@ -75,6 +75,11 @@ export const schemaColumns = (source: Source): ColumnTerm[] =>
 export interface ScopeOptions {
   /** For a saved query without a version, whose columns and keys have these types. */
   readonly hasDoubleLiterals?: boolean | undefined
+  /**
+   * For a query that was saved before version 3: an operation without a result is NULL, a row with NULL in GROUP BY
+   * belongs to no group, and COUNT_DISTINCT is an estimate.
+   */
+  readonly isLenient?: boolean | undefined
   readonly isWritten?: boolean | undefined
   /** It is called once for each place in the text. */
   readonly onWarning?: ((message: string) => void) | undefined
@@ -91,6 +96,10 @@ export class Scope implements Resolver {
   readonly #warned = new Set<Place>()
 
   constructor(private readonly options: ScopeOptions) {}
+
+  get isLenient(): boolean {
+    return this.options.isLenient === true
+  }
 
   warn(at: Place, reason: string): void {
     if (!this.#warned.has(at)) this.options.onWarning?.(new SqlError(at, reason).message)
@@ -222,7 +231,7 @@ export class Scope implements Resolver {
   idOf(expression: Expression): string {
     if (expression.kind === "column") return this.column(expression.at, expression.qualifier).id
     if (expression.kind === "literal") return `${expression.type.kind} ${identityOf(expression.value)}`
-    const { at, args, depth: _, ...rest } = expression
+    const { at, args, depth: _, span: __, ...rest } = expression
     const name = expression.kind === "field" ? at.name : ""
     return `${JSON.stringify([rest, name])}(${args.map((each) => this.idOf(each)).join()})`
   }

@@ -9,7 +9,7 @@ const visit = (page: string | null, second: number, n = 1): Input => ["visits", 
 test("a count in windows needs no declaration, and is correct with several partitions", async () => {
   const text = "SELECT page, WINDOWSTART, COUNT(*) FROM visits WINDOW TUMBLING (1 MINUTE) GROUP BY page EMIT CHANGES"
   const { rows, names } = await runSql(text, [visit("a", 1), visit(null, 2), visit("a", 61), visit("a", 59)], 3)
-  assert.deepEqual(rows.map(String), ["a,0,1", "a,60000,1", "a,0,2"])
+  assert.deepEqual(rows.map(String), ["a,0,1", ",0,1", "a,60000,1", "a,0,2"])
   assert.deepEqual(names[0], ["PAGE", "WINDOWSTART", "KSQL_COL_0"])
 })
 

@@ -6,7 +6,7 @@ import { compile, type Compiled, condition, type Resolver, type Row } from "./ex
 import { keyOfValues } from "./formats.js"
 import { Grouping, hasAggregate, isWindowBound } from "./grouping.js"
 import { joined } from "./joins.js"
-import { keyLayout, namer, type Relation } from "./relation.js"
+import { failingOnce, keyLayout, namer, type Relation } from "./relation.js"
 import {
   type ColumnTerm,
   isOpen,
@@ -63,10 +63,11 @@ interface Item extends Compiled, Column {
 
 const boundIndexOf = (name: string): number => (name === "WINDOWSTART" ? 0 : 1)
 
-function filtered(relation: Relation, matches: (row: Row) => boolean): Relation {
+function filtered(relation: Relation, matches: (row: Row) => boolean, isGrouped: boolean): Relation {
   const build: Relation["build"] = (sources) => {
     const rows = relation.build(sources)
-    return rows.table === undefined ? { stream: rows.stream.filter(matches) } : { table: rows.table.filter(matches) }
+    if (rows.table === undefined) return { stream: rows.stream.filter(matches) }
+    return { table: rows.table.filter(isGrouped ? failingOnce(rows.table, matches, false) : matches) }
   }
   return { ...relation, build }
 }
@@ -233,12 +234,12 @@ export function compileSelect(parsed: Select, context: SelectContext): Selection
   let [relation] = read(select.from)
   for (const [index, join] of joins.entries())
     relation = joined(scope, join, `${name}-join-${index + 1}`, relation, ...read(join))
-  if (where !== undefined) relation = filtered(relation, condition(where, scope))
+  if (where !== undefined) relation = filtered(relation, condition(where, scope), isGrouped)
   if (partitionBy.length > 0) relation = partitioned(scope, select, relation)
   const grouping = isGrouped ? new Grouping(scope, select, relation) : undefined
   const tableCalls = explodes && !relation.isTable ? new TableCalls(scope) : undefined
   const items = itemsOf(scope, select, grouping ?? tableCalls ?? scope, context)
-  relation = grouping?.relation(`${name}-group`) ?? relation
+  relation = grouping?.relation(`${name}-group`, isWritten) ?? relation
   const selection = { relation, items: resultItems(items, relation), scope }
   return tableCalls ? exploded(selection, tableCalls) : selection
 }

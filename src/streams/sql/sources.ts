@@ -151,6 +151,8 @@ export interface SourceUse {
   readonly placesKeys?: boolean
   /** A stream meets the present rows of a table, and not those of its records' times. */
   readonly meetsPresentRows?: boolean
+  /** One task gets the records of all partitions. */
+  readonly isOneTask?: boolean
   /** The table is joined with a stream. */
   readonly isLookedUp?: boolean
 }
@@ -167,7 +169,7 @@ export class Sources {
     /** For all operators with state. */
     readonly storage: StorageOptions,
     readonly access: SchemaAccess,
-    private readonly use: SourceUse = {},
+    readonly use: SourceUse = {},
     /** A topology reads a topic once, so all queries must name it with the same codecs. */
     private readonly topics = new Map<Definition, [SourceTopic<Key, Payload>, SourceOptions<Key, Payload>]>(),
   ) {}

@@ -1,5 +1,6 @@
 /** Declares the statements and expressions that the parser returns. */
-import type { Token } from "./tokens.js"
+import type { Place } from "./errors.js"
+import { oneLine, type Token } from "./tokens.js"
 import type { Column, Type } from "./types.js"
 import type { Value } from "./values.js"
 
@@ -8,6 +9,8 @@ export type Expression = {
   readonly args: readonly Expression[]
   /** Levels of expressions, with this one. */
   readonly depth: number
+  /** All its words. Default: `at`. */
+  readonly span?: Place
 } & ExpressionKind
 
 export type ExpressionKind =
@@ -21,8 +24,19 @@ export type ExpressionKind =
   | { readonly kind: "lambda"; readonly firstSlot: number; readonly count: number }
   | { readonly kind: "variable"; readonly slot: number }
   | { readonly kind: "call" | "operator"; readonly name: string }
-  | { readonly kind: "cast"; readonly type: Type }
+  | { readonly kind: "cast"; readonly type: Type; readonly isTry: boolean }
   | { readonly kind: "struct"; readonly names: readonly string[] }
+
+const shownCharactersMax = 100
+/** TRY can catch a message with the text for each record. */
+const texts = new WeakMap<Expression, string>()
+
+/** For a message. */
+export const expressionText = (expression: Expression): string =>
+  texts.getOrInsertComputed(expression, ({ at, span = at }) => {
+    const text = oneLine(span.source.slice(span.start, span.end))
+    return text.length > shownCharactersMax ? `${text.slice(0, shownCharactersMax)}...` : text
+  })
 
 export const isTableCall = ({ kind, at }: Expression): boolean =>
   kind === "call" && (at.name === "EXPLODE" || at.name === "CUBE_EXPLODE")

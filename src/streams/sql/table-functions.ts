@@ -4,11 +4,13 @@ import { boundedMap, Budget } from "./budget.js"
 import { SqlError } from "./errors.js"
 import { compile, type Compiled, type Resolver, type Row } from "./expressions.js"
 import { checkItems, type List } from "./functions/scalar.js"
+import { rulesFor } from "./no-result.js"
 import type { Relation } from "./relation.js"
 import type { Scope } from "./scope.js"
 import { innerKey, type Key, type RowStream } from "./sources.js"
 import { type Expression, isTableCall } from "./syntax.js"
 import { isKnown, itemOf } from "./types.js"
+import { quoted } from "./undeclared.js"
 import { isList } from "./values.js"
 
 /** Each way to replace some of the values with NULL. */
@@ -29,6 +31,10 @@ export class TableCalls implements Resolver {
 
   constructor(private readonly scope: Scope) {}
 
+  get isLenient(): boolean {
+    return this.scope.isLenient
+  }
+
   readonly warn: Resolver["warn"] = (at, reason) => this.scope.warn(at, reason)
   readonly sighting: Resolver["sighting"] = (id, at, inSchema) => this.scope.sighting(id, at, inSchema)
 
@@ -39,10 +45,13 @@ export class TableCalls implements Resolver {
     if (array === undefined || (isKnown(array.type) && array.type.kind !== "ARRAY"))
       throw new SqlError(at, `expected ${at.name}(array)`)
     const isCube = at.name === "CUBE_EXPLODE"
+    const rules = rulesFor(expression, this)
     const index = this.#calls.length
     this.#calls.push((row) => {
       const values = array.run(row)
-      if (!isList(values)) return []
+      if (values === null) return []
+      if (!isList(values))
+        return rules.noResult(`${quoted(values)} is not an array`, "use TRY_CAST for its argument") ?? []
       checkItems(values.length)
       return isCube ? cube(values) : values
     })

@@ -93,7 +93,7 @@ test("plain texts, and texts of the type STRING, are ordered and joined as texts
     "GREATEST(CAST(net AS STRING), CAST(credit AS STRING))": "9.99",
     "first + ' ' + last": "Ada Lovelace",
     "net || tax": "9.991.90",
-    "CAST(comma AS DOUBLE) > 0": null,
+    "TRY_CAST(comma AS DOUBLE) > 0": null,
     "comma + none": null,
   }))
 

@@ -21,7 +21,7 @@ export type Order = (one: Present, other: Present) => number
 /** The query does not say what a value means. It is the failure of a record, and never NULL. */
 export class NeedsCast extends Error {
   constructor(reason: string) {
-    super(`${reason}, so use CAST`)
+    super(`${reason}, so use CAST, or TRY_CAST to get NULL`)
   }
 }
 
@@ -29,7 +29,7 @@ export const isUndeclared = ({ kind }: Type): boolean => kind === "ANY"
 
 const quotedCharactersMax = 40
 
-function quoted(value: Value): string {
+export function quoted(value: Value): string {
   const text = jsonText(value)
   return text.length > quotedCharactersMax ? `${text.slice(0, quotedCharactersMax)}...` : text
 }

@@ -1,6 +1,7 @@
 /** Lists the functions of SQL that build arrays and maps. */
 import { distinct, identityOf } from "../comparisons.js"
 import { textOf } from "../conversions.js"
+import { badInput } from "../no-result.js"
 import { integerOf } from "../numbers.js"
 import { arrayOf, commonType, itemOf, mapOf, structOf, type Type, types } from "../types.js"
 import type { Order } from "../undeclared.js"
@@ -11,8 +12,8 @@ const commonItem = (args: readonly Type[]): Type => commonType(args.filter(({ ki
 const commonArray = (args: readonly Type[]): Type => arrayOf(commonItem(args))
 
 /** NULL is last in both directions. */
-function sorted(order: Order, list: List, direction = "ASC"): List | null {
-  if (!/^(A|DE)SC(ENDING)?$/i.test(direction)) return null
+function sorted(order: Order, list: List, direction = "ASC"): List {
+  if (!/^(A|DE)SC(ENDING)?$/i.test(direction)) badInput("the direction is neither 'ASC' nor 'DESC'")
   const sign = /^A/i.test(direction) ? 1 : -1
   return [...present(list).sort((a, b) => sign * order(a, b) || 0), ...list.filter((value) => value === null)]
 }
@@ -33,7 +34,8 @@ type Integer = number | bigint
 function series(start: Integer, end: Integer, step: Integer = end < start ? -1 : 1): List | null {
   const [from, by] = [BigInt(start), BigInt(step)]
   const span = BigInt(end) - from
-  if (by === 0n || span * by < 0n) return null
+  if (by === 0n) badInput("the step is 0")
+  if (span * by < 0n) return null
   const length = Number(span / by) + 1
   checkItems(length)
   return Array.from({ length }, (_, index) => integerOf(from + BigInt(index) * by))
@@ -52,10 +54,13 @@ const entriesType = ([map]: readonly Type[]): Type =>
     ]),
   )
 
-const zipped = (keys: List, values: List): Fields =>
-  Object.fromEntries(
+function zipped(keys: List, values: List): Fields {
+  const map: Fields = Object.fromEntries(
     keys.slice(0, values.length).flatMap((key, index) => (key === null ? [] : [[textOf(key), values[index]!]])),
   )
+  if (keys.length !== values.length) badInput("the arrays have different lengths", map)
+  return keys.includes(null) ? badInput("a key is NULL", map) : map
+}
 
 export const collectionFunctions: Functions = {
   ARRAY_SORT: ordering("a?s", first, (order) => (list: List, direction?: string) => sorted(order, list, direction)),

@@ -2,6 +2,7 @@
 import { identityOf } from "../comparisons.js"
 import { textOf } from "../conversions.js"
 import { jsonText, parseJson } from "../json.js"
+import { badInput } from "../no-result.js"
 import { arrayOf, mapOf, type Type, types } from "../types.js"
 import { fieldOf, type Fields, isFields, isList, type Value } from "../values.js"
 import { type Functions, type List, scalar, type ScalarFunction } from "./scalar.js"
@@ -32,7 +33,7 @@ const ofJson = <T extends Value>(
 ): ScalarFunction =>
   scalar("s", type, (text: string) => {
     const json = parseJson(text)
-    return fits(json) ? run(json) : null
+    return fits(json) ? run(json) : badInput("the JSON is of another kind")
   })
 
 function concatenated(...texts: readonly string[]): string {
@@ -42,7 +43,8 @@ function concatenated(...texts: readonly string[]): string {
 }
 
 function contains(text: string | null, value: Value): boolean {
-  const json = validJson(text) ?? null
+  const json = text === null ? null : validJson(text)
+  if (json === undefined) return badInput("it is not JSON", false)
   return isList(json) && json.map(identityOf).includes(identityOf(value))
 }
 

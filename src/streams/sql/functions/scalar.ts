@@ -14,12 +14,14 @@ export interface ScalarFunction {
    */
   readonly parameters: string
   readonly type: (args: readonly Type[]) => Type
-  /** Gets values of the types of its parameters. After other errors than Overflow and NeedsCast, the result is NULL. */
+  /** Gets values of the types of its parameters. It throws if they have no result. Undefined is NULL. */
   readonly run: (...args: never[]) => Value | undefined
   /** The parameters from this index on are patterns. If they are literals, they are checked before the query runs. */
   readonly patternsFrom?: number | undefined
-  /** NaN and the infinities are results, and do not become NULL. */
+  /** NaN and the infinities are results, also of finite arguments and in a lenient query. */
   readonly keepsNaN?: boolean
+  /** It gets only the first argument that is not NULL. The later ones are not computed, so they cannot fail. */
+  readonly takesFirstValue?: boolean
   /** The function that is called instead if an argument is BYTES. */
   readonly forBytes?: ScalarFunction
   /** Runs instead of `run` if the values that the function orders have no declared type. */

@@ -1,4 +1,5 @@
 /** Lists the functions of SQL that choose, split and mask texts. */
+import { badInput } from "../no-result.js"
 import { regularExpression } from "../patterns.js"
 import { arrayOf, mapOf, types } from "../types.js"
 import type { Value } from "../values.js"
@@ -7,13 +8,16 @@ import { type Functions, type List, scalar, type ScalarFunction } from "./scalar
 const { string, int } = types
 
 /** The argument is a code point, or escapes such as \u004b. */
-function character(code: Value): string | null {
+function character(code: Value): string {
   if (typeof code === "number") return String.fromCodePoint(code)
-  return typeof code === "string" && /^(\\u[\da-fA-F]{4}){1,2}$/.test(code) ? (JSON.parse(`"${code}"`) as string) : null
+  return typeof code === "string" && /^(\\u[\da-fA-F]{4}){1,2}$/.test(code)
+    ? (JSON.parse(`"${code}"`) as string)
+    : badInput("it is no code of a character")
 }
 
 function splitToMap(text: string, betweenEntries: string, afterKey: string): Value {
-  if (betweenEntries === "" || afterKey === "" || betweenEntries === afterKey) return null
+  if (betweenEntries === "" || afterKey === "" || betweenEntries === afterKey)
+    badInput("the separators are empty or equal")
   const entries = text.split(betweenEntries).map((entry) => entry.split(afterKey, 2))
   return Object.fromEntries(entries.filter(({ length }) => length === 2))
 }
@@ -32,7 +36,7 @@ const masked = (text: string, ...[upper = "X", lower = "x", digit = "n", other =
 
 const maskPart = (countedFrom: "left" | "right", hidden: "left" | "right"): ScalarFunction =>
   scalar("sn?SSSS", string, (text: string, count: number, ...masks: Masks) => {
-    if (count < 0) return null
+    if (count < 0) badInput("the count is negative")
     const at = countedFrom === "left" ? count : Math.max(0, text.length - count)
     const [left, right] = [text.slice(0, at), text.slice(at)]
     return hidden === "left" ? masked(left, ...masks) + right : left + masked(right, ...masks)

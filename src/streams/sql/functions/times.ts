@@ -1,9 +1,11 @@
 /** Lists the functions of SQL for DATE, TIME and TIMESTAMP. */
 import { type CalendarDate, Timestamp } from "../../../core/schema/typed/times.js"
+import { badInput } from "../no-result.js"
 import { parsedTime, timeText } from "../time-patterns.js"
 import { zoneOf } from "../time-zones.js"
 import { dateOf, timestampOf } from "../times.js"
 import { type Type, types } from "../types.js"
+import { quoted } from "../undeclared.js"
 import type { Time, Value } from "../values.js"
 import { type Functions, scalar, type ScalarFunction } from "./scalar.js"
 
@@ -24,9 +26,12 @@ const adding = (letter: string, type: Type, sign: bigint): ScalarFunction =>
     later(value, sign * BigInt(unitMs) * BigInt(count)),
   )
 
-function formatted(value: Time, pattern: string, zone?: string): string | null {
+function formatted(value: Time, pattern: string, zone?: string): string {
   const { ms, nanos } = instantOf(value)
-  return timeText(ms, pattern, zone, Number(nanos - BigInt(ms) * 1_000_000n))
+  return (
+    timeText(ms, pattern, zone, Number(nanos - BigInt(ms) * 1_000_000n)) ??
+    badInput("the time is not in the years 1 to 9999")
+  )
 }
 
 function inOtherZone(value: Timestamp, from: string, to: string): Timestamp {
@@ -34,14 +39,14 @@ function inOtherZone(value: Timestamp, from: string, to: string): Timestamp {
   return later(value, BigInt(ms + zoneOf(to).offsetMs(ms) - value.ms))
 }
 
-const parsedMs = (text: string, pattern: string, zone?: string): number | undefined =>
-  parsedTime(text, pattern, zone)?.ms
+const parsed = (...[text, ...rest]: Parameters<typeof parsedTime>): NonNullable<ReturnType<typeof parsedTime>> =>
+  parsedTime(text, ...rest) ?? badInput(`${quoted(text)} is no time of this pattern`)
+
+const parsedMs = (text: string, pattern: string, zone?: string): number => parsed(text, pattern, zone).ms
 
 /** A zone in the text does not change its day or its time of day. */
-function parsedLocal(text: string, pattern: string, allowsRest = false): Timestamp | null {
-  const parsed = parsedTime(text, pattern, "UTC", allowsRest)
-  return parsed === undefined ? null : Timestamp.fromMs(parsed.localMs)
-}
+const parsedLocal = (text: string, pattern: string, allowsRest = false): Timestamp =>
+  Timestamp.fromMs(parsed(text, pattern, "UTC", allowsRest).localMs)
 
 const formatTimestamp = scalar("is?s", string, formatted, 1)
 const formatDate = scalar("ds", string, formatted, 1)
@@ -50,7 +55,7 @@ const formatDate = scalar("ds", string, formatted, 1)
 export const timeFunctions: Functions = {
   FROM_UNIXTIME: scalar("t", timestamp, (ms: Value) => ms),
   UNIX_TIMESTAMP: scalar("t", bigint, (ms: number) => ms),
-  FROM_DAYS: scalar("n", date, dateOf),
+  FROM_DAYS: scalar("n", date, (days: number) => dateOf(days) ?? badInput(`${days} is no number of a day`)),
   UNIX_DATE: scalar("d", int, ({ days }: CalendarDate) => days),
   FORMAT_TIMESTAMP: formatTimestamp,
   TIMESTAMPTOSTRING: formatTimestamp,
