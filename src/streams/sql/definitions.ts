@@ -54,9 +54,10 @@ interface TopicSchema {
 export const rowKey: Column = { name: "ROWKEY", type: types.any }
 export const isRowKey = ({ name, type }: Column): boolean => name === rowKey.name && type.kind === "ANY"
 
-export const withUncheckedKeys = (definition: Definition): Definition => ({
+export const unchecked = (definition: Definition): Definition => ({
   ...definition,
   key: { ...definition.key, isUnchecked: true },
+  value: { ...definition.value, isUnchecked: true },
 })
 
 export const pseudoColumns = ["ROWTIME", "ROWPARTITION", "ROWOFFSET", "WINDOWSTART", "WINDOWEND"]

@@ -26,8 +26,8 @@ export interface Layout {
   /** Default: a comma. */
   readonly delimiter?: string | undefined
   /**
-   * Only for the keys that a query before version 3 reads, whose state depends on it: digits are Java's number, and
-   * invalid UTF-8 becomes U+FFFD.
+   * Only for what a query before version 3 reads, whose state depends on it: an empty text of DELIMITED is NULL. In
+   * keys, digits are Java's number, and invalid UTF-8 becomes U+FFFD.
    */
   readonly isUnchecked?: true | undefined
 }
@@ -55,7 +55,7 @@ export function hasSameBytes(one: Layout, other: Layout): boolean {
   return shape(one).replaceAll('"ANY"', '"STRING"') === shape(other).replaceAll('"ANY"', '"STRING"')
 }
 
-/** One line of CSV. An empty field is null. */
+/** One line of CSV. As in PostgreSQL, an empty field is null unless it has quotes. */
 function delimitedFields(text: string, delimiter: string): (string | null)[] {
   const fields: (string | null)[] = []
   for (let at = 0; at <= text.length; at++) {
@@ -67,7 +67,7 @@ function delimitedFields(text: string, delimiter: string): (string | null)[] {
     }
     const found = text.indexOf(delimiter, end)
     const next = found < 0 ? text.length : found
-    fields.push((end > at ? text.slice(at + 1, end).replaceAll('""', '"') : text.slice(at, next)) || null)
+    fields.push(end > at ? text.slice(at + 1, end).replaceAll('""', '"') : text.slice(at, next) || null)
     at = next
   }
   return fields
@@ -100,17 +100,17 @@ export function decode(
 ): Value[] | null {
   if (format === "NONE" || columns.length === 0) return columns.map(() => null)
   const [first] = columns as [Column]
+  const text = (): string => (isUnchecked && part === "key" ? bytes.toString() : checkedText(bytes, part))
   if (format === "KAFKA") {
     const { kind } = first.type
     if (kind === "BYTES") return [Buffer.from(bytes)]
-    if (!isBinaryNumber(first.type))
-      return [typed(isUnchecked ? bytes.toString() : checkedText(bytes, part), first, "read")]
+    if (!isBinaryNumber(first.type)) return [typed(text(), first, "read")]
     checkLength(bytes, kind === "INT" ? 4 : 8, part)
     if (kind === "INT" || kind === "DOUBLE") return [(kind === "INT" ? int : double).decode(bytes) as number]
     return [typed(bytes.readBigInt64BE(), first, "read")]
   }
   if (format === "DELIMITED") {
-    const fields = delimitedFields(isUnchecked ? bytes.toString() : checkedText(bytes, part), delimiter)
+    const fields = delimitedFields(text(), delimiter).map((field) => (isUnchecked ? field || null : field))
     if (fields.length !== columns.length) throw new Error(`it has ${fields.length} fields instead of ${columns.length}`)
     return columns.map((column, index) => typed(fields[index]!, column, "read"))
   }

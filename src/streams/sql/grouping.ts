@@ -160,7 +160,7 @@ export class Grouping implements Resolver {
     const windows = windowsOf(select)
     const nameOf = namer(scope)
     const columns = select.groupBy.map((each, index) => ({ name: nameOf(each), type: this.#keys[index]!.type }))
-    const key = keyLayout(input.key.format, columns)
+    const key = keyLayout(input.key, columns)
     const keyIds = this.#keys.map(({ id }) => [id])
     const keepsKey =
       key.format === "KAFKA" &&

@@ -122,7 +122,7 @@ export function joined(
   const ids = hasOwnKey ? ["0.0"] : [...columnIds, ...(left.isKey ? one.keyIds[0]! : []), left.term.id, right.term.id]
   if (!isByForeignKey) scope.joinKey = hasOwnKey ? type : undefined
   const keyName = hasOwnKey ? rowKey.name : (left.expression.kind === "column" ? left : right).expression.at.name
-  const model = one.isTable ? one.key : other.isTable ? other.key : keyLayout(one.key.format, [{ name: keyName, type }])
+  const model = one.isTable ? one.key : other.isTable ? other.key : keyLayout(one.key, [{ name: keyName, type }])
   const key = isByForeignKey ? one.key : { ...model, columns: [{ name: keyName, type: model.columns[0]!.type }] }
 
   const optionalIds = [

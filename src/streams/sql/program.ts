@@ -9,8 +9,8 @@ import {
   type Definition,
   topicName,
   type TopicSchemas,
+  unchecked,
   undeclared,
-  withUncheckedKeys,
 } from "./definitions.js"
 import { advice, SqlError, unsupported, schemasAdvice } from "./errors.js"
 import { canonicalNumber, doubleOf } from "./numbers.js"
@@ -98,7 +98,7 @@ class Compiler implements Program {
       const definition = this.#definitionOf(at)
       const former = earlier.find((each) => each.name === definition.name)
       const found = former ? former.schemas : registry && (schemas?.get(definition.topic) ?? {})
-      const read = version < 3 ? withUncheckedKeys(definition) : definition
+      const read = version < 3 ? unchecked(definition) : definition
       const source = sources.get(definition) ?? (found ? withSchemas(at, read, found) : read)
       if (source.key.schema && registry === undefined)
         throw new SqlError(at, `its keys have the format of the schema registry. Use ${schemasAdvice}`)

@@ -221,7 +221,7 @@ export function writtenQuery(
     formatOf(keyAt) ??
     (relation.key.format === "NONE"
       ? relation.key
-      : { format: keyLayout(first.key.format, keyColumns).format, schema: first.key.schema })
+      : { format: keyLayout(first.key, keyColumns).format, schema: first.key.schema })
   const keySchema = keyColumns.length > 0 ? keyFormat.schema : undefined
   const plainKey: Layout = {
     format: keyFormat.format,

@@ -9,7 +9,6 @@ import {
   encode,
   fitsDelimited,
   fitsKafka,
-  type Format,
   isPresumedText,
   keyOfValues,
   type Layout,
@@ -56,12 +55,12 @@ export function failingOnce<T>(
 export const literalAsDouble = (column: Column): Column =>
   isLiteralDecimal(column.type) ? { ...column, type: types.double } : column
 
-/** The layout of new keys: JSON if the format cannot hold the columns. */
-export function keyLayout(format: Format, given: readonly Column[]): Layout {
+/** The layout of new keys: like that of the earlier ones, or JSON if their format cannot hold the columns. */
+export function keyLayout({ format, isUnchecked }: Omit<Layout, "columns">, given: readonly Column[]): Layout {
   const columns = given.map(literalAsDouble)
   const fits = format === "KAFKA" ? fitsKafka(columns) : format === "DELIMITED" && fitsDelimited(columns)
-  if (format === "NONE") return keyLayout("KAFKA", columns)
-  return { format: fits ? format : "JSON", columns }
+  if (format === "NONE") return keyLayout({ format: "KAFKA" }, columns)
+  return { format: fits ? format : "JSON", columns, isUnchecked }
 }
 
 /** The key of the partner in a join. Null: no key is equal to the value, as 1.5 is not the key 1. */

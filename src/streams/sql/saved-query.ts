@@ -18,6 +18,7 @@ export interface SavedQuery {
 const asSource = (definition: Definition): Definition => ({
   ...definition,
   key: { ...definition.key, isUnchecked: undefined },
+  value: { ...definition.value, isUnchecked: undefined },
   query: undefined,
   firstQuery: undefined,
   isReadOnly: undefined,

@@ -79,7 +79,7 @@ function partitioned(scope: Scope, { partitionBy }: Select, relation: Relation):
     throw new SqlError(partitionBy[0]!.at, "PARTITION BY NULL removes the key, so it cannot have other expressions")
   const [terms, nameOf] = [given.map((each) => scope.term(each)), namer(scope)]
   const columns = given.map((each, index) => ({ name: nameOf(each), type: terms[index]!.type }))
-  const key = keyLayout(relation.key.format, columns)
+  const key = keyLayout(relation.key, columns)
   const oldKeys = relation.keyIds.flat()
   const usesOnlyKey = (each: Expression): boolean =>
     each.kind === "column" ? oldKeys.includes(scope.idOf(each)) : each.args.every(usesOnlyKey)
