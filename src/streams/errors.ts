@@ -28,6 +28,8 @@ export interface Failure {
 
 export type ErrorDecision = "stop" | "skip" | "deadLetter"
 export type ErrorPolicy = ErrorDecision | ((failure: Failure) => ErrorDecision)
+/** For the topology of a SQL text: it replaces the policy "stop". It throws the error that stops the application. */
+export type AtStop = (failure: Failure) => "skip"
 
 /** An error that stops the application. `onError` is not asked about it again. */
 export class StreamsError extends ClientError {

@@ -1,10 +1,10 @@
 /** Runs the statements of a SQL text, for the command, the prompt, the HTTP API and the console. */
 import { ClientError } from "../../client/errors.js"
 import { SqlError } from "../../streams/sql/errors.js"
+import { throwWithRemedy } from "../../streams/sql/failed-record.js"
 import { compileProgram } from "../../streams/sql/program.js"
 import type { Command, Written } from "../../streams/sql/script.js"
 import type { Statement } from "../../streams/sql/syntax.js"
-import { throwWithRemedy } from "./failed-record.js"
 import { insertValues } from "./insert-values.js"
 import { describe, explain, explainQuery, show } from "./listings.js"
 import { print } from "./print.js"
@@ -100,7 +100,7 @@ export async function execute(statements: readonly Written[], options: RunOption
       throw new SqlError(pull.select.at, "CREATE ... AS SELECT does not end. Add EMIT CHANGES, or use a second command")
     const isSaved = program.shown.length === 0 || writes || step !== steps.at(-1)
     for (const each of await define(run, step, program, surroundings, isSaved)) start(each)
-    for (const each of program.shown) if (!signal.aborted) await select(run, each, surroundings)
+    for (const each of program.shown) if (!signal.aborted) await select(run, each, surroundings).catch(throwWithRemedy)
   }
   try {
     await run.load(statements)

@@ -50,9 +50,6 @@ test("a query that groups by a missing field with the name key is told about ROW
     await t.admin.createTopics([{ name: "plain", partitions: 1 }])
     await using producer = t.clients.admin.producer()
     await producer.send({ topic: "plain", key: "a", value: '{"n":1}' })
-    await t.sql("SELECT key, COUNT(*) FROM plain GROUP BY key")
-    assert.match(
-      t.notes,
-      /has the field key, so it is NULL\. The key of a record is ROWKEY\n.*or with NULL in GROUP BY/s,
-    )
+    assert.equal(await t.sql("SELECT key, COUNT(*) FROM plain GROUP BY key"), ",1")
+    assert.match(t.notes, /has the field key, so it is NULL\. The key of a record is ROWKEY/)
   }))

@@ -3,11 +3,11 @@ import type { Position } from "../../client/admin/positions.js"
 import type { Lookup } from "../../client/cluster/lookup.js"
 import type { Producer } from "../../client/producer/producer.js"
 import type { Serde } from "../../client/schema/serde.js"
-import { thrownText } from "../../client/thrown-text.js"
 import type { Topology } from "../../streams/dsl/topology.js"
-import { type ErrorDecision, type Failure, recordText } from "../../streams/errors.js"
+import type { ErrorDecision, Failure } from "../../streams/errors.js"
 import { type Definition, schemaFormats } from "../../streams/sql/definitions.js"
 import { type Place, unsupported } from "../../streams/sql/errors.js"
+import { reasonText } from "../../streams/sql/failed-record.js"
 import type { Surroundings } from "../../streams/sql/program.js"
 import type { Command, Written } from "../../streams/sql/script.js"
 import type { Statement } from "../../streams/sql/syntax.js"
@@ -18,6 +18,7 @@ import type { FrozenQuery, QueryEvent, QuerySession, QuerySettings, RunningQueri
 import { type KnownSource, knownSource } from "./known-source.js"
 import type { QueryRegistry } from "./query-registry.js"
 import type { KnownTopic } from "./result-topic.js"
+import { onErrorOf } from "./settings.js"
 
 export interface Application {
   run(options: { readonly signal: AbortSignal }): Promise<unknown>
@@ -101,12 +102,19 @@ export class Run {
     }
   }
 
-  readonly onError = ({ kind, record, error }: Failure): ErrorDecision => {
-    if (kind === "produce") return "stop"
-    this.skipped++
-    if (this.skipped <= reportedFailuresMax)
-      this.session.say(`skipped ${recordText(record)}: ${error instanceof Error ? error.message : thrownText(error)}`)
-    return "skip"
+  get #isSkipping(): boolean {
+    return onErrorOf(this.settings) === "skip"
+  }
+
+  /** For a query that starts now. A later SET does not change it. */
+  get onError(): (failure: Failure) => ErrorDecision {
+    const isSkipping = this.#isSkipping
+    return (failure) => {
+      if (!isSkipping || failure.kind === "produce") return "stop"
+      this.skipped++
+      if (this.skipped <= reportedFailuresMax) this.session.say(`skipped ${reasonText(failure)}`)
+      return "skip"
+    }
   }
 
   get producer(): Producer {
@@ -149,7 +157,15 @@ export class Run {
       this.options.signal,
     )
     const onWarning = (message: string): void => this.session.say(`note: ${message}`)
-    return { registry, decodeSchema: registry?.decodeJson, topics, definitions, schemas, onWarning }
+    return {
+      registry,
+      decodeSchema: registry?.decodeJson,
+      topics,
+      definitions,
+      schemas,
+      onWarning,
+      isSkipping: this.#isSkipping,
+    }
   }
 
   /** `columns` are types by name. */

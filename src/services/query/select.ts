@@ -57,7 +57,13 @@ async function* topicRows(run: Run, query: ShownQuery, local: LocalQuery): Async
   const drops = new DropNotes(say)
   let notes: readonly string[] = []
   for await (const { records, isAtEnd } of topicRecords(run, query, local)) {
-    yield await local.process(records)
+    try {
+      yield await local.process(records)
+    } catch (error) {
+      const earlier = local.takeRows()
+      if (earlier.length > 0 && (error as ClientError).code === "RECORD_FAILED") yield earlier
+      throw error
+    }
     if (notes.length === 0 && (isAtEnd || local.isComplete)) {
       notes = query.missingFields()
       for (const note of notes) say(`note: ${note}`)

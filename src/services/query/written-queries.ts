@@ -95,7 +95,7 @@ async function start(run: Run, query: FrozenQuery, topology: Topology): Promise<
   else run.started.add(query.applicationId)
   const writer = application ? `application ${query.applicationId}` : `query ${query.id}`
   run.session.say(`${query.name} is written to the topic ${query.topic} by the ${writer}`)
-  return application ? [application(topology, query, query.onError === "skip" ? run.onError : () => "stop")] : []
+  return application ? [application(topology, query, run.onError)] : []
 }
 
 /** As in ksqlDB, DROP ends the query that has created the name, and is refused while others use it. */

@@ -1,6 +1,6 @@
 /** A topology: the sources of an application, and through them all its operators. */
 import type { Env } from "../../core/env/env.js"
-import { TopologyError } from "../errors.js"
+import { type AtStop, TopologyError } from "../errors.js"
 import { compile } from "../plan/compile.js"
 import { describe, type TopologyDescription } from "../plan/describe.js"
 import { Graph, type Start, type TimestampExtractor, type Writer } from "../plan/graph.js"
@@ -111,6 +111,11 @@ export class Topology {
   /** @internal By topic: joins wait until these applications have processed the earlier records. */
   waitFor(writers: ReadonlyMap<string, Writer>): void {
     this.#graph.writers = writers
+  }
+
+  /** @internal */
+  replaceStop(atStop: AtStop): void {
+    this.#graph.atStop = atStop
   }
 
   /** @internal Errors: TopologyError. */

@@ -1,18 +1,19 @@
 /** Decides with the policy of the application about a record that has failed, and builds its dead letter. */
 import { thrownText } from "../../client/thrown-text.js"
 import { isNotAboutRecord } from "../../client/typed/topic.js"
-import { type ErrorPolicy, type Failure, failureText, StreamsError, stoppedBy } from "../errors.js"
+import { type AtStop, type ErrorPolicy, type Failure, failureText, StreamsError, stoppedBy } from "../errors.js"
 import type { OutputRecord } from "./contract.js"
 
 /** Longer messages and stack traces are cut, so that the dead letter is not much larger than its record. */
 const headerCharactersMax = 4000
 
 /** Errors: StreamsError if the application must stop. */
-export function decide(policy: ErrorPolicy, failure: Failure): "skip" | "deadLetter" {
+export function decide(policy: ErrorPolicy, failure: Failure, atStop?: AtStop): "skip" | "deadLetter" {
   const { error } = failure
   if (error instanceof StreamsError) throw error
   // The record may be valid, so it must not be skipped.
   if (isNotAboutRecord(error)) throw new StreamsError(error.code, failureText(failure), error, failure)
+  if (policy === "stop" && atStop) return atStop(failure)
   let decision: unknown = policy
   try {
     if (typeof policy === "function") decision = policy(failure)

@@ -2,7 +2,7 @@
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { murmur2 } from "../../core/base/murmur2.js"
 import { bytesOf } from "../binary.js"
-import { type ErrorPolicy, type Failure, TopologyError } from "../errors.js"
+import { type AtStop, type ErrorPolicy, type Failure, TopologyError } from "../errors.js"
 import type { StoreSpec } from "../plan/graph.js"
 import type { Subtopology } from "../plan/plan.js"
 import { accessWithoutTask, allSettled, type LoggedStore, type StoreAccess } from "../stores/logged-store.js"
@@ -65,6 +65,7 @@ export class TaskContext {
   isWritable = true
   /** The application or one of its operators has a dead-letter topic. */
   hasDeadLetters = false
+  atStop: AtStop | undefined
   /** Estimated memory of the updates that `caches` hold. */
   cachedBytes = 0
   /** The lists are in the order of the operators, so an entry causes work only for later entries. */
@@ -152,7 +153,7 @@ export class TaskContext {
     deadLetterTopic = this.options.deadLetterTopic,
   ): void {
     this.tracing?.fail(failure)
-    if (decide(policy, failure) === "skip") return void counts.drop("skipped after an error", failure)
+    if (decide(policy, failure, this.atStop) === "skip") return void counts.drop("skipped after an error", failure)
     this.host.send(deadLetter(deadLetterTopic, failure, this.host.wallMs()))
     counts.drop("dead letter", failure)
   }

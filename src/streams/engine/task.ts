@@ -66,6 +66,7 @@ export class Task implements RunningTask {
       for (const [name, time] of each.times) times.set(name, Math.max(time, times.get(name) ?? -1))
     const streamTime = Math.max(-1, ...[...saved.values()].map(({ partitionTime }) => partitionTime))
     const context = new TaskContext(plan.applicationId, subtopology, partition, host, options, { streamTime, times })
+    context.atStop = plan.atStop
     context.hasDeadLetters = options.deadLetterTopic !== undefined || plan.deadLetterTopics.length > 0
     // V8 keeps a function that is written directly into a property, and so its task, until a full garbage collection.
     const settled = (): void => (this.#resume === undefined ? host.wake() : this.#resume())

@@ -108,7 +108,7 @@ export function compile(graph: Graph, applicationId: string): Plan {
     store: storePlan(store),
   }))
   const starts = new Map([...Array.from(graph.tableTopics, (topic) => [topic, "earliest"] as const), ...graph.starts])
-  const { meetings, writers } = graph
+  const { meetings, writers, atStop } = graph
   const deadLetterTopics = [...graph.deadLetterTopics]
-  return { applicationId, subtopologies, globalTables, starts, meetings, writers, deadLetterTopics }
+  return { applicationId, subtopologies, globalTables, starts, meetings, writers, atStop, deadLetterTopics }
 }

@@ -1,6 +1,7 @@
 /** Declares the nodes and stores of a topology while it is built. */
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { Processor, Step } from "../engine/step.js"
+import type { AtStop } from "../errors.js"
 import type { StoredPart } from "../formats/stored-codec.js"
 import type { ByteStore } from "../state/byte-store.js"
 import type { StoreAccess } from "../stores/logged-store.js"
@@ -108,6 +109,7 @@ export class Graph {
   readonly meetings: Meeting[] = []
   /** By topic. */
   writers: ReadonlyMap<string, Writer> = new Map()
+  atStop: AtStop | undefined
   /** The option `from` of sources, by topic. */
   readonly starts = new Map<string, Start>()
   /** Source topics that are read as tables. */

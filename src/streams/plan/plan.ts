@@ -1,6 +1,7 @@
 /** Declares a topology in the form in which it runs: sub-topologies with their nodes, stores and topics. */
 import type { SubtopologyTopics } from "../../core/assignment/streams-topology.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { AtStop } from "../errors.js"
 import type { ByteStore } from "../state/byte-store.js"
 import type { GraphNode, Meeting, Start, StoreSpec, Writer } from "./graph.js"
 
@@ -46,6 +47,7 @@ export interface Plan {
   readonly meetings: readonly Meeting[]
   /** By topic. */
   readonly writers: ReadonlyMap<string, Writer>
+  readonly atStop: AtStop | undefined
   /** Of the option `retry` of operators. */
   readonly deadLetterTopics: readonly string[]
 }

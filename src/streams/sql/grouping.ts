@@ -1,4 +1,4 @@
-/** Compiles GROUP BY with its windows, its aggregates and HAVING. */
+/** Compiles GROUP BY with its windows and its aggregates. */
 import { Stream } from "../dsl/stream.js"
 import type { Table } from "../dsl/table.js"
 import type { Windows } from "../dsl/windows.js"
@@ -6,7 +6,7 @@ import { type Aggregate, collectedMax, type Order, ofTable } from "./aggregate.j
 import { aggregateFunctions } from "./aggregates.js"
 import { boundedMap } from "./budget.js"
 import { type Place, SqlError } from "./errors.js"
-import { compile, type Compiled, condition, needNumber, type Resolver, type Row } from "./expressions.js"
+import { compile, type Compiled, needNumber, type Resolver, type Row } from "./expressions.js"
 import { decodeKey, keyOfValues, nullGroupKey, recordOf } from "./formats.js"
 import { doubleOf, isNumber } from "./numbers.js"
 import { failingOnce, keyLayout, namer, type Relation } from "./relation.js"
@@ -37,7 +37,7 @@ function asOneArgument(inputs: readonly Compiled[]): Compiled {
   return { type: structOf(fields), run: (row) => recordOf(fields, valuesOf(row)) }
 }
 
-/** A row of a group has three parts: the values of GROUP BY, the results of the aggregates, and the window. */
+/** A row of a group has three parts: the values of GROUP BY, the states of the aggregates, and the window. */
 export class Grouping implements Resolver {
   readonly #keys: readonly Term[]
   readonly #calls: (Term & { readonly aggregate: Aggregate })[] = []
@@ -61,7 +61,7 @@ export class Grouping implements Resolver {
   readonly sighting: Resolver["sighting"] = (id, at, inSchema) => this.scope.sighting(id, at, inSchema)
 
   guarded(at: Place, { type, run }: Compiled): Compiled {
-    return { type, run: this.scope.nullOnOverflow(at, run) }
+    return { type, run: this.scope.nullIfSkipped(at, run) }
   }
 
   resolve(expression: Expression): Compiled | undefined {
@@ -75,7 +75,8 @@ export class Grouping implements Resolver {
       const id = this.scope.idOf(expression)
       const known = this.#calls.findIndex((call) => call.id === id)
       const index = known >= 0 ? known : this.#calls.push({ ...this.#call(expression), id }) - 1
-      return part(1, index, this.#calls[index]!.aggregate)
+      const { type, result } = this.#calls[index]!.aggregate
+      return { type, run: (row) => result(row[1]![index]) }
     }
     const index = this.#keyIndex(expression)
     if (index >= 0) return part(0, index, this.#keys[index]!)
@@ -142,7 +143,7 @@ export class Grouping implements Resolver {
       )
     const call = { ...argument, aggregate: created }
     const { type, run, aggregate } = this.input.isTable ? ofTable(call) : call
-    return { type, run, aggregate: { ...aggregate, result: this.scope.nullOnOverflow(at, aggregate.result) } }
+    return { type, run, aggregate: { ...aggregate, result: this.scope.nullIfSkipped(at, aggregate.result) } }
   }
 
   #refuseNull(index: number): never {
@@ -152,11 +153,10 @@ export class Grouping implements Resolver {
     )
   }
 
-  /** Call it after the expressions of SELECT are compiled. */
+  /** Call it after the expressions of SELECT and HAVING are compiled. */
   relation(name: string, isWritten: boolean): Relation {
     const { scope, select, input } = this
     if (select.window !== undefined && input.isTable) throw new SqlError(select.window.at, "WINDOW needs a stream")
-    const having = select.having && condition(select.having, this)
     const windows = windowsOf(select)
     const nameOf = namer(scope)
     const columns = select.groupBy.map((each, index) => ({ name: nameOf(each), type: this.#keys[index]!.type }))
@@ -174,7 +174,7 @@ export class Grouping implements Resolver {
       return group.length === 0 ? "\0" : (keyOfValues(key, group) ?? nullGroupKey)
     }
     // A state without the text of its key is smaller and is parsed faster.
-    const isInKey = keepsKey && columns[0]?.type.kind === "STRING" && !input.isTable && !windows && !having
+    const isInKey = keepsKey && columns[0]?.type.kind === "STRING" && !input.isTable && !windows && !select.having
     // Records without a key are in any partition, so only a single task can make one group of them.
     const withKeys = (rows: Rows, { use }: Sources): Rows => {
       if (!keepsKey || scope.isLenient || rows.table !== undefined) return rows
@@ -193,11 +193,11 @@ export class Grouping implements Resolver {
       const table = (states as Table<Key, State>).mapValues(
         ([group, all], key): Row => [
           isInKey ? decodeKey(input.key, innerKey(key)) : group,
-          this.#calls.map(({ aggregate }, index) => aggregate.result(all[index])),
+          all as readonly Value[],
           boundsOf(key),
         ],
       )
-      return { table: having === undefined ? table : table.filter(having) }
+      return { table }
     }
     const window = windows && (windows.kind === "session" ? "session" : windows.sizeMs)
     return { isTable: true, key, keyIds, window, build }

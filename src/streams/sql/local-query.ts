@@ -11,9 +11,10 @@ import { pause } from "../../core/env/waiting.js"
 import { Topology } from "../dsl/topology.js"
 import type { OutputRecord, TaskHost, TaskOptions } from "../engine/contract.js"
 import { type DropReason, OperatorCounts } from "../engine/counts.js"
+import { decide } from "../engine/failures.js"
 import { type RecordDecoder, Refused } from "../engine/record-decoder.js"
 import { Task } from "../engine/task.js"
-import { type ErrorPolicy, StreamsError } from "../errors.js"
+import { type ErrorPolicy, type Failure, StreamsError } from "../errors.js"
 import { MemoryStore } from "../state/memory-store.js"
 import { historyShape } from "../stores/history-store.js"
 import { allSettled } from "../stores/logged-store.js"
@@ -36,6 +37,8 @@ export interface LocalOptions {
 const decodeTimeoutMs = 30_000
 /** An estimate of the memory of a row, in addition to twice the length of its JSON. */
 const rowOverheadBytes = 200
+/** An estimate for an error with its stack. */
+const failureBytes = 2000
 const spillBytes = 1 << 20
 const turnMsMax = 20
 
@@ -50,8 +53,8 @@ export class LocalQuery {
   readonly #timeDecoders: ReadonlyMap<string, RecordDecoder>
   readonly #ends: readonly ConsumerRecord[]
   readonly #counts = new OperatorCounts()
-  /** The present rows of a pull query whose result is a table. */
-  readonly #table: Map<string, { readonly row: SqlRow; readonly bytes: number }> | undefined
+  /** The present rows of a pull query whose result is a table. A failed one counts only if no record replaces it. */
+  readonly #table: Map<string, { readonly row: SqlRow | Failure; readonly bytes: number }> | undefined
   #tableBytes = 0
   #rows: SqlRow[] = []
   #rowBytes = 0
@@ -76,7 +79,7 @@ export class LocalQuery {
       meetsPresentRows: emit === undefined,
       isOneTask: true,
     })
-    query.build(sources, (row) => this.#add(row))
+    query.build(sources, (row) => this.#add(row), this.#table && ((id, error) => this.#addFailed(id, error)))
     this.#timeDecoders = sources.timeDecoders()
     const host: TaskHost = {
       send: ({ topic, key, value, timestamp }) => {
@@ -142,10 +145,20 @@ export class LocalQuery {
       this.#rows.push(row)
       return
     }
-    const bytes = row.isDeleted ? 0 : 2 * (jsonText(row.values).length + row.id!.length) + rowOverheadBytes
-    this.#tableBytes += bytes - (this.#table.get(row.id!)?.bytes ?? 0)
-    if (row.isDeleted) this.#table.delete(row.id!)
-    else this.#table.set(row.id!, { row, bytes })
+    if (row.isDeleted) this.#set(row.id!, undefined, 0)
+    else this.#set(row.id!, row, 2 * (jsonText(row.values).length + row.id!.length) + rowOverheadBytes)
+  }
+
+  #addFailed(id: string, error: unknown): void {
+    // The content would keep the memory of a whole fetch response.
+    const record = { ...this.#record!, key: null, value: null, headers: [] }
+    this.#set(id, { kind: "process", operator: "select", record, error }, 2 * id.length + failureBytes)
+  }
+
+  #set(id: string, row: SqlRow | Failure | undefined, bytes: number): void {
+    this.#tableBytes += bytes - (this.#table!.get(id)?.bytes ?? 0)
+    if (row === undefined) this.#table!.delete(id)
+    else this.#table!.set(id, { row, bytes })
   }
 
   /** Returns the new rows. Errors: StreamsError. */
@@ -157,7 +170,7 @@ export class LocalQuery {
     for (let turn = next(); !turn.done; turn = next()) await turn.value
     for (const task of this.#tasks.values()) await task.flush()
     this.#checkMemory()
-    return this.#takeRows()
+    return this.takeRows()
   }
 
   /** Yields what it must wait for. */
@@ -178,7 +191,7 @@ export class LocalQuery {
       }
       if (spill === undefined) continue
       this.#checkMemory()
-      if (this.#rowBytes > spillBytes) yield spill(this.#takeRows())
+      if (this.#rowBytes > spillBytes) yield spill(this.takeRows())
       if (clock.monotonicMs() - turnMs < turnMsMax) continue
       yield pause(timers, 0)
       turnMs = clock.monotonicMs()
@@ -201,12 +214,13 @@ export class LocalQuery {
     throw advising(advice, new StreamsError("STATE_TOO_LARGE", `${problem}. ${advice}`))
   }
 
-  #takeRows(): SqlRow[] {
+  /** After an error of `process`, it returns the rows of the earlier records. */
+  takeRows(): SqlRow[] {
     this.#rowBytes = 0
     return this.#rows.splice(0)
   }
 
-  /** Returns the rows that a pull query has only at its end: a table, or records without a partner. */
+  /** Returns the rows that a pull query has only at its end: a table, or records without a partner. Errors: StreamsError. */
   finish(): SqlRow[] {
     if (this.#ends.length > 0) {
       // Only `spill` and the codecs of sources wait, so one turn does all the work.
@@ -214,7 +228,13 @@ export class LocalQuery {
       if (!limited(() => this.#turns(this.#ends).next()).done) throw new Error("the end of a join cannot wait")
       this.#checkMemory()
     }
-    if (this.#table === undefined) return this.#takeRows()
-    return [...this.#table.values()].slice(0, this.#left).map(({ row }) => row)
+    if (this.#table === undefined) return this.takeRows()
+    const rows: SqlRow[] = []
+    for (const { row } of this.#table.values()) {
+      if (rows.length === this.#left) break
+      if ("error" in row) decide(this.options.onError, row)
+      else rows.push(row)
+    }
+    return rows
   }
 }

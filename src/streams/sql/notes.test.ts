@@ -6,10 +6,13 @@ import { parse } from "./parser.js"
 import { compileProgram } from "./program.js"
 import { Sources } from "./sources.js"
 
-/** Returns the rows of the SELECT, and the notes that the command would print. */
+/** Returns the rows of the SELECT, and the notes that the command would print if it skips records. */
 async function run(text: string, values: readonly string[]): Promise<{ rows: string[]; notes: string }> {
   const [rows, notes]: [string[], string[]] = [[], []]
-  const { created, shown } = compileProgram(parse(text), { onWarning: (note) => void notes.push(note) })
+  const { created, shown } = compileProgram(parse(text), {
+    onWarning: (note) => void notes.push(note),
+    isSkipping: true,
+  })
   const topology = new Topology()
   const sources = new Sources(topology, {}, {})
   for (const { query } of created) query?.build(sources)

@@ -2,7 +2,7 @@
 import { advice, SqlError, unsupported } from "./errors.js"
 import { ExpressionParser, unitMs } from "./expression-parser.js"
 import type { Create, Expression, From, Join, Select, SelectItem, Statement, Window } from "./syntax.js"
-import { type Token, Tokens } from "./tokens.js"
+import { compactText, type Token, Tokens } from "./tokens.js"
 
 const joinsMax = 16
 /** Of a SELECT, a GROUP BY or a declaration. */
@@ -45,7 +45,12 @@ export class Parser {
   #statement(): Statement {
     const { tokens } = this
     const other = tokens.skip(...otherStatements)
-    if (other) throw unsupported(other, other.name, "The statements are SELECT, CREATE and DROP")
+    if (other)
+      throw unsupported(
+        other,
+        other.name,
+        "The statements are SELECT, CREATE and DROP, and at the start SET 'ottla.on.error' = 'skip'",
+      )
     const at = tokens.expect("SELECT", "CREATE", "DROP")
     if (at.name === "SELECT") return { kind: "select", select: this.#select(at) }
     if (at.name === "CREATE") return this.#create()
@@ -273,4 +278,13 @@ export class Parser {
 export function parse(text: string): Statement[] {
   const tokens = new Tokens(text)
   return tokens.statements(new Parser(tokens).statement)
+}
+
+/** The queries of a topology share their sources, so one SET at the start holds for all. Errors: SqlError. */
+export function parseTopology(text: string): { readonly statements: Statement[]; readonly isSkipping: boolean } {
+  const tokens = new Tokens(text)
+  const start = tokens.all.slice(0, 5)
+  const choice = /^SET 'ottla\.on\.error' ?= ?'(skip|stop|auto)' ?;$/i.exec(compactText(start))?.[1]
+  if (choice !== undefined) tokens.index = start.length
+  return { statements: tokens.statements(new Parser(tokens).statement), isSkipping: choice?.toLowerCase() === "skip" }
 }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import type { Definition } from "./definitions.js"
+import { type Input, rowsOf } from "./fixtures/run-sql.js"
 import { parse } from "./parser.js"
 import { compileProgram } from "./program.js"
 import { structOf, types } from "./types.js"
@@ -57,4 +58,14 @@ test("a saved query continues after its source has got a new schema", () => {
   const text = "CREATE STREAM c AS SELECT * FROM s"
   const saved = withFields(["n"], text, [])
   assert.deepEqual(withFields(["n", "added"], text, [saved]), saved)
+})
+
+test("a topology stops at a record that fails, and skips it after the SET that the error names", async () => {
+  const text = "SELECT 6 / n FROM t EMIT CHANGES"
+  const inputs = [2, 0, 3].map((n): Input => ["t", "k", { n }])
+  await assert.rejects(rowsOf(text, inputs), /offset 1 of t-0.*SET 'ottla.on.error' = 'skip'/)
+  assert.deepEqual(await rowsOf(`SET 'ottla.on.error' = 'skip'; ${text}`, inputs), [[3], [2]])
+  await assert.rejects(rowsOf(`SET 'ottla.on.error' = 'stop'; ${text}`, inputs), /division by 0/)
+  for (const other of [`${text}; SET 'ottla.on.error' = 'skip'`, `SET 'ottla.schema' = 'true'; ${text}`, "SHOW TOPICS"])
+    await assert.rejects(rowsOf(other, inputs), /is not supported.*at the start SET/, other)
 })

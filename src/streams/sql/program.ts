@@ -13,8 +13,9 @@ import {
   undeclared,
 } from "./definitions.js"
 import { advice, SqlError, unsupported, schemasAdvice } from "./errors.js"
+import { mustBeRepeated, stopAt } from "./failed-record.js"
 import { canonicalNumber, doubleOf } from "./numbers.js"
-import { parse } from "./parser.js"
+import { parseTopology } from "./parser.js"
 import { type ShownQuery, shownQuery, type SqlRow, type WrittenQuery, writtenQuery } from "./queries.js"
 import { checkReplacement, savedQuery } from "./saved-query.js"
 import { withSchemas } from "./schema-sources.js"
@@ -26,7 +27,7 @@ import type { Token } from "./tokens.js"
 import { structOf, type Type } from "./types.js"
 import { type Fields, mapScalars, type Scalar, type Value } from "./values.js"
 
-export interface Surroundings extends SchemaAccess, Pick<ScopeOptions, "onWarning"> {
+export interface Surroundings extends SchemaAccess, Pick<ScopeOptions, "onWarning" | "isSkipping"> {
   /** The topics of the cluster. Default: each name is a topic, as it is written. */
   readonly topics?: readonly string[] | undefined
   /** What earlier texts have defined. */
@@ -92,7 +93,7 @@ class Compiler implements Program {
 
   /** A query that continues keeps the schemas that its `earlier` sources had, because they give its state its form. */
   #context(name: string, earlier: readonly Definition[] = [], version = 3): Omit<SelectContext, "isWritten"> {
-    const { registry, decodeSchema, schemas, onWarning } = this.surroundings
+    const { registry, decodeSchema, schemas, onWarning, isSkipping } = this.surroundings
     const sources = new Map<Definition, Definition>()
     const definitionOf = (at: Token): Definition => {
       const definition = this.#definitionOf(at)
@@ -110,7 +111,7 @@ class Compiler implements Program {
       sources.set(definition, source)
       return source
     }
-    return { name, definitionOf, onWarning, isLenient: version < 3 }
+    return { name, definitionOf, onWarning, isSkipping, isLenient: version < 3 }
   }
 
   #written(statement: Create, earlier: Definition | undefined): WrittenQuery {
@@ -221,8 +222,10 @@ export interface SqlOptions {
 export function sql(text: string, options: SqlOptions = {}): Topology {
   checkOptions("sql", options, ["onRow", "decodeSchema", "logicalTypes"])
   const { onRow, decodeSchema, logicalTypes } = options
-  const { created, shown } = compileProgram(parse(text), { decodeSchema })
+  const { statements, isSkipping } = parseTopology(text)
+  const { created, shown } = compileProgram(statements, { decodeSchema })
   const topology = new Topology()
+  topology.replaceStop((failure) => (isSkipping && !mustBeRepeated(failure) ? "skip" : stopAt(failure)))
   const sources = new Sources(topology, {}, { decodeSchema })
   for (const { query } of created) query?.build(sources)
   for (const { select, columns, build } of shown) {

@@ -51,7 +51,8 @@ export interface ShownQuery extends Query {
   readonly isTable: boolean
   /** Without the fields that `*` finds in the records. */
   readonly columns: readonly Column[]
-  build(sources: Sources, onRow: (row: SqlRow) => unknown): void
+  /** `onFailedRow` gets the rows of a table that cannot be computed. Default: their records fail. */
+  build(sources: Sources, onRow: (row: SqlRow) => unknown, onFailedRow?: (id: string, error: unknown) => void): void
   missingFields(): string[]
 }
 
@@ -88,7 +89,7 @@ const sourcesOf = ({ scope }: Selection): Definition[] => scope.sources.map(({ d
 
 export function shownQuery(select: Select, context: Omit<SelectContext, "isWritten">): ShownQuery {
   const selection = compileSelect(select, { ...context, isWritten: false })
-  const { relation, items, scope } = selection
+  const { relation, items, scope, keeps } = selection
   const columns = columnsOf(selection)
   const deleted = (key: Key | null): Fields => {
     const [keys, bounds] = [decodeKey(relation.key, innerKey(key)), boundsOf(key)]
@@ -102,13 +103,18 @@ export function shownQuery(select: Select, context: Omit<SelectContext, "isWritt
     isTable: relation.isTable,
     columns,
     missingFields: () => scope.missingFields(),
-    build: (sources, onRow) => {
-      const send = (row: Row | null, key: Key | null): unknown =>
-        onRow({
-          values: row === null ? deleted(key) : fieldsOf(items, row),
-          isDeleted: row === null,
-          id: relation.isTable ? `${boundsOf(key).join()},${innerKey(key)}` : undefined,
-        })
+    build: (sources, onRow, onFailedRow) => {
+      const send = (row: Row | null, key: Key | null): unknown => {
+        const id = relation.isTable ? `${boundsOf(key).join()},${innerKey(key)}` : undefined
+        let values: Fields | undefined
+        try {
+          if (row !== null && keeps?.(row) !== false) values = fieldsOf(items, row)
+        } catch (error) {
+          if (onFailedRow === undefined) throw error
+          return onFailedRow(id!, error)
+        }
+        return onRow({ values: values ?? deleted(key), isDeleted: values === undefined, id })
+      }
       changesOf(selection, sources).forEach(send, { concurrency: 1 })
     },
   }
@@ -140,7 +146,7 @@ function with32Bits(column: ResultColumn, { scope }: Selection, create: Create):
     if (converted(value, column.type) !== undefined) return value
     throw new Overflow(`${value} in the column ${column.name} is too large for INT. Use CAST to BIGINT`)
   }
-  return { ...column, run: scope.nullOnOverflow(create.name, run) }
+  return { ...column, run: scope.nullIfSkipped(create.name, run) }
 }
 
 const hasValue = (row: Row | null, isTable: boolean): row is Row =>

@@ -5,6 +5,7 @@ import { type Definition, isRowKey, pseudoColumns, rowKey } from "./definitions.
 import { advice, type Place, SqlError } from "./errors.js"
 import { compile, type Compiled, type Resolver, type Row } from "./expressions.js"
 import { isPresumedText, presumedText } from "./formats.js"
+import { NoResult } from "./no-result.js"
 import { doubleOf, Overflow } from "./numbers.js"
 import { quoteAdvice, Sighting } from "./sightings.js"
 import { clockSlot, firstKeySlot } from "./sources.js"
@@ -81,6 +82,8 @@ export interface ScopeOptions {
    */
   readonly isLenient?: boolean | undefined
   readonly isWritten?: boolean | undefined
+  /** The query continues after a record that fails. */
+  readonly isSkipping?: boolean | undefined
   /** It is called once for each place in the text. */
   readonly onWarning?: ((message: string) => void) | undefined
 }
@@ -199,12 +202,14 @@ export class Scope implements Resolver {
    * For the results of groups: if their record were skipped, the earlier row would stay, with a part of a sum.
    * Without `onWarning` a NULL would be silent, so the record fails.
    */
-  nullOnOverflow<T>(at: Place, run: (input: T) => Value): (input: T) => Value {
+  nullIfSkipped<T>(at: Place, run: (input: T) => Value): (input: T) => Value {
+    const { onWarning, isSkipping, isLenient } = this.options
+    if (onWarning === undefined || !(isSkipping || isLenient)) return run
     return (input) => {
       try {
         return run(input)
       } catch (error) {
-        if (!(error instanceof Overflow) || this.options.onWarning === undefined) throw error
+        if (!(error instanceof Overflow || error instanceof NoResult)) throw error
         this.warn(at, `a result is NULL, because ${error.message}`)
         return null
       }

@@ -43,6 +43,8 @@ export interface Selection {
   readonly relation: Relation
   readonly items: readonly (ResultColumn | ResultFields)[]
   readonly scope: Scope
+  /** The last condition of a pull query whose result is a table. `relation` does not apply it. */
+  readonly keeps?: ((row: Row) => boolean) | undefined
 }
 
 export interface SelectContext extends Omit<ScopeOptions, "isWritten">, QueryKind {
@@ -234,12 +236,18 @@ export function compileSelect(parsed: Select, context: SelectContext): Selection
   let [relation] = read(select.from)
   for (const [index, join] of joins.entries())
     relation = joined(scope, join, `${name}-join-${index + 1}`, relation, ...read(join))
-  if (where !== undefined) relation = filtered(relation, condition(where, scope), isGrouped)
+  const isPull = select.emit === undefined && !isWritten
+  const matches = where && condition(where, scope)
+  const isWhereLast = isPull && relation.isTable && !isGrouped
+  if (matches && !isWhereLast) relation = filtered(relation, matches, isGrouped)
   if (partitionBy.length > 0) relation = partitioned(scope, select, relation)
   const grouping = isGrouped ? new Grouping(scope, select, relation) : undefined
   const tableCalls = explodes && !relation.isTable ? new TableCalls(scope) : undefined
   const items = itemsOf(scope, select, grouping ?? tableCalls ?? scope, context)
+  const groupMatches = grouping && having && condition(having, grouping)
   relation = grouping?.relation(`${name}-group`, isWritten) ?? relation
-  const selection = { relation, items: resultItems(items, relation), scope }
+  if (groupMatches && !isPull) relation = filtered(relation, groupMatches, false)
+  const keeps = isWhereLast ? matches : isPull ? groupMatches : undefined
+  const selection = { relation, items: resultItems(items, relation), scope, keeps }
   return tableCalls ? exploded(selection, tableCalls) : selection
 }

@@ -184,7 +184,10 @@ test("mistakes in the text and in records have their messages and exit codes", a
     ["no JSON", 2],
     [`{"page":${"[".repeat(50_000)}${"]".repeat(50_000)}}`, 3],
   ])
-  const { code, out, err } = await broker.run(["query", "SELECT page, pgae FROM mixed"])
+  const stopped = await broker.run(["query", "SELECT page FROM mixed"])
+  assert.deepEqual([stopped.code, stopped.out], [1, "PAGE\n/a\n"])
+  assert.match(stopped.err, /offset 1 of mixed-0: it is not JSON.*SET 'ottla.on.error' = 'skip'/)
+  const { code, out, err } = await broker.run(["query", "SET 'ottla.on.error' = 'skip'; SELECT page, pgae FROM mixed"])
   assert.deepEqual([code, out], [4, "PAGE  PGAE\n/a    NULL\n"])
   assert.match(err, /skipped the record at offset 1 of mixed-0: it is not JSON/)
   assert.match(err, /offset 2 of mixed-0: it has more than 100 levels/)

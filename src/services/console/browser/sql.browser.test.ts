@@ -43,7 +43,7 @@ test(
   { onlyOttla: "ottla console has no query service" },
 )
 
-test("the reason for a skipped record names no flag of a command", async (c) => {
+test("the error for a record names no flag of a command, and its SET skips the record", async (c) => {
   const topic = unique("counts")
   await c.client.admin().createTopics([{ name: topic, partitions: 1 }])
   await c.client.producer().send({ topic, key: Buffer.from([0, 0, 0, 7]), value: '{"n":1}' })
@@ -53,15 +53,17 @@ test("the reason for a skipped record names no flag of a command", async (c) => 
     `CREATE STREAM ${topic} (k INT KEY, n INT) WITH (KAFKA_TOPIC = '${topic}', FORMAT = 'JSON'); SELECT * FROM ${topic}`,
   )
   assert.doesNotMatch(await c.page.getByText("it is not JSON").innerText(), /--\w/)
+  await run(c, `SET 'ottla.on.error' = 'skip'; SELECT * FROM ${topic}`)
+  await c.page.getByText("skipped the record at offset 0").waitFor()
 })
 
 test("the SQL page shows times as times, and a push query says that it drops records", async (c) => {
   const topic = unique("clicks")
   await c.client.admin().createTopics([{ name: topic, partitions: 1 }])
   const timestamp = Date.now() - 60_000
-  await c.client.producer().sendAll(['{"page":"a"}', '{"page":null}'].map((value) => ({ topic, value, timestamp })))
+  await c.client.producer().sendAll([timestamp, 0].map((timestamp) => ({ topic, value: '{"page":"a"}', timestamp })))
   await c.open("sql")
   await run(c, `SELECT page, WINDOWSTART, COUNT(*) n FROM ${topic} WINDOW TUMBLING (1 HOUR) GROUP BY page EMIT CHANGES`)
   await c.page.getByRole("cell", { name: /^\d{4}-\d\d-\d\d \d\d:00:00\.000$/ }).waitFor()
-  await c.page.getByText("the query has dropped 1 record without a key").waitFor()
+  await c.page.getByText("closed windows have refused 1 late record").waitFor()
 })

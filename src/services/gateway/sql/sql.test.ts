@@ -27,6 +27,17 @@ test("POST /sql sends events with all digits; an early error is a problem, and a
     assert.equal((await g.get("/topics/C")).status, 404)
   }))
 
+test("a SELECT ends with an error at a record that fails, after the earlier rows, and SET skips that record", () =>
+  inGatewayWorld(async (g) => {
+    await g.t.createTopic("t")
+    await g.post("/sql", { sql: [2, 0, 3].map((n) => `INSERT INTO t (n) VALUES (${n})`).join(";") })
+    const linesOf = async (sql: string): Promise<string> => (await open(g, sql)).text()
+    assert.match(await linesOf("SELECT 6 / n AS x FROM t"), /"X":3.*\n{"type":"error".*offset 1 of t-0.*'skip'.*\n$/)
+    const sum = "SELECT SUM(6 / n) AS x FROM t"
+    assert.match(await linesOf(sum), /^{"type":"columns".*\n{"type":"error".*\n$/)
+    assert.match(await linesOf(`SET 'ottla.on.error' = 'skip'; ${sum}`), /"X":5.*"done","skipped":1/s)
+  }))
+
 test("a push query from the latest offset misses no record that is sent after its columns", () =>
   inGatewayWorld(async (g) => {
     await g.t.createTopic("t")
