@@ -109,7 +109,7 @@ export class Expressions {
     ])
   }
 
-  /** A table has no MIN and MAX. The sum of no values is 0, as in ksqlDB. */
+  /** A table has no MIN, MAX and COUNT_DISTINCT. */
   aggregates(isOfTable: boolean): Column[] {
     const a = this.alias
     const sum = (term: string): Column => column("number", `SUM(${term})`)
@@ -123,7 +123,7 @@ export class Expressions {
       sum(`${a}.net`),
       sum(`${a}.net + ${a}.tax`),
       column("number", this.traits.has("nothing") ? `AVG(${a}.net)` : `AVG(COALESCE(${a}.qty, 0))`),
-      ...(isOfTable ? [] : extremes),
+      ...(isOfTable ? [] : [...extremes, column("number", `COUNT_DISTINCT(${a}.n)`, `COUNT(DISTINCT ${a}.n)`)]),
     ]
     return [column("number", "COUNT(*)"), ...this.#some(others, 4)]
   }

@@ -47,7 +47,7 @@ export interface Plan {
   readonly meetings: readonly Meeting[]
   /** By topic. */
   readonly writers: ReadonlyMap<string, Writer>
-  readonly atStop: AtStop | undefined
+  readonly atStop?: AtStop | undefined
   /** Of the option `retry` of operators. */
   readonly deadLetterTopics: readonly string[]
 }

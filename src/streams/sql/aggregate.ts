@@ -9,11 +9,21 @@ import type { Fields, Value } from "./values.js"
 /** The offset of a record. With `needsTime` also its partition and its time, except in the state of 0.6. */
 export type Order = number | readonly [offset: number, partition: number, time: number]
 
+/** A store of the task, for what is too large for the state of a group. Its entries expire by their times. */
+export interface SetEntries {
+  /** An entry with this time lasts as long as the windows of the record in work. */
+  readonly time: number
+  get(key: string, time: number): number | undefined
+  put(key: string, time: number, value: number): void
+}
+
 export interface Aggregate<State = unknown> {
   readonly type: Type
   readonly initial: State
   readonly needsTime?: boolean
-  add(state: State, value: Value, order: Order): State
+  /** `add` gets `entries`, except in a session. It must not fail for a value. */
+  readonly needsEntries?: boolean
+  add(state: State, value: Value, order: Order, entries?: SetEntries): State
   merge(one: State, other: State): State
   /** Needed for a table, whose rows change. */
   subtract?(state: State, value: Value): State

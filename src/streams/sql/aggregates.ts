@@ -4,6 +4,7 @@ import type { ExactNumber } from "../../core/schema/typed/json.js"
 import { type Aggregate, type AggregateFunction, complete, isIncomplete, limited } from "./aggregate.js"
 import { byOffset } from "./by-offset.js"
 import { compare, distinct, identityOf } from "./comparisons.js"
+import { countDistinct } from "./count-distinct.js"
 import { present } from "./functions/scalar.js"
 import { calculate, doubleOf, isNumber } from "./numbers.js"
 import { statistics } from "./statistics.js"
@@ -107,7 +108,7 @@ function top(type: Type, count: number, chosen: (list: List) => List, areRows = 
   )
 }
 
-/** Up to this number of values, COUNT_DISTINCT keeps their hashes and is exact. Then it uses HyperLogLog. */
+/** Up to this number of values, APPROX_COUNT_DISTINCT keeps their hashes and is exact. Then it uses HyperLogLog. */
 const exactCountMax = 1000
 const registerCount = 1 << 14
 /** A register is a printable character, so that JSON needs one byte for it. */
@@ -139,7 +140,7 @@ function estimate(registers: string): number {
   return Math.round(raw <= 2.5 * registerCount && empty > 0 ? registerCount * Math.log(registerCount / empty) : raw)
 }
 
-const countDistinct = aggregate<Distinct>({
+const estimatedCount = aggregate<Distinct>({
   type: types.bigint,
   initial: [],
   add: (state, value) =>
@@ -159,6 +160,7 @@ const plain = (create: (type: Type) => Aggregate): AggregateFunction => ({ signa
 const table: Record<string, AggregateFunction> = {
   COUNT: plain(() => counting),
   COUNT_DISTINCT: plain(() => countDistinct),
+  APPROX_COUNT_DISTINCT: plain(() => estimatedCount),
   SUM: { ...plain((type) => summing(sumType(type), neededNumber)), needsNumbers: true },
   SUM_LIST: { ...plain((type) => summing(sumType(itemOf(type)), sumOfItems)), needsNumbers: true, takesItems: true },
   ...statistics,

@@ -1,10 +1,12 @@
 /** Compiles GROUP BY with its windows and its aggregates. */
+import type { GroupedStream } from "../dsl/grouped.js"
 import { Stream } from "../dsl/stream.js"
 import type { Table } from "../dsl/table.js"
 import type { Windows } from "../dsl/windows.js"
-import { type Aggregate, collectedMax, type Order, ofTable } from "./aggregate.js"
+import { type Aggregate, collectedMax, type Order, ofTable, type SetEntries } from "./aggregate.js"
 import { aggregateFunctions } from "./aggregates.js"
 import { boundedMap } from "./budget.js"
+import { type EntryStore, entryStore } from "./count-distinct.js"
 import { type Place, SqlError } from "./errors.js"
 import { compile, type Compiled, needNumber, type Resolver, type Row } from "./expressions.js"
 import { decodeKey, keyOfValues, nullGroupKey, recordOf } from "./formats.js"
@@ -18,8 +20,8 @@ import { isUndeclared, neededNumber } from "./undeclared.js"
 import type { Value } from "./values.js"
 import { windowsOf } from "./windows.js"
 
-/** The values of GROUP BY, the arguments of the aggregates, and the place of the record. */
-type Input = readonly [group: readonly Value[], args: readonly Value[], order: Order]
+/** The values of GROUP BY, the arguments of the aggregates, and the place of the record. `entries` is never stored. */
+type Input = readonly [group: readonly Value[], args: readonly Value[], order: Order, entries?: SetEntries]
 /** `rows`: how many rows of a table the group has. The state of 0.6 lacks it. */
 type State = readonly [group: readonly Value[], states: readonly unknown[], rows?: number]
 
@@ -35,6 +37,24 @@ function asOneArgument(inputs: readonly Compiled[]): Compiled {
   const fields = inputs.map(({ type }, index) => ({ name: index === 0 ? "sort_col" : `col${index - 1}`, type }))
   const valuesOf = (row: Row): Value[] => boundedMap(inputs, ({ run }) => run(row))
   return { type: structOf(fields), run: (row) => recordOf(fields, valuesOf(row)) }
+}
+
+/** Gives each input the store, in the task of its group. */
+function withEntries(
+  { grouping }: GroupedStream<Key, Input>,
+  { spec, open }: EntryStore,
+  name: string,
+): GroupedStream<Key, Input> {
+  return new Stream<Key, Input>(grouping.flowFor(name, undefined))
+    .processValues<Input>(
+      (context) => ({
+        process: ({ value: [group, args, order], timestamp }) => ({
+          value: [group, args, order, open(context, timestamp)],
+        }),
+      }),
+      { stores: [spec] },
+    )
+    .groupByKey({ name })
 }
 
 /** A row of a group has three parts: the values of GROUP BY, the states of the aggregates, and the window. */
@@ -106,7 +126,8 @@ export class Grouping implements Resolver {
   }
 
   #call({ at, args }: Expression): Compiled & { readonly aggregate: Aggregate } {
-    const { signatures, needsNumbers, takesItems, columns, create } = aggregateFunctions.get(at.name)!
+    const name = this.isLenient && at.name === "COUNT_DISTINCT" ? "APPROX_COUNT_DISTINCT" : at.name
+    const { signatures, needsNumbers, takesItems, columns, create } = aggregateFunctions.get(name)!
     const columnCount = columns === "two" ? 2 : columns === "any" ? Math.max(1, args.length - 1) : 1
     const rest = args.slice(columnCount)
     const literals = rest.map((each) => (each.kind === "literal" ? each.value : null))
@@ -221,10 +242,17 @@ export class Grouping implements Resolver {
       orderOf(row),
     ]
     const initial = (): State => [[], aggregates.map((each) => each.initial)]
-    const add = ([, states]: State, [group, args, order]: Input): State => [
-      group,
-      aggregates.map((each, index) => each.add(states[index], args[index]!, order)),
-    ]
+    const needsEntries = aggregates.some((each) => each.needsEntries)
+    const add = ([, states]: State, [group, args, order, entries]: Input): State => {
+      const next = aggregates.map((each, index) =>
+        each.needsEntries ? states[index] : each.add(states[index], args[index]!, order),
+      )
+      // These are last, so a record that fails leaves no entry.
+      if (needsEntries)
+        for (const [index, each] of aggregates.entries())
+          if (each.needsEntries) next[index] = each.add(next[index], args[index]!, order, entries)
+      return [group, next]
+    }
     const [grouping, options] = [
       { name, key: binaryCodec as never },
       { ...storage, name: `${name}-aggregate` },
@@ -252,7 +280,9 @@ export class Grouping implements Resolver {
         .aggregate(empty, counted(add, 1) as never, counted(subtract, -1) as never, options)
     }
     const inputs = rows.stream.mapValues(inputOf)
-    const grouped = keyOf === undefined ? inputs.groupByKey(grouping) : inputs.groupBy(keyOf, grouping)
+    const byGroup = keyOf === undefined ? inputs.groupByKey(grouping) : inputs.groupBy(keyOf, grouping)
+    const store = needsEntries ? entryStore(`${name}-distinct`, windows, storage) : undefined
+    const grouped = store === undefined ? byGroup : withEntries(byGroup, store, name)
     if (windows === undefined) return grouped.aggregate(initial, add, options)
     const merge = ([, one]: State, [group, other]: State): State => [
       group,

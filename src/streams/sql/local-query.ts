@@ -220,7 +220,7 @@ export class LocalQuery {
     return this.#rows.splice(0)
   }
 
-  /** Returns the rows that a pull query has only at its end: a table, or records without a partner. Errors: StreamsError. */
+  /** Returns the last rows of a pull query: a table, or records without a partner. Errors: StreamsError. */
   finish(): SqlRow[] {
     if (this.#ends.length > 0) {
       // Only `spill` and the codecs of sources wait, so one turn does all the work.

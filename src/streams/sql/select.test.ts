@@ -37,7 +37,7 @@ test("aggregates ignore NULL, except those that collect", async () => {
   assert.deepEqual(rows.at(-1), [4, 3, 20, 5, 3, 10, 3, 4, [3, 10, 3, 4, null], [3, 10, 4, null], [10, 4], 5])
 })
 
-test("the state of an aggregate is bounded, and COUNT_DISTINCT is then near the true number", () => {
+test("the state of an aggregate is bounded, and APPROX_COUNT_DISTINCT is then near the true number", () => {
   const filled = (name: string, from: number, to: number) => {
     const aggregate = aggregateFunctions.get(name)!.create(types.any, undefined, true)
     let state = aggregate.initial
@@ -46,9 +46,9 @@ test("the state of an aggregate is bounded, and COUNT_DISTINCT is then near the 
     return { aggregate, state, result: aggregate.result(state) }
   }
   assert.throws(() => filled("COLLECT_LIST", 0, 1100), /more than 1000 values/)
-  assert.equal(filled("COUNT_DISTINCT", 0, 1000).result, 1000)
-  const { aggregate, state } = filled("COUNT_DISTINCT", 0, 4000)
-  const merged = aggregate.result(aggregate.merge(state, filled("COUNT_DISTINCT", 3000, 6000).state)) as number
+  assert.equal(filled("APPROX_COUNT_DISTINCT", 0, 1000).result, 1000)
+  const { aggregate, state } = filled("APPROX_COUNT_DISTINCT", 0, 4000)
+  const merged = aggregate.result(aggregate.merge(state, filled("APPROX_COUNT_DISTINCT", 3000, 6000).state)) as number
   assert.ok(Math.abs(merged - 6000) < 120, String(merged))
 })
 
