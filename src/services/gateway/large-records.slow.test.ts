@@ -53,7 +53,7 @@ story("a poll, a stream and a query report a record beyond the budget", large, a
   assert.equal((await g.get("/consumers/g/poll?timeout_ms=5000")).json.messages.length, 1)
   assert.match((await g.get("/consumers/g/poll?timeout_ms=5000")).text, report)
   assert.match((await g.get("/topics/t/stream?last_event_id=0:0")).text, report)
-  assert.match((await g.post("/sql", { sql: "SELECT * FROM t" })).text, report)
+  assert.match((await g.post("/sql", { sql: "SET 'ottla.on.error' = 'skip'; SELECT * FROM t" })).text, report)
 })
 
 story("the console reports a record beyond the budget, and lists the others", large, async (w) => {

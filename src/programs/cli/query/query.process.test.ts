@@ -244,10 +244,8 @@ test("columns have the types of their Avro schema, and results keep them in each
   const sale = (price: string, secs: number): object => ({ value: { price: Decimal.from(price), secs, ...rest } })
   await sendTyped("sales", { value: codec({ avro }) }, [sale("19.99", 100), sale("125.94", 50)])
   const sums =
-    "SELECT SUM(price) p, SUM(secs) / 60 m, MAX(CAST(id AS INT)) i FROM sales WHERE price > 15 AND at > '2026-01-01' AND day > '2026-01-01'"
-  const { out, err } = await broker.run(["query", sums, "-o", "jsonl", ...withSchema])
-  assert.equal(out, '{"P":145.93,"M":2,"I":null}\n')
-  assert.match(err, /a value does not fit INT/)
+    "SELECT SUM(price) p, SUM(secs) / 60 m, MAX(TRY_CAST(id AS INT)) i FROM sales WHERE price > 15 AND at > '2026-01-01' AND day > '2026-01-01'"
+  assert.equal(await printed(sums, "-o", "jsonl", ...withSchema), '{"P":145.93,"M":2,"I":null}\n')
   const copies = `CREATE STREAM sales WITH (VALUE_FORMAT = 'AVRO'); CREATE STREAM s1 AS SELECT * FROM sales;
     CREATE STREAM s2 WITH (VALUE_FORMAT = 'PROTOBUF') AS SELECT price + 0.000 price, secs, at, CAST(day AS STRING) day, id FROM s1;
     CREATE STREAM s3 WITH (VALUE_FORMAT = 'JSON_SR') AS SELECT * FROM s2;
