@@ -1,6 +1,6 @@
 /** A topology: the sources of an application, and through them all its operators. */
 import type { Env } from "../../core/env/env.js"
-import { TopologyError } from "../errors.js"
+import { type AtStop, TopologyError } from "../errors.js"
 import { compile } from "../plan/compile.js"
 import { describe, type TopologyDescription } from "../plan/describe.js"
 import { Graph, type Start, type TimestampExtractor, type Writer } from "../plan/graph.js"
@@ -116,6 +116,11 @@ export class Topology {
   /** @internal For SQL, where a row whose key is NULL belongs to no group and to no table. */
   dropNullKeys(): void {
     this.#graph.dropsNullKeys = true
+  }
+
+  /** @internal */
+  replaceStop(atStop: AtStop): void {
+    this.#graph.atStop = atStop
   }
 
   /** @internal Errors: TopologyError. */

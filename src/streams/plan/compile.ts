@@ -109,8 +109,8 @@ export function compile(graph: Graph, applicationId: string): Plan {
     store: storePlan(store),
   }))
   const starts = new Map([...Array.from(graph.tableTopics, (topic) => [topic, "earliest"] as const), ...graph.starts])
-  const { meetings, writers } = graph
+  const { meetings, writers, atStop } = graph
   const deadLetterTopics = [...graph.deadLetterTopics]
   const observed = observedTables(graph)
-  return { applicationId, subtopologies, globalTables, starts, observed, meetings, writers, deadLetterTopics }
+  return { applicationId, subtopologies, globalTables, starts, observed, meetings, writers, atStop, deadLetterTopics }
 }

@@ -33,7 +33,7 @@ export interface Definition extends TimeColumn {
   readonly schemas?: TopicSchemas | undefined
   /**
    * Of the meaning of `query`. Without it, 1.5 is a DOUBLE, and the result of a source with a schema is JSON. Before 3,
-   * the keys of its sources are unchecked.
+   * its sources are unchecked, and it is lenient.
    */
   readonly version?: 2 | 3 | undefined
 }
@@ -54,9 +54,10 @@ interface TopicSchema {
 export const rowKey: Column = { name: "ROWKEY", type: types.any }
 export const isRowKey = ({ name, type }: Column): boolean => name === rowKey.name && type.kind === "ANY"
 
-export const withUncheckedKeys = (definition: Definition): Definition => ({
+export const unchecked = (definition: Definition): Definition => ({
   ...definition,
   key: { ...definition.key, isUnchecked: true },
+  value: { ...definition.value, isUnchecked: true },
 })
 
 export const pseudoColumns = ["ROWTIME", "ROWPARTITION", "ROWOFFSET", "WINDOWSTART", "WINDOWEND"]

@@ -1,24 +1,27 @@
-/** Compiles GROUP BY with its windows, its aggregates and HAVING. */
+/** Compiles GROUP BY with its windows and its aggregates. */
+import type { GroupedStream } from "../dsl/grouped.js"
+import { Stream } from "../dsl/stream.js"
 import type { Table } from "../dsl/table.js"
 import type { Windows } from "../dsl/windows.js"
-import { type Aggregate, collectedMax, type Order, ofTable } from "./aggregate.js"
+import { type Aggregate, collectedMax, type Order, ofTable, type SetEntries } from "./aggregate.js"
 import { aggregateFunctions } from "./aggregates.js"
 import { boundedMap } from "./budget.js"
+import { type EntryStore, entryStore } from "./count-distinct.js"
 import { type Place, SqlError } from "./errors.js"
-import { compile, type Compiled, condition, needNumber, type Resolver, type Row } from "./expressions.js"
-import { decodeKey, keyOfValues, recordOf } from "./formats.js"
+import { compile, type Compiled, needNumber, type Resolver, type Row } from "./expressions.js"
+import { decodeKey, keyOfValues, nullGroupKey, recordOf } from "./formats.js"
 import { doubleOf, isNumber } from "./numbers.js"
-import { keyLayout, namer, type Relation } from "./relation.js"
+import { failingOnce, keyLayout, namer, type Relation } from "./relation.js"
 import type { Scope, Term } from "./scope.js"
 import { binaryCodec, boundsOf, innerKey, type Key, type Rows, type Sources } from "./sources.js"
-import type { Expression, Select } from "./syntax.js"
+import { type Expression, expressionText, type Select } from "./syntax.js"
 import { isKnown, itemOf, structOf, types } from "./types.js"
 import { isUndeclared, neededNumber } from "./undeclared.js"
 import type { Value } from "./values.js"
 import { windowsOf } from "./windows.js"
 
-/** The values of GROUP BY, the arguments of the aggregates, and the place of the record. */
-type Input = readonly [group: readonly Value[], args: readonly Value[], order: Order]
+/** The values of GROUP BY, the arguments of the aggregates, and the place of the record. `entries` is never stored. */
+type Input = readonly [group: readonly Value[], args: readonly Value[], order: Order, entries?: SetEntries]
 /** `rows`: how many rows of a table the group has. The state of 0.6 lacks it. */
 type State = readonly [group: readonly Value[], states: readonly unknown[], rows?: number]
 
@@ -36,7 +39,25 @@ function asOneArgument(inputs: readonly Compiled[]): Compiled {
   return { type: structOf(fields), run: (row) => recordOf(fields, valuesOf(row)) }
 }
 
-/** A row of a group has three parts: the values of GROUP BY, the results of the aggregates, and the window. */
+/** Gives each input the store, in the task of its group. */
+function withEntries(
+  { grouping }: GroupedStream<Key, Input>,
+  { spec, open }: EntryStore,
+  name: string,
+): GroupedStream<Key, Input> {
+  return new Stream<Key, Input>(grouping.flowFor(name, undefined))
+    .processValues<Input>(
+      (context) => ({
+        process: ({ value: [group, args, order], timestamp }) => ({
+          value: [group, args, order, open(context, timestamp)],
+        }),
+      }),
+      { stores: [spec] },
+    )
+    .groupByKey({ name })
+}
+
+/** A row of a group has three parts: the values of GROUP BY, the states of the aggregates, and the window. */
 export class Grouping implements Resolver {
   readonly #keys: readonly Term[]
   readonly #calls: (Term & { readonly aggregate: Aggregate })[] = []
@@ -49,6 +70,10 @@ export class Grouping implements Resolver {
     this.#keys = select.groupBy.map((each) => scope.term(each))
   }
 
+  get isLenient(): boolean {
+    return this.scope.isLenient
+  }
+
   warn(at: Place, reason: string): void {
     this.scope.warn(at, reason)
   }
@@ -56,7 +81,7 @@ export class Grouping implements Resolver {
   readonly sighting: Resolver["sighting"] = (id, at, inSchema) => this.scope.sighting(id, at, inSchema)
 
   guarded(at: Place, { type, run }: Compiled): Compiled {
-    return { type, run: this.scope.nullOnOverflow(at, run) }
+    return { type, run: this.scope.nullIfSkipped(at, run) }
   }
 
   resolve(expression: Expression): Compiled | undefined {
@@ -70,7 +95,8 @@ export class Grouping implements Resolver {
       const id = this.scope.idOf(expression)
       const known = this.#calls.findIndex((call) => call.id === id)
       const index = known >= 0 ? known : this.#calls.push({ ...this.#call(expression), id }) - 1
-      return part(1, index, this.#calls[index]!.aggregate)
+      const { type, result } = this.#calls[index]!.aggregate
+      return { type, run: (row) => result(row[1]![index]) }
     }
     const index = this.#keyIndex(expression)
     if (index >= 0) return part(0, index, this.#keys[index]!)
@@ -100,7 +126,8 @@ export class Grouping implements Resolver {
   }
 
   #call({ at, args }: Expression): Compiled & { readonly aggregate: Aggregate } {
-    const { signatures, needsNumbers, takesItems, columns, create } = aggregateFunctions.get(at.name)!
+    const name = this.isLenient && at.name === "COUNT_DISTINCT" ? "APPROX_COUNT_DISTINCT" : at.name
+    const { signatures, needsNumbers, takesItems, columns, create } = aggregateFunctions.get(name)!
     const columnCount = columns === "two" ? 2 : columns === "any" ? Math.max(1, args.length - 1) : 1
     const rest = args.slice(columnCount)
     const literals = rest.map((each) => (each.kind === "literal" ? each.value : null))
@@ -137,18 +164,24 @@ export class Grouping implements Resolver {
       )
     const call = { ...argument, aggregate: created }
     const { type, run, aggregate } = this.input.isTable ? ofTable(call) : call
-    return { type, run, aggregate: { ...aggregate, result: this.scope.nullOnOverflow(at, aggregate.result) } }
+    return { type, run, aggregate: { ...aggregate, result: this.scope.nullIfSkipped(at, aggregate.result) } }
   }
 
-  /** Call it after the expressions of SELECT are compiled. */
-  relation(name: string): Relation {
+  #refuseNull(index: number): never {
+    const text = expressionText(this.select.groupBy[index]!)
+    throw new Error(
+      `${text} is NULL, which the key of this result cannot hold. Add WHERE ${text} IS NOT NULL, or group by COALESCE(${text}, ...)`,
+    )
+  }
+
+  /** Call it after the expressions of SELECT and HAVING are compiled. */
+  relation(name: string, isWritten: boolean): Relation {
     const { scope, select, input } = this
     if (select.window !== undefined && input.isTable) throw new SqlError(select.window.at, "WINDOW needs a stream")
-    const having = select.having && condition(select.having, this)
     const windows = windowsOf(select)
     const nameOf = namer(scope)
     const columns = select.groupBy.map((each, index) => ({ name: nameOf(each), type: this.#keys[index]!.type }))
-    const key = keyLayout(input.key.format, columns)
+    const key = keyLayout(input.key, columns)
     const keyIds = this.#keys.map(({ id }) => [id])
     const keepsKey =
       key.format === "KAFKA" &&
@@ -156,13 +189,22 @@ export class Grouping implements Resolver {
       input.window === undefined &&
       input.keyIds[0]?.[0] === keyIds[0]?.[0] &&
       select.joins.length === 0
-    const keyOf = ([group]: Input): Key | null =>
-      group.includes(null) ? null : group.length === 0 ? "\0" : keyOfValues(key, group)
+    const keyOf = ([group]: Input): Key | null => {
+      if (group.includes(null) && scope.isLenient) return null
+      if (group.includes(null) && isWritten) this.#refuseNull(group.indexOf(null))
+      return group.length === 0 ? "\0" : (keyOfValues(key, group) ?? nullGroupKey)
+    }
     // A state without the text of its key is smaller and is parsed faster.
-    const isInKey = keepsKey && columns[0]?.type.kind === "STRING" && !input.isTable && !windows && !having
+    const isInKey = keepsKey && columns[0]?.type.kind === "STRING" && !input.isTable && !windows && !select.having
+    // Records without a key are in any partition, so only a single task can make one group of them.
+    const withKeys = (rows: Rows, { use }: Sources): Rows => {
+      if (!keepsKey || scope.isLenient || rows.table !== undefined) return rows
+      const { flow } = rows.stream.selectKey((_, own) => own ?? (use.isOneTask ? nullGroupKey : this.#refuseNull(0)))
+      return { stream: new Stream({ ...rows.stream.flow, node: flow.node }) }
+    }
     const build = (sources: Sources): Rows => {
       const states = this.#aggregated(
-        input.build(sources),
+        withKeys(input.build(sources), sources),
         sources,
         sources.named(name),
         windows,
@@ -172,11 +214,11 @@ export class Grouping implements Resolver {
       const table = (states as Table<Key, State>).mapValues(
         ([group, all], key): Row => [
           isInKey ? decodeKey(input.key, innerKey(key)) : group,
-          this.#calls.map(({ aggregate }, index) => aggregate.result(all[index])),
+          all as readonly Value[],
           boundsOf(key),
         ],
       )
-      return { table: having === undefined ? table : table.filter(having) }
+      return { table }
     }
     const window = windows && (windows.kind === "session" ? "session" : windows.sizeMs)
     return { isTable: true, key, keyIds, window, build }
@@ -200,10 +242,17 @@ export class Grouping implements Resolver {
       orderOf(row),
     ]
     const initial = (): State => [[], aggregates.map((each) => each.initial)]
-    const add = ([, states]: State, [group, args, order]: Input): State => [
-      group,
-      aggregates.map((each, index) => each.add(states[index], args[index]!, order)),
-    ]
+    const needsEntries = aggregates.some((each) => each.needsEntries)
+    const add = ([, states]: State, [group, args, order, entries]: Input): State => {
+      const next = aggregates.map((each, index) =>
+        each.needsEntries ? states[index] : each.add(states[index], args[index]!, order),
+      )
+      // These are last, so a record that fails leaves no entry.
+      if (needsEntries)
+        for (const [index, each] of aggregates.entries())
+          if (each.needsEntries) next[index] = each.add(next[index], args[index]!, order, entries)
+      return [group, next]
+    }
     const [grouping, options] = [
       { name, key: binaryCodec as never },
       { ...storage, name: `${name}-aggregate` },
@@ -227,11 +276,13 @@ export class Grouping implements Resolver {
         return { key: keyOf === undefined ? key : keyOf(value), value }
       }
       return rows.table
-        .groupBy(member, grouping)
+        .groupBy(failingOnce(rows.table, member, { key: null, value: [[], [], 0] }), grouping)
         .aggregate(empty, counted(add, 1) as never, counted(subtract, -1) as never, options)
     }
     const inputs = rows.stream.mapValues(inputOf)
-    const grouped = keyOf === undefined ? inputs.groupByKey(grouping) : inputs.groupBy(keyOf, grouping)
+    const byGroup = keyOf === undefined ? inputs.groupByKey(grouping) : inputs.groupBy(keyOf, grouping)
+    const store = needsEntries ? entryStore(`${name}-distinct`, windows, storage) : undefined
+    const grouped = store === undefined ? byGroup : withEntries(byGroup, store, name)
     if (windows === undefined) return grouped.aggregate(initial, add, options)
     const merge = ([, one]: State, [group, other]: State): State => [
       group,

@@ -9,14 +9,13 @@ import {
   encode,
   fitsDelimited,
   fitsKafka,
-  type Format,
   isPresumedText,
   keyOfValues,
   type Layout,
   presumedText,
 } from "./formats.js"
 import type { Scope } from "./scope.js"
-import type { Rows, Sources } from "./sources.js"
+import type { Key, Rows, RowTable, Sources } from "./sources.js"
 import type { Expression } from "./syntax.js"
 import { type Column, isLiteralDecimal, types } from "./types.js"
 import type { Value } from "./values.js"
@@ -34,15 +33,34 @@ export interface Relation {
   build(sources: Sources): Rows
 }
 
+/**
+ * For a table that is grouped: a row for which `compute` throws fails its record, and counts as `absent`. An update
+ * computes the old row again. If that threw, skipping would lose the update, and the groups would stay wrong.
+ */
+export function failingOnce<T>(
+  table: RowTable,
+  compute: (row: Row, key: Key) => T,
+  absent: T,
+): (row: Row, key: Key) => T {
+  table.toStream().forEach((row, key) => void (row && compute(row, key)))
+  return (row, key) => {
+    try {
+      return compute(row, key)
+    } catch {
+      return absent
+    }
+  }
+}
+
 export const literalAsDouble = (column: Column): Column =>
   isLiteralDecimal(column.type) ? { ...column, type: types.double } : column
 
-/** The layout of new keys: JSON if the format cannot hold the columns. */
-export function keyLayout(format: Format, given: readonly Column[]): Layout {
+/** The layout of new keys: like that of the earlier ones, or JSON if their format cannot hold the columns. */
+export function keyLayout({ format, isUnchecked }: Omit<Layout, "columns">, given: readonly Column[]): Layout {
   const columns = given.map(literalAsDouble)
   const fits = format === "KAFKA" ? fitsKafka(columns) : format === "DELIMITED" && fitsDelimited(columns)
-  if (format === "NONE") return keyLayout("KAFKA", columns)
-  return { format: fits ? format : "JSON", columns }
+  if (format === "NONE") return keyLayout({ format: "KAFKA" }, columns)
+  return { format: fits ? format : "JSON", columns, isUnchecked }
 }
 
 /** The key of the partner in a join. Null: no key is equal to the value, as 1.5 is not the key 1. */

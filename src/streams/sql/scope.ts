@@ -5,6 +5,7 @@ import { type Definition, isRowKey, pseudoColumns, rowKey } from "./definitions.
 import { advice, type Place, SqlError } from "./errors.js"
 import { compile, type Compiled, type Resolver, type Row } from "./expressions.js"
 import { isPresumedText, presumedText } from "./formats.js"
+import { NoResult } from "./no-result.js"
 import { doubleOf, Overflow } from "./numbers.js"
 import { quoteAdvice, Sighting } from "./sightings.js"
 import { clockSlot, firstKeySlot } from "./sources.js"
@@ -75,7 +76,14 @@ export const schemaColumns = (source: Source): ColumnTerm[] =>
 export interface ScopeOptions {
   /** For a saved query without a version, whose columns and keys have these types. */
   readonly hasDoubleLiterals?: boolean | undefined
+  /**
+   * For a query that was saved before version 3: an operation without a result is NULL, a row with NULL in GROUP BY
+   * belongs to no group, and COUNT_DISTINCT is an estimate.
+   */
+  readonly isLenient?: boolean | undefined
   readonly isWritten?: boolean | undefined
+  /** The query continues after a record that fails. */
+  readonly isSkipping?: boolean | undefined
   /** It is called once for each place in the text. */
   readonly onWarning?: ((message: string) => void) | undefined
 }
@@ -91,6 +99,10 @@ export class Scope implements Resolver {
   readonly #warned = new Set<Place>()
 
   constructor(private readonly options: ScopeOptions) {}
+
+  get isLenient(): boolean {
+    return this.options.isLenient === true
+  }
 
   warn(at: Place, reason: string): void {
     if (!this.#warned.has(at)) this.options.onWarning?.(new SqlError(at, reason).message)
@@ -190,12 +202,14 @@ export class Scope implements Resolver {
    * For the results of groups: if their record were skipped, the earlier row would stay, with a part of a sum.
    * Without `onWarning` a NULL would be silent, so the record fails.
    */
-  nullOnOverflow<T>(at: Place, run: (input: T) => Value): (input: T) => Value {
+  nullIfSkipped<T>(at: Place, run: (input: T) => Value): (input: T) => Value {
+    const { onWarning, isSkipping, isLenient } = this.options
+    if (onWarning === undefined || !(isSkipping || isLenient)) return run
     return (input) => {
       try {
         return run(input)
       } catch (error) {
-        if (!(error instanceof Overflow) || this.options.onWarning === undefined) throw error
+        if (!(error instanceof Overflow || error instanceof NoResult)) throw error
         this.warn(at, `a result is NULL, because ${error.message}`)
         return null
       }
@@ -222,7 +236,7 @@ export class Scope implements Resolver {
   idOf(expression: Expression): string {
     if (expression.kind === "column") return this.column(expression.at, expression.qualifier).id
     if (expression.kind === "literal") return `${expression.type.kind} ${identityOf(expression.value)}`
-    const { at, args, depth: _, ...rest } = expression
+    const { at, args, depth: _, span: __, ...rest } = expression
     const name = expression.kind === "field" ? at.name : ""
     return `${JSON.stringify([rest, name])}(${args.map((each) => this.idOf(each)).join()})`
   }

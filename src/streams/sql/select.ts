@@ -6,7 +6,7 @@ import { compile, type Compiled, condition, type Resolver, type Row } from "./ex
 import { keyOfValues } from "./formats.js"
 import { Grouping, hasAggregate, isWindowBound } from "./grouping.js"
 import { joined } from "./joins.js"
-import { keyLayout, namer, type Relation } from "./relation.js"
+import { failingOnce, keyLayout, namer, type Relation } from "./relation.js"
 import {
   type ColumnTerm,
   isOpen,
@@ -43,6 +43,8 @@ export interface Selection {
   readonly relation: Relation
   readonly items: readonly (ResultColumn | ResultFields)[]
   readonly scope: Scope
+  /** The last condition of a pull query whose result is a table. `relation` does not apply it. */
+  readonly keeps?: ((row: Row) => boolean) | undefined
 }
 
 export interface SelectContext extends Omit<ScopeOptions, "isWritten">, QueryKind {
@@ -63,10 +65,11 @@ interface Item extends Compiled, Column {
 
 const boundIndexOf = (name: string): number => (name === "WINDOWSTART" ? 0 : 1)
 
-function filtered(relation: Relation, matches: (row: Row) => boolean): Relation {
+function filtered(relation: Relation, matches: (row: Row) => boolean, isGrouped: boolean): Relation {
   const build: Relation["build"] = (sources) => {
     const rows = relation.build(sources)
-    return rows.table === undefined ? { stream: rows.stream.filter(matches) } : { table: rows.table.filter(matches) }
+    if (rows.table === undefined) return { stream: rows.stream.filter(matches) }
+    return { table: rows.table.filter(isGrouped ? failingOnce(rows.table, matches, false) : matches) }
   }
   return { ...relation, build }
 }
@@ -78,7 +81,7 @@ function partitioned(scope: Scope, { partitionBy }: Select, relation: Relation):
     throw new SqlError(partitionBy[0]!.at, "PARTITION BY NULL removes the key, so it cannot have other expressions")
   const [terms, nameOf] = [given.map((each) => scope.term(each)), namer(scope)]
   const columns = given.map((each, index) => ({ name: nameOf(each), type: terms[index]!.type }))
-  const key = keyLayout(relation.key.format, columns)
+  const key = keyLayout(relation.key, columns)
   const oldKeys = relation.keyIds.flat()
   const usesOnlyKey = (each: Expression): boolean =>
     each.kind === "column" ? oldKeys.includes(scope.idOf(each)) : each.args.every(usesOnlyKey)
@@ -233,12 +236,18 @@ export function compileSelect(parsed: Select, context: SelectContext): Selection
   let [relation] = read(select.from)
   for (const [index, join] of joins.entries())
     relation = joined(scope, join, `${name}-join-${index + 1}`, relation, ...read(join))
-  if (where !== undefined) relation = filtered(relation, condition(where, scope))
+  const isPull = select.emit === undefined && !isWritten
+  const matches = where && condition(where, scope)
+  const isWhereLast = isPull && relation.isTable && !isGrouped
+  if (matches && !isWhereLast) relation = filtered(relation, matches, isGrouped)
   if (partitionBy.length > 0) relation = partitioned(scope, select, relation)
   const grouping = isGrouped ? new Grouping(scope, select, relation) : undefined
   const tableCalls = explodes && !relation.isTable ? new TableCalls(scope) : undefined
   const items = itemsOf(scope, select, grouping ?? tableCalls ?? scope, context)
-  relation = grouping?.relation(`${name}-group`) ?? relation
-  const selection = { relation, items: resultItems(items, relation), scope }
+  const groupMatches = grouping && having && condition(having, grouping)
+  relation = grouping?.relation(`${name}-group`, isWritten) ?? relation
+  if (groupMatches && !isPull) relation = filtered(relation, groupMatches, false)
+  const keeps = isWhereLast ? matches : isPull ? groupMatches : undefined
+  const selection = { relation, items: resultItems(items, relation), scope, keeps }
   return tableCalls ? exploded(selection, tableCalls) : selection
 }

@@ -184,7 +184,10 @@ test("mistakes in the text and in records have their messages and exit codes", a
     ["no JSON", 2],
     [`{"page":${"[".repeat(50_000)}${"]".repeat(50_000)}}`, 3],
   ])
-  const { code, out, err } = await broker.run(["query", "SELECT page, pgae FROM mixed"])
+  const stopped = await broker.run(["query", "SELECT page FROM mixed"])
+  assert.deepEqual([stopped.code, stopped.out], [1, "PAGE\n/a\n"])
+  assert.match(stopped.err, /offset 1 of mixed-0: it is not JSON.*SET 'ottla.on.error' = 'skip'/)
+  const { code, out, err } = await broker.run(["query", "SET 'ottla.on.error' = 'skip'; SELECT page, pgae FROM mixed"])
   assert.deepEqual([code, out], [4, "PAGE  PGAE\n/a    NULL\n"])
   assert.match(err, /skipped the record at offset 1 of mixed-0: it is not JSON/)
   assert.match(err, /offset 2 of mixed-0: it has more than 100 levels/)
@@ -241,10 +244,8 @@ test("columns have the types of their Avro schema, and results keep them in each
   const sale = (price: string, secs: number): object => ({ value: { price: Decimal.from(price), secs, ...rest } })
   await sendTyped("sales", { value: codec({ avro }) }, [sale("19.99", 100), sale("125.94", 50)])
   const sums =
-    "SELECT SUM(price) p, SUM(secs) / 60 m, MAX(CAST(id AS INT)) i FROM sales WHERE price > 15 AND at > '2026-01-01' AND day > '2026-01-01'"
-  const { out, err } = await broker.run(["query", sums, "-o", "jsonl", ...withSchema])
-  assert.equal(out, '{"P":145.93,"M":2,"I":null}\n')
-  assert.match(err, /a value does not fit INT/)
+    "SELECT SUM(price) p, SUM(secs) / 60 m, MAX(TRY_CAST(id AS INT)) i FROM sales WHERE price > 15 AND at > '2026-01-01' AND day > '2026-01-01'"
+  assert.equal(await printed(sums, "-o", "jsonl", ...withSchema), '{"P":145.93,"M":2,"I":null}\n')
   const copies = `CREATE STREAM sales WITH (VALUE_FORMAT = 'AVRO'); CREATE STREAM s1 AS SELECT * FROM sales;
     CREATE STREAM s2 WITH (VALUE_FORMAT = 'PROTOBUF') AS SELECT price + 0.000 price, secs, at, CAST(day AS STRING) day, id FROM s1;
     CREATE STREAM s3 WITH (VALUE_FORMAT = 'JSON_SR') AS SELECT * FROM s2;
