@@ -11,7 +11,7 @@ import { contents, startRunner, withKafkaAndOttla } from "./translated-steps.js"
 
 const topic = "orders"
 
-/** Adds jobs, and takes `count`, one after the other. Accepts all but that at the offset `left`. Returns their offsets. */
+/** Adds jobs, takes `count` one by one, and accepts all but that at the offset `left`. Returns their offsets. */
 async function work({ client }: Site, added: number, count = added, left?: number): Promise<number[]> {
   await using producer = client.producer()
   for (const value of numbered("job", added)) await producer.send({ topic: "jobs", value })

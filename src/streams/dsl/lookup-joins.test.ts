@@ -66,5 +66,5 @@ test("a table that a stream looks up keeps its cache", () => {
   const app = topology()
   const table = lastPrices(app)
   app.stream(orders).join(table.mapValues(same), String, { row: "current" })
-  assert.equal(table.table.node.sendsAtOnce, undefined)
+  assert.equal(app.plan("app").observed.byDefault.has(table.table.node), false)
 })

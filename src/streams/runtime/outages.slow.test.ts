@@ -127,7 +127,7 @@ test("a leader that stands still while it assigns the tasks joins again", () =>
     await t.sendLines(10)
     const { app, node } = t.create("a", wordCount())
     const { create } = Topics.prototype
-    const creating = mock.method(Topics.prototype, "create", function (this: Topics, withinMs) {
+    const creating = mock.method(Topics.prototype, "create", function (this: Topics, withinMs: number) {
       creating.mock.restore()
       node.pause(2 * sessionTimeoutMs)
       return create.call(this, withinMs)
