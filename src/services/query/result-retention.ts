@@ -17,7 +17,7 @@ async function ageOf(
   signal: AbortSignal,
 ): Promise<number> {
   const sources = new Sources(new Topology(), {}, access)
-  sources.rows(source, 1, "sample", false, false)
+  sources.rows(source, 1, "sample")
   const decoder = sources.timeDecoders().get(source.topic)
   if (decoder === undefined) return 0
   let [ageMs, count] = [0, 0]

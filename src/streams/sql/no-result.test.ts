@@ -150,3 +150,15 @@ for (const rest of ["SUM(1 / x) FROM t", "COUNT(*) FROM t WHERE 1 / x > 0", "COU
     assert.equal(failures.length, 1)
     assert.match(failures[0]!, /1 \/ x has no result/)
   })
+
+test("a record of a table without a key fails, unless it is a deletion or 0.6 has saved the query", async () => {
+  const text = "CREATE TABLE t; CREATE TABLE o AS SELECT g, COUNT(*) AS n FROM t GROUP BY g"
+  const rows: Input[] = [
+    ["t", null, null],
+    ["t", null, { g: "a" }],
+    ["t", "k", { g: "a" }],
+  ]
+  await assert.rejects(writtenBy(text, rows), /offset \d of t-\d: .*it has no key.*as a STREAM/)
+  assert.deepEqual(await writtenBy(text, rows, savedBy06(text)), [["a", '{"N":1}']])
+  assert.deepEqual(await writtenBy(text, rows.toSpliced(1, 1)), [["a", '{"N":1}']])
+})

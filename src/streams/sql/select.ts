@@ -230,7 +230,11 @@ export function compileSelect(parsed: Select, context: SelectContext): Selection
     const source = scope.add(definition, from.alias)
     const { isTable, key, window } = definition
     const build = (sources: Sources) =>
-      sources.rows(definition, source.index, `${name}-${source.index}`, keepsEmpty, scope.usesClock)
+      sources.rows(definition, source.index, `${name}-${source.index}`, {
+        keepsEmpty,
+        usesClock: scope.usesClock,
+        isLenient: scope.isLenient,
+      })
     return [{ isTable, key, window, keyIds: keyColumns(source).map(({ id }) => [id]), build }, source]
   }
   let [relation] = read(select.from)

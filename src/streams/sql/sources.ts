@@ -157,6 +157,15 @@ export interface SourceUse {
   readonly isLookedUp?: boolean
 }
 
+/** How one query reads a source. */
+interface Reading {
+  /** A stream keeps its records without a value. */
+  readonly keepsEmpty?: boolean
+  readonly usesClock?: boolean
+  /** A table drops its records without a key. */
+  readonly isLenient?: boolean
+}
+
 /** Before a history, a deletion is the number of its partition. */
 const partitionOf = (value: unknown): number | undefined =>
   (Array.isArray(value) ? (value as Row).at(-1)![1] : (value ?? undefined)) as number | undefined
@@ -203,8 +212,8 @@ export class Sources {
     return decoders
   }
 
-  /** The source is the part `index` of the rows. A stream drops records without a value unless it `keepsEmpty`. */
-  rows(definition: Definition, index: number, name: string, keepsEmpty: boolean, usesClock: boolean): Rows {
+  /** The source is the part `index` of the rows. */
+  rows(definition: Definition, index: number, name: string, { keepsEmpty, usesClock, isLenient }: Reading = {}): Rows {
     const [topic, options] = this.#topicOf(definition)
     const { placesKeys, isLookedUp = false, meetsPresentRows } = this.use
     const keepsRows = isLookedUp && !meetsPresentRows
@@ -216,6 +225,10 @@ export class Sources {
         const { partition, offset } = context.source!
         if (values === null && definition.isTable) return { value: hasHistory ? partition : null }
         if (values === null && !keepsEmpty) return undefined
+        if (key === null && definition.isTable && !isLenient)
+          throw new Error(
+            "it has no key, which a row of a table needs. To read such records, declare the topic as a STREAM",
+          )
         const part = partOf(timestamp, partition, Number(offset), boundsOf(key), keysOf(definition, key), values)
         if (usesClock && values !== null) part.push(Math.floor(context.wallMs()))
         return { value: index === 1 ? [null, part] : [...before, part] }
