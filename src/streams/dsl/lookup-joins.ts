@@ -3,7 +3,7 @@ import { TopologyError } from "../errors.js"
 import { stored } from "../formats/stored-codec.js"
 import { type Joiner, synchronous } from "../operators/functions.js"
 import { joinTable, type Lookup, type TableJoin } from "../operators/stream-table-join.js"
-import type { StoreSpec } from "../plan/graph.js"
+import { type GraphNode, parentsIn, type StoreSpec, withUpstream } from "../plan/graph.js"
 import { heldValueIn } from "../stores/held-record.js"
 import { rawSpec } from "../stores/key-value-store.js"
 import type { LoggedStore } from "../stores/logged-store.js"
@@ -13,14 +13,33 @@ import { type AnyJoinOptions, sharedNames } from "./stream-joins.js"
 import type { JoinKind } from "./table-joins.js"
 import { storeSettings, type TableNode, viewOf } from "./table-node.js"
 
+const combines = ({ kind, joinsTables }: GraphNode): boolean =>
+  joinsTables === true || ["count", "reduce", "aggregate"].includes(kind)
+
+/** An operator that combines records has gone through other rows if it gets them from several tasks, in any order. */
+function unorderedBefore({ graph, node }: TableNode): GraphNode | undefined {
+  const isMixed = ({ source }: GraphNode): boolean => source?.topics.some(({ isInternal }) => isInternal) === true
+  const before = [...withUpstream([node], parentsIn(graph.nodes))]
+  return before.find((each) => combines(each) && [...withUpstream([each])].some(isMixed))
+}
+
 /** There is no default: versions need a store with a history, and the current row can be later than the record. */
 function meetsCurrentRow(name: string, table: TableNode, { row }: AnyJoinOptions): boolean {
   if (row !== undefined) return oneOf("row", row, ["current"]) === "current"
-  if (table.isVersioned || table.keepsHistory) return false
+  if (table.keepsHistory) return false
+  const unordered = unorderedBefore(table)
+  if (unordered !== undefined)
+    throw new TopologyError(
+      `the join ${name} cannot find the row of a record's time in the table ${table.path}, because ${unordered.name} ` +
+        "gets its records from several tasks, and not in the order of their times. For the row that the table has " +
+        'when the record is processed, which can be a later one, give the join the option { row: "current" }',
+    )
+  if (table.isVersioned) return false
   throw new TopologyError(
     `the join ${name} must say which row of the table ${table.path} a record meets. For the row of the record's ` +
       'time, give the table the option { versioned: "1h" }, with how late a record can be. For the row that the ' +
-      'table has when the record is processed, which can be a later one, give the join the option { row: "current" }',
+      'table has when the record is processed, which can be a later one, give the join the option { row: "current" }. ' +
+      "Only that keeps the state of an application that has run",
   )
 }
 
@@ -72,7 +91,7 @@ export function joinWithTable(
     stores: () => [...view.stores, ...(grace ? [grace.store] : [])],
     create: (step) => joinTable(step, isCurrent ? withoutTime(view.open(step)) : view.open(step), join),
   })
-  graph.meetings.push({ sides: [stream.node, table.node], isSecondFirst: table.keepsHistory })
+  graph.meetings.push({ sides: [stream.node, table.node], isSecondFirst: table.keepsHistory, isLookup: true })
   return { ...stream, node, path: options.name ?? flow.path, key, value: undefined }
 }
 

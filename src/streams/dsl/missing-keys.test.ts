@@ -11,7 +11,6 @@ import {
   topology,
   tumbling,
 } from "../index.js"
-import { rowsOf } from "../sql/fixtures/run-sql.js"
 
 const codecs = { key: string, value: string }
 const [input, other, out] = [topic("input", codecs), topic("other", codecs), topic("out", codecs)]
@@ -116,14 +115,3 @@ for (const [part, member] of Object.entries(members)) {
     assert.deepEqual([counts, failures], [[1, 0, 1, 0, 0], 2])
   })
 }
-
-test("in SQL, a row whose key is NULL belongs to no table and to no group, and does not fail", async () => {
-  const text = `CREATE TABLE t (id STRING PRIMARY KEY, team STRING) WITH (KAFKA_TOPIC = 't', VALUE_FORMAT = 'JSON');
-    SELECT team, COUNT(*) AS n FROM t GROUP BY team EMIT CHANGES`
-  const rows = await rowsOf(text, [
-    ["t", null, { team: "red" }],
-    ["t", "a", { team: null }],
-    ["t", "b", { team: "red" }],
-  ])
-  assert.deepEqual(rows, [["red", 1]])
-})

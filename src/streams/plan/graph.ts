@@ -94,6 +94,8 @@ export interface Meeting {
   readonly sides: readonly GraphNode[]
   /** The second side keeps a history, and is read ahead. Otherwise the times of the records decide the order. */
   readonly isSecondFirst?: boolean | undefined
+  /** The records of the first side look up the rows of the second. */
+  readonly isLookup?: boolean
 }
 
 /** Another application that writes a source topic. */

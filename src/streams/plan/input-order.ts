@@ -2,7 +2,7 @@
 import { inputTopicsOf } from "../../core/assignment/streams-topology.js"
 import { type GraphNode, internalName } from "./graph.js"
 import type { Plan, Subtopology } from "./plan.js"
-import { topicsBefore } from "./time-flow.js"
+import { closesByTime, topicsBefore } from "./time-flow.js"
 
 /** A record of `topic` waits for the records of `other` that existed before it, wherever they are on their way. */
 export interface Wait {
@@ -53,30 +53,37 @@ export function inputOrderOf(plan: Plan): InputOrder {
     }
     return [...needed]
   }
-  /** No operator gets its records beside those of another topic, so it can run ahead of them. */
-  const isAlone = (topic: string): boolean =>
-    readers.get(topic)!.nodes.every((node) => !before(node).includes(topic) || before(node).length === 1)
+  /** These cannot run ahead: their records wait for others, or would close the windows of another topic. */
+  const staying = new Set([
+    ...meetings
+      .flatMap(({ sides, isLookup }) => (sides.length < 2 ? [] : isLookup ? sides[0]! : sides))
+      .flatMap(before),
+    ...subtopologies
+      .flatMap(({ nodes }) => nodes.filter(closesByTime).map(before))
+      .flatMap((topics) => (topics.length > 1 ? topics : [])),
+  ])
 
   for (const subtopology of subtopologies) {
     const waits: Wait[] = []
     const awaited = new Set<string>()
-    for (const { sides, isSecondFirst = false } of meetings) {
+    for (const { sides, isSecondFirst = false, isLookup = false } of meetings) {
       if (!subtopology.nodes.includes(sides[0]!)) continue
       const [first, second = []] = sides.map(before) as [string[], string[]?]
       const inputs = [...first, ...second]
       // The fetcher knows how far each side is behind, unless records are on their way to it.
       if (!isSecondFirst && !inputs.some((topic) => feeders.has(topic))) continue
       for (const topic of inputs) awaited.add(topic)
-      const add = (topic: string, other: string): void => {
+      const add = (topic: string, other: string, isForAll: boolean): void => {
         if (topic === other || !(isSecondFirst || feeders.has(other))) return
         const through = neededFor(other).filter((each) => readers.get(each) === subtopology)
         // Otherwise the task would wait for itself.
-        if (through.every(isAlone)) waits.push({ topic, other, isForAll: isSecondFirst, through })
+        if (!through.some((each) => staying.has(each))) waits.push({ topic, other, isForAll, through })
       }
       for (const one of first)
         for (const other of second) {
-          add(one, other)
-          if (!isSecondFirst) add(other, one)
+          // Several tasks write the topic of such a table, so older rows can follow a later one.
+          add(one, other, isLookup)
+          if (!isSecondFirst) add(other, one, false)
         }
     }
     if (awaited.size > 0) tasks.set(subtopology, { waits, awaited: [...awaited] })

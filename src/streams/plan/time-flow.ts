@@ -19,7 +19,7 @@ export function withAncestors(nodes: readonly GraphNode[]): Set<GraphNode> {
 export const topicsBefore = (applicationId: string, nodes: readonly GraphNode[]): string[] =>
   [...withAncestors(nodes)].flatMap((node) => node.source?.topics ?? []).map((use) => internalName(applicationId, use))
 
-const closesByTime = (node: GraphNode): boolean =>
+export const closesByTime = (node: GraphNode): boolean =>
   node.kind === "suppress" || (node.stores?.() ?? []).some((store) => store.expires === true)
 
 export function timeFlowOf(plan: Plan, partitionCount: (topic: string) => number | undefined): TimeFlow {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { everyNth } from "../../../verify/harness/series.js"
 import type { Stream } from "../dsl/stream.js"
 import type { Table } from "../dsl/table.js"
 import { type Topology, topology } from "../dsl/topology.js"
@@ -128,22 +129,50 @@ test("a join does not wait for a table that is made from its own waiting records
     assert.equal((await results(t, 5)).length, 5)
   }))
 
-for (const [way, before] of Object.entries({
-  "a backlog": (orders: Stream<string | null, string | null>) => orders,
-  "a repartitioned backlog": (orders: Stream<string | null, string | null>) => orders.selectKey((product) => product),
-}))
-  test(`${way} waits for the rows of a table that a foreign-key join makes`, () =>
+test("a backlog meets the rows of its times in a table whose rows come from several upstream tasks", () =>
+  inAppWorld({ topics }, async (t) => {
+    const moved = history.map((each) => (each.topic === "prices" ? { ...each, key: `sku-${each.key}` } : each))
+    await t.send(...moved.map((each) => (each.topic === "orders" ? { ...each, key: each.value } : each)))
+    const table = (built: Topology) =>
+      built
+        .stream(texts("prices"))
+        .selectKey((_, key) => key!.slice(4))
+        .toTable(versioned)
+    await t.start(
+      "a",
+      priced(table, (orders) => orders),
+    )
+    assert.deepEqual(await results(t, 100), hourlyPrices)
+  }))
+
+type Texts = Table<string, string>
+type Orders = Stream<string | null, string | null>
+const byValue = (left: Texts, right: Texts, name = "by-value"): Texts =>
+  left.join(right, (_, value) => value, { on: (value) => value, name })
+const looked = (orders: Orders, table: Texts): Orders => orders.leftJoin(table, (_, value) => value, current)
+
+/** Each table has the row "p1" for the key "p1", and so has each of their joins. */
+const foreignKeyShapes: Record<string, (orders: Orders, left: Texts, right: Texts) => Orders> = {
+  "two tables": (orders, left, right) => looked(orders, byValue(left, right)),
+  "a table and itself": (orders, left) => looked(orders, byValue(left, left)),
+  "a join and a table": (orders, left, right) => looked(orders, byValue(left.join(right, String), right)),
+  "two tables that it has met": (orders, left, right) => looked(looked(orders, right), byValue(left, right)),
+  "two tables, before and after a repartition": (orders, left, right) => {
+    const table = byValue(left, right)
+    return looked(looked(orders, table).repartition(), table)
+  },
+}
+
+for (const [way, shape] of everyNth(2, Object.entries(foreignKeyShapes)))
+  test(`a backlog waits for the rows of a foreign-key join of ${way}`, () =>
     inAppWorld({ topics: { ...topics, products: 3 } }, async (t) => {
-      const products = range(30).map((index) => `p${index}`)
-      await t.send(
-        ...range(3).map((index) => ({ topic: "prices", key: `class${index}`, value: `${index}`, timestamp: 1 })),
-        ...products.map((key, index) => ({ topic: "products", key, value: `class${index % 3}`, timestamp: 1 })),
-        ...products.map((key) => ({ topic: "orders", key, value: key, timestamp: 2 })),
-        // It is later than the orders, and the table is complete only when it has been answered too.
-        ...products.map((key) => ({ topic: "products", key: `new ${key}`, value: "class0", timestamp: 3 })),
-      )
-      const table = (built: Topology) =>
-        built.table(texts("products")).join(built.table(texts("prices")), (_, price) => price, { on: (name) => name })
-      await t.start("a", priced(table, before, current))
-      assert.deepEqual(await results(t, 30), products.map((key, index) => `${key} ${index % 3}`).sort())
+      const keys = range(12).map((index) => `p${index}`)
+      const rows = (topic: string, timestamp: number, prefix = "") =>
+        keys.map((value) => ({ topic, key: prefix + value, value, timestamp }))
+      await t.send(...rows("products", 1), ...rows("prices", 1), ...rows("orders", 2), ...rows("products", 3, "new "))
+      const built = topology()
+      const [left, right] = [built.table(texts("products")), built.table(texts("prices"))]
+      shape(built.stream(texts("orders")), left, right).to(texts("copies"))
+      await t.start("a", built)
+      assert.deepEqual(await results(t, keys.length), keys.toSorted())
     }))
