@@ -48,7 +48,8 @@ const elementsMax = 10_000_000
 
 export class WireConnection implements Receiver {
   #connection: Connection | undefined
-  readonly #size: Buffer = Buffer.alloc(4)
+  /** From the pool: Node 26 can abort when `copy` has to move a small buffer out of V8's heap. */
+  readonly #size: Buffer = Buffer.allocUnsafe(4)
   /** What the next bytes belong to: the size field or a frame. */
   #target: Buffer = this.#size
   #filled = 0

@@ -36,7 +36,8 @@ export class BodyWriter {
 
   #copy(size: number): Buffer<ArrayBuffer> {
     const copy = Buffer.allocUnsafeSlow(size)
-    this.#memory.copy(copy, 0, 0, this.#length)
+    // `copy` into a small new buffer allocates within V8's fast call, and Node 26 can abort if that collects garbage.
+    copy.set(this.#memory.subarray(0, this.#length))
     return copy
   }
 

@@ -122,10 +122,11 @@ export class IndexEntries {
     }
     const pageBytes = pageEntries * entryBytes
     const ends = Buffer.alloc(this.#pageEnds.length + pages * this.#endBytes)
-    let at = this.#pageEnds.copy(ends)
+    ends.set(this.#pageEnds)
+    let at = this.#pageEnds.length
     for (let end = pageBytes; end <= pages * pageBytes; end += pageBytes) {
-      at += recent.copy(ends, at, end - entryBytes, end)
-      at = ends.writeUInt32BE(crc32c(recent, end - pageBytes, end), at)
+      ends.set(recent.subarray(end - entryBytes, end), at)
+      at = ends.writeUInt32BE(crc32c(recent, end - pageBytes, end), at + entryBytes)
     }
     this.#pageEnds = ends
     this.#recent = ownCopy(recent.subarray(pages * pageBytes))
@@ -188,7 +189,7 @@ export class IndexEntries {
         ends.writeUInt32BE(crc32c(bytes, from, end), page * this.#endBytes + entryBytes)
         validPages++
       }
-      last.copy(ends, page * this.#endBytes)
+      ends.set(last, page * this.#endBytes)
     }
     this.#pageEnds = ends
     if (validPages === pages) this.#head = undefined
