@@ -11,8 +11,8 @@ import { type Column, columnsIn, type DecimalType, digitsOf, itemOf, type Type, 
 import { declaredField, type Fields, fieldOf, isFields, isList, isTime, type Value } from "./values.js"
 
 /**
- * "cast" rounds. "read" refuses to round a DECIMAL and a time with declared digits, and otherwise follows ksqlDB.
- * "exact" changes no number and no time.
+ * "cast" rounds, but makes no integer of a text with a fraction. "read" refuses to round an integer, a DECIMAL and a
+ * time with declared digits, and otherwise follows ksqlDB. "exact" changes no number and no time.
  */
 export type Strictness = "cast" | "read" | "exact"
 
@@ -47,12 +47,12 @@ function decimalOf(value: Value): Decimal | undefined {
   return isNumber(value) && isFiniteNumber(value) ? Decimal.from(value) : undefined
 }
 
-function toInteger(value: Value, to: Type, strictness: Strictness): Value | undefined {
+function toInteger(value: Value, to: Type, cutsFraction: boolean): Value | undefined {
   const bits = to.kind === "INT" ? 32 : 64
   if (typeof value === "number" && (bits === 32 ? (value | 0) === value : Number.isSafeInteger(value))) return value + 0
   const wrapped = "isUnsigned" in to ? BigInt.asUintN : BigInt.asIntN
   const decimal = decimalOf(isTime(value) ? unitsOf(value) : value)
-  const whole = (strictness === "exact" ? decimal?.withScale(0) : decimal?.round(0, "down"))?.unscaled
+  const whole = (cutsFraction ? decimal?.round(0, "down") : decimal?.withScale(0))?.unscaled
   return whole !== undefined && wrapped(bits, whole) === whole ? integerOf(whole) : undefined
 }
 
@@ -85,18 +85,19 @@ function toTime(
   const nanos = cutNanos(time.nanos, digitsOf(to))
   if (nanos !== time.nanos && (strictness === "exact" || (strictness === "read" && !isMs))) return undefined
   if (to.kind === "TIME") return new TimeOfDay(nanos, to.digits)
-  const ms = toInteger(nanos / 1_000_000n, types.bigint, strictness)
+  const ms = toInteger(nanos / 1_000_000n, types.bigint, false)
   return isMs || ms === undefined ? ms : new Timestamp(nanos, to.digits, to.isLocal)
 }
 
 const uuid = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i
 
-/** Undefined: the value cannot have this type. */
+/** Undefined: the value cannot have this type. `isLenient`: each fraction is cut to get an integer. */
 export function converted(
   value: Value,
   to: Type,
   from: Type = types.any,
   strictness: Strictness = "cast",
+  isLenient = false,
 ): Value | undefined {
   if (value === null) return null
   const isCount = to.kind === "DATE" || to.kind === "TIME" || "digits" in to
@@ -125,10 +126,10 @@ export function converted(
       return toTime(value, to, strictness)
     case "INT":
     case "BIGINT":
-      return toInteger(value, to, strictness)
+      return toInteger(value, to, isLenient || (strictness === "cast" && typeof value !== "string"))
     case "ARRAY": {
       const items = isList(value)
-        ? value.map((each) => converted(each, to.item, itemOf(from), strictness))
+        ? value.map((each) => converted(each, to.item, itemOf(from), strictness, isLenient))
         : [undefined]
       return items.includes(undefined) ? undefined : (items as Value[])
     }
@@ -139,7 +140,7 @@ export function converted(
         return isFields(message) && Object.keys(message).join() === names.join() ? message : undefined
       }
       const entry = (name: string, each: Value, type: Type) =>
-        [name, converted(each, type, itemOf(from), strictness)] as const
+        [name, converted(each, type, itemOf(from), strictness, isLenient)] as const
       const entries =
         to.kind === "STRUCT"
           ? to.fields.map((column) => entry(column.name, columnIn(value, column, from), column.type))
@@ -154,11 +155,17 @@ export const columnIn = (value: Value, { name, isFromSchema, alias }: Column, fr
   (alias === undefined ? null : declaredField(value, alias))
 
 /** Throws if the value cannot have the type of the column. */
-export function typed(value: Value, { name, type }: Column, strictness: Strictness, from?: Type): Value {
+export function typed(
+  value: Value,
+  { name, type }: Column,
+  strictness: Strictness,
+  from?: Type,
+  isLenient?: boolean,
+): Value {
   if (typeof value === "string" && type.kind === "STRING" && !type.isUuid) return value
   // CASE and COALESCE leave the number of each branch as it is.
   const isRounded = type.kind === "DOUBLE" && value instanceof Decimal && Math.abs(value.toNumber()) < 2 ** 53
-  const result = converted(value, type, from, isRounded ? "read" : strictness)
+  const result = converted(value, type, from, isRounded ? "read" : strictness, isLenient)
   if (result === undefined) throw new Error(`the column ${name} is not of the type ${typeText(type)}`)
   return result
 }

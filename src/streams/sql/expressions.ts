@@ -80,7 +80,7 @@ const misfit = (value: Value, type: Type): string => `${quoted(value)} does not 
 
 /** Errors: NoResult. */
 function convertedOrFailed(value: Value, type: Type, rules: Rules): Value {
-  const result = converted(value, type)
+  const result = converted(value, type, types.any, "cast", rules.isLenient)
   return result === undefined ? rules.noResult(misfit(value, type)) : result
 }
 
@@ -171,7 +171,9 @@ function comparable(args: readonly Compiled[], expression: Expression, rules: Ru
     const isTimeText =
       text === undefined && /^(DATE,STRING|STRING,TIME)$/.test([model?.type.kind, each.type.kind].sort().join())
     if (isTimeText) return each
-    const isConvertible = given.kind === "literal" && model && converted(given.value, model.type) !== undefined
+    // The literal stays as it is, so an integer can be compared with '1.5'.
+    const isConvertible =
+      given.kind === "literal" && model && converted(given.value, model.type, types.any, "cast", true) !== undefined
     if (model && !hasTime && isKnown(each.type) && family(each) !== family(model) && !isConvertible)
       throw new SqlError(given.at, `${model.type.kind} cannot be compared with ${each.type.kind}. Use CAST`)
     return number === undefined ? each : { type: each.type, run: () => number }
@@ -500,7 +502,7 @@ function cast(
     type,
     run: (row) => {
       const value = run(row)
-      const result = converted(value, type, from)
+      const result = converted(value, type, from, "cast", rules.isLenient)
       return result !== undefined || isTry ? (result ?? null) : rules.noResult(misfit(value, type), "use TRY_CAST")
     },
   }

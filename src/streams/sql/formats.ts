@@ -26,8 +26,8 @@ export interface Layout {
   /** Default: a comma. */
   readonly delimiter?: string | undefined
   /**
-   * Only for what a query before version 3 reads, whose state depends on it: an empty text of DELIMITED is NULL. In
-   * keys, digits are Java's number, and invalid UTF-8 becomes U+FFFD.
+   * Only for what a query before version 3 reads, whose state depends on it: an empty text of DELIMITED is NULL, and
+   * an integer column cuts a fraction. In keys, digits are Java's number, and invalid UTF-8 becomes U+FFFD.
    */
   readonly isUnchecked?: true | undefined
 }
@@ -93,11 +93,8 @@ function checkLength({ length }: Buffer, wanted: number, part: "key" | "value"):
 }
 
 /** A single column of a key is not inside a JSON object. Null: the JSON is null. Throws for other bytes. */
-export function decode(
-  { format, columns, isUnwrapped, isUnchecked, delimiter = "," }: Layout,
-  bytes: Buffer,
-  part: "key" | "value",
-): Value[] | null {
+export function decode(layout: Layout, bytes: Buffer, part: "key" | "value"): Value[] | null {
+  const { format, columns, isUnwrapped, isUnchecked, delimiter = "," } = layout
   if (format === "NONE" || columns.length === 0) return columns.map(() => null)
   const [first] = columns as [Column]
   const text = (): string => (isUnchecked && part === "key" ? bytes.toString() : checkedText(bytes, part))
@@ -112,14 +109,14 @@ export function decode(
   if (format === "DELIMITED") {
     const fields = delimitedFields(text(), delimiter).map((field) => (isUnchecked ? field || null : field))
     if (fields.length !== columns.length) throw new Error(`it has ${fields.length} fields instead of ${columns.length}`)
-    return columns.map((column, index) => typed(fields[index]!, column, "read"))
+    return columns.map((column, index) => typed(fields[index]!, column, "read", types.any, isUnchecked))
   }
   const isSingle = isUnwrapped || (part === "key" && columns.length === 1)
-  const direct = isSingle ? undefined : directValues(bytes, columns)
+  const direct = isSingle ? undefined : directValues(bytes, layout)
   if (direct !== undefined) return direct
   const json = readJson(bytes)
   if (json === null) return null
-  return isSingle ? [typed(json, first, "read")] : columnValues(json, columns, types.any)
+  return isSingle ? [typed(json, first, "read", types.any, isUnchecked)] : columnValues(json, layout, types.any)
 }
 
 /** The fields of the first record that was read with some columns. Most later records have the same ones. */
@@ -133,7 +130,7 @@ interface Shape {
 
 const shapes = new WeakMap<readonly Column[], Shape>()
 
-function directValues(bytes: Buffer, columns: readonly Column[]): Value[] | undefined {
+function directValues(bytes: Buffer, { columns, isUnchecked }: Layout): Value[] | undefined {
   const shape = shapes.get(columns)
   if (shape?.from !== types.any) return undefined
   const { keys, places } = shape
@@ -144,7 +141,7 @@ function directValues(bytes: Buffer, columns: readonly Column[]): Value[] | unde
   for (let index = 0; index < columns.length; index++) {
     const value = places[index]! < 0 ? null : fields[places[index]!]!
     if (value === null && columns[index]!.alias !== undefined) return undefined
-    values[index] = typed(value, columns[index]!, "read")
+    values[index] = typed(value, columns[index]!, "read", types.any, isUnchecked)
   }
   return values
 }
@@ -162,13 +159,13 @@ function shapeOf(record: Fields, columns: readonly Column[], from: Type): Shape 
   return shape
 }
 
-export function columnValues(record: Value, columns: readonly Column[], from: Type): Value[] {
+export function columnValues(record: Value, { columns, isUnchecked }: Layout, from: Type): Value[] {
   if (!isFields(record)) throw new Error("it is not a JSON object")
   const shape = shapeOf(record, columns, from)
   return columns.map((column, index) => {
     const name = shape?.keys[shape.places[index]!]
     const value = (name === undefined ? null : record[name]) ?? columnIn(record, column, from)
-    return typed(value, column, "read", from)
+    return typed(value, column, "read", from, isUnchecked)
   })
 }
 

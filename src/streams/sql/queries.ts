@@ -300,7 +300,9 @@ export function writtenQuery(
     build: (given) => {
       const { registry } = given.access
       const values = timedChanges(selection, given, time).mapValues((row) => encoded(row, registry))
-      const inner = ofKey && schemaKeyCodec(key, (fields) => registry!.encode(topic, "key", ofKey.prepare(fields)))
+      // A key that keeps its bytes is read by the rules of its source.
+      const kept: Layout = { ...key, isUnchecked: relation.key.isUnchecked }
+      const inner = ofKey && schemaKeyCodec(kept, (fields) => registry!.encode(topic, "key", ofKey.prepare(fields)))
       const digits = version === 3 && target && mayHaveDigitKeys(target) ? digitKeyCodec(key) : undefined
       const codecs = {
         key: keyCodec(window, inner ?? digits ?? (window ? binaryCodec : sentCodec)),

@@ -125,7 +125,13 @@ export function withSchemas(at: Place, definition: Definition, found: TopicSchem
     key:
       keyFormat === undefined
         ? key
-        : { format: "JSON", columns: keyColumns, schema: keyFormat, schemaName: key.schemaName },
+        : {
+            format: "JSON",
+            columns: keyColumns,
+            schema: keyFormat,
+            schemaName: key.schemaName,
+            isUnchecked: key.isUnchecked,
+          },
     value: { ...value, columns: refinedColumns(value.columns, found.value?.type), schema: formatIn("value") },
     schemas: { key: keyFormat && found.key, value: value.format === "JSON" ? found.value : undefined },
   }
@@ -149,7 +155,7 @@ export function keyOfSchema(layout: Layout, key: Value): Binary | null {
     const value = isWrapped ? (key as Fields)[names[0]!]! : key
     if (first.type.kind === "STRING" && isFields(value))
       throw new Error("its key is a record. Declare each of its fields")
-    return keyOfValues(layout, [typed(value, first, "read", types.anyOfSchema)])
+    return keyOfValues(layout, [typed(value, first, "read", types.anyOfSchema, layout.isUnchecked)])
   }
-  return keyOfValues(layout, columnValues(key, columns, types.anyOfSchema))
+  return keyOfValues(layout, columnValues(key, layout, types.anyOfSchema))
 }

@@ -63,8 +63,8 @@ function valuesOf({ value }: Definition, payload: Payload | null): Value[] | nul
   if (Buffer.isBuffer(payload) && value.columns.length > 0) return decode(value, payload, "value")
   const record = Buffer.isBuffer(payload) ? readJson(payload) : payload.decoded
   if (record === null) return null
-  if (value.isUnwrapped) return [typed(record, value.columns[0]!, "read", types.anyOfSchema)]
-  const values = columnValues(record, value.columns, types.anyOfSchema)
+  if (value.isUnwrapped) return [typed(record, value.columns[0]!, "read", types.anyOfSchema, value.isUnchecked)]
+  const values = columnValues(record, value, types.anyOfSchema)
   return values.length > 0 ? values : [record]
 }
 
