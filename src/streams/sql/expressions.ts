@@ -114,7 +114,10 @@ const arithmetic =
       const result = calculate(operator, a, b, calculatedAs)
       if (!isNaNOrInfinite(result)) return result
       if ((operator === "/" || operator === "%") && doubleOf(b) === 0)
-        return rules.noResult("division by 0", "divide by NULLIF(divisor, 0), or put it into TRY(...)")
+        return rules.noResult(
+          "division by 0",
+          "put it into TRY(...). A new query can also divide by NULLIF(divisor, 0)",
+        )
       return isNaNOrInfinite(a) || isNaNOrInfinite(b) ? passedOn(result, rules) : rules.noResult(outOfRange)
     })
   }

@@ -170,7 +170,7 @@ export class Grouping implements Resolver {
   #refuseNull(index: number): never {
     const text = expressionText(this.select.groupBy[index]!)
     throw new Error(
-      `${text} is NULL, which the key of this result cannot hold. Add WHERE ${text} IS NOT NULL, or group by COALESCE(${text}, ...)`,
+      `${text} is NULL, which the key of this result cannot hold. Add WHERE ${text} IS NOT NULL. A new query can also group by COALESCE(${text}, ...)`,
     )
   }
 

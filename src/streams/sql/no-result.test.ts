@@ -3,6 +3,8 @@ import { test } from "node:test"
 import { string, sql, testTopology, topic } from "../index.js"
 import { type Input, rowsOf } from "./fixtures/run-sql.js"
 import { savedBy06, writtenBy } from "./fixtures/saved-queries.js"
+import { parse } from "./parser.js"
+import { compileProgram } from "./program.js"
 import type { Value } from "./values.js"
 
 const record = { n: 7, zero: 0, s: "x", none: null, big: 1e308, list: [1, 2], map: { a: 1 } }
@@ -68,7 +70,7 @@ test("an operation without a result fails its record, and the message names it a
       ({ message }: Error) => message.includes(`: ${expression} has no result: `) && /TRY/.test(message),
       expression,
     )
-  await assert.rejects(resultOf("n / zero"), /offset 0 of t-0: .*division by 0.*NULLIF/)
+  await assert.rejects(resultOf("n / zero"), /offset 0 of t-0: .*division by 0.*TRY.*NULLIF/)
   await assert.rejects(resultOf("CAST(s AS INT)"), /"x" does not fit INT.*TRY_CAST/)
   await assert.rejects(resultOf("EXPLODE(s)"), /EXPLODE\(s\) has no result/)
 })
@@ -107,6 +109,32 @@ test("OR REPLACE can add TRY and TRY_CAST to an aggregation, and nothing else wi
   const saved = savedBy06(text("(n + 1) / CAST(n AS INT)"))
   await writtenBy(text("TRY((n + 1) / TRY_CAST(n AS INT))"), inputs, saved)
   await assert.rejects(writtenBy(text("TRY(n + 1) / CAST(n AS INT)"), inputs, saved), /cannot change the clause SELECT/)
+})
+
+test("a message first names a remedy with which OR REPLACE continues an aggregation", async () => {
+  const text = (sum: string, rest: string): string => `CREATE OR REPLACE TABLE o AS SELECT ${sum} AS x FROM t ${rest}`
+  const cases: readonly [stopped: string, message: RegExp, corrected: string][] = [
+    [
+      text("SUM(n) / SUM(zero)", "GROUP BY s"),
+      /To get NULL, put it into TRY\(\.\.\.\)\. A new query can also divide by NULLIF/,
+      text("TRY(SUM(n) / SUM(zero))", "GROUP BY s"),
+    ],
+    [
+      text("SUM(n)", "GROUP BY none"),
+      /Add WHERE none IS NOT NULL\. A new query can also group by COALESCE/,
+      text("SUM(n)", "WHERE none IS NOT NULL GROUP BY none"),
+    ],
+    [
+      text("SUM(s)", "GROUP BY n"),
+      /is not a number\. Leave it out with WHERE/,
+      text("SUM(s)", "WHERE TRY_CAST(s AS DOUBLE) IS NOT NULL GROUP BY n"),
+    ],
+  ]
+  for (const [stopped, message, corrected] of cases) {
+    await assert.rejects(writtenBy(stopped, inputs), message)
+    const saved = compileProgram(parse(stopped), {}).created.map(({ definition }) => definition)
+    await writtenBy(corrected, inputs, saved)
+  }
 })
 
 const groups: readonly Input[] = [{ g: "a" }, { g: null }, {}].map((value) => ["t", "k", value])

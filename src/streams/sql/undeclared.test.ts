@@ -171,7 +171,7 @@ test("an undeclared text that is a boolean counts as one, and another value fail
     ["t", "false", { n: 2 }],
   ]
   assert.deepEqual(await rowsOf("SELECT n, NOT ROWKEY FROM t WHERE ROWKEY EMIT CHANGES", inputs), [[1, false]])
-  await assert.rejects(rowsOf("SELECT n FROM t WHERE n EMIT CHANGES", inputs), /1 is not TRUE or FALSE, so use CAST/)
+  await assert.rejects(rowsOf("SELECT n FROM t WHERE n EMIT CHANGES", inputs), /1 is not TRUE or FALSE.*use CAST/)
 })
 
 test("a value that a sum cannot take fails as a record of the source, and not of a repartition topic", async () => {

@@ -21,7 +21,7 @@ export type Order = (one: Present, other: Present) => number
 /** The query does not say what a value means. It is the failure of a record, and never NULL. */
 export class NeedsCast extends Error {
   constructor(reason: string) {
-    super(`${reason}, so use CAST, or TRY_CAST to get NULL`)
+    super(`${reason}. Leave it out with WHERE, or use CAST, or TRY_CAST to get NULL`)
   }
 }
 
