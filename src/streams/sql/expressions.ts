@@ -80,7 +80,7 @@ const misfit = (value: Value, type: Type): string => `${quoted(value)} does not 
 
 /** Errors: NoResult. */
 function convertedOrFailed(value: Value, type: Type, rules: Rules): Value {
-  const result = converted(value, type)
+  const result = converted(value, type, types.any, "cast", rules.isLenient)
   return result === undefined ? rules.noResult(misfit(value, type)) : result
 }
 
@@ -114,7 +114,10 @@ const arithmetic =
       const result = calculate(operator, a, b, calculatedAs)
       if (!isNaNOrInfinite(result)) return result
       if ((operator === "/" || operator === "%") && doubleOf(b) === 0)
-        return rules.noResult("division by 0", "divide by NULLIF(divisor, 0), or put it into TRY(...)")
+        return rules.noResult(
+          "division by 0",
+          "put it into TRY(...). A new query can also divide by NULLIF(divisor, 0)",
+        )
       return isNaNOrInfinite(a) || isNaNOrInfinite(b) ? passedOn(result, rules) : rules.noResult(outOfRange)
     })
   }
@@ -171,7 +174,9 @@ function comparable(args: readonly Compiled[], expression: Expression, rules: Ru
     const isTimeText =
       text === undefined && /^(DATE,STRING|STRING,TIME)$/.test([model?.type.kind, each.type.kind].sort().join())
     if (isTimeText) return each
-    const isConvertible = given.kind === "literal" && model && converted(given.value, model.type) !== undefined
+    // The literal stays as it is, so an integer can be compared with '1.5'.
+    const isConvertible =
+      given.kind === "literal" && model && converted(given.value, model.type, types.any, "cast", true) !== undefined
     if (model && !hasTime && isKnown(each.type) && family(each) !== family(model) && !isConvertible)
       throw new SqlError(given.at, `${model.type.kind} cannot be compared with ${each.type.kind}. Use CAST`)
     return number === undefined ? each : { type: each.type, run: () => number }
@@ -500,7 +505,7 @@ function cast(
     type,
     run: (row) => {
       const value = run(row)
-      const result = converted(value, type, from)
+      const result = converted(value, type, from, "cast", rules.isLenient)
       return result !== undefined || isTry ? (result ?? null) : rules.noResult(misfit(value, type), "use TRY_CAST")
     },
   }
