@@ -34,6 +34,8 @@ export interface AggregateFunction {
   /** The literals that may follow the first argument: n a count, b a boolean. */
   readonly signatures: readonly string[]
   readonly needsNumbers?: boolean
+  /** Its state cannot hold NaN or an infinity. */
+  readonly needsFinite?: boolean
   /** Its argument is an array, of which it takes each item. */
   readonly takesItems?: boolean
   /** The arguments before the literals. Default: one. Several become the STRUCT of sort_col, col0, col1 and so on. */

@@ -20,6 +20,12 @@ import { isUndeclared, neededNumber } from "./undeclared.js"
 import type { Value } from "./values.js"
 import { windowsOf } from "./windows.js"
 
+/** What these names compute in a query that 0.6 has saved, as in ksqlDB. */
+const earlierMeanings: ReadonlyMap<string, string> = new Map([
+  ["COUNT_DISTINCT", "APPROX_COUNT_DISTINCT"],
+  ["STDDEV_SAMP", "VAR_SAMP"],
+])
+
 /** The values of GROUP BY, the arguments of the aggregates, and the place of the record. `entries` is never stored. */
 type Input = readonly [group: readonly Value[], args: readonly Value[], order: Order, entries?: SetEntries]
 /** `rows`: how many rows of a table the group has. The state of 0.6 lacks it. */
@@ -126,8 +132,8 @@ export class Grouping implements Resolver {
   }
 
   #call({ at, args }: Expression): Compiled & { readonly aggregate: Aggregate } {
-    const name = this.isLenient && at.name === "COUNT_DISTINCT" ? "APPROX_COUNT_DISTINCT" : at.name
-    const { signatures, needsNumbers, takesItems, columns, create } = aggregateFunctions.get(name)!
+    const name = (this.isLenient && earlierMeanings.get(at.name)) || at.name
+    const { signatures, needsNumbers, needsFinite, takesItems, columns, create } = aggregateFunctions.get(name)!
     const columnCount = columns === "two" ? 2 : columns === "any" ? Math.max(1, args.length - 1) : 1
     const rest = args.slice(columnCount)
     const literals = rest.map((each) => (each.kind === "literal" ? each.value : null))
@@ -146,11 +152,14 @@ export class Grouping implements Resolver {
       if (takesItems && isKnown(input.type) && input.type.kind !== "ARRAY")
         throw new SqlError(at, `expected ${at.name}(array)`)
       if (needsNumbers) needNumber(each, takesItems ? { ...input, type: itemOf(input.type) } : input)
-      if (!needsNumbers || takesItems || !isUndeclared(input.type)) return input
+      const checksFinite = needsFinite === true && !this.isLenient
+      if (!checksFinite && (!needsNumbers || takesItems || !isUndeclared(input.type))) return input
       // The record fails before the repartition topic. There the error names it, and WHERE can leave it out.
       const run = (row: Row): Value => {
         const value = input.run(row)
         if (value !== null && typeof value !== "number") neededNumber(value)
+        if (checksFinite && typeof value === "number" && !Number.isFinite(value))
+          throw new Error(`${at.name} has no result for ${value}. Leave such records out with WHERE`)
         return value
       }
       return { ...input, run }

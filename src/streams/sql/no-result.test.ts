@@ -190,3 +190,11 @@ test("a record of a table without a key fails, unless it is a deletion or 0.6 ha
   assert.deepEqual(await writtenBy(text, rows, savedBy06(text)), [["a", '{"N":1}']])
   assert.deepEqual(await writtenBy(text, rows.toSpliced(1, 1)), [["a", '{"N":1}']])
 })
+
+test("STDDEV_SAMP is the deviation, and NaN fails its record, unless 0.6 has saved the query", async () => {
+  const text = "CREATE STREAM t (x DOUBLE); CREATE TABLE o AS SELECT ROWKEY, STDDEV_SAMP(x) AS s FROM t GROUP BY ROWKEY"
+  const values = (...all: Value[]): Input[] => all.map((x) => ["t", "k", { x }])
+  assert.deepEqual((await writtenBy(text, values(1, 3, 5))).at(-1), ["k", '{"S":2}'])
+  await assert.rejects(writtenBy(text, values(1, "NaN")), /offset 1 of t-\d: .*STDDEV_SAMP.*NaN.*WHERE/)
+  assert.deepEqual((await writtenBy(text, values(1, "NaN", 3, 5), savedBy06(text))).at(-1), ["k", '{"S":4}'])
+})

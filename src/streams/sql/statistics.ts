@@ -62,6 +62,7 @@ const correlation: Statistic = ([count, x, y, xx, yy, xy]) => {
 const ofSample = (result: Statistic): AggregateFunction => ({
   signatures: [""],
   needsNumbers: true,
+  needsFinite: true,
   create: () => ofPairs((value) => [value, 0], result),
 })
 
@@ -92,11 +93,12 @@ const counting = (
 
 export const statistics: Readonly<Record<string, AggregateFunction>> = {
   STDDEV_SAMPLE: ofSample(deviation),
-  // ksqlDB returns the variance under this name.
-  STDDEV_SAMP: ofSample(variance),
+  STDDEV_SAMP: ofSample(deviation),
+  VAR_SAMP: ofSample(variance),
   CORRELATION: {
     signatures: [""],
     needsNumbers: true,
+    needsFinite: true,
     columns: "two",
     create: () => ofPairs((pair) => Object.values(pair!), correlation),
   },
