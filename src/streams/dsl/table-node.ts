@@ -32,6 +32,11 @@ export interface TableNode {
   readonly key: AnyCodec | undefined
   readonly value: AnyCodec | undefined
   readonly isVersioned: boolean
+  /**
+   * The times of its records decide which row is the newest, so an older version is outdated. The result of a join can
+   * be the present row although its time is earlier.
+   */
+  readonly isOrderedByTime?: boolean
   /** It keeps all versions that a waiting record of a stream can need. */
   readonly keepsHistory?: boolean
   /** For keys with windows: no update arrives when the stream time is this much after the end of the window. */
@@ -109,6 +114,7 @@ export function tableOfRecords(from: Upstream, name: string, options: AnyTableOp
     key: from.key ?? options.key,
     value: options.value ?? from.value,
     isVersioned: spec.kind === "versioned",
+    isOrderedByTime: spec.kind === "versioned",
     closesAfterMs: undefined,
     store: isStored ? spec : undefined,
     sendOld: (force) => {
@@ -170,8 +176,10 @@ export function derivedTable(
   const create = (step: Step): Processor => {
     const writer = spec && new TableWriter(step, spec, output)
     const skipsUnknown = kind === "filter" && output.sendsOld && !parent.isVersioned
+    const skipsOlder = parent.isOrderedByTime && spec?.kind === "keyValue"
     return (update: Message) => {
       const { key, timestamp, headers, isLatest } = update
+      if (skipsOlder && !isLatest) return step.counts.drop("older version")
       const result = compute(update.value, key)
       if (writer !== undefined) {
         if (!skipsUnknown || result !== null || writer.store.read(writer.store.idOf(key)) !== undefined)

@@ -71,25 +71,24 @@ export class Table<K, V, Deleted = null> {
   /** A record for each update. */
   toStream(options: Named = {}): Stream<K, V | Deleted> {
     checkOptions("toStream", options, ["name"])
+    return this.#updates(options, false)
+  }
+
+  #updates(options: Named, skipsOlder: boolean): Stream<K, V | Deleted> {
     const { graph, node, path, key, value } = this.table
     const flow = { graph, node, path, key, value, isRekeyed: false }
-    const updates = addNode(
-      flow,
-      "toStream",
-      options.name,
-      (step) => (update) =>
-        step.forward(
-          update.old === null && update.isLatest
-            ? update
-            : message(update.key, update.value, update.timestamp, update.headers),
-        ),
-    )
+    const updates = addNode(flow, "toStream", options.name, (step) => (update) => {
+      if (update.old === null && update.isLatest) step.forward(update)
+      else if (skipsOlder && !update.isLatest) step.counts.drop("older version")
+      else step.forward(message(update.key, update.value, update.timestamp, update.headers))
+    })
     return new Stream({ ...flow, node: updates, path: options.name ?? path })
   }
 
   /** Writes each update to a topic. A deleted row is a record without a value. */
   to(topic: SinkTopic<K, V>, options?: SinkOptions<K, V | Deleted>): void {
-    this.toStream().to(topic as SinkTopic<K, V | Deleted>, options)
+    // Readers of the topic take the last record of a key for its row.
+    this.#updates({}, this.table.isOrderedByTime === true).to(topic as SinkTopic<K, V | Deleted>, options)
   }
 
   /**

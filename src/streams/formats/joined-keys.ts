@@ -11,6 +11,7 @@ import { inTopic, isNotAboutRecord } from "../../client/typed/topic.js"
 import { StreamsError } from "../errors.js"
 import type { Plan } from "../plan/plan.js"
 import type { EarlierRun } from "./earlier-run.js"
+import { tableRemedy } from "./placed-keys.js"
 import type { Place } from "./places.js"
 import type { StoredPart } from "./stored-codec.js"
 
@@ -63,7 +64,7 @@ export async function checkJoinedKeys(run: EarlierRun, plan: Plan, place: Place,
     const text =
       `the keys of ${topic} have other bytes than their codec writes for ${place.title}, so the join looks in the ` +
       `wrong partitions. ${id === undefined ? "Read" : `Give that codec the option \`id: ${id}\`, or read`} ` +
-      "the topic with stream(topic).repartition(), and toTable() for a table"
+      `the topic with stream(topic).repartition(). ${tableRemedy}`
     if (!run.topics.has(place.topic)) throw new StreamsError("INCOMPATIBLE_KEYS", text)
     run.client.cluster.env.log.log("warn", `${text}. Then run: ottla streams reset ${run.settings.applicationId}`)
   }

@@ -3,10 +3,11 @@
  *
  * A task has one partition of each topic, so an aggregation, a join or a table would see only a part of the records of
  * a key. Producers with different partitioners cause this, and so do added partitions and other bytes for equal keys.
+ * A repartition brings the records of a key together, but in any order, so a table behind it needs versions.
  */
 import { jsonCodecs } from "../../client/typed/codec-origins.js"
 import { StreamsError } from "../errors.js"
-import { type GraphNode, internalName, sourcesOf, type TopicUse } from "../plan/graph.js"
+import { type GraphNode, internalName, parentsIn, sourcesOf, type TopicUse, withUpstream } from "../plan/graph.js"
 import type { Plan, Subtopology } from "../plan/plan.js"
 import type { AnyCodec } from "../stores/store-codec.js"
 import type { EarlierRun } from "./earlier-run.js"
@@ -20,6 +21,17 @@ const keyedKinds = [
   ...["table", "filter", "mapValues", "suppress"],
 ]
 
+/** Behind only these operators, a record has the key that a sample of its source shows. */
+const keyKeepingKinds = [
+  ...["source", "sink", "merge", "split", "branch", "peek", "table", "toStream"],
+  ...["filter", "filterNot", "dropNullValues", "mapValues", "flatMapValues"],
+]
+
+const orderedTable = 'toTable({ versioned: "1h" })'
+
+/** For the messages that advise a repartition. */
+export const tableRemedy = `For a table, write stream(topic, { from: "earliest" }).repartition().${orderedTable}`
+
 /** Another partitioner agrees with murmur2 on the sampled keys with a chance below 2 to the power of minus this. */
 const evidenceBitsMin = 30
 
@@ -32,6 +44,8 @@ interface Group {
   readonly changelogs: string[]
   /** Of their stores. */
   readonly keyCodecs: AnyCodec[]
+  /** A table behind a repartition topic. It gets all records of a key, and needs only their order. */
+  readonly repartitionedTable?: string
 }
 
 function groupsOf({ applicationId }: Plan, { nodes, stores, copartitionGroups }: Subtopology): Group[] {
@@ -54,6 +68,21 @@ function groupsOf({ applicationId }: Plan, { nodes, stores, copartitionGroups }:
     groups.get(id)!.keyCodecs.push(...parts.flatMap(({ part, codec }) => (part === "key" ? [codec.given] : [])))
   }
   return [...groups.values()]
+}
+
+function repartitionedTablesOf({ subtopologies }: Plan): Group[] {
+  const parentsOf = parentsIn(subtopologies.flatMap(({ nodes }) => nodes))
+  return subtopologies.flatMap(({ nodes, stores }) =>
+    nodes.flatMap((node): Group[] => {
+      if (node.kind !== "table" || !sourcesOf([node]).some(({ isInternal }) => isInternal)) return []
+      const store = stores.find(({ spec }) => node.stores?.().includes(spec))
+      const upstream = [...withUpstream([node], parentsOf)]
+      if (store?.spec.kind === "versioned" || !upstream.every(({ kind }) => keyKeepingKinds.includes(kind))) return []
+      const sources = sourcesOf(upstream).filter(({ isInternal }) => !isInternal)
+      const changelogs = store?.changelog === undefined ? [] : [store.changelog]
+      return [{ sources, hashedTopic: undefined, changelogs, keyCodecs: [], repartitionedTable: node.name }]
+    }),
+  )
 }
 
 /**
@@ -103,8 +132,10 @@ function problemOf(run: EarlierRun, group: Group, samples: ReadonlyMap<string, S
 }
 
 /** A built-in codec has only one form for each key. */
-const mayHaveOtherBytes = ({ sources }: Group): boolean =>
-  sources.length > 1 && sources.some(({ key }) => key !== sources[0]!.key || !builtInNames.has(key))
+const mayHaveOtherBytes = ({ sources, repartitionedTable }: Group): boolean =>
+  repartitionedTable === undefined &&
+  sources.length > 1 &&
+  sources.some(({ key }) => key !== sources[0]!.key || !builtInNames.has(key))
 
 const namesOf = ({ sources }: Group): string => sources.map(({ name }) => name).join(" and ")
 
@@ -120,8 +151,8 @@ function bytesRefusal(run: EarlierRun, group: Group, samples: ReadonlyMap<string
   return (
     `the records at ${placeOf(pair[0])} and at ${placeOf(pair[1])} have equal keys with other bytes, so a join or an ` +
     "aggregation would not bring them together. Schema ids, spaces in JSON or the order of fields cause this. " +
-    `Read ${namesOf(group)} with stream(topic).selectKey(fn), and toTable() for a table. Use one function that ` +
-    "builds the key again, such as (_, { shop, id }) => ({ shop, id })"
+    `Read ${namesOf(group)} with stream(topic).selectKey(fn), and ${orderedTable} for a table. ` +
+    "Use one function that builds the key again, such as (_, { shop, id }) => ({ shop, id })"
   )
 }
 
@@ -131,15 +162,24 @@ function placesRefusal(run: EarlierRun, group: Group, samples: ReadonlyMap<strin
   return (
     `${problem}. An aggregation, a join or a table would miss records, because it needs equal keys in partitions ` +
     "with the same number. Producers with different partitioners, or added partitions, cause this. " +
-    `Read ${namesOf(group)} with stream(topic).repartition(), and toTable() ` +
-    "for a table. In SQL, read a copy from CREATE ... AS SELECT"
+    `Read ${namesOf(group)} with stream(topic).repartition(). ${tableRemedy}. ` +
+    "In SQL, read a copy from CREATE ... AS SELECT"
+  )
+}
+
+function orderRefusal(group: Group, samples: ReadonlyMap<string, SampledKey[]>): string | undefined {
+  const problem = splitKey(group.sources.flatMap(({ name }) => samples.get(name)!))
+  if (problem === undefined) return undefined
+  return (
+    `${problem}. The table ${group.repartitionedTable} could end with the older one, because a repartition does not ` +
+    `keep the order between partitions. ${tableRemedy}`
   )
 }
 
 /** An application that has run is not checked. Errors: StreamsError; those of the client. */
 export async function checkPlacedKeys(run: EarlierRun, plan: Plan): Promise<void> {
   const groups: Group[] = []
-  for (const group of plan.subtopologies.flatMap((each) => groupsOf(plan, each))) {
+  for (const group of [...plan.subtopologies.flatMap((each) => groupsOf(plan, each)), ...repartitionedTablesOf(plan)]) {
     const isAtRisk = mayHaveOtherBytes(group) || group.sources.some(({ name }) => run.topics.get(name)! > 1)
     if (isAtRisk && !(await hasRun(run, group))) groups.push(group)
   }
@@ -149,7 +189,10 @@ export async function checkPlacedKeys(run: EarlierRun, plan: Plan): Promise<void
   const samples = await sampleKeys(run, plan, sources, decoded)
   for (const group of groups) {
     // The remedy for other bytes also places the keys, so it comes first.
-    const text = bytesRefusal(run, group, samples) ?? placesRefusal(run, group, samples)
+    const text =
+      group.repartitionedTable === undefined
+        ? (bytesRefusal(run, group, samples) ?? placesRefusal(run, group, samples))
+        : orderRefusal(group, samples)
     if (text === undefined) continue
     // Another process has read an earlier sample and runs. A refusal would leave it alone until the next start.
     if (!(await runsElsewhere(run, group))) throw new StreamsError("INCOMPATIBLE_KEYS", text)
