@@ -152,7 +152,12 @@ export class CaseTopology {
       case "repartition":
         return next(stream.repartition({ name: this.#name, value: from.value }))
       case "toTable":
-        return next(stream.toTable(this.#stored(step, from.value)))
+        return next(
+          stream.toTable({
+            ...this.#stored(step, from.value),
+            ...(step.versioned === undefined && { order: "arrival" }),
+          }),
+        )
       case "process":
       case "processValues":
         return next(processed(stream as Stream<string, string | null>, step), text)

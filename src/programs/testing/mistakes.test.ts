@@ -133,7 +133,7 @@ test("the API of kafkajs sends any timestamp, and a stream application copies it
   })
   await producer.disconnect()
   const app = topology()
-  app.stream(orders).repartition().toTable().toStream().to(topic("copies", orders.codecs))
+  app.stream(orders).repartition().toTable({ order: "arrival" }).toStream().to(topic("copies", orders.codecs))
   await broker.streams(app, { group: "copy" })
   await broker.until.records("copies", 1)
   assert.ok(times.includes((await broker.records("copies"))[0]!.timestamp))

@@ -71,18 +71,19 @@ test("a table that a stream looks up keeps its cache", () => {
 
 const other = topic("other", codecs)
 const moved = (app: Topology) => app.stream(prices).selectKey((price) => price)
-const unordered: Record<string, (app: Topology, options: { versioned: "1h" }) => Table<string, unknown>> = {
+const unordered: Record<string, (app: Topology, options: { versioned: "1h" }) => unknown> = {
   "an aggregation behind a repartition": (app, options) => moved(app).groupByKey().count(options),
   "a copy of such an aggregation": (app, options) =>
     moved(app).groupByKey().count().toStream().repartition().toTable(options),
-  "a join of tables behind a repartition": (app, options) => moved(app).toTable().join(app.table(other), same, options),
+  "a join of tables behind a repartition": (app, options) =>
+    moved(app).toTable({ order: "arrival" }).join(app.table(other), same, options),
   "a foreign-key join": (app, options) => app.table(prices).join(app.table(other), same, { ...options, on: same }),
 }
 
 for (const [way, tableOf] of Object.entries(unordered))
   test(`a stream can meet only the current row of ${way}`, () => {
     const app = topology()
-    const [stream, table] = [app.stream(orders), tableOf(app, { versioned: "1h" })]
+    const [stream, table] = [app.stream(orders), tableOf(app, { versioned: "1h" }) as Table<string, string>]
     assert.throws(() => stream.join(table, String), /not in the order of their times.*\{ row: "current" \}/)
     stream.join(table, String, { row: "current" })
   })

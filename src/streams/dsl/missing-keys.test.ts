@@ -33,7 +33,7 @@ const needingKeys: Record<string, (app: Topology) => unknown> = {
   "a cogroup": (app) => cogrouped(app.stream(other), app.stream(input)),
   repartition: (app) => app.stream(input).repartition().to(out),
   toTable: (app) => app.stream(input).toTable().to(out),
-  "toTable after selectKey": (app) => lost(app).toTable().to(out),
+  "toTable after selectKey": (app) => lost(app).toTable({ order: "arrival" }).to(out),
   "a table": (app) => app.table(input, { store: "rows" }),
   "a global table": (app) => app.globalTable(input),
 }

@@ -28,6 +28,7 @@ import {
   withValue,
 } from "./flow.js"
 import { GroupedStream } from "./grouped.js"
+import { checkRowOrder, type RowOrder } from "./row-order.js"
 import {
   type CallOptions,
   type Codecs,
@@ -318,12 +319,17 @@ export class Stream<K, V> {
     })
   }
 
-  /** Each record replaces the row of its key. A record without a value deletes it. */
-  toTable(options: TableOptions<K, V> = {}): Table<Present<K>, Present<V>> {
-    checkOptions("toTable", options, tableOptionNames)
+  /**
+   * Each record replaces the row of its key. A record without a value deletes it. After a new key or a repartition, it
+   * needs the option `versioned` or `order`.
+   */
+  toTable(options: TableOptions<K, V> & RowOrder = {}): Table<Present<K>, Present<V>> {
+    checkOptions("toTable", options, [...tableOptionNames, "order"])
     const name = options.name ?? options.store ?? pathOf(this.flow.path, "table")
     const { key, value } = options as AnyTableOptions
-    return new Table(tableOfRecords(byKey(this.flow, name, { key, value }), name, options as AnyTableOptions))
+    const flow = byKey(this.flow, name, { key, value })
+    checkRowOrder(name, flow.node, options)
+    return new Table(tableOfRecords(flow, name, options as AnyTableOptions))
   }
 
   /** Groups the records by their keys, for an aggregation. */

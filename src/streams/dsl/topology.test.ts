@@ -282,7 +282,7 @@ test("topics with their own codecs for keys can be merged and then joined", asyn
     app
       .stream(numbers)
       .selectKey((id) => id)
-      .join(merged(app).toTable(), (_, name) => name, { row: "current" })
+      .join(merged(app).toTable({ order: "arrival" }), (_, name) => name, { row: "current" })
       .selectKey(() => "")
       .to(texts)
     const driver = testTopology(app, { partitions: 4 })

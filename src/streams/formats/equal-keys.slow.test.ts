@@ -36,8 +36,8 @@ function joining([left, right]: Keys, rekey?: (value: unknown, key: Loose) => ob
     return rekey === undefined ? records : records.selectKey(rekey)
   }
   read("a", left)
-    .toTable()
-    .join(read("b", right).toTable(), (_, row) => row)
+    .toTable({ order: "arrival" })
+    .join(read("b", right).toTable({ order: "arrival" }), (_, row) => row)
     .to(out)
   return app
 }

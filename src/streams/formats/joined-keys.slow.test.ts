@@ -14,7 +14,8 @@ const allFound = Object.fromEntries(ids.map((id) => [id, "found"]))
 function joining(key: Codec<Loose>, kind: "stream" | "foreign key" | "repartitioned" = "stream"): Topology {
   const app = topology()
   const rows = named("b", string, key)
-  const table = kind === "repartitioned" ? app.stream(rows).repartition().toTable() : app.table(rows)
+  const table =
+    kind === "repartitioned" ? app.stream(rows).repartition().toTable({ order: "arrival" }) : app.table(rows)
   const on = (id: number): object => ({ id })
   if (kind === "foreign key")
     app

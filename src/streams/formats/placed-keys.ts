@@ -3,11 +3,10 @@
  *
  * A task has one partition of each topic, so an aggregation, a join or a table would see only a part of the records of
  * a key. Producers with different partitioners cause this, and so do added partitions and other bytes for equal keys.
- * A repartition brings the records of a key together, but in any order, so a table behind it needs versions.
  */
 import { jsonCodecs } from "../../client/typed/codec-origins.js"
 import { StreamsError } from "../errors.js"
-import { type GraphNode, internalName, parentsIn, sourcesOf, type TopicUse, withUpstream } from "../plan/graph.js"
+import { type GraphNode, internalName, sourcesOf, type TopicUse } from "../plan/graph.js"
 import type { Plan, Subtopology } from "../plan/plan.js"
 import type { AnyCodec } from "../stores/store-codec.js"
 import type { EarlierRun } from "./earlier-run.js"
@@ -19,12 +18,6 @@ import { type SampledKey, sampleKeys } from "./key-samples.js"
 const keyedKinds = [
   ...["count", "reduce", "aggregate", "join", "leftJoin", "outerJoin"],
   ...["table", "filter", "mapValues", "suppress"],
-]
-
-/** Behind only these operators, a record has the key that a sample of its source shows. */
-const keyKeepingKinds = [
-  ...["source", "sink", "merge", "split", "branch", "peek", "table", "toStream"],
-  ...["filter", "filterNot", "dropNullValues", "mapValues", "flatMapValues"],
 ]
 
 const orderedTable = 'toTable({ versioned: "1h" })'
@@ -44,8 +37,6 @@ interface Group {
   readonly changelogs: string[]
   /** Of their stores. */
   readonly keyCodecs: AnyCodec[]
-  /** A table behind a repartition topic. It gets all records of a key, and needs only their order. */
-  readonly repartitionedTable?: string
 }
 
 function groupsOf({ applicationId }: Plan, { nodes, stores, copartitionGroups }: Subtopology): Group[] {
@@ -68,21 +59,6 @@ function groupsOf({ applicationId }: Plan, { nodes, stores, copartitionGroups }:
     groups.get(id)!.keyCodecs.push(...parts.flatMap(({ part, codec }) => (part === "key" ? [codec.given] : [])))
   }
   return [...groups.values()]
-}
-
-function repartitionedTablesOf({ subtopologies }: Plan): Group[] {
-  const parentsOf = parentsIn(subtopologies.flatMap(({ nodes }) => nodes))
-  return subtopologies.flatMap(({ nodes, stores }) =>
-    nodes.flatMap((node): Group[] => {
-      if (node.kind !== "table" || !sourcesOf([node]).some(({ isInternal }) => isInternal)) return []
-      const store = stores.find(({ spec }) => node.stores?.().includes(spec))
-      const upstream = [...withUpstream([node], parentsOf)]
-      if (store?.spec.kind === "versioned" || !upstream.every(({ kind }) => keyKeepingKinds.includes(kind))) return []
-      const sources = sourcesOf(upstream).filter(({ isInternal }) => !isInternal)
-      const changelogs = store?.changelog === undefined ? [] : [store.changelog]
-      return [{ sources, hashedTopic: undefined, changelogs, keyCodecs: [], repartitionedTable: node.name }]
-    }),
-  )
 }
 
 /**
@@ -132,10 +108,8 @@ function problemOf(run: EarlierRun, group: Group, samples: ReadonlyMap<string, S
 }
 
 /** A built-in codec has only one form for each key. */
-const mayHaveOtherBytes = ({ sources, repartitionedTable }: Group): boolean =>
-  repartitionedTable === undefined &&
-  sources.length > 1 &&
-  sources.some(({ key }) => key !== sources[0]!.key || !builtInNames.has(key))
+const mayHaveOtherBytes = ({ sources }: Group): boolean =>
+  sources.length > 1 && sources.some(({ key }) => key !== sources[0]!.key || !builtInNames.has(key))
 
 const namesOf = ({ sources }: Group): string => sources.map(({ name }) => name).join(" and ")
 
@@ -167,19 +141,10 @@ function placesRefusal(run: EarlierRun, group: Group, samples: ReadonlyMap<strin
   )
 }
 
-function orderRefusal(group: Group, samples: ReadonlyMap<string, SampledKey[]>): string | undefined {
-  const problem = splitKey(group.sources.flatMap(({ name }) => samples.get(name)!))
-  if (problem === undefined) return undefined
-  return (
-    `${problem}. The table ${group.repartitionedTable} could end with the older one, because a repartition does not ` +
-    `keep the order between partitions. ${tableRemedy}`
-  )
-}
-
 /** An application that has run is not checked. Errors: StreamsError; those of the client. */
 export async function checkPlacedKeys(run: EarlierRun, plan: Plan): Promise<void> {
   const groups: Group[] = []
-  for (const group of [...plan.subtopologies.flatMap((each) => groupsOf(plan, each)), ...repartitionedTablesOf(plan)]) {
+  for (const group of plan.subtopologies.flatMap((each) => groupsOf(plan, each))) {
     const isAtRisk = mayHaveOtherBytes(group) || group.sources.some(({ name }) => run.topics.get(name)! > 1)
     if (isAtRisk && !(await hasRun(run, group))) groups.push(group)
   }
@@ -189,10 +154,7 @@ export async function checkPlacedKeys(run: EarlierRun, plan: Plan): Promise<void
   const samples = await sampleKeys(run, plan, sources, decoded)
   for (const group of groups) {
     // The remedy for other bytes also places the keys, so it comes first.
-    const text =
-      group.repartitionedTable === undefined
-        ? (bytesRefusal(run, group, samples) ?? placesRefusal(run, group, samples))
-        : orderRefusal(group, samples)
+    const text = bytesRefusal(run, group, samples) ?? placesRefusal(run, group, samples)
     if (text === undefined) continue
     // Another process has read an earlier sample and runs. A refusal would leave it alone until the next start.
     if (!(await runsElsewhere(run, group))) throw new StreamsError("INCOMPATIBLE_KEYS", text)

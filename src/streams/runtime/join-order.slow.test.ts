@@ -84,7 +84,7 @@ test("a record waits for the older rows of a table that are on their way through
       built
         .stream(texts("prices"))
         .selectKey((product) => product)
-        .toTable()
+        .toTable({ order: "arrival" })
     await t.start(
       "a",
       priced(table, (orders) => orders, current),

@@ -109,22 +109,25 @@ test("a stream meets the newest rows of keys that have moved, also after a resto
     }
   }))
 
-test("a new table without versions is refused behind a repartition of keys that have moved", () =>
+test("a new table of a topic whose keys have moved is refused with the versioned one as its remedy", () =>
   inAppWorld({ topics }, async (t) => {
     await t.send(...moved("rows"))
-    const message =
-      /same key.*stream\(topic, \{ from: "earliest" \}\)\.repartition\(\)\.toTable\(\{ versioned: "1h" \}\)/
-    for (const table of [
-      (app: Topology) => app.table(texts("rows"), { store: "rows" }),
-      (app: Topology) => recordsOf(app).repartition().toTable({ store: "rows" }),
-      (app: Topology) => recordsOf(app).mapValues(String).repartition().filter(Boolean).toTable(),
-    ])
-      await assert.rejects(t.start("a", writing(table)), { code: "INCOMPATIBLE_KEYS", message })
+    const app = writing((app) => app.table(texts("rows"), { store: "rows" }))
+    const message = /same key.*repartition\(\)\.toTable\(\{ versioned: "1h" \}\)/
+    await assert.rejects(t.start("a", app), { code: "INCOMPATIBLE_KEYS", message })
   }))
+
+test("a table behind a repartition must choose the order of its records", () => {
+  const records = recordsOf(topology())
+  for (const stream of [records.selectKey(String), records.repartition().filter(Boolean)])
+    assert.throws(() => stream.toTable(), /\{ versioned: "1h" \}.*\{ order: "arrival" \}/)
+  assert.throws(() => records.toTable({ order: "arrival", versioned: "1h" }), /Remove one/)
+  records.groupBy(String).count().toStream().toTable()
+})
 
 test("a table without versions keeps the order of a partition, and continues after its keys have moved", () =>
   inAppWorld({ topics }, async (t) => {
-    const app = writing((app) => recordsOf(app).repartition().toTable({ store: "rows" }))
+    const app = writing((app) => recordsOf(app).repartition().toTable({ store: "rows", order: "arrival" }))
     const earlier = oldRecords("rows").map((record) => ({ ...record, value: "last", timestamp: 1 }))
     await t.send(...oldRecords("rows"), ...earlier)
     const first = await t.start("a", app)
@@ -133,15 +136,6 @@ test("a table without versions keeps the order of a partition, and continues aft
     await t.send(...newRecords("rows"))
     await t.start("a", app)
     await t.until("the rows are new", async () => isDeepStrictEqual(await rowsIn(t, "out"), newest))
-  }))
-
-test("new keys are not refused for the places of the former ones", () =>
-  inAppWorld({ topics }, async (t) => {
-    await t.send(...moved("rows"))
-    await t.start(
-      "a",
-      writing((app) => recordsOf(app).selectKey(String).toTable()),
-    )
   }))
 
 test("a versioned join sends the result of its present rows, also with an earlier time than a deleted row", () =>

@@ -167,7 +167,7 @@ export function joined(
       ? b.table
       : updatesOf(b.table)
           .selectKey<Key | null>((_, each) => joinedKey(innerKey(each), other.key, one.key))
-          .toTable({ ...options, name: `${name}-right` })
+          .toTable({ ...options, name: `${name}-right`, order: "arrival" })
     const rows = mayLackKey && !keepsLeft(kind) ? a.table.filter((row) => !lacksKey(row)) : a.table
     if (kind === "rightJoin") return { table: table.leftJoin(rows, exchanged, options) }
     const checked: Joiner = mayLackKey ? (row, partner) => joiner(row, lacksKey(row) ? null : partner) : joiner

@@ -244,7 +244,7 @@ export class Sources {
       name: placesKeys || flow.isRekeyed ? `${this.named(name)}-keys` : pathOf(name, "table"),
     }
     const keyed = isRekeyed ? { ...table, key: keyCodec(definition.window) } : table
-    if (!hasHistory) return { table: rows.toTable(keyed) }
+    if (!hasHistory) return { table: rows.toTable({ ...keyed, order: "arrival" }) }
     return { table: new Table(tableWithHistory(rows.flow, table.name, keyed, { keepsRows, partitionOf, isDeletion })) }
   }
 }
