@@ -28,7 +28,8 @@ export const hasMembers = (group: ListedGroup | undefined): boolean =>
 
 /**
  * Like `listOffsetsOfShareGroups`, but a group that has finished all records of a partition is at its end. The start
- * offset that Apache Kafka reports can be one acknowledgement behind.
+ * offset that Apache Kafka reports can be one acknowledgement behind. Ottla's is exact, and its lag is also 0 while a
+ * fail-back has cut finished records from the log.
  */
 export async function readShareOffsets(
   admin: Admin,
@@ -37,7 +38,7 @@ export async function readShareOffsets(
   const first = await admin.listOffsetsOfShareGroups(groupIds)
   const isDone = ({ offset, lag }: ShareOffset): boolean => offset >= 0n && lag === 0n
   const done = first.flatMap((group) => (group.error === undefined ? group.offsets.filter(isDone) : []))
-  if (done.length === 0) return first
+  if (done.length === 0 || (await admin.capabilities()).isOttla) return first
   const places = new Map(done.map(({ topic, partition }) => [nameOf({ topic, partition }), { topic, partition }]))
   const listed = await admin.listOffsets([...places.values()])
   const ends = new Map(listed.flatMap((end) => (end.error === undefined ? [[nameOf(end), end.offset] as const] : [])))

@@ -57,9 +57,9 @@ for (const { kind, start } of bothKinds) {
 }
 
 /** A source that reports this for the queue "q", as Apache Kafka can. */
-function reporting({ admin }: Place, report: () => { offset: bigint; lag: bigint }): Admin {
+function reporting({ admin }: Place, report: () => { offset: bigint; lag: bigint }, isOttla = false): Admin {
   const own: Partial<Admin> = {
-    capabilities: async () => ({ ...(await admin.capabilities()), isOttla: false }),
+    capabilities: async () => ({ ...(await admin.capabilities()), isOttla }),
     listOffsetsOfShareGroups: async (ids) =>
       ids.map((groupId) => ({ groupId, offsets: [{ topic: "t", partition: 0, leaderEpoch: 0, ...report() }] })),
   }
@@ -76,6 +76,15 @@ test("a start offset that is behind counts as the end only if no job before this
       return group!.error ?? group!.offsets[0]!.offset
     }
     assert.deepEqual([await offsetWith(0n, 0n), await offsetWith(0n, 1n), await offsetWith(-1n)], [3n, 1n, 1n])
+  }))
+
+test("the start offset of Ottla counts although its lag is 0, as after a fail-back has cut the log", () =>
+  withTwoClusters(async (a) => {
+    await a.create("t")
+    await a.send("t", jobs)
+    const site = reporting(a, () => ({ offset: 1n, lag: 0n }), true)
+    const [group] = await readShareOffsets(site, ["q"])
+    assert.equal(group!.error ?? group!.offsets[0]!.offset, 1n)
   }))
 
 test("a queue does not move while its source does not report which jobs are left", () =>
