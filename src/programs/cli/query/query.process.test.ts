@@ -367,8 +367,10 @@ test("a query says how many records it has dropped", async () => {
     [{ name: "Bob" }, 0],
     [{ name: "Eve" }, 1],
   ])
-  const table = "CREATE TABLE people (id STRING PRIMARY KEY, name STRING) WITH (KAFKA_TOPIC = 'keyless')"
-  const { code, err } = await broker.run(["query", `${table}; SELECT * FROM people`])
-  assert.equal(code, 0)
-  assert.equal(err.match(/note: the query has dropped 2 records without a key/g)?.length, 1)
+  await send("teams", [])
+  const tables =
+    "CREATE TABLE teams (id STRING PRIMARY KEY, title STRING); CREATE STREAM keyless (name STRING, team STRING)"
+  const { code, err } = await broker.run(["query", `${tables}; SELECT name FROM keyless JOIN teams ON team = id`])
+  assert.equal(code, 0, err)
+  assert.equal(err.match(/note: the query has dropped 2 records with NULL in the columns of a join/g)?.length, 1, err)
 })
