@@ -132,14 +132,13 @@ export class DirectoryMoves {
     const { env } = this.options
     const isGone = () => this.options.partition(partition.topic, partition.partition) !== partition
     const isStopped = () => this.#stopped || move.cancelled || isGone()
-    // After a crash, both logs are prefixes of what the replica had. Records that only the copy has count as lost, and
-    // others take their offsets.
-    const endOffset = partition.log.logEndOffset
     let future: Log | undefined
     partition.isMoving = true
     try {
       future = await made
-      await future.truncateTo(endOffset, reasons.otherCopy(partition.log))
+      // An interrupted copy begins again. A power cut can have emptied one of its segments, which looks like a gap of
+      // compaction, and the original can have lost records that the copy has.
+      if (future.logEndOffset > 0) await future.truncateFullyAndStartAt(0, reasons.otherCopy(partition.log))
       let complete = await copyLog(partition.log, future, env, isStopped)
       // Copies the records that have arrived meanwhile, so that appends are stopped only for a short time.
       complete &&= await copyLog(partition.log, future, env, isStopped)
@@ -153,7 +152,7 @@ export class DirectoryMoves {
           return
         }
       }
-      // If the broker stops, the copy is kept, and the move continues after the next start.
+      // If the broker stops, the copy is kept, so that the move begins again after the next start.
       if (!this.#stopped) await this.#dropFuture(partition, future)
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
@@ -186,7 +185,7 @@ export class DirectoryMoves {
     if (this.options.logs.getFuture(topic, partition) === future) await this.options.deleteLog(future)
   }
 
-  /** Continues a move that was interrupted by a stop. */
+  /** Repeats a move that was interrupted by a stop. */
   resume(): void {
     const { logs } = this.options
     for (const future of [...logs.futureLogs()]) {

@@ -129,6 +129,34 @@ test("a move that is interrupted by a crash loses no records, and ends after the
   }
 })
 
+test("an interrupted copy that has lost a segment in its middle does not leave a gap", () =>
+  inBrokerWorld(
+    async (t) => {
+      await t.createTopic("t", 1, { "internal.segment.bytes": "500" })
+      const values = Array.from({ length: 8 }, (_, number) => `v${number}`.padEnd(300))
+      for (const value of values) await t.produce(value)
+      const target = otherThan(await settled(t))
+      const segments = new Set<string>()
+      t.disk.intercept = ({ path }) => {
+        if (/-future\/\d+\.log$/.test(path)) segments.add(path)
+        return segments.size > 3 ? { crash: "kill", when: "after" } : undefined
+      }
+      await t.orDeath(
+        t.moveReplica(target).then(() => settled(t)),
+        3000,
+      )
+      t.disk.intercept = undefined
+      const { disk } = t.node.restart()
+      const file = await disk.open([...segments][1]!)
+      await file.truncate(0)
+      await file.close()
+      await t.start()
+      assert.equal(await settled(t), target)
+      assert.deepEqual(await t.readAll(), values)
+    },
+    { settings },
+  ))
+
 test("a copy that cannot be completed never replaces the original", async () => {
   for (const fault of ["target is full", "source cannot be read"] as const) {
     await inBrokerWorld(
