@@ -1,8 +1,8 @@
 /**
  * Keeps the retention of result topics from deleting the results of old records as soon as they are written.
  *
- * A topic that the application has created gets a longer retention. Any other one belongs to somebody else, so a new
- * application is refused instead. A retention that was set on the topic is a choice, and stays.
+ * The application raises the retention of a topic that it has created. It does not change an existing topic: if the
+ * default retention would delete the results there, its first start fails. A topic's own `retention.ms` is accepted.
  */
 import { thrownText } from "../../client/thrown-text.js"
 import { pause } from "../../core/env/waiting.js"
