@@ -7,7 +7,7 @@ export function visitBatches(
   visit: (bytes: Buffer, at: number, end: number) => void,
 ): number | undefined {
   let nextOffset: number | undefined
-  for (let at = 0; records.length - at >= batchHeaderBytes; ) {
+  for (let at = 0; records.length - at >= batchHeaderBytes;) {
     const end = at + batchBytes(records, at)
     if (end > records.length) break
     visit(records, at, end)

@@ -79,7 +79,7 @@ export async function consume(
     post(`${url}/subscribe`, { topics: [topic], name }),
   )
   let count = 0
-  for (let emptyPolls = 0; emptyPolls < emptyPollsMax; ) {
+  for (let emptyPolls = 0; emptyPolls < emptyPollsMax;) {
     // The position says what this script has received, so a lost response skips nothing.
     const polled = await repeated<Poll>(() => fetch(`${url}/poll?${pollQuery}&position=${position}`))
     const { messages, state } = polled

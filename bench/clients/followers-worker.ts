@@ -127,7 +127,7 @@ const steps = {
   },
 
   async end(sent: number) {
-    for (const endMs = nowMs() + settleMs; received < sent && nowMs() < endMs; ) await sleep(50)
+    for (const endMs = nowMs() + settleMs; received < sent && nowMs() < endMs;) await sleep(50)
     const times = pages.map(({ catchUpMs }) => catchUpMs)
     return {
       lost: sent - received,

@@ -163,7 +163,7 @@ async function librdkafka(): Promise<Run> {
           producer.removeAllListeners("delivery-report")
           producer.on("delivery-report", () => ++reported === records && resolve())
         })
-        for (let sent = 0; sent < records; ) {
+        for (let sent = 0; sent < records;) {
           try {
             producer.produce(topic, null, value)
             // The library empties its queue only when this thread returns to the event loop.
@@ -194,7 +194,7 @@ async function librdkafka(): Promise<Run> {
     produce: async () => {},
     consume: async (took) => {
       consumer.subscribe([topic])
-      for (let isOver = false; !isOver; )
+      for (let isOver = false; !isOver;)
         isOver = await new Promise<boolean>((resolve, reject) =>
           consumer.consume(1000, (error: Error | null, messages: unknown[]) =>
             error ? reject(error) : resolve(took(messages.length)),

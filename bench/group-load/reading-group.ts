@@ -40,7 +40,7 @@ export class ReadingGroup {
     const join = async (_: unknown, index: number): Promise<ReadingGroup> => {
       const member = new ConsumerMember(`${task.topic}.${index}`, task.topic)
       const coordinator = await WireClient.connect({ host, port: task.port })
-      for (const deadlineMs = performance.now() + joinTimeoutMs; member.partitions < task.partitions; ) {
+      for (const deadlineMs = performance.now() + joinTimeoutMs; member.partitions < task.partitions;) {
         if (performance.now() > deadlineMs) throw new Error(`${member.groupId} does not get its partitions`)
         await member.beat(coordinator)
         await pause(askAgainMs)
@@ -61,7 +61,7 @@ export class ReadingGroup {
     const committing = setInterval(() => {
       this.#committed = this.#committed.then(() => this.#commit())
     }, commitEveryMs)
-    for (let count = 0, heardMs = performance.now(); count < records; ) {
+    for (let count = 0, heardMs = performance.now(); count < records;) {
       const positions = offsets.map((offset, partition) => ({ partition, offset }))
       for (const { partition, records: bytes } of await this.fetcher.fetchAll(this.task.topic, positions, fetchLimits))
         offsets[partition] = visitBatches(bytes, visit) ?? offsets[partition]!

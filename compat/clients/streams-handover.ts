@@ -129,7 +129,7 @@ async function handOver(bootstrap: string, classPath: string): Promise<string> {
     if (library === "Ottla") {
       await using app = new Streams(handoverTopology(), { group: applicationId, bootstrap, cacheBytes: 0 })
       await app.start()
-      for (const endMs = Date.now() + withinMs; !(await isDone()); )
+      for (const endMs = Date.now() + withinMs; !(await isDone());)
         expect(app.error === undefined && Date.now() < endMs, `Ottla has not finished: ${app.error}`)
       continue
     }

@@ -119,7 +119,7 @@ async function killRunner(ottla: Site, kafka: Site): Promise<number> {
     await runner.until("it runs", () => runner.output.includes("is running"))
     const before = await end()
     // A transaction is probably open at this moment.
-    for (const endMs = Date.now() + 20_000; (await end()) === before; ) expect(Date.now() < endMs, runner.output)
+    for (const endMs = Date.now() + 20_000; (await end()) === before;) expect(Date.now() < endMs, runner.output)
     await runner.kill()
     runner = startRunner(kafka, "east", "--metrics", address)
   }

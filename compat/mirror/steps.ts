@@ -92,7 +92,7 @@ export class Site {
     const client = await WireClient.connect(parseAddress(this.bootstrap))
     const batches: Buffer[] = []
     try {
-      for (let fetchOffset = startOffset; ; ) {
+      for (let fetchOffset = startOffset; ;) {
         const partitions = [{ partition, fetchOffset, partitionMaxBytes: 8 << 20 }]
         const topics = [{ topic, topicId: zeroUuid, partitions }]
         const { responses } = await client.request(fetch, 10, {

@@ -95,7 +95,7 @@ function expectSame(contents: readonly Content[], highWatermark: number): void {
 async function contentOf(connection: BrokerConnection, where: Partition, start: number): Promise<Content> {
   const { topic, topicId, partition, isCompacted } = where
   const records = new Map<string, { offset: number; hash: number | undefined }>()
-  for (let next = start; ; ) {
+  for (let next = start; ;) {
     const topics = [{ topic, topicId, partitions: [{ partition, fetchOffset: next, partitionMaxBytes: fetchBytes }] }]
     const request = { maxWaitMs: 0, minBytes: 0, isolationLevel: 1, topics, forgottenTopicsData: [] }
     const { response, release } = await connection.request(fetch, request, { timeoutMs: attempts.withinMs })

@@ -81,7 +81,7 @@ export class AclBroker {
     )
     await client.request(saslHandshake, 1, { mechanism: login.mechanism })
     const exchange = login.begin(address)
-    for (let authBytes = await exchange.next(undefined); authBytes !== undefined; ) {
+    for (let authBytes = await exchange.next(undefined); authBytes !== undefined;) {
       const response = await client.request(saslAuthenticate, 2, { authBytes })
       if (response.errorCode !== 0) throw new Error(`the login was refused: ${response.errorMessage}`)
       authBytes = await exchange.next(response.authBytes)

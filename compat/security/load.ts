@@ -24,7 +24,7 @@ export class Load {
   async #run(client: Client): Promise<void> {
     const producer = client.producer()
     const value = Buffer.alloc(1000)
-    for (let next = 0; !this.#isStopped; ) {
+    for (let next = 0; !this.#isStopped;) {
       const records = Array.from({ length: 10 * partitions }, (_, index) => ({
         topic,
         partition: index % partitions,

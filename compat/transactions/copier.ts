@@ -49,7 +49,7 @@ class Copier {
   }
 
   async #run(): Promise<void> {
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       // A copier reads up to the end that the partition has when the copier starts.
       const isInputComplete = this.#isInputComplete
       const killsBefore = this.kills

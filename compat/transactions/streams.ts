@@ -53,7 +53,7 @@ producer.transaction.timeout.ms=5000
  */
 async function finalCounts(bootstrap: string, expected: ReadonlyMap<string, number>): Promise<number> {
   let deadlineMs = Date.now() + progressWithinMs
-  for (let before = 0; ; ) {
+  for (let before = 0; ;) {
     const read = await committedRecords(bootstrap, outputTopic, partitions, { valueDeserializer: "LongDeserializer" })
     const records = read.flat()
     if (records.length > before) deadlineMs = Date.now() + progressWithinMs

@@ -13,8 +13,7 @@ export type Stored = "no" | "maybe"
 
 /** The result of one record of `sendAll`. */
 export type SendResult =
-  | ({ readonly stored: "yes" } & RecordMetadata)
-  | { readonly stored: Stored; readonly error: unknown }
+  ({ readonly stored: "yes" } & RecordMetadata) | { readonly stored: Stored; readonly error: unknown }
 
 export class ClientError extends Error {
   override name = "ClientError"

@@ -144,7 +144,7 @@ const frameReader: FuzzTarget = {
         invalid = true
       },
     })
-    for (let at = 0; at < stream.length && !invalid; ) {
+    for (let at = 0; at < stream.length && !invalid;) {
       const target = reader.buffer()
       promise(target.length > 0, "the frame reader returned an empty buffer")
       const wanted = nextInt(3) === 0 ? stream.length : 1 + nextInt(70_000)

@@ -130,7 +130,7 @@ export class WireConnection implements Receiver {
 
   received(count: number): void {
     if (this.options.reuseFrames && this.#target !== this.#size && this.isOpen) return void this.#advance(count)
-    for (let at = 0; at < count && this.isOpen; ) {
+    for (let at = 0; at < count && this.isOpen;) {
       const copied = receiveBuffer.copy(this.#target, this.#filled, at, count)
       at += copied
       this.#advance(copied)

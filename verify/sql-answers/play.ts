@@ -184,7 +184,7 @@ class Play {
   /** Looks until the rows are right, the query has failed, or the time is over. */
   async #judge(mode: Mode, read: () => Promise<Seen>, answer: Answer, withinMs: number): Promise<void> {
     const { world } = this.broker
-    for (const startMs = world.nowMs; !this.failures.has(mode); ) {
+    for (const startMs = world.nowMs; !this.failures.has(mode);) {
       const { rows, process } = await read()
       const [error] = process.errors
       const problem = error === undefined ? differenceOf(rows, answer) : `it has failed: ${error}`

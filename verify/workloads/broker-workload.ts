@@ -178,7 +178,7 @@ class BrokerRun {
     const reader = model.nextName("audit")
     let records: TimestampedRecord[] = []
     let bytes = 0
-    for (let offset = start; offset < end; ) {
+    for (let offset = start; offset < end;) {
       const data = await this.#despiteMove(() => this.#fetch(client, topic, index, offset))
       if (data.errorCode === Errors.OFFSET_OUT_OF_RANGE) {
         const again = (await this.#list(client, topic, index, -2)).offset

@@ -166,7 +166,7 @@ class JournalRun {
       },
     }
     const nowMs = this.#node.env.clock.wallMs()
-    for (let bytes = 0; bytes < (isBulk ? writePathLimits.directBytesMin : 1); ) {
+    for (let bytes = 0; bytes < (isBulk ? writePathLimits.directBytesMin : 1);) {
       const record = { key: `k${this.#random.int(8)}`, id: this.#counts.records++ }
       const value = Buffer.alloc(isBulk ? 7000 : 4 + this.#random.int(this.options.valueBytesMax), record.id | 1)
       value.writeUInt32BE(record.id)

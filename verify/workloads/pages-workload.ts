@@ -103,7 +103,7 @@ class PagesRun {
       requestFaults.on({ api, chance: random.pick([0, 0.02]) }, { close: "answer" })
       requestFaults.on({ api, chance: random.pick([0, 0.05]) }, { delayMs: random.magnitude(20, 1_000) })
     }
-    for (const endMs = world.nowMs + 2 * options.writesMs; this.#isWriting && world.nowMs < endMs; ) {
+    for (const endMs = world.nowMs + 2 * options.writesMs; this.#isWriting && world.nowMs < endMs;) {
       await world.sleep(random.between(200, 3_000))
       const index = random.int(options.instances)
       const hitsLinks = options.faults === "all" && options.brokers > 1 && random.chance(0.5)

@@ -175,7 +175,7 @@ class QueueRun {
       faults.on({ api: "ShareGroupHeartbeat", chance: 0.05 }, { error: "UNKNOWN_MEMBER_ID" })
       faults.on({ api: "Produce", chance: 0.7 }, { error: "NOT_ENOUGH_REPLICAS" })
     }
-    for (const endMs = world.nowMs + options.faultsMs; world.nowMs < endMs; ) {
+    for (const endMs = world.nowMs + options.faultsMs; world.nowMs < endMs;) {
       await world.sleep(random.magnitude(20, 1_500))
       random.pick(workers).strike()
     }

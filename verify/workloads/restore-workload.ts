@@ -170,7 +170,7 @@ class RestoreRun {
     const producer = site.client.producer({ transactionalId: "copier", linger: 0 })
     const all = this.#sent.get(input.topic)!
     const aborted = new Error("aborted")
-    for (let next = await this.#position(site); ; ) {
+    for (let next = await this.#position(site); ;) {
       const batch = all.slice(next, next + 2).filter(({ acknowledgedMs }) => Number.isFinite(acknowledgedMs))
       if (batch.length === 0) {
         await this.#pause(site)

@@ -381,7 +381,7 @@ class TieredRun {
     await this.#heal()
     this.#bucket.faults.refuse = this.#random.pick(["denied", "unavailable"] as const)
     const [history] = this.#reader.histories
-    for (const end = history!.bytesFrom(0) + 3 * this.#retentionBytes; history!.bytesFrom(0) < end; ) {
+    for (const end = history!.bytesFrom(0) + 3 * this.#retentionBytes; history!.bytesFrom(0) < end;) {
       const known = history!.end
       await this.#write(0)
       if (history!.end === known) await this.#reader.fetch(0, Math.max(0, (await this.#site.offset(0, -1)) - 1))

@@ -254,7 +254,7 @@ class TransactionsRun {
       this.#partitions.map(({ topic, partition }) => [`${topic}-${partition}`, []]),
     )
     const consumer = this.#reader(client)
-    for (let quiet = 0; quiet < 3; ) {
+    for (let quiet = 0; quiet < 3;) {
       const records = await consumer.poll({ timeout: 1_000 })
       quiet = records.length === 0 ? quiet + 1 : 0
       for (const { topic, partition, ...record } of records) logs.get(`${topic}-${partition}`)!.push(stored(record))

@@ -42,7 +42,7 @@ function consumerOf(client: WireClient, { topic, consumer }: Setup): () => Promi
   const hasSession = consumer === "with a session"
   let [sessionId, sessionEpoch, named] = [0, hasSession ? 0 : -1, partitions]
   return async () => {
-    for (const endMs = performance.now() + hangMs; performance.now() < endMs; ) {
+    for (const endMs = performance.now() + hangMs; performance.now() < endMs;) {
       const positions = named.map((partition) => ({ partition, fetchOffset: offsets[partition]!, partitionMaxBytes }))
       const topics = [{ topic, topicId: zeroUuid, partitions: positions }]
       const request = { ...fetchLimits, sessionId, sessionEpoch, topics, forgottenTopicsData: [] }

@@ -17,7 +17,7 @@ export const main = async (basePath, topic) => {
 
   await consume.subscribe({ group, subscribeBody: { topics: [topic] } })
   const pollToEnd = async () => {
-    for (let last = -1; last < 3; )
+    for (let last = -1; last < 3;)
       for (const { offset, key, value, headers } of (await consume.poll({ group, maxRecords: 500 })).messages) {
         console.log("polled", offset, key ?? "-", value ?? "-", headers[0]?.value ?? "-")
         last = offset

@@ -72,7 +72,7 @@ function checkSessions({ addresses }: SecuredKafka): Promise<number> {
     const listener = (event: unknown) => void errors.push((event as RequestEvent).error)
     subscribe("ottla:client:request", listener)
     const producer = client.producer()
-    for (const endMs = Date.now() + 2.2 * sessionMs; Date.now() < endMs; ) await producer.send(record)
+    for (const endMs = Date.now() + 2.2 * sessionMs; Date.now() < endMs;) await producer.send(record)
     unsubscribe("ottla:client:request", listener)
     assert.deepEqual(errors.filter(Boolean), [])
     return errors.length

@@ -50,7 +50,7 @@ export class PeriodicDecisions {
     const leadership = this.#leadership
     const run = async (): Promise<void> => {
       // One pass at a time, each based on the previous one, with other decisions in between.
-      for (let isMore = true; isMore && leadership === this.#leadership; ) {
+      for (let isMore = true; isMore && leadership === this.#leadership;) {
         const done = await this.decisions.submit((image) => {
           const { records, isMore } = pass(this.decisions.view(image))
           if (records.length > 0) this.env.log.log("info", `scheduled ${name}`, { changes: records.length })

@@ -34,7 +34,7 @@ export function replayBatch(
   epoch: number,
 ): MetadataImage {
   let after = image
-  for (let index = 0; index < records.length; ) {
+  for (let index = 0; index < records.length;) {
     const run = after.openTransaction === undefined ? changesOfOneTopic(records, index) : []
     if (run.length > 1) {
       index += run.length

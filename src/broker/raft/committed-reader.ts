@@ -117,7 +117,7 @@ export class CommittedReader {
   async #snapshot(id: SnapshotId, leader: { leaderId: number; epoch: number }): Promise<CommittedPart | undefined> {
     const { env, core, download } = this.parts
     const pieces: Buffer[] = []
-    for (let position = 0, size = 1; position < size; ) {
+    for (let position = 0, size = 1; position < size;) {
       const piece = await download.piece(id, position, leader.leaderId, leader.epoch)
       if (piece === undefined) return undefined
       core.onSnapshotProgress(env.clock.monotonicMs())

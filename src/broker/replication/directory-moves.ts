@@ -82,7 +82,7 @@ export class DirectoryMoves {
     if (target === undefined) return Errors.LOG_DIR_NOT_FOUND
     if (target.failureReason !== undefined) return Errors.KAFKA_STORAGE_ERROR
     if (logs.cordonedDirectories().includes(target)) return Errors.INVALID_REPLICA_ASSIGNMENT
-    for (let other = this.#moving.get(topicPartitionName(topic, index)); other !== undefined; ) {
+    for (let other = this.#moving.get(topicPartitionName(topic, index)); other !== undefined;) {
       if (other.target === target) return Errors.NONE
       other.cancelled = true
       await other.done

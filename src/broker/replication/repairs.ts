@@ -205,7 +205,7 @@ export class Repairs {
   /** Whether the replica has checked all its records without finding damage. */
   async #isIntact(brokerId: BrokerId, partition: Partition): Promise<boolean> {
     let endOffset: Offset | undefined
-    for (let offset = -1; offset < (endOffset ?? 0); ) {
+    for (let offset = -1; offset < (endOffset ?? 0);) {
       const answer = await this.#ask(brokerId, partition, offset, "check")
       if (answer?.errorCode !== Errors.NONE || answer.damagedOffset >= 0) return false
       endOffset ??= answer.logEndOffset

@@ -42,7 +42,7 @@ export class LargeRequests {
     let request: ValueOf<Fields> | undefined
     this.#paused++
     try {
-      for (let pausedMs = 0; ; ) {
+      for (let pausedMs = 0; ;) {
         const beganMs = clock.monotonicMs()
         // There is also a pause after the last step, so that the handler has a turn of its own.
         await longWork.pause()

@@ -13,8 +13,7 @@ import { letterFunctionSetting, lettersSetting } from "../../core/config/letter-
 import { type QueueRules, queueRulesOf } from "../../core/config/queue-rules.js"
 
 export type ShareOffsetReset =
-  | { readonly type: "earliest" | "latest" }
-  | { readonly type: "duration"; readonly durationMs: number }
+  { readonly type: "earliest" | "latest" } | { readonly type: "duration"; readonly durationMs: number }
 
 export interface ShareSettings {
   /** `share.record.lock.duration.ms` */

@@ -30,7 +30,7 @@ export function acknowledgeRanges(
     if (refusal !== undefined) return refusal
   }
   for (const { firstOffset, lastOffset, acknowledgeTypes: types } of ranges) {
-    for (let first = Math.max(firstOffset, window.runs.start); first <= lastOffset; ) {
+    for (let first = Math.max(firstOffset, window.runs.start); first <= lastOffset;) {
       const type = types[types.length === 1 ? 0 : first - firstOffset]!
       let last = types.length === 1 ? lastOffset : first
       while (last < lastOffset && types[last + 1 - firstOffset] === type) last++

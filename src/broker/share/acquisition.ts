@@ -67,7 +67,7 @@ export class Acquisition {
     let limit = this.demand.isStrict ? wanted : Number.POSITIVE_INFINITY
     let taken = 0
     let wasReduced = false
-    for (let offset = first; offset <= last && taken < limit; ) {
+    for (let offset = first; offset <= last && taken < limit;) {
       const run = window.runs.at(offset)!
       const { state, deliveryCount, uncounted } = run
       const wasInterrupted = run.wasInterrupted && this.lock.keepMs > 0

@@ -82,7 +82,7 @@ export class BatchParts {
 
   #indexAt(offset: Offset): number {
     let low = 0
-    for (let high = this.#offsets.length; low < high; ) {
+    for (let high = this.#offsets.length; low < high;) {
       const middle = (low + high) >>> 1
       if (this.#offsets[middle]! < offset) low = middle + 1
       else high = middle

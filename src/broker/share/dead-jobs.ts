@@ -110,7 +110,7 @@ export class DeadJobs {
       chosen.push(offset)
       return { attempts: attemptsOf(open), reason, isExpired: true }
     }
-    for (let from = -1; from < window.runs.start && window.runs.start < Math.min(below, this.loaded.endOffset()); ) {
+    for (let from = -1; from < window.runs.start && window.runs.start < Math.min(below, this.loaded.endOffset());) {
       from = window.runs.start
       const end = await this.#inTurn(() => this.#write(from, choose))
       if (end instanceof Error) return end

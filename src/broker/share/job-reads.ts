@@ -87,7 +87,7 @@ export class JobReads {
   /** Of the first piece that ends at or after the offset. */
   #indexAt(offset: Offset): number {
     let low = 0
-    for (let high = this.#pieces.length; low < high; ) {
+    for (let high = this.#pieces.length; low < high;) {
       const middle = (low + high) >>> 1
       if (this.#pieces[middle]!.last < offset) low = middle + 1
       else high = middle

@@ -96,7 +96,7 @@ export class RoutingStateClient implements ShareStateClient {
   ): Promise<Result> {
     const { env, metadata, nodeId, local, internalTopics } = this.options
     const deadlineMs = env.clock.monotonicMs() + stateCallDeadlineMs
-    for (let failures = 1; !this.#isStopped; ) {
+    for (let failures = 1; !this.#isStopped;) {
       const { image } = metadata
       const coordinator = this.#coordinatorOf(key)
       let result: Result

@@ -12,7 +12,7 @@ export async function loadPages(
   readFrom: (offset: Offset) => Promise<StateRead>,
   clock: Clock,
 ): Promise<Refusal | undefined> {
-  for (let page = first; ; ) {
+  for (let page = first; ;) {
     window.load(page.batches, clock.monotonicMs())
     if (page.hasMore !== true) return undefined
     page = await readFrom(page.batches.at(-1)!.lastOffset + 1)

@@ -30,13 +30,11 @@ export interface TopicPartition {
 
 /** The result of one item, or its error. */
 export type ItemOutcome<R> =
-  | { readonly value: R; readonly error?: undefined }
-  | { readonly error: ClientError; readonly value?: undefined }
+  { readonly value: R; readonly error?: undefined } | { readonly error: ClientError; readonly value?: undefined }
 
 /** An item with its result. Check `error` first. */
 export type Result<Item, R = object> =
-  | (Item & R & { readonly error?: undefined })
-  | (Item & { readonly error: ClientError })
+  (Item & R & { readonly error?: undefined }) | (Item & { readonly error: ClientError })
 
 /** One call of the admin client, with all its attempts. */
 export interface Call {
@@ -270,7 +268,7 @@ export class Routing {
 
   async #coordinators(keys: ReadonlySet<string>, keyType: number, call: Call) {
     const found = new Map<string, ResponseOf<typeof findCoordinator>["coordinators"][number]>()
-    for (let left = [...keys]; left.length > 0; ) {
+    for (let left = [...keys]; left.length > 0;) {
       const { coordinators } = await this.any(findCoordinator, { key: "", keyType, coordinatorKeys: left }, call)
       this.cluster.learn(coordinators.filter(({ errorCode }) => errorCode === Errors.NONE))
       for (const each of coordinators) found.set(each.key, each)

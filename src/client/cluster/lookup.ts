@@ -453,7 +453,7 @@ function decode(
 ): ConsumerRecord[] {
   const records: ConsumerRecord[] = []
   try {
-    for (let decodedBytes = 0; records.length < limit && decodedBytes < maxBytes; ) {
+    for (let decodedBytes = 0; records.length < limit && decodedBytes < maxBytes;) {
       const record = position.next()
       if (record === undefined) break
       records.push(record)

@@ -33,7 +33,7 @@ test("a partition without new records does not delay the others", () =>
   withConsumer(async (t, consumer) => {
     const { clock } = t.clients.env
     const startedMs = clock.monotonicMs()
-    for (let read = 0; read < count; ) {
+    for (let read = 0; read < count;) {
       read += (await consumer.poll()).length
       // The program works on the records while the next ones are read ahead.
       await t.passTime(5)

@@ -79,7 +79,7 @@ export async function* eventsOf(follower: Follower<unknown>, forms: EventForms):
   let dueMs = 0
   try {
     await follower.start()
-    for (let event: Encoded | undefined; !follower.isClosed || event !== undefined; ) {
+    for (let event: Encoded | undefined; !follower.isClosed || event !== undefined;) {
       if (piece.bytes === 0) dueMs = clock.monotonicMs() + gatheringMsMax
       if (event === undefined) piece.add(Buffer.from(forms.position(eventIdOf(follower))))
       else {

@@ -4,7 +4,7 @@ const causesMax = 5
 /** The error and those that it wraps. Drizzle and Prisma wrap the errors of their drivers. */
 function chainOf(error: unknown): Record<string, unknown>[] {
   const chain: Record<string, unknown>[] = []
-  for (let next = error; typeof next === "object" && next !== null && chain.length < causesMax; ) {
+  for (let next = error; typeof next === "object" && next !== null && chain.length < causesMax;) {
     const each = next as Record<string, unknown>
     chain.push(each)
     next = each.cause ?? each.meta ?? each.driverAdapterError

@@ -48,7 +48,7 @@ export class RelaySession {
   async run(): Promise<void> {
     await this.#start()
     this.hasStarted = true
-    for (let emptyLooks = 0; !this.signal.aborted && !this.isLost; ) {
+    for (let emptyLooks = 0; !this.signal.aborted && !this.isLost;) {
       let count = 0
       for (const { topics, rowsPerTopic } of this.refused.choose(await this.tables.topics())) {
         const rows = await this.tables.oldest(topics, rowsPerTopic)

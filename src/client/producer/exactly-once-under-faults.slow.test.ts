@@ -50,7 +50,7 @@ async function committed(world: SimulatedWorld, topic: string, count: number): P
   const client = world.client()
   const reader = client.consumer({ topics: [topic], from: "earliest", isolationLevel: "read_committed" })
   const values: string[] = []
-  for (let quiet = 0; quiet < (values.length < count ? 120 : 5); ) {
+  for (let quiet = 0; quiet < (values.length < count ? 120 : 5);) {
     const records = await reader.poll({ timeout: 1_000 })
     quiet = records.length === 0 ? quiet + 1 : 0
     values.push(...records.map(({ value }) => String(value)))

@@ -68,7 +68,7 @@ export async function processInTransactions<R>(
   const processFrom = async (first: R[], transaction: Transaction): Promise<unknown> => {
     const endMs = env.clock.monotonicMs() + intervalMs
     let failure: unknown
-    for (let records = first; records.length > 0; ) {
+    for (let records = first; records.length > 0;) {
       await handlers.withBatch(handler, records, transaction)
       if (signal?.aborted === true || env.clock.monotonicMs() >= endMs) break
       try {
@@ -100,7 +100,7 @@ export async function processInTransactions<R>(
   transactional.beginProcess(handlers)
   activity.sizes = sizes
   try {
-    for (let aborted = 0; signal?.aborted !== true; ) {
+    for (let aborted = 0; signal?.aborted !== true;) {
       const records = await firstRecords()
       if (records.length === 0 && consumer.isAtEnd) return
       if (records.length === 0 && !transactional.hasUncommittedStart) continue

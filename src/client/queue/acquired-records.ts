@@ -63,7 +63,7 @@ export function readAcquired(
       passed(last)
     }
   }
-  for (let at = 0; at < bytes.length && rangeIndex < ranges.length; ) {
+  for (let at = 0; at < bytes.length && rangeIndex < ranges.length;) {
     const end = batchEnd(bytes, at)
     if (typeof end === "string") {
       damage = new Error("the bytes there are not a complete record batch")

@@ -93,7 +93,7 @@ export class JobFinder {
   }
 
   async #sendAll(nodeId: number, name: string): Promise<void> {
-    for (const waiting = this.#waiting.get(name)!; waiting.length > 0; ) {
+    for (const waiting = this.#waiting.get(name)!; waiting.length > 0;) {
       const calls = waiting.splice(0, jobsPerRequestMax)
       await this.#request(nodeId, calls).catch((error: unknown) => {
         const failure =

@@ -139,7 +139,7 @@ export class Job<Result = unknown> {
       topic: this.#key.name,
       key: Buffer.from(await encodedKey(this.#key), "latin1"),
     }
-    for (let place: JobPlace | undefined; ; ) {
+    for (let place: JobPlace | undefined; ;) {
       const found = await unlessAborted(options, () => finder.ask({ ...question, place })).catch((error: unknown) => {
         const passes = error instanceof ClientError && (error.retriable || passingErrors.has(error.code))
         if (!passes || options.signal?.aborted) throw error

@@ -48,7 +48,7 @@ export class CronRule {
   /** The last tick up to `nowMs`, and at least `dueMs`. It takes few steps for any number of missed ticks. */
   lastUpTo(nowMs: number, dueMs: number): number {
     let last = dueMs
-    for (let high = nowMs; this.after(last) <= nowMs; ) {
+    for (let high = nowMs; this.after(last) <= nowMs;) {
       const middle = Math.floor((last + high) / 2)
       const next = this.after(middle)
       if (next <= nowMs) last = next

@@ -76,7 +76,7 @@ export class Scheduler {
   async #run(signal: AbortSignal): Promise<void> {
     const { random, log: lines } = this.env
     let log: TickLog | undefined
-    for (let failures = 0; !signal.aborted; )
+    for (let failures = 0; !signal.aborted;)
       try {
         const topics = (): string[] => [...new Set(Array.from(this.#schedules.values(), ({ topic }) => topic))]
         log ??= await TickLog.open(this.client, this.id, topics(), signal)

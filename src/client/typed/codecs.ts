@@ -76,14 +76,7 @@ export const bytes: Codec<Uint8Array> = {
 type SentBy<Output, Input> = unknown extends Input ? Output : Input
 
 type JsonData =
-  | string
-  | number
-  | bigint
-  | boolean
-  | null
-  | undefined
-  | readonly JsonData[]
-  | { [name: string]: JsonData }
+  string | number | bigint | boolean | null | undefined | readonly JsonData[] | { [name: string]: JsonData }
 
 /** What a reader without a schema gets of a `T`: a `Date` is a `string`. The types of `Kept` stay. */
 type Received<T, Kept = never> = T extends JsonData | Kept | ((...args: never) => unknown)

@@ -20,7 +20,7 @@ export function markedLines(from: readonly string[], to: readonly string[]): str
     for (let j = next.length - 1; j >= 0; j--)
       common[i * width + j] = old[i] === next[j] ? at(i + 1, j + 1) + 1 : Math.max(at(i + 1, j), at(i, j + 1))
   const lines = from.slice(0, start).map((line) => ` ${line}`)
-  for (let [i, j] = [0, 0]; i < old.length || j < next.length; ) {
+  for (let [i, j] = [0, 0]; i < old.length || j < next.length;) {
     if (old[i] === next[j]) {
       lines.push(` ${old[i++]}`)
       j++

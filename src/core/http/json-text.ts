@@ -15,7 +15,7 @@ export class JsonText {
 
 /** The position of the closing quote of the string that starts at `start`, or the end of the text. */
 export function endOfString(text: string, start: number): number {
-  for (let end = start; ; ) {
+  for (let end = start; ;) {
     end = text.indexOf('"', end + 1)
     if (end < 0) return text.length
     let escapes = 0
@@ -30,7 +30,7 @@ export function endOfString(text: string, start: number): number {
  */
 export function compactJson(text: string): string {
   const parts: string[] = []
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     let end = at
     if (text.charCodeAt(at) === quote) {
       end = endOfString(text, at) + 1

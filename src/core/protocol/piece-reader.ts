@@ -80,7 +80,7 @@ export class PieceReader {
     }
     // The parts are joined when all have arrived, so a wrong length does not allocate memory.
     const parts: Buffer[] = []
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       if (!this.#hasMore()) throw new MalformedError("the records end too early")
       const part = this.#piece.subarray(this.#at, this.#at + left)
       parts.push(part)
@@ -92,7 +92,7 @@ export class PieceReader {
 
   /** Skips bytes. Yields for each decoded piece, so that long work can be divided into steps. */
   *skip(count: number): Generator<undefined> {
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       if (!this.#hasMore()) throw new MalformedError("the records end too early")
       const passed = Math.min(left, this.#piece.length - this.#at)
       this.#at += passed

@@ -217,7 +217,7 @@ export function* batchesIn(
   start = 0,
   end: number = bytes.length,
 ): Generator<{ readonly start: number; readonly end: number }> {
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     const next = batchEnd(bytes, at, end)
     if (next === "cut") return
     if (next === "malformed") throw new MalformedError(`no record batch at ${at}`)

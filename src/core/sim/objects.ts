@@ -167,7 +167,7 @@ class SimulatedStore implements ObjectStore {
     // One more byte, so that the source can always report its end.
     const data = Buffer.alloc(source.bytesMax + 1)
     const pieceBytes = Math.min(pieceBytesMax, 1 + Math.ceil(source.bytesMax / random.between(1, 6)))
-    for (let filled = 0; ; ) {
+    for (let filled = 0; ;) {
       const count = await source.read(data.subarray(filled, filled + pieceBytes))
       filled += count
       if (filled > source.bytesMax) throw new RangeError(`${call.what}: the source has more than bytesMax`)

@@ -102,7 +102,7 @@ class AnswerTap implements Receiver {
       if (this.#bytes.length < end) return
       const frame = this.changed(this.#bytes.subarray(0, end))
       this.#bytes = this.#bytes.subarray(end)
-      for (let at = 0; at < frame.length; ) {
+      for (let at = 0; at < frame.length;) {
         const target = this.receiver.buffer()
         const step = Math.min(target.length, frame.length - at)
         target.set(frame.subarray(at, at + step))

@@ -26,7 +26,7 @@ test("frames are found however the stream is split, and responses are matched wi
     const seen: WireFrame[] = []
     const [up, down] = tapConnection({ passes: (frame) => seen.push(frame) * 0 }, 7, "a", "b")
     const feed = (stream: typeof up, bytes: Buffer) => {
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const count = random.between(1, 40)
         stream.passed(bytes.subarray(at, at + count))
         at += count

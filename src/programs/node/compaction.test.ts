@@ -104,7 +104,7 @@ test("a follower that was away gets the compacted log, and leads with the newest
     await t.until("broker 2 leads", async () => ((await state(2)).leaderId === 2 ? true : undefined))
     const found = new Map<string, string>()
     const offsets: number[] = []
-    for (let fetchOffset = 0; fetchOffset < count; ) {
+    for (let fetchOffset = 0; fetchOffset < count;) {
       const partitions = [{ partition: 0, fetchOffset, partitionMaxBytes: 500 }]
       const request = {
         maxWaitMs: 0,

@@ -23,7 +23,7 @@ test("produced, stored and read data is counted by topic and API", () =>
       Array.from({ length: 10 }, (_, index) => ({ topic: "t", partition: index % 2, value: `v${index}` })),
     )
     const consumer = client.consumer({ topics: ["t"], from: "earliest" })
-    for (let seen = 0; seen < 10; ) seen += (await consumer.poll()).length
+    for (let seen = 0; seen < 10;) seen += (await consumer.poll()).length
     await client.close()
     const samples = await t.broker.metrics()
     assert.equal(metric(samples, "ottla_topic_records_in_total", { topic: "t" }), 10)

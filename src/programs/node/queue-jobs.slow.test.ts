@@ -159,7 +159,7 @@ rule(
   async (q) => {
     await q.produce(deadRecordsMax + 100)
     const a = await q.member()
-    for (let deliveries = 0; deliveries < 2 * (deadRecordsMax + 100); ) {
+    for (let deliveries = 0; deliveries < 2 * (deadRecordsMax + 100);) {
       const [{ firstOffset, lastOffset }] = (await a.fetch()).responses[0]!.partitions[0]!.acquiredRecords as [never]
       await a.acknowledge(range(firstOffset, lastOffset, release))
       deliveries += lastOffset - firstOffset + 1

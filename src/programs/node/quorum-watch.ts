@@ -22,7 +22,7 @@ export interface QuorumWatchOptions {
 
 /** Resolves when the quorum is gone, or when `isOver` returns true. */
 export async function quorumGone({ env, nodeId, voters }: QuorumWatchOptions, isOver: () => boolean): Promise<void> {
-  for (let without = 0; without < looks && !isOver(); ) {
+  for (let without = 0; without < looks && !isOver();) {
     await pause(env.timers, quorumLookMs)
     const all = voters()
     const found = await Promise.all(

@@ -45,7 +45,7 @@ tiered(
     await t.write(20, 100)
     await t.allRemote()
     const a = await (await groupOn(t.site))(0)
-    for (let next = 0; next < 20; ) {
+    for (let next = 0; next < 20;) {
       const { records, acquiredRecords } = (await a.fetch({ maxWaitMs: 5000 })).responses[0]!.partitions[0]!
       const { offsets, values } = recordsIn(records)
       assert.deepEqual(acquiredRecords, [

@@ -122,7 +122,7 @@ export class FaultConnection implements Connection, Receiver {
 
   /** Tracks the responses in the sent bytes. Returns the position of the first response that a fault affects. */
   #answerFault(payloads: readonly Payload[]): { index: number; instead: "drop" | "close" } | undefined {
-    for (let index = 0, at = 0; index < payloads.length; ) {
+    for (let index = 0, at = 0; index < payloads.length;) {
       const payload = payloads[index]!
       const left = payload.length - at
       if (this.#answerLeft > 0) {

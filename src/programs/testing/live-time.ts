@@ -385,7 +385,7 @@ export class LiveTime {
 
   async #runExactly(endNs: number): Promise<void> {
     const { scheduler } = this
-    for (let allowedNs = scheduler.nowNs; ; ) {
+    for (let allowedNs = scheduler.nowNs; ;) {
       const limitNs = (): number =>
         this.#awaitsHandlers ? Math.min(endNs, Math.max(allowedNs, scheduler.nowNs)) : endNs
       let reachedNs = endNs

@@ -219,7 +219,7 @@ export class Observer {
     const { partitions } = await this.#ledTopic(topic)
     const all: ConsumerRecord[] = []
     for (const { partition, leader, startOffset, endOffset } of partitions) {
-      for (let next = Number(startOffset); next < Number(endOffset); ) {
+      for (let next = Number(startOffset); next < Number(endOffset);) {
         const { bytes, aborted } = await this.#fetch(topic, partition, leader, next, isolationLevel)
         const from = next
         for (const { start, end } of batchesIn(bytes)) {

@@ -43,7 +43,7 @@ export async function replicaCounts(
  */
 async function mostAccepted(destination: Admin, wanted: readonly Original[]): Promise<Map<string, number>> {
   const counts = new Map<string, number>()
-  for (let open = wanted; open.length > 0; ) {
+  for (let open = wanted; open.length > 0;) {
     const topics = open
       .filter(({ replicationFactor }) => replicationFactor > 1)
       .map((each) => ({ ...each, partitions: 1 }))

@@ -52,7 +52,7 @@ function put<T>(map: Map<string, Stored<T>>, name: string, key: string, value: T
 /** The index of the first version that is not below `number`. */
 function placeOf(versions: readonly Version[], number: number): number {
   let low = 0
-  for (let high = versions.length; low < high; ) {
+  for (let high = versions.length; low < high;) {
     const middle = (low + high) >>> 1
     if (versions[middle]!.version < number) low = middle + 1
     else high = middle

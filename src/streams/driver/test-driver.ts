@@ -218,7 +218,7 @@ export class TestDriver {
   }
 
   async #processAll(): Promise<void> {
-    for (let count = 0; this.#unprocessed.length > 0; ) {
+    for (let count = 0; this.#unprocessed.length > 0;) {
       const records = this.#unprocessed
       this.#unprocessed = []
       count += records.length

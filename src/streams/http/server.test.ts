@@ -37,7 +37,7 @@ test("each process answers for the whole application, and refuses wrong requests
       const { json } = await ask(each, `/stores/counts/entry?key=${encodeURIComponent(odd)}`)
       assert.deepEqual(json, { key: odd, value: 2, timestamp: 60_000 })
       const pages: string[][] = []
-      for (let after = ""; after !== "&after=null"; ) {
+      for (let after = ""; after !== "&after=null";) {
         const { entries, next } = (await ask(each, `/stores/counts/range?prefix=k&limit=8${after}`)).json
         pages.push(entries.map(({ key }: { key: string }) => key))
         after = `&after=${next}`

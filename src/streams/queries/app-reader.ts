@@ -54,7 +54,7 @@ export function appReader(router: Router, found: FoundStore, options: QueryOptio
     await router.started(found, options)
     const read = readOf()
     checkRead(found.store, read)
-    for (let after: string | undefined; ; ) {
+    for (let after: string | undefined; ;) {
       const page = await router.read(found, read, { limit: pageEntriesMax, reverse, after }, options)
       for (const entry of page.entries) yield decode(entry)
       if (!page.hasMore) return

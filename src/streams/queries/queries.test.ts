@@ -126,7 +126,7 @@ test("pages of any size and direction return each entry once, in the order of th
           assert.ok(expected.length > 3)
           for (const limit of [1, 3]) {
             const paged: PageEntry[] = []
-            for (let hasMore = true; hasMore; ) {
+            for (let hasMore = true; hasMore;) {
               const page = await app.router.read(found, read, { limit, reverse, after: paged.at(-1)?.[0] }, {})
               assert.ok(page.entries.length <= limit)
               paged.push(...page.entries)

@@ -21,14 +21,7 @@ import { optionNames } from "../../client/options/option-names.js"
  * process, which joins it again.
  */
 export type StreamsState =
-  | "created"
-  | "starting"
-  | "restoring"
-  | "running"
-  | "rebalancing"
-  | "closing"
-  | "closed"
-  | "failed"
+  "created" | "starting" | "restoring" | "running" | "rebalancing" | "closing" | "closed" | "failed"
 
 export interface RestoreEvent extends RestoreProgress {
   /** Sub-topology and partition, such as "1_0", or "global". */

@@ -58,7 +58,7 @@ export class Retries {
   /** Repeats work that has failed with this error, while the schema registry is not available. Errors: as `failed`. */
   async untilRegistryAnswers(first: unknown, attempt: () => void | Promise<void>): Promise<void> {
     this.succeeded()
-    for (let error = first; ; ) {
+    for (let error = first; ;) {
       if (!isRegistryOutage(error)) throw error
       if (error === first)
         this.env.log.log("warn", `${this.problem}, and waits for the schema registry`, { error: thrownText(error) })

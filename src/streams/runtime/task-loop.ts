@@ -233,7 +233,7 @@ export class TaskLoop {
     const { env, output, local } = this.parts
     const endMs = env.clock.monotonicMs() + sliceMs
     let turns = [...this.#slots]
-    for (let records = 0; turns.length > 0; ) {
+    for (let records = 0; turns.length > 0;) {
       for (const slot of turns.splice(0)) {
         this.#working = slot
         const count = slot.task === undefined || this.#isEnded ? 0 : slot.turn(slot.task)

@@ -377,7 +377,7 @@ export class TaskSlot implements LocalTask {
 function decode(position: Position): ConsumerRecord[] {
   const records: ConsumerRecord[] = []
   try {
-    for (let bytes = 0; records.length < turnRecords && bytes < turnBytes; ) {
+    for (let bytes = 0; records.length < turnRecords && bytes < turnBytes;) {
       const record = position.next()
       if (record === undefined) break
       records.push(record)

@@ -3,17 +3,7 @@ import { memoized } from "./patterns.js"
 import { type Zone, zoneInText, zoneOf } from "./time-zones.js"
 
 type Field =
-  | "year"
-  | "month"
-  | "day"
-  | "dayOfYear"
-  | "weekday"
-  | "hour"
-  | "hourOfHalf"
-  | "half"
-  | "minute"
-  | "second"
-  | "nanos"
+  "year" | "month" | "day" | "dayOfYear" | "weekday" | "hour" | "hourOfHalf" | "half" | "minute" | "second" | "nanos"
 type Parts = Record<Field, number> & { zone: Zone; offset?: Zone; ms: number }
 
 interface Piece {

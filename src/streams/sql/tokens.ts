@@ -77,7 +77,7 @@ export class Tokens {
   constructor(source: string) {
     if (source.length > textCharactersMax)
       throw new SqlError({ source, start: 0, end: 1 }, `the text has more than ${textCharactersMax} characters`)
-    for (let at = 0; at < source.length; ) {
+    for (let at = 0; at < source.length;) {
       const token = tokenAt(source, at)
       if (typeof token !== "number") this.all.push(token)
       at = typeof token === "number" ? token : token.end

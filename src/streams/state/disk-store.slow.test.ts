@@ -168,7 +168,7 @@ if (isLong)
       const child = spawn(process.execPath, [writer, folder], { stdio: ["ignore", "pipe", "inherit"] })
       const exited = once(child, "exit")
       // The second commit starts after the first one was written.
-      for (let lines = ""; lines.split("\n").length < 3; ) lines += await once(child.stdout, "data")
+      for (let lines = ""; lines.split("\n").length < 3;) lines += await once(child.stdout, "data")
       const kill = () => child.kill("SIGKILL")
       const watcher = watch(folder, (_, name) => delayMs === undefined && name === "s.journal" && kill())
       if (delayMs !== undefined) setTimeout(kill, delayMs)

@@ -79,7 +79,7 @@ export class LayeredStore implements ByteStore {
     let newer!: Cursor
     let older!: Cursor
     let file!: Cursor
-    for (let deletions = 0; ; ) {
+    for (let deletions = 0; ;) {
       if (layersVersion !== this.#layersVersion || writesVersion !== this.#writesVersion) {
         if (last !== undefined && isReversed) high = last
         else if (last !== undefined) low = keyAfter(last)

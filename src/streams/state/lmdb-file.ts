@@ -70,7 +70,7 @@ const keyEncoder = {
     }
     const { page, index } = key
     let position = at + 1
-    for (let from = page.start(index), end = page.keyEnd(index); from < end; ) target[position++] = page.bytes[from++]!
+    for (let from = page.start(index), end = page.keyEnd(index); from < end;) target[position++] = page.bytes[from++]!
     return position
   },
   readKey: (source: Buffer, start: number, end: number): Key =>
@@ -269,7 +269,7 @@ export class LmdbFile {
   /** Writes all entries and the header to an empty file, which gives them checksums. */
   async copyTo(target: LmdbFile): Promise<void> {
     let last: Key = headerKey
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       const part: [Key, Buffer][] = []
       let bytes = 0
       for (const { key, value } of this.#database.getRange({ start: last, end: undefined, reverse: false })) {

@@ -86,7 +86,7 @@ export async function hasIntactPages(file: File): Promise<boolean | undefined> {
   const pageBytes = description.readUInt32LE(pageBytesAt)
   const pages = new Pages(pageBytes, await file.size())
   const buffer = Buffer.alloc(readBytes)
-  for (let number = 0; number < pages.leaves.length; ) {
+  for (let number = 0; number < pages.leaves.length;) {
     const length = Math.min(readBytes, (pages.leaves.length - number) * pageBytes)
     await file.read(buffer, 0, length, number * pageBytes)
     for (let at = 0; at < length; at += pageBytes)

@@ -122,7 +122,7 @@ export async function readSnapshot(
       return memory.subarray(0, length)
     }
     const header = parseHeader(files, (await nextFrame()).toString())
-    for (let pages = 0; pages < header.pages; ) {
+    for (let pages = 0; pages < header.pages;) {
       const frame = await nextFrame()
       for (let at = 0; at < frame.length; pages++) {
         const page = Page.decode(frame, at)

@@ -182,7 +182,7 @@ export abstract class TimeStore extends LoggedStore {
   }
 
   *#ofKeyWithoutIndex(key: Binary, first: number, last: number, isReversed: boolean): Iterable<TimeEntry> {
-    for (let [from, to] = [first, last]; ; ) {
+    for (let [from, to] = [first, last]; ;) {
       const [next] = this.between(from, to, isReversed)
       if (next === undefined) return
       const id = this.idAt(next.time, key, "\0\0\0\0")

@@ -138,7 +138,7 @@ export class Topics {
   /** Undefined: the replica does not answer now. */
   async #read(name: string, node: OperatedNode): Promise<Content | undefined> {
     const offsets = new Set<number>()
-    for (let fetchOffset = 0; ; ) {
+    for (let fetchOffset = 0; ;) {
       const partitions = [{ partition: 0, fetchOffset, partitionMaxBytes: 1 << 20 }]
       const topics = [{ topic: name, topicId: zeroUuid, partitions }]
       const answer = await this.#ask(

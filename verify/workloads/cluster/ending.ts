@@ -237,7 +237,7 @@ export class ClusterEnding {
     }
     const reader = model.history.addReader(model.nextName("audit"), topic.numberOf(partition))
     model.history.positioned(reader, start)
-    for (let offset = start; offset < end; ) {
+    for (let offset = start; offset < end;) {
       this.#fetches++
       const answer = await connection.send(
         fetch,

@@ -105,7 +105,7 @@ async function untilSteady(
   gapMsMax: number,
 ): Promise<void> {
   const beganMs = world.nowMs
-  for (let sinceMs = beganMs; world.nowMs - writers.longestWait.ms - sinceMs <= forMs; ) {
+  for (let sinceMs = beganMs; world.nowMs - writers.longestWait.ms - sinceMs <= forMs;) {
     await world.sleep(stepMs)
     const { ms, text } = writers.longestWait
     if (ms < steadyWaitMs) continue

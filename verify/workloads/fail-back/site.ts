@@ -133,7 +133,7 @@ export class Site extends MirrorSite {
   #log(lookup: Lookup, topic: string, partition: number): Promise<SeenLog> {
     const read = async (from: number, isolation: Isolation): Promise<{ entries: Entry[]; end: number } | undefined> => {
       const entries: Entry[] = []
-      for (let next = from; ; ) {
+      for (let next = from; ;) {
         const page = await lookup.read(topic, partition, next, { limit: 10_000, maxBytes: 1 << 20, isolation })
         if (page.isOutOfRange) return undefined
         for (const { offset, key, value } of page.records)

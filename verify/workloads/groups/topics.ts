@@ -154,7 +154,7 @@ export class TrickleProducer {
     const { model } = this
     const { env, random } = this.#asking
     const { options } = model
-    for (let left = options.records; left > 0 && !model.isEnding; ) {
+    for (let left = options.records; left > 0 && !model.isEnding;) {
       const meanMs = (options.lives * options.lifeMs * recordsPerBatchMax) / options.records
       await model.pause(env, random.int(Math.min(2 * meanMs, pauseMsMax)))
       const topics = model.liveTopics

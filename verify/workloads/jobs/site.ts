@@ -73,7 +73,7 @@ export class JobsSite {
       this.#faults.on({ api, chance: 0.03 }, { close: "answer" })
       this.#faults.on({ api, chance: 0.05 }, { delayMs: random.magnitude(50, 1000) })
     }
-    for (const endMs = world.nowMs + random.between(2000, 6000); world.nowMs < endMs; ) {
+    for (const endMs = world.nowMs + random.between(2000, 6000); world.nowMs < endMs;) {
       await world.sleep(random.magnitude(100, 2000))
       const machine = random.pick(machines)
       if (!machine.alive) continue

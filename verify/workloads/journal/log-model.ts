@@ -56,7 +56,7 @@ export class LogModel {
     this.#expect(offlineReason === undefined, `the log is offline: ${offlineReason}`)
     this.#expect(logEndOffset >= endOffsetMin, `ends at ${logEndOffset}, but ${endOffsetMin} was acknowledged`)
     const found = new Set<number>()
-    for (let next = logStartOffset; next < logEndOffset; ) {
+    for (let next = logStartOffset; next < logEndOffset;) {
       const read = await log.read(next, { maxBytes: 1 << 20 })
       if (log.offlineReason !== undefined) return
       if (!read.ok || read.bytes === 0)

@@ -154,7 +154,7 @@ export class Records {
     const leader = await this.#leaderOf(topic, partition)
     if (leader === undefined) return undefined
     const found = new Map<number, string>()
-    for (let fetchOffset = 0; ; ) {
+    for (let fetchOffset = 0; ;) {
       const request = {
         maxWaitMs: 0,
         minBytes: 0,

@@ -57,7 +57,7 @@ export class Reader {
   /** Reads the newest records while they are local, if the leader answers. */
   async follow(index: number): Promise<void> {
     const history = this.histories[index]!
-    for (let offset: unknown = history.end; typeof offset === "number"; ) offset = await this.fetch(index, offset)
+    for (let offset: unknown = history.end; typeof offset === "number";) offset = await this.fetch(index, offset)
   }
 
   /** Reads some old record from some replica. */

@@ -78,7 +78,7 @@ function isolate(
 ): Set<string> {
   const isolated = new Set<string>()
   const suspected = new Set(all.flat().flatMap((id) => (suspects.has(id) ? machines.of(id) : [])))
-  for (let links = all.map((ends) => ends.map(machines.of)); links.length > 0; ) {
+  for (let links = all.map((ends) => ends.map(machines.of)); links.length > 0;) {
     const counts = new Map<string, number>()
     for (const name of links.flat()) counts.set(name, (counts.get(name) ?? (suspected.has(name) ? 0.5 : 0)) + 1)
     const [worst] = [...counts].reduce((most, each) => (each[1] > most[1] ? each : most))

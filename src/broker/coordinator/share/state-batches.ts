@@ -158,7 +158,7 @@ export class StateBatches {
 
   #pageOf(offset: Offset): number {
     let low = 0
-    for (let high = this.#pages.length - 1; low < high; ) {
+    for (let high = this.#pages.length - 1; low < high;) {
       const middle = (low + high + 1) >>> 1
       if (this.#pages[middle]!.first <= offset) low = middle
       else high = middle - 1
@@ -182,7 +182,7 @@ function batchAt(numbers: readonly number[], at: number): StateBatch {
 /** The position of the first batch that ends at or above the offset. */
 function firstEndingFrom(numbers: readonly number[], offset: Offset): number {
   let low = 0
-  for (let high = numbers.length / width; low < high; ) {
+  for (let high = numbers.length / width; low < high;) {
     const middle = (low + high) >>> 1
     if (numbers[middle * width + 1]! < offset) low = middle + 1
     else high = middle

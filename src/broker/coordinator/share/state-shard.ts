@@ -221,7 +221,7 @@ export class StateShard implements ShardState<StateRecord> {
     const { key } = large
     yield snapshotOf({ ...large, writeTimestamp: wallMs }, true)
     const snapshotEpoch = nextEpoch(large.snapshotEpoch)
-    for (let from = 0; ; ) {
+    for (let from = 0; ;) {
       const state = this.#get(key)
       if (state?.batches !== large.batches || state.snapshotEpoch !== snapshotEpoch) return
       const { leaderEpoch, startOffset, deliveryCompleteCount } = state

@@ -167,7 +167,7 @@ export class ObjectCleanup {
     if (!(await this.#write(shard, partition, []))) return
     const prefix = partitionPrefix(clusterPrefix, partition)
     let found = 0
-    for (let objects = await store.list(prefix); objects.length > 0 && shard.isActive; ) {
+    for (let objects = await store.list(prefix); objects.length > 0 && shard.isActive;) {
       // A topic with the same id, from a mirror, writes objects again when another coordinator has ended the deletion.
       if (!(await this.#write(shard, partition, []))) return
       await this.#each(shard, objects, ({ key }) => deleteObject(store, key, objectReasons.topicDeleted(known)))

@@ -71,7 +71,7 @@ async function copyBatches(
 ): Promise<number> {
   let records = 0
   let position = 0
-  for (let offset = from; offset < end; ) {
+  for (let offset = from; offset < end;) {
     const { free, total } = await home.env.disk.freeBytes(home.directoryOf(partition))
     if (free < Math.min(reservedBytesMax, total * reservedShare))
       throw new Setback(

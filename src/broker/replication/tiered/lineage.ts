@@ -36,7 +36,7 @@ function countBefore<T>(items: readonly T[], isBefore: (item: T) => boolean): nu
 export function commonEnd(segment: Pick<RemoteSegment, "endOffset" | "epochs">, log: LogHistory, from: Offset): Offset {
   const end = Math.min(segment.endOffset, log.logEndOffset)
   const { entries } = log.epochs
-  for (let offset = from; offset < end; ) {
+  for (let offset = from; offset < end;) {
     const own = countBefore(entries, ({ startOffset }) => startOffset <= offset)
     const theirs = countBefore(segment.epochs, ({ startOffset }) => startOffset <= offset)
     // The log has no epoch for records of old formats, and for those that a crash has put above its start again.
@@ -72,7 +72,7 @@ export class Lineage {
 
   /** The log's records from `offset` on, each in one piece, up to the first that no accepted segment has. */
   *chain(log: LogHistory, offset: Offset, accepts = (_: RemoteSegment) => true): Generator<Piece> {
-    for (let from = offset; ; ) {
+    for (let from = offset; ;) {
       const piece = this.piecesAt(log, from).find(({ segment }) => accepts(segment))
       if (piece === undefined) return
       invariant(

@@ -66,7 +66,7 @@ export class RemoteReads {
     const { context } = this
     const { maxBytes, minOneMessage } = request
     // A segment of a log with gaps may have no batch from the offset on.
-    for (let offset = request.fetchOffset; offset < frame.readableOffset; ) {
+    for (let offset = request.fetchOffset; offset < frame.readableOffset;) {
       if (offset >= replica.log.localStartOffset)
         return readRecords(replica.partition, { ...request, fetchOffset: offset }, isolation)
       let end = offset
@@ -92,7 +92,7 @@ export class RemoteReads {
   async #aborted(replica: TieredReplica, from: Offset, to: Offset): Promise<AbortedTransaction[]> {
     const { log } = replica
     const found: AbortedTransaction[] = []
-    for (let offset = from; ; ) {
+    for (let offset = from; ;) {
       if (offset >= log.localStartOffset) {
         const local = await log.abortedTransactions(offset, to)
         if (offset >= log.localStartOffset) return [...found, ...local]

@@ -124,7 +124,7 @@ export async function removeCopied(
   const verified = new Set<string>()
   const end = log.local.baseOffsetOf(Math.min(expiredEnd, replica.lineage.end(log, log.localStartOffset)))
   try {
-    for (let from = log.localStartOffset; from < end; ) {
+    for (let from = log.localStartOffset; from < end;) {
       const [piece] = replica.piecesAt(from)
       if (piece === undefined) break
       const { segment, to } = piece

@@ -74,9 +74,9 @@ export async function changeAcls<A extends Acl>(
 }
 
 function* partsOf<A extends Acl>(acls: readonly A[]): Iterable<A[]> {
-  for (let next = 0; next < acls.length; ) {
+  for (let next = 0; next < acls.length;) {
     const from = next
-    for (let characters = 0; next < acls.length && next - from < recordsPerStep && characters < stepCharactersMax; ) {
+    for (let characters = 0; next < acls.length && next - from < recordsPerStep && characters < stepCharactersMax;) {
       const { resourceName, principal, host } = acls[next++]!
       characters += resourceName.length + principal.length + host.length
     }

@@ -134,7 +134,7 @@ async function measure(
       if (offset !== undefined && asked.size < max)
         asked.set(keyOf(place), { topic, partition, offset, asksBytes: limits.retentionBytes >= 0 })
     }
-    for (const left = [...asked]; left.length > 0; ) {
+    for (const left = [...asked]; left.length > 0;) {
       const part = left.splice(0, measuredAtOnce)
       const described = await leaders.describe(part.map(([, position]) => position))
       for (const [index, [key]] of part.entries()) found.set(key, described[index]!)

@@ -21,11 +21,7 @@ const addressWaitMsMax = 1000
 const brokerWaitMsMax = 10_000
 
 type Limit =
-  | "budget"
-  | "max.connections"
-  | "max.connections.per.ip"
-  | "max.connection.creation.rate"
-  | "connection_creation_rate"
+  "budget" | "max.connections" | "max.connections.per.ip" | "max.connection.creation.rate" | "connection_creation_rate"
 
 export class ConnectionQuotas {
   readonly budget: Budget

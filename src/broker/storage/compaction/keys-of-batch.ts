@@ -19,7 +19,7 @@ export function keysOf(bytes: Buffer, at: number, end: number, fromOffset: numbe
 function newKeysOf(bytes: Buffer, at: number, payload: Buffer, fromOffset: number, keys: KeyMap): number {
   const baseOffset = batchBaseOffset(bytes, at)
   records.open(payload)
-  for (let left = batchRecordCount(bytes, at); left > 0; ) {
+  for (let left = batchRecordCount(bytes, at); left > 0;) {
     let count = 0
     for (; left > 0 && count < keysAtOnceMax; left--) {
       records.next()

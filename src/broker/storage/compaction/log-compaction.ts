@@ -311,7 +311,7 @@ class CleaningRun {
         // A truncation may have shortened the file.
         this.check()
         const from = reader.position
-        for (let at = 0; at < chunk.length; ) {
+        for (let at = 0; at < chunk.length;) {
           if (this.#env.longWork.mustPause()) await this.#env.longWork.pause()
           const end = reader.next(chunk, at)
           if (end < 0) break
@@ -335,7 +335,7 @@ class CleaningRun {
       await this.parts.abortedTransactions(common.segments[0]?.baseOffset ?? 0, this.plan.endOffset),
     )
     let bytesAfter = 0
-    for (let next = 0; next < sources.length; ) {
+    for (let next = 0; next < sources.length;) {
       const batches = new BatchCleaner(
         {
           keys,

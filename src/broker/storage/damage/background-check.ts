@@ -110,7 +110,7 @@ export class BackgroundCheck {
     // Later records were written after the check began, and may arrive faster than it advances.
     const endOffset = log.segmentOffset
     let failures = 0
-    for (let cursor: CheckCursor | undefined = { offset }; cursor !== undefined && cursor.offset < endOffset; ) {
+    for (let cursor: CheckCursor | undefined = { offset }; cursor !== undefined && cursor.offset < endOffset;) {
       this.#progress = { ...this.#progress, log: log.name, offset: cursor.offset }
       if (clock.monotonicMs() - this.#savedMs >= progressEveryMs) await this.#save()
       await this.#waitFor(() => this.#paidMs - clock.monotonicMs())

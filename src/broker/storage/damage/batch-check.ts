@@ -145,7 +145,7 @@ export async function checkBatches(
       if (readsRecords) {
         const stored = batchChecksum(memory, at)
         let checksum = 0
-        for (let done = position + (isOld ? oldChecksummedFrom : batchChecksummedFrom); done < position + size; ) {
+        for (let done = position + (isOld ? oldChecksummedFrom : batchChecksummedFrom); done < position + size;) {
           if (done >= chunkEnd) await fill(done, Math.max(until, position + size))
           const to = Math.min(chunkEnd, position + size)
           if (to <= done) return cutShort()

@@ -34,7 +34,7 @@ async function flip(t: LogWorld, batch: number, byte: number, bit = 0): Promise<
 /** Reads until the first error. */
 async function readFrom(t: LogWorld, from: number, maxBytes: number): Promise<{ bytes: Buffer; error: number }> {
   const parts: Buffer[] = []
-  for (let offset = from; offset < t.log.logEndOffset; ) {
+  for (let offset = from; offset < t.log.logEndOffset;) {
     const { error, bytes, nextOffset } = await t.read(offset, { maxBytes })
     if (error !== 0) return { bytes: Buffer.concat(parts), error }
     assert.ok(nextOffset > offset)

@@ -125,7 +125,7 @@ export class LogDamage {
   /** Finds all damage in a part of a segment. To be called in the log's queue. Headers show all wrong offsets. */
   async findInQueue(segment: Segment, from: number, until: number, reads: "headers" | "records"): Promise<void> {
     await this.common.withFile(segment, async (file) => {
-      for (let start = from; ; ) {
+      for (let start = from; ;) {
         const checked = await checkBatches(await this.#view(segment, file), start, until, reads === "records")
         if (checked.problem === undefined) return
         const damage = await this.#confirm(segment, checked.previous!, checked.position + 1, false)
@@ -151,7 +151,7 @@ export class LogDamage {
 
   /** Finds all damage in the records `[from, to)`. It ends early if the log is closed. */
   async checkRange(from: number, to: number): Promise<void> {
-    for (let cursor: CheckCursor | undefined = { offset: from }; cursor !== undefined && cursor.offset < to; )
+    for (let cursor: CheckCursor | undefined = { offset: from }; cursor !== undefined && cursor.offset < to;)
       cursor = (await this.checkFrom(cursor, false)).next
   }
 

@@ -50,7 +50,7 @@ export class SegmentFile implements File {
 
   /** Reads all of `target`, with zeros for unreadable blocks. */
   async readRemains(target: Buffer, position: number): Promise<void> {
-    for (let done = 0; done < target.length; ) {
+    for (let done = 0; done < target.length;) {
       try {
         return void (await this.read(target, done, target.length - done, position + done))
       } catch (error) {
@@ -64,7 +64,7 @@ export class SegmentFile implements File {
   async #readBlocks(target: Uint8Array, offset: number, length: number, position: number): Promise<number> {
     const end = position + Math.min(length, target.length - offset)
     let at = position
-    for (let failures = 0; at < end; ) {
+    for (let failures = 0; at < end;) {
       const isKnown = this.checks.hasUnreadable(at, at + 1)
       if (isKnown || failures === readAttemptsMax) {
         const error = new UnreadableBlock(this.path, at)

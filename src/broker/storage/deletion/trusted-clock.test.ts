@@ -39,7 +39,7 @@ class Process {
    * Lets the time pass and reads the clock once a minute. Returns by how much the clock is ahead of the true time then.
    */
   passes(ms: number): number {
-    for (const endMs = this.monotonicMs + ms; this.monotonicMs < endMs; ) {
+    for (const endMs = this.monotonicMs + ms; this.monotonicMs < endMs;) {
       this.monotonicMs = Math.min(endMs, this.monotonicMs + 60_000)
       this.clock.wallMs()
     }

@@ -78,7 +78,7 @@ async function makeDurableDirectory(env: Env, path: string): Promise<void> {
   // Without properties, the folder was never used. It is new, or an earlier start was killed here, and then its name
   // and those of its parents may not be on the disk yet.
   if ((await env.disk.stat(`${path}/${metaPropertiesFile}`)) !== undefined) return
-  for (let at = path; at !== "" && at !== "/" && at !== "."; ) {
+  for (let at = path; at !== "" && at !== "/" && at !== ".";) {
     const slash = at.lastIndexOf("/")
     at = slash < 0 ? "." : slash === 0 ? "/" : at.slice(0, slash)
     try {

@@ -125,7 +125,7 @@ function placeAt(fileName: string, content: Buffer, at: number): RoundPlace | un
 
 /** All valid rounds of a file, also those after other blocks. */
 export function* placesIn(fileName: string, content: Buffer): IterableIterator<RoundPlace> {
-  for (let at = 0; at < content.length; ) {
+  for (let at = 0; at < content.length;) {
     const place = placeAt(fileName, content, at)
     if (place !== undefined) yield place
     at = place?.end ?? at + mediumBlockBytes
@@ -138,7 +138,7 @@ export type EntryVisitor = (folder: string, baseOffset: number, position: number
 /** Creates no object for an entry, because a file can have 80,000 of them. */
 export function visitEntries(content: Buffer, { at }: RoundPlace, visit: EntryVisitor): void {
   const end = at + content.readUInt32LE(at + lengthAt)
-  for (let entry = at + roundHeaderBytes; entry < end; ) {
+  for (let entry = at + roundHeaderBytes; entry < end;) {
     const from = entry + entryHeaderBytes + content.readUInt16LE(entry + nameLengthAt)
     const to = from + content.readUInt32LE(entry + bytesAt)
     const folder = content.toString("latin1", entry + entryHeaderBytes, from)

@@ -87,7 +87,7 @@ async function replayFiles(
     await writer.sync()
     await keepEntries(disk, path, journal, files.slice(removed, count), new Set(writer.unreadable.keys()))
   }
-  for (let written = 0; written < files.length; ) {
+  for (let written = 0; written < files.length;) {
     try {
       await writer.write(await journal.entriesOf(files[written]!, present))
       written++

@@ -153,7 +153,7 @@ export class JournalSpace {
     const due = [...this.folders.values()].map((folder) => ({ folder, offset: folder.log?.journaledOffset ?? 0 }))
     const bytesBefore = files.fullBytes + limits.fileBytesMax
     const hurried = Math.min(hurriedLogsMax, Math.ceil((hurriedBytesMax * due.length) / bytesBefore))
-    for (let done = 0; done < due.length; ) {
+    for (let done = 0; done < due.length;) {
       const isBehind = (files.fullBytes - bytesBefore) / limits.checkpointBytesMax > done / due.length
       const isCramped = !files.hasSpare && files.growthBytes === 0
       const step = due.slice(done, done + (isCramped ? hurriedLogsMax : isBehind ? hurried : 1))

@@ -509,7 +509,7 @@ async function readsPerFetch(t: LogWorld, maxBytes: number): Promise<{ bytes: Bu
   }
   const parts: Buffer[] = []
   const reads: number[] = []
-  for (let offset = t.log.logStartOffset; offset < t.log.logEndOffset; ) {
+  for (let offset = t.log.logStartOffset; offset < t.log.logEndOffset;) {
     count = 0
     const result = await t.log.read(offset, { maxBytes })
     reads.push(count)

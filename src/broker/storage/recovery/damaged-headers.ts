@@ -10,7 +10,7 @@ export async function damagedHeaders(
   from: number,
 ): Promise<readonly Damage[]> {
   const [found, epochs] = [new SegmentChecks(), new LeaderEpochCache()]
-  for (let start = from; found.damages.length < damagesPerSegmentMax; ) {
+  for (let start = from; found.damages.length < damagesPerSegmentMax;) {
     const view = { ...segment, epochs, damages: found.damages }
     const checked = await checkBatches(view, start, segment.end, false)
     if (checked.position >= segment.end) break

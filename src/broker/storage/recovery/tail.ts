@@ -88,7 +88,7 @@ export async function copyToNewFile(disk: Disk, file: File, from: number, to: nu
 
 async function copy(source: File, from: number, to: number, target: File, targetFrom: number): Promise<void> {
   const chunk = Buffer.allocUnsafe(Math.min(chunkBytes, to - from))
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     const count = await source.read(chunk, 0, Math.min(chunk.length, to - at), at)
     if (count === 0) return
     await target.write([chunk.subarray(0, count)], targetFrom + at - from)

@@ -18,7 +18,7 @@ const withReserve = (story: (t: LogWorld, directory: LogDirectory) => Promise<vo
 
 /** Returns the accepted bytes. */
 async function appendUntilRefused(log: Log, origin: AppendOrigin): Promise<number> {
-  for (let bytes = 0; ; ) {
+  for (let bytes = 0; ;) {
     const batch = records(1, { records: [{ key: null, value: Buffer.alloc(30_000) }] })
     batch.writeBigInt64BE(BigInt(log.logEndOffset))
     if (!log.append(batch, { origin, leaderEpoch: 0, nowMs: startMs }).ok) return bytes

@@ -98,7 +98,7 @@ export class ObjectContent implements ObjectSource {
       this.#sum(crc32c(piece, summed, end, this.#blockChecksum), end - summed, this.#blockChecksum)
       summed = end
     }
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       if (start + at === this.#batch.end) {
         const headerBytes = Math.min(batchHeaderBytes, this.segment.bytes - start - at)
         let [header, headerAt] = [piece, at]

@@ -92,7 +92,7 @@ export function decodeTrailer({ key, segment }: RemoteObject, bytes: Buffer): Tr
   const aborted = TransactionIndex.parse(bytes.subarray(indexBytes, indexBytes + abortedBytes))
   if (aborted === undefined) throw new DamagedObjectError(key, "its aborted transactions are invalid")
   const epochs: EpochEntry[] = []
-  for (const reader = new Reader(bytes.subarray(indexBytes + abortedBytes, -footerBytes)); reader.remaining > 0; )
+  for (const reader = new Reader(bytes.subarray(indexBytes + abortedBytes, -footerBytes)); reader.remaining > 0;)
     epochs.push({ epoch: reader.int32(), startOffset: reader.int64() })
   return { index: new BlockIndex(segment.startOffset, bytes.subarray(0, indexBytes)), aborted, epochs }
 }

@@ -9,12 +9,7 @@ import { nameOf } from "../routing.js"
 import { isVoterLagging } from "../../../core/base/thresholds.js"
 
 export type ProblemKind =
-  | "no-quorum"
-  | "leaderless"
-  | "under-min-isr"
-  | "fenced-broker"
-  | "quorum-lag"
-  | "under-replicated"
+  "no-quorum" | "leaderless" | "under-min-isr" | "fenced-broker" | "quorum-lag" | "under-replicated"
 
 export interface Problem {
   readonly kind: ProblemKind

@@ -213,7 +213,7 @@ export function fitMoves<M extends Placement>(
       room.complete({ ...transferOf(each), replicas: target(each) })
   }
   // A move can free the room for one that was tried before it.
-  for (let before = Number.POSITIVE_INFINITY; left.size < before; ) {
+  for (let before = Number.POSITIVE_INFINITY; left.size < before;) {
     before = left.size
     for (const [move, transfer] of left) {
       if (!room.tryReserve(transfer)) continue

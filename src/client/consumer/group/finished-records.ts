@@ -47,7 +47,7 @@ export function finishedIn(metadata: string, offset: number): FinishedRecords | 
     if (reader.varlong() !== offset) return undefined
     const leaderEpoch = reader.varlong()
     const ranges: OffsetRange[] = []
-    for (let at = offset; reader.position < reader.end; ) {
+    for (let at = offset; reader.position < reader.end;) {
       const start = at + reader.varlong()
       const end = start + reader.varlong()
       if (start < at || end <= start) return undefined

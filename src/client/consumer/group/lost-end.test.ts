@@ -61,7 +61,7 @@ for (const order of ["partition", "key"] as const)
 
 test("if the log loses records that were polled, the commit does not go beyond the point where the log continues", () =>
   withUnsyncedEnd(async ({ member, join, loseEnd }) => {
-    for (let count = 0; count < 20; ) count += (await member.poll({ max: 5 })).length
+    for (let count = 0; count < 20;) count += (await member.poll({ max: 5 })).length
     await loseEnd()
     assert.equal(member.position("t", 0), 10n)
     await member.close()

@@ -100,7 +100,7 @@ export class GroupOffsets {
   ): Promise<readonly OffsetToCommit[]> {
     const { clock } = this.env
     const endMs = clock.monotonicMs() + withinMs
-    for (let failure: unknown; ; ) {
+    for (let failure: unknown; ;) {
       const offsets = all.filter(({ life }) => life?.isOver !== true)
       if (offsets.length === 0) return offsets
       if (failure !== undefined && !isOurs(offsets)) throw failure

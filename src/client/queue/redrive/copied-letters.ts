@@ -39,7 +39,7 @@ async function batchesFrom({ client, topicId }: LetterTopic, { record }: DeadLet
 /** `letters`: of one partition, in their order. Errors: those of the admin client. */
 export async function copiedLetters(topic: LetterTopic, letters: readonly DeadLetter[]): Promise<DeadLetter[]> {
   const copied: DeadLetter[] = []
-  for (let at = 0; at < letters.length; ) {
+  for (let at = 0; at < letters.length;) {
     const first = letters[at]!
     const bytes = await batchesFrom(topic, first)
     for (const { start } of batchesIn(bytes))

@@ -135,7 +135,7 @@ export async function* withContents(
     wanted.delete(letter)
     warn(`dead letters without content in ${topic.topic} are copies, so their offsets may be those of another cluster`)
   }
-  for (let at = 0, count = letters.length; ; ) {
+  for (let at = 0, count = letters.length; ;) {
     const part = letters.slice(at, at + count)
     const asked = part.filter((letter) => wanted.has(letter))
     const results = await complete(topic, asked)

@@ -65,7 +65,7 @@ export class ProgressWriter implements AsyncDisposable {
     const { clock, timers } = client.cluster.env
     await this.#producer?.close()
     const partitions = [{ topic: progressTopicOf(group), partition: 0 }]
-    for (const endMs = clock.monotonicMs() + visibleMsMax; this.#lastOffset >= 0n && clock.monotonicMs() < endMs; ) {
+    for (const endMs = clock.monotonicMs() + visibleMsMax; this.#lastOffset >= 0n && clock.monotonicMs() < endMs;) {
       const end = (await admin.listOffsets(partitions, { readCommitted: true, timeout: visibleMsMax }))[0]!
       if (end.error !== undefined || end.offset > this.#lastOffset) return
       await pause(timers, visibleCheckMs)

@@ -105,7 +105,7 @@ export class Redrive {
     const { client, admin, group } = this.letters
     const { timers, random } = client.cluster.env
     const { signal } = this.selection
-    for (let before = -1n; signal?.aborted !== true; ) {
+    for (let before = -1n; signal?.aborted !== true;) {
       const { offset } = resultOf((await admin.listOffsets([{ topic: progressTopicOf(group), partition: 0 }]))[0])
       if (offset === before) return
       before = offset

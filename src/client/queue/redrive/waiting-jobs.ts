@@ -20,7 +20,7 @@ export async function waitingJobs(
   const offsets = new Set<number>()
   // In this order, a job whose delay ends meanwhile is in one of the lists.
   for (const listedState of [listedStates.delayed, listedStates.ready])
-    for (let listedFrom = Number(from); listedFrom >= 0 && offsets.size < waitingJobsMax; ) {
+    for (let listedFrom = Number(from); listedFrom >= 0 && offsets.size < waitingJobsMax;) {
       const call = routing.begin()
       const [page] = await routing.byLeader([{ topic, partition }], call, async (nodeId) => {
         const topicId = (await routing.topics([topic], call)).topics[0]?.topicId ?? zeroUuid

@@ -52,7 +52,7 @@ function readTrailer(bytes: Buffer, at: number, checksum: number, length: number
 function decompress(inflater: Inflater, bytes: Buffer, limits: ReadLimits): Buffer {
   const { maxBytes } = limits
   let length = 0
-  for (let at: number | undefined = 0; at !== undefined; ) {
+  for (let at: number | undefined = 0; at !== undefined;) {
     const start = length
     inflater.open(bytes, readHeader(bytes, at), maxBytes)
     length = inflater.readToEnd(bytes, length, maxBytes)
@@ -62,7 +62,7 @@ function decompress(inflater: Inflater, bytes: Buffer, limits: ReadLimits): Buff
 }
 
 function* pieces(inflater: Inflater, bytes: Buffer): Generator<Buffer> {
-  for (let at: number | undefined = 0; at !== undefined; ) {
+  for (let at: number | undefined = 0; at !== undefined;) {
     inflater.open(bytes, readHeader(bytes, at), Number.POSITIVE_INFINITY)
     let checksum = 0
     let total = 0

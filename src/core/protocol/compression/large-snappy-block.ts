@@ -58,7 +58,7 @@ export function* largeBlockPieces(bytes: Buffer, start: number, end: number, len
   let to = 0
   let givenTo = 0
   let total = 0
-  for (let from = start; from < end; ) {
+  for (let from = start; from < end;) {
     from = readElement(bytes, from, end, element)
     const { distance } = element
     if (element.count > length - total) throw corrupt("snappy: more than the declared length")
@@ -66,7 +66,7 @@ export function* largeBlockPieces(bytes: Buffer, start: number, end: number, len
     if (distance > total) throw corrupt("snappy: copy from before the start of the output")
     if (distance > windowBytes) throw corrupt(`snappy: copy from more than ${windowBytes} bytes back`)
     total += element.count
-    for (let left = element.count; left > 0; ) {
+    for (let left = element.count; left > 0;) {
       if (to === out.length) {
         yield out.subarray(givenTo, to)
         out.copyWithin(0, to - windowBytes, to)

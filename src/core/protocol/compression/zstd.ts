@@ -62,7 +62,7 @@ function readFrame(bytes: Buffer, start: number): Frame {
     ? (declaredBytes ?? 0)
     : 2 ** (10 + (windowDescriptor >>> 3)) * (1 + (windowDescriptor & 7) / 8)
   let blocksBytesMax = 0
-  for (let last = false; !last; ) {
+  for (let last = false; !last;) {
     if (bytes.length - at < 3) throw corrupt("zstd: truncated before the last block")
     const header = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16)
     last = (header & 1) !== 0
@@ -83,7 +83,7 @@ function readFrame(bytes: Buffer, start: number): Frame {
 /** Returns the frames with content, without skippable ones. */
 function readFrames(bytes: Buffer): Frame[] {
   const frames: Frame[] = []
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     if (bytes.length - at < 8) throw corrupt("zstd: truncated before a frame")
     const magic = bytes.readUInt32LE(at)
     if (magic === frameMagic) {

@@ -24,7 +24,7 @@ export function hasFullMatching(
           queue.push(memberOf[partner]!)
           continue
         }
-        for (let free = partner; free !== -1; ) {
+        for (let free = partner; free !== -1;) {
           const taker = reachedFrom.get(free)!
           const released = partnerOf[taker]!
           memberOf[free] = taker

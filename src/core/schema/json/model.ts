@@ -96,12 +96,4 @@ export interface ReferenceNode extends Annotated {
 }
 
 export type SchemaNode =
-  | PlainNode
-  | StringNode
-  | NumberNode
-  | ValuesNode
-  | ObjectNode
-  | ArrayNode
-  | CombinedNode
-  | NotNode
-  | ReferenceNode
+  PlainNode | StringNode | NumberNode | ValuesNode | ObjectNode | ArrayNode | CombinedNode | NotNode | ReferenceNode

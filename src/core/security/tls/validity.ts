@@ -27,7 +27,7 @@ export function authorityValidity(own: X509Certificate, { cert, ca = [] }: TlsMa
     .map((pem) => new X509Certificate(pem))
     .sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo))
   const path: Validity[] = []
-  for (let signed = own; signed.issuer !== signed.subject && path.length < authoritiesMax; ) {
+  for (let signed = own; signed.issuer !== signed.subject && path.length < authoritiesMax;) {
     const issuer = known.find((each) => signed.checkIssued(each))
     if (issuer === undefined) break
     path.push(validityOf(issuer))

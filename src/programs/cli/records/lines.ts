@@ -16,7 +16,7 @@ export async function* linesOf(stream: AsyncIterable<Buffer>): AsyncGenerator<It
   let number = 0
   function* linesIn(block: Buffer): Generator<Buffer> {
     const isText = problemOfText(block) === undefined
-    for (let from = 0; from < block.length; ) {
+    for (let from = 0; from < block.length;) {
       const at = block.indexOf(lineFeed, from)
       const end = at < 0 ? block.length : at
       const line = block.subarray(

@@ -31,7 +31,7 @@ test("a client that knows one port of the tap reaches all brokers through it, an
   for (const partition of [0, 1, 2])
     await producer.send({ topic: "orders", partition, key: "ann", value: `${partition}` })
   const consumer = client.consumer({ group: "billing", topics: ["orders"], from: "earliest" })
-  for (let count = 0; count < 3; ) count += (await consumer.poll({ timeout: 10_000 })).length
+  for (let count = 0; count < 3;) count += (await consumer.poll({ timeout: 10_000 })).length
   await consumer.commit()
   await client.close()
   assert.equal(await tap.end("SIGINT"), 0)

@@ -51,7 +51,7 @@ class Wire implements Connection {
 
   comes(...parts: readonly Uint8Array[]): void {
     const bytes = Buffer.concat(parts)
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const target = this.receiver.buffer()
       const count = Math.min(target.length, bytes.length - at)
       target.set(bytes.subarray(at, at + count))

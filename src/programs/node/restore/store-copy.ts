@@ -166,7 +166,7 @@ async function chooseCluster({ store, keyPrefix, clusterId }: StoreSource): Prom
 async function idsUnder(store: ObjectStore, prefix: string, pattern = /^[\w-]{22}$/): Promise<string[]> {
   const folderOf = (key: string): string | undefined => /^[^/]*(?=\/)/.exec(key.slice(prefix.length))?.[0]
   const folders = new Set<string>()
-  for (let page = await store.list(prefix); page.length > 0; ) {
+  for (let page = await store.list(prefix); page.length > 0;) {
     for (const { key } of page) folders.add(folderOf(key) ?? "")
     const { key } = page.at(-1)!
     const afterFolder = `${prefix}${folderOf(key)}/~`

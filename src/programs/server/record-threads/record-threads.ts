@@ -60,7 +60,7 @@ export class RecordThread {
     const ring = this.#ring
     while (this.#waiting.length > 0) {
       await waitAsync(ring.counts, finished, this.#collected).value
-      for (const end = Atomics.load(ring.counts, finished); this.#collected !== end; ) {
+      for (const end = Atomics.load(ring.counts, finished); this.#collected !== end;) {
         this.#waiting.shift()?.(ring.findings(this.#collected))
         this.#collected = (this.#collected + 1) | 0
       }

@@ -61,7 +61,7 @@ test("the record at which members die again and again is named also while the gr
         subscribedTopicNames: ["t"],
         topicPartitions: [],
       }
-      for (let memberEpoch = 0, hasPartition = false; !hasPartition; ) {
+      for (let memberEpoch = 0, hasPartition = false; !hasPartition;) {
         const answer = await t.client.send(consumerGroupHeartbeat, 1, { ...join, memberEpoch })
         assert.equal(answer.errorCode, 0)
         memberEpoch = answer.memberEpoch

@@ -122,7 +122,7 @@ test("the pages of dead letters have each letter once", () =>
       .sendAll(values.map((value, at) => ({ topic: "q.dead-letters", partition: at % 2, value, headers })))
     await client.admin().alterShareGroupOffsets("q", [{ topic: "t", partition: 0, offset: 0n }])
     const pages: string[][] = []
-    for (let from: string | null = "0:0"; from !== null; ) {
+    for (let from: string | null = "0:0"; from !== null;) {
       const page: Letters = await c.call("letters.list", { group: "q", from })
       pages.push(page.rows!.map(({ value }) => value!.text))
       from = page.next

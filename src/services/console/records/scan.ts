@@ -101,7 +101,7 @@ export class Scan {
     const endMs = clock.monotonicMs() + scanMsMax
     const firstSpan = this.options.isLong ? longSpanMin : Math.ceil(run.limit / this.#scans.length)
     for (const scan of this.#scans) scan.span ||= firstSpan
-    for (this.#merge(result); this.#scans.length > 0 && !result.isFull; ) {
+    for (this.#merge(result); this.#scans.length > 0 && !result.isFull;) {
       if (this.#scans.at(-1)!.piece === undefined) await this.#fetch(result)
       await this.#search(result)
       this.#sort()

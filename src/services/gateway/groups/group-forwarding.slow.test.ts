@@ -135,7 +135,7 @@ async function runWorkers(nodes: BalancedNodes, hasFaults: boolean): Promise<voi
   }
   const work = async (): Promise<number> => {
     let share = 0
-    for (let isSubscribed = false; handled.some((count) => count < recordsEach); ) {
+    for (let isSubscribed = false; handled.some((count) => count < recordsEach);) {
       while (!isSubscribed) isSubscribed = (await ask("subscribe", { topics: ["t"], lease_ms: 6000 })) !== undefined
       const messages = (await ask(`poll?max_records=${1 + random.int(10)}`))?.messages
       isSubscribed = messages !== undefined && random.int(10) > 0

@@ -85,7 +85,7 @@ rule(
   { partitions: 2, workers: 0 },
   async (worker, g) => {
     const id = String((await worker.subscribe({ hold: false })).consumer_id)
-    for (let count = 0; count < 20; ) count += (await worker.poll(`consumer_id=${id}`)).length
+    for (let count = 0; count < 20;) count += (await worker.poll(`consumer_id=${id}`)).length
     const second = String((await worker.subscribe()).consumer_id)
     while (((await worker.call(second)).assignment as unknown[]).length === 0) {
       await g.t.passTime(500)

@@ -80,7 +80,7 @@ export class BatchSender {
     const sent: SentBatch = { end: undefined, errors: [], isInDoubt: false }
     const { errors } = sent
     const operations = this.tracing?.look() ? records.map((record) => this.tracing!.send(record).operation) : []
-    for (let count = records.length; sent.end === undefined && errors.length < records.length; ) {
+    for (let count = records.length; sent.end === undefined && errors.length < records.length;) {
       const skipped = errors.length
       const bytes = encode(batch, records.slice(skipped, skipped + count))
       try {

@@ -24,7 +24,7 @@ export class DelayCheck {
     const nowMs = Math.ceil(clock.wallMs())
     const delayMs = Number(withJobHeaders(record, nowMs).notBefore) - nowMs
     if (delayMs <= 0) return undefined
-    for (const endMs = clock.monotonicMs() + stepMsMax; clock.monotonicMs() < endMs; ) {
+    for (const endMs = clock.monotonicMs() + stepMsMax; clock.monotonicMs() < endMs;) {
       const refusal = this.#limits.check(record.topic, delayMs)
       if (refusal !== "unknown") return refusal
       await within(timers, Math.max(0, endMs - clock.monotonicMs()), this.#answer.promise)

@@ -94,7 +94,7 @@ export class KeyHistory {
 
   /** Ends the batches that are still open and for which `endOf` has an end. */
   async end(batches: readonly KeyedBatch[], endOf: (batch: KeyedBatch) => BatchEnd | undefined): Promise<void> {
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       const ended = batches.filter(({ end }) => end === undefined).flatMap((batch) => endOf(batch) ?? [])
       isDone = await this.#exchange(ended.length === 0 ? noBytes : encodeEntry({ ended }))
     }

@@ -98,7 +98,7 @@ export class KeyLog {
 
   async #readPast(lookup: Lookup, offset: number): Promise<void> {
     const { clock, timers } = lookup.env
-    for (let endMs = clock.monotonicMs() + stepMsMax; this.#nextOffset <= offset; ) {
+    for (let endMs = clock.monotonicMs() + stepMsMax; this.#nextOffset <= offset;) {
       const before = this.#nextOffset
       // The error of another caller says nothing about this one.
       if (this.#reading !== undefined) await this.#reading.catch(() => {})

@@ -404,8 +404,7 @@ export interface OutputForms extends TypesQuery {
 
 /** A key or a value that was decoded with its schema, or the reason why it was not. */
 export type Decoded =
-  | { readonly json: string; readonly error?: undefined }
-  | { readonly json?: undefined; readonly error: string }
+  { readonly json: string; readonly error?: undefined } | { readonly json?: undefined; readonly error: string }
 
 /** The limit gives it the same type in generated clients as the partition of a request. */
 export const outputPartitionSchema = v.pipe(v.number(), v.integer(), v.maxValue(partitionMax))

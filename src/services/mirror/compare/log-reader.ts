@@ -60,7 +60,7 @@ export class LogReader {
     const { clock, timers } = lookup.env
     const maxBytes = Math.ceil(Math.max(pageBytes.least, Math.min(pageBytes.most, bytes)))
     const limit = Math.min(to - from, Math.ceil(maxBytes / bytesPerRecord))
-    for (const beganMs = clock.monotonicMs(); clock.monotonicMs() - beganMs < stall.msMax; ) {
+    for (const beganMs = clock.monotonicMs(); clock.monotonicMs() - beganMs < stall.msMax;) {
       const read = await lookup.read(at.topic, at.partition, from, { limit, maxBytes, isolation: "read_committed" })
       const wasDeleted = read.isOutOfRange
       const next = Math.min(
@@ -81,7 +81,7 @@ export class LogReader {
     budget: Budget,
     take: (record: ConsumerRecord) => boolean,
   ): Promise<boolean> {
-    for (let offset = from; offset < to; ) {
+    for (let offset = from; offset < to;) {
       if (budget.isSpent) return false
       const { records, next, wasDeleted } = await this.page(at, offset, to)
       for (const record of records) budget.bytes -= costOf(record)

@@ -84,7 +84,7 @@ export class BatchWriter {
     for (const delivery of deliveries) this.#stamp(delivery)
     const { clock } = this.side.env
     const problems = new Map<Delivery, BrokerError | ConnectionError>()
-    for (let left = deliveries, advancedMs = clock.monotonicMs(); left.length > 0; ) {
+    for (let left = deliveries, advancedMs = clock.monotonicMs(); left.length > 0;) {
       if (this.#lifetime.isOver) throw new ClosedError("the mirror")
       const count = () => left.reduce((sum, { offsets }) => sum + offsets.length, 0)
       const before = count()

@@ -73,7 +73,7 @@ export class Copier {
 
   async run(): Promise<void> {
     const { env, lifetime, settings } = this.link
-    for (let beganMs = Number.NEGATIVE_INFINITY; !lifetime.isOver; ) {
+    for (let beganMs = Number.NEGATIVE_INFINITY; !lifetime.isOver;) {
       const nowMs = env.clock.monotonicMs()
       const { bufferedBytes } = this.reader
       const reportMs = this.#reportedMs + reportEveryMs

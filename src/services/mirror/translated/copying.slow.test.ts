@@ -81,7 +81,7 @@ test("a group continues at the same record, is clamped, and is not moved back or
     const skips = (reason: RegExp) =>
       b.eventually(async () => assert.match((await b.mirrors.describe("m")).skipped[0]?.reason ?? "", reason))
     const consumer = b.client.consumer({ group: "g", topics: ["t"], from: "latest" })
-    for (let count = 0; count < 4; ) count += (await consumer.poll({ timeout: 1000 })).length
+    for (let count = 0; count < 4;) count += (await consumer.poll({ timeout: 1000 })).length
     await skips(/has members in the destination/)
     await consumer.commit()
     await consumer.close()

@@ -61,7 +61,7 @@ async function commonEnd(link: Link, pair: Pair, last: ConsumerRecord | undefine
   const lastOffset = Number(last.offset)
   if (await hasAt(link, pair, lastOffset, last)) return lastOffset + 1
   let end = 0
-  for (let low = Math.max(pair.source.start, pair.destination.start), high = lastOffset; low < high; ) {
+  for (let low = Math.max(pair.source.start, pair.destination.start), high = lastOffset; low < high;) {
     const middle = Math.floor((low + high) / 2)
     const [record] = (await link.destination.page(pair.destination, middle, 1)).records
     const offset = Number(record?.offset ?? high)

@@ -72,7 +72,7 @@ export class Runner {
   /** Resolves after `stop`, or when the mirror is deleted. Errors: MIRROR_NOT_FOUND; those of `connect`. */
   async run(): Promise<void> {
     const { env } = this.destination.cluster
-    for (let failures = 0; !this.#lifetime.isOver; ) {
+    for (let failures = 0; !this.#lifetime.isOver;) {
       const beganMs = env.clock.monotonicMs()
       const side = new Side(this.destination)
       let pauseMs = 0

@@ -30,7 +30,7 @@ function pack(runs: readonly Run[]): string {
 function unpack(page: string, countMax = runsPerPage): Run[] {
   const reader = new Reader(Buffer.from(page, "latin1"))
   const runs: Run[] = []
-  for (let [sourceEnd, destinationEnd] = [0, 0]; reader.remaining > 0 && runs.length < countMax; ) {
+  for (let [sourceEnd, destinationEnd] = [0, 0]; reader.remaining > 0 && runs.length < countMax;) {
     const [source, destination] = [sourceEnd + reader.varlong(), destinationEnd + reader.varlong()]
     const count = reader.varlong()
     runs.push({ source, destination, count })
@@ -120,7 +120,7 @@ export class Runs {
 
   #fullPageOf(offset: number): number {
     let low = 0
-    for (let high = this.#full.length - 1; low < high; ) {
+    for (let high = this.#full.length - 1; low < high;) {
       const middle = (low + high + 1) >> 1
       if (firstOf(this.#full[middle]!).source <= offset) low = middle
       else high = middle - 1

@@ -93,7 +93,7 @@ export class Side {
   ): Promise<number> {
     const { clock } = this.env
     end ??= await this.#lookup.offsetAt(at.topic, at.partition, latestTimestamp, "read_committed")
-    for (let advancedMs = clock.monotonicMs(); offset < end; ) {
+    for (let advancedMs = clock.monotonicMs(); offset < end;) {
       const { records, nextOffset, isOutOfRange } = await this.page(at, offset)
       for (const record of records) take(record)
       const next = isOutOfRange ? await this.startOf(at) : nextOffset

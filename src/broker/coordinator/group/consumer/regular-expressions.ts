@@ -37,7 +37,7 @@ export class RegexResolution {
 
   /** Matches the next topics. Returns true after the last one. */
   advance(): boolean {
-    for (let cost = 0; cost < portionCostMax; ) {
+    for (let cost = 0; cost < portionCostMax;) {
       const next = this.#names.next()
       if (next.done === true) return true
       const name = next.value

@@ -223,7 +223,7 @@ interface Entry extends ListedObject {
 const exists = ({ what }: Call): ObjectStoreError => new ObjectStoreError("exists", `${what}: the key is in use`)
 
 async function writeAll(file: File, reader: SourceReader, piece: Buffer): Promise<void> {
-  for (let position = 0; !reader.hasEnded; ) {
+  for (let position = 0; !reader.hasEnded;) {
     const bytes = await reader.fill(piece)
     if (bytes.length > 0) await file.write([bytes], position)
     position += bytes.length

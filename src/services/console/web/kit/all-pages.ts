@@ -42,7 +42,7 @@ export function useAllPages<Row>(readPage: ReadPage<Row>, version: string): AllP
     let all: AllRows<Row> = { rows: [], state: "reading" }
     // The rows of the last reading stay until the new ones are complete.
     const show = () => setLast((old) => (old && old.rows.length > all.rows.length ? { ...old, state: "reading" } : all))
-    for (let from: string | undefined, length = 0; all.state === "reading"; ) {
+    for (let from: string | undefined, length = 0; all.state === "reading";) {
       show()
       try {
         const { rows, next } = await readPage(from, signal)
