@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { mock } from "node:test"
 import { type ObjectStore, ObjectStoreError } from "../../core/env/objects.js"
 import { Errors } from "../../core/protocol/errors.js"
+import { deleteRecords } from "../../core/protocol/messages/delete-records.js"
 import { deleteTopics } from "../../core/protocol/messages/delete-topics.js"
 import { fetch } from "../../core/protocol/messages/fetch.js"
 import { findCoordinator } from "../../core/protocol/messages/find-coordinator.js"
@@ -345,3 +346,21 @@ tiered("remote records that were deleted with the end of tiering do not return a
   const stored = await t.disk.readFile("/data/log-start-offset-checkpoint", 4096)
   assert.ok(stored.includes(`${topic} 0 ${start}\n`), String(stored))
 })
+
+tiered(
+  "without the checkpoint of a trim, objects that wait for their deletion do not hold the start below a gap",
+  async (t) => {
+    await t.write(4, 600)
+    await t.allRemote()
+    await t.write(1, 100)
+    const topics = [{ name: topic, partitions: [{ partitionIndex: 0, offset: 5 }] }]
+    await t.site.ask(1, deleteRecords, { topics, timeoutMs: 1000 })
+    await t.write(4, 600)
+    await t.allRemote()
+    await t.restart(() => t.disk.unlink("/data/log-start-offset-checkpoint"))
+    assert.ok(t.bucket.segments.some(([key]) => key.includes("/00000000000000000000-")))
+    await t.site.until("the log starts where it was trimmed", async () => (await t.site.offset(0, -2)) === 5)
+    assert.equal((await t.fetch([5]))[0]!.errorCode, Errors.NONE)
+  },
+  { broker: { "ottla.remote.delete.delay.ms": "600000" } },
+)

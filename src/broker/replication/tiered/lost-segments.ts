@@ -31,7 +31,8 @@ export async function findLostSegments(context: TierContext, replica: TieredRepl
   const stateOf = ({ segmentId }: { segmentId: Uuid }): number => replica.segment(segmentId)?.state ?? none
   const objects = await listSegments(context, replica)
   const unlisted = objects.filter((object) => stateOf(object) <= copying)
-  const lost = (await describeObjects(context, replica, unlisted)).segments.filter((found) => {
+  const described = (await describeObjects(context, replica, unlisted)).segments
+  const lost = described.filter((found) => {
     const from = Math.max(found.startOffset, log.logStartOffset)
     return from < log.localStartOffset && commonEnd(found, log, from) > from
   })
@@ -49,9 +50,12 @@ export async function findLostSegments(context: TierContext, replica: TieredRepl
   replica.described.clear()
   replica.searchedMs = env.clock.monotonicMs()
   // A log that has lost the checkpoint of its start offset begins at 0. Its first epoch still shows the former start.
+  // Objects below the log start only wait for their deletion, and a trim can have left a gap after them.
+  const { segments: listed } = replica.lineage
+  const expired = [...described, ...listed].filter(({ endOffset }) => endOffset <= log.logStartOffset)
+  const expiredIds = new Set(expired.map(({ segmentId }) => segmentId))
   const firstStored = Math.min(
-    objects[0]?.startOffset ?? Infinity,
-    replica.lineage.segments[0]?.startOffset ?? Infinity,
+    ...[objects, listed].map((all) => all.find(({ segmentId }) => !expiredIds.has(segmentId))?.startOffset ?? Infinity),
   )
   const start = Math.min(firstStored, log.localStartOffset, log.epochs.entries[0]?.startOffset ?? 0)
   if (start > log.logStartOffset && replica.isInformedLeader && replica.log === log)
