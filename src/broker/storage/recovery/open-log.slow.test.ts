@@ -63,6 +63,8 @@ test("a damaged batch above the recovery point is found, even if the index file 
       for (let i = 0; i < 10; i++) t.append(2)
       t.log.roll(t.node.env.clock.wallMs())
       await t.log.flush()
+      await t.world.sleep(100)
+      assert.equal(t.disk.peek(`${t.path}/00000000000000000000.index`)!.length, 12 * 8)
       t.disk.flipBit(`${t.path}/00000000000000000000.log`, intact.length + records(2).length - 1)
       await t.crash("kill")
       assert.equal(t.log.logEndOffset, 6)
