@@ -66,6 +66,7 @@ export class AwaitedInput {
 export class InputWaits {
   /** By topic. */
   readonly inputs = new Map<string, AwaitedInput>()
+  settled: Settled
   readonly #waits = new Map<SourceQueue, Wait[]>()
   /** Those whose records wait for a whole table. */
   readonly #streams: readonly AwaitedInput[]
@@ -81,6 +82,7 @@ export class InputWaits {
       this.#waits.set(queue, own)
     }
     this.#streams = waits.flatMap(({ topic, isForAll }) => (isForAll ? this.inputs.get(topic)! : []))
+    this.settled = this.#passedTimes()
   }
 
   /** Returns the queue that must continue before this one, if possible one with records. */
@@ -113,7 +115,12 @@ export class InputWaits {
     return mark
   }
 
-  get settled(): Settled {
+  /** Call it only while no record is in work: one that has left its queue can still need old versions. */
+  settle(): void {
+    this.settled = this.#passedTimes()
+  }
+
+  #passedTimes(): Settled {
     const lowest = (inputs: Iterable<AwaitedInput>, time: "wallMs" | "streamTime"): number =>
       Math.min(...Array.from(inputs, ({ passed }) => passed?.[time] ?? -1))
     return {

@@ -137,6 +137,7 @@ export class Task implements RunningTask {
     if (this.host.tracing?.look()) context.tracing ??= new TaskTracing(this.host.tracing, context.applicationId)
     let count = 0
     this.#advanceCalls()
+    if (!this.#hasCalls()) this.waits?.settle()
     this.progress?.release(this.#drain)
     const mayStart = this.#runDue(context.schedules.wall, wallMs)
     while (mayStart && count < max && this.#punctuateStreamTime()) {
@@ -301,6 +302,7 @@ export class Task implements RunningTask {
         if (context.isWritable) limited(() => (rest = this.flush(limited)))
         return rest
       })
+    this.waits?.settle()
     for (const store of context.stores.values()) store.expire()
     context.isWritable = false
   }

@@ -145,6 +145,24 @@ test("a backlog meets the rows of its times in a table whose rows come from seve
     assert.deepEqual(await results(t, 100), hourlyPrices)
   }))
 
+test("the last records of a slow backlog keep their versions until they have passed the join", () =>
+  inAppWorld({ topics }, async (t) => {
+    await t.send(...history.filter(({ topic, timestamp }) => topic === "prices" || timestamp < 3 * hour))
+    const slowly = (value: string | null) =>
+      new Promise<string | null>((resolve) => t.broker.world.at(500, "call", () => resolve(value)))
+    const before = (orders: Orders) =>
+      orders
+        .selectKey((product) => product)
+        .repartition()
+        .mapValues(slowly, { concurrency: 2 })
+    const table = (built: Topology) => built.stream(texts("prices")).repartition().toTable(versioned)
+    await t.start("a", priced(table, before))
+    assert.deepEqual(
+      await results(t, 30),
+      hourlyPrices.filter((line) => Number(line.at(-1)) < 3),
+    )
+  }))
+
 type Texts = Table<string, string>
 type Orders = Stream<string | null, string | null>
 const byValue = (left: Texts, right: Texts, name = "by-value"): Texts =>
