@@ -6,7 +6,7 @@ const dropped = (count: number, why: string): string => `the query has dropped $
 
 /** Undefined: the record has its own note, or it is only a step of a join that a newer one replaces. */
 const notes: Readonly<Record<DropReason, ((count: number) => string) | undefined>> = {
-  "null key": (count) => dropped(count, "with NULL in the columns of a join"),
+  "null key": (count) => dropped(count, "with NULL in the columns of a join, or with neither key nor value"),
   "null value": (count) => dropped(count, "without a value. Only a table reads such a record, as a deletion"),
   late: (count) => `closed windows have refused ${plural(count, "late record")}. A longer GRACE PERIOD accepts them`,
   "negative timestamp": (count) => dropped(count, "with a time before 1970"),
