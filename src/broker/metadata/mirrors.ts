@@ -75,6 +75,8 @@ export interface PartitionMirror {
   readonly gapEndOffset: Offset
   /** The partition lacks no deletion from before this wall time. Stored only for compacted topics. -1: none. */
   readonly caughtUpAtMs: number
+  /** The source's leader epoch in which the copy of a compacted partition began. -1: it has caught up since. */
+  readonly firstCopyEpoch: LeaderEpoch
   /** The fail-back has removed the records from this offset on. -1: none. */
   readonly removedFromOffset: Offset
   /** The running alignment keeps the records below this offset. 0: none. -1: not decided. */
@@ -127,6 +129,7 @@ export const newPartitionMirror: PartitionMirror = {
   lastMirrored: null,
   gapEndOffset: -1,
   caughtUpAtMs: -1,
+  firstCopyEpoch: -1,
   removedFromOffset: -1,
   keptEndOffset: -1,
   failure: null,

@@ -110,6 +110,7 @@ function changeOf(
     remark: remark ?? before.remark,
     gapEndOffset: wanted.gapEndOffset < 0 ? before.gapEndOffset : wanted.gapEndOffset,
     caughtUpAtMs: wanted.caughtUpAtMs < 0 ? before.caughtUpAtMs : wanted.caughtUpAtMs,
+    firstCopyEpoch: wanted.caughtUpAtMs < 0 ? before.firstCopyEpoch : wanted.firstCopyEpoch,
     // The first time is the beginning of the copy.
     isRepeated: before.isRepeated && (before.caughtUpAtMs < 0 || wanted.caughtUpAtMs < 0),
     removedFromOffset: wanted.removedFromOffset < 0 ? before.removedFromOffset : wanted.removedFromOffset,
@@ -125,9 +126,11 @@ function changeOf(
         ...change,
         activeState: state,
         startsAgain: wanted.startsAgain,
-        isRepeated: wanted.startsAgain,
+        // A change of the source's leader does not use up the one repetition of a slow copy.
+        isRepeated: wanted.firstCopyEpoch < 0 ? wanted.startsAgain : before.isRepeated,
         gapEndOffset: -1,
         caughtUpAtMs: -1,
+        firstCopyEpoch: -1,
       }
     case "STOPPED": {
       // Before its alignment, the log may have records that did not come from this source.

@@ -11,7 +11,7 @@ import { reasons } from "../../storage/deletion/deletion-reasons.js"
 import type { Log } from "../../storage/log/log.js"
 import type { PartitionData, SharedRelease } from "../fetch-answers.js"
 import { truncationOffset } from "../follower-state.js"
-import { compactionChange } from "./compaction-lag.js"
+import { compactionChange, firstCopyChange } from "./compaction-lag.js"
 import { mayBeCompactedBeyond } from "./copy-again.js"
 import { withSavedFile } from "./diverged-file.js"
 import { locate } from "./locate.js"
@@ -58,6 +58,8 @@ export async function copy(step: Step, onFetching: (copy: PartitionCopy) => void
     if (knowsEpochs && truncationOffset(log, end) < log.logEndOffset) return diverged(step)
   }
   if (knowsEpochs) memory.comparedInEpoch = leader.leaderEpoch
+  const first = firstCopyChange(step, leader.leaderEpoch)
+  if (first !== undefined) return first
   for (;;) {
     const next = await wait(
       new Promise<Next>((resolve, reject) => onFetching(new PartitionCopy(step, leader, knowsEpochs, resolve, reject))),
@@ -165,7 +167,7 @@ export class PartitionCopy implements Fetched {
     }
     this.noteSilence()
     this.#followStart()
-    const change = compactionChange(this.step, false)
+    const change = compactionChange(this.step, this.currentLeaderEpoch, false)
     if (change !== undefined) this.#then(() => change)
   }
 
@@ -178,7 +180,7 @@ export class PartitionCopy implements Fetched {
     if (data.errorCode !== Errors.NONE) return this.fail(sourceError(data.errorCode))
     if (data.divergingEpoch.endOffset >= 0) return this.#then(() => diverged(step))
     this.noteSilence()
-    const change = data.highWatermark > fetchOffset ? compactionChange(step, true) : undefined
+    const change = data.highWatermark > fetchOffset ? compactionChange(step, this.currentLeaderEpoch, true) : undefined
     if (change !== undefined) return this.#then(() => change)
     this.#hasAnswer = true
     // A new leader may report less than was committed before.

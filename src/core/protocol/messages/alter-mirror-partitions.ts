@@ -38,6 +38,8 @@ export const alterMirrorPartitions = api({
       remark: string({ nullableVersions: "0+", default: null }),
       // the alignment keeps the records below it
       keptEndOffset: int64({ taggedVersions: "0+", tag: 0, default: -1 }),
+      // a copy begins at the source's leader of this epoch: at `caughtUpAtMs`, or after the removal of `startsAgain`
+      firstCopyEpoch: int32({ taggedVersions: "0+", tag: 1, default: -1 }),
     }),
   },
   response: {
