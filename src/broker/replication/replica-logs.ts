@@ -2,7 +2,8 @@
  * Creates, sets aside and deletes the logs of this broker's replicas, in the order of the metadata changes.
  *
  * Each step reads the newest metadata image again, because it may have changed meanwhile. A log is deleted only if the
- * metadata says that its topic was deleted or its replica was moved to another broker.
+ * metadata says that its topic was deleted or its replica was moved to another broker, or if it is an unfinished copy
+ * that this process has begun.
  */
 import { topicPartitionName, type BrokerId, type Uuid, zeroUuid } from "../../core/base/ids.js"
 import type { LogConfig } from "../../core/config/log-config.js"
@@ -44,6 +45,8 @@ export class ReplicaLogs {
   #work: Promise<void> = Promise.resolve()
   #stopped = false
   readonly #notCreated: RareWarning
+  /** The logs that this process has created. */
+  readonly #created = new WeakSet<Log>()
 
   constructor(
     private readonly options: ReplicaLogsOptions,
@@ -85,18 +88,21 @@ export class ReplicaLogs {
         log = undefined
       }
       if (log !== undefined && this.isOutdated(log, state)) {
-        if (!(await this.#setAsideOutdated(log))) return "later"
+        if (!(await this.#dropOutdated(log))) return "later"
         log = undefined
       }
       // An empty log must not replace one that the metadata relies on (KIP-966).
       if (log === undefined && this.isCountedOn(state) && this.#liesInFailedDirectory(state)) return "none"
-      log ??= await logs.create(topic.name, index, {
-        topicId: topic.topicId,
-        config: configOf(topic.name),
-        neverInSync: !this.#isInSync(state),
-        needsRoom: state.addingReplicas.includes(nodeId),
-        ...wantedDirectory(state, nodeId),
-      })
+      if (log === undefined) {
+        log = await logs.create(topic.name, index, {
+          topicId: topic.topicId,
+          config: configOf(topic.name),
+          neverInSync: !this.#isInSync(state),
+          needsRoom: state.addingReplicas.includes(nodeId),
+          ...wantedDirectory(state, nodeId),
+        })
+        this.#created.add(log)
+      }
       if (log.topicId === zeroUuid) await logs.assignTopicId(log, topic.topicId)
       await this.#dropForeignFuture(log)
       return log
@@ -123,24 +129,30 @@ export class ReplicaLogs {
     return log.offlineReason === undefined && log.logEndOffset > 0 && configOf(log.topic).cleanupPolicy.compact
   }
 
-  /** Keeps the files, because the leader may have failed since the metadata was written. False: the disk has failed. */
-  async #setAsideOutdated(log: Log): Promise<boolean> {
+  /**
+   * Deletes an unfinished copy of this process, because each change of the leader would leave one. Any other log keeps
+   * its files: it may be complete, and the leader may have failed since the metadata was written. False: the disk has
+   * failed.
+   */
+  async #dropOutdated(log: Log): Promise<boolean> {
     const { env, logs } = this.options
     await this.moves.cancel(log.topic, log.partition)
     // A move to another directory may have replaced the log just before its cancellation.
     const current = logs.get(log.topic, log.partition) ?? log
     const future = logs.getFuture(log.topic, log.partition)
     if (future !== undefined) await this.delete(future, reasons.otherCopy(current))
-    if (!(await this.#setAside(current))) return false
+    const isUnfinished = current.neverInSync && this.#created.has(current)
+    if (!(await this.#retire(current, isUnfinished ? reasons.unfinishedCopy(current) : undefined))) return false
     env.log.log("info", "a new replica starts again, because its old log may lack deletions", { log: log.name })
     return true
   }
 
-  async #setAside(log: Log): Promise<boolean> {
+  /** Deletes the log if there is a reason, and sets it aside otherwise. False: the disk has failed. */
+  async #retire(log: Log, reason?: Reason): Promise<boolean> {
     const { logs } = this.options
     const directory = logs.directoryOf(log)
     try {
-      await logs.setAside(log)
+      await (reason === undefined ? logs.setAside(log) : logs.delete(log, reason))
       return true
     } catch (error) {
       directory.reportFailure(error)
@@ -156,7 +168,7 @@ export class ReplicaLogs {
     if (log === undefined || stateOf(topic, log.topicId, partition) !== undefined) return
     // Without an id, it may belong to a topic that has not claimed it yet.
     if (log.topicId === zeroUuid && log.logEndOffset > 0) return
-    await this.#setAside(log)
+    await this.#retire(log)
   }
 
   /** Applies the metadata of the partition to its log. */
@@ -208,7 +220,7 @@ export class ReplicaLogs {
   /** The files are kept for an investigation, under a name that is not served. */
   async setAsideDamaged(log: Log): Promise<boolean> {
     const { env } = this.options
-    if (!(await this.#setAside(log))) return false
+    if (!(await this.#retire(log))) return false
     env.log.log("warn", "a damaged replica starts again from its leader", { log: log.name, reason: log.offlineReason })
     return true
   }
@@ -281,7 +293,7 @@ export class ReplicaLogs {
       const directory = logs.directoryOf(log)
       const isBrought = isKnown(log) && log.logEndOffset > 0 && !directory.recoveryPoints.has(log.name)
       if (!isBrought || isFuturePath(log.path)) return this.delete(log, reasonOf(log))
-      await this.#setAside(log)
+      await this.#retire(log)
     }
     if (removed.length > 0) this.enqueue(() => inParallel(removed, remove))
   }

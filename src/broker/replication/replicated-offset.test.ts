@@ -263,6 +263,27 @@ for (const [replica, assign] of Object.entries(newReplicas))
         { fetchMaxBytes: 1 },
       ))
 
+test("changes of the leader leave no folders of the unfinished copies of a new replica", () =>
+  inCompactedTopic(
+    async (t) => {
+      for (let count = 0; count < 3; count++) await roll(t)
+      t.crash(2)
+      t.nodes[2]!.disk.replaceWithEmpty()
+      await t.start(2)
+      for (const leader of [1, 0, 1]) {
+        while ((t.lives[2]!.logs.get("t", 0)?.logEndOffset ?? 0) < 2) await t.world.sleep(0.01)
+        const copy = t.log(2)
+        t.controller.elect("t", 0, leader)
+        while (t.lives[2]!.logs.get("t", 0) === copy) await t.world.sleep(0.01)
+      }
+      await t.pass(2000)
+      assert.deepEqual(await t.bytes(2), await t.bytes(1))
+      const folders = t.nodes[2]!.disk.paths().filter((path) => path.endsWith("/partition.metadata"))
+      assert.equal(folders.length, 1, folders.join(" "))
+    },
+    { fetchMaxBytes: 1 },
+  ))
+
 test("a replica that has been in sync keeps its log when the leader changes", () =>
   inCompactedTopic(async (t) => {
     t.crash(2)

@@ -87,6 +87,7 @@ test("a reason whose condition does not hold deletes nothing", () =>
       reasons.otherCopy(undefined),
       reasons.topicDeleted(new Set()),
       reasons.reassigned(0, [0]),
+      reasons.unfinishedCopy(t.log),
       reasons.failedDirectory(t.manager.directoryOf(t.log)),
       reasons.sourceStart(4),
       reasons.copyAgain({ startsAgain: false }),

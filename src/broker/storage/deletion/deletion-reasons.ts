@@ -110,6 +110,9 @@ export const reasons = {
     folder: () => !replicas.includes(nodeId),
   }),
 
+  /** A new replica copies from the start. It has never been in sync, so no acknowledgement has relied on it. */
+  unfinishedCopy: (copy: { readonly neverInSync: boolean }): Reason => ({ folder: () => copy.neverInSync }),
+
   /** The broker forgets the log. Its files stay. */
   failedDirectory: (directory: { readonly failureReason: string | undefined }): Reason => ({
     folder: () => directory.failureReason !== undefined,
