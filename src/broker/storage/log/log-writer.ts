@@ -206,9 +206,10 @@ export class LogWriter implements JournaledLog {
     const isBacklog = this.#backlog.blocks.length > 0
     const queue = isBacklog ? this.#backlog.blocks : this.#pending
     const { segment } = queue[0]!
-    const { gapless, flushedOffset, segmentOffset } = this.#common
-    // If a power cut took the end of the previous segment, a start would take this for a gap of compaction.
-    if (segment.writtenBytes === 0 && !gapless && flushedOffset < segmentOffset) {
+    const { gapless, config, flushedOffset, segmentOffset } = this.#common
+    // If a power cut took the end of the previous segment, a start would take this for a gap of compaction. Any topic
+    // can become compacted before that start, but with a weaker policy the wait could be that for a whole segment.
+    if (segment.writtenBytes === 0 && (!gapless || config.flushPolicy === "flush") && flushedOffset < segmentOffset) {
       this.#flushWaiters.push({ upTo: segmentOffset, settle: () => this.#write() })
       this.#common.wantsSync()
       return

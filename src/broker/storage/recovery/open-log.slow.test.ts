@@ -308,6 +308,20 @@ test("a power cut leaves no gap between the unsynced segments of a compacted log
     )
 })
 
+test("with the policy flush, a power cut leaves no gap in a log whose topic becomes compacted just then", async () => {
+  for (let seed = 0; seed < 10; seed++)
+    await inLogWorld(
+      async (t) => {
+        for (let count = 0; count < 20; count++) t.append()
+        await t.log.written()
+        t.options.config = { cleanupPolicy: { compact: true, delete: false } }
+        await t.crash("power", { keep: 1, keepNames: 1 })
+        assert.equal((await t.readAll()).length, t.log.logEndOffset * records(1).length)
+      },
+      { seed },
+    )
+})
+
 test("a deleted segment that a power cut restores does not cut off the later ones", () =>
   inLogWorld(async (t) => {
     for (let count = 0; count < 30; count++) t.append()
