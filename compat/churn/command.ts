@@ -21,7 +21,7 @@ const samplesMax = 100
 const samplesMin = 6
 
 /** V8 keeps code in the heap. New code and type feedback would look like a leak, and dropped bytecode hide one. */
-const steadyCode = ["--no-opt", "--no-sparkplug", "--no-flush-bytecode", "--no-lazy-feedback-allocation"]
+const steadyCode = ["--no-opt", "--no-maglev", "--no-sparkplug", "--no-flush-bytecode", "--no-lazy-feedback-allocation"]
 const nodeOptions = [...steadyCode, "--expose-gc", "--import", new URL("probe.js", import.meta.url).href]
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`)

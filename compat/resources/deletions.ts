@@ -90,7 +90,7 @@ export async function deletions(options: Readonly<Record<string, string>>): Prom
     directories: [1, 2, 3].map(() => temporaryDirectory("deletions")),
     settings: shortExpiry,
     // V8 keeps machine code in the heap, and adds about 5 KB per round while rarely used functions become hot.
-    nodeOptions: ["--no-opt", "--no-sparkplug", "--expose-gc", "--require", join(probes, "probe.cjs")],
+    nodeOptions: ["--no-opt", "--no-maglev", "--no-sparkplug", "--expose-gc", "--require", join(probes, "probe.cjs")],
   })
   await cluster.start()
   const client = new Client({ bootstrap: cluster.bootstrap })

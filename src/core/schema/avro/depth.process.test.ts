@@ -17,6 +17,6 @@ test("the deepest values are converted to and from JSON also by code that is not
       const codec = avroValues.codec(source(schema), {})
       console.log(codec.decodeJson(codec.encodeJson(text, 0), 0) === text)
     }`
-  const args = ["--no-opt", "--input-type=module", "-e", program, JSON.stringify(cases)]
+  const args = ["--no-opt", "--no-maglev", "--input-type=module", "-e", program, JSON.stringify(cases)]
   assert.equal(execFileSync(process.execPath, args, { encoding: "utf8" }), "true\ntrue\ntrue\n")
 })
