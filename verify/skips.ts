@@ -25,7 +25,7 @@ const allowedSkips: readonly AllowedSkip[] = [
   },
   {
     name: /^src\/services\/console\/browser\/(overview|operations|queues|sql)\./,
-    says: /other tests have created topics|it starts (its own|a second) broker|has no (exact mirrors|query service)|does not count jobs/,
+    says: /other tests have created topics|it starts (its own|a second) broker|has no (exact mirrors|query service)|does not count jobs|neither priorities nor results/,
     because: "these tests do not apply when the check console-kafka runs them with Apache Kafka",
   },
   {

@@ -212,7 +212,8 @@ async function compareCompactions(
   await writer.stop()
   afterStop(written)
   const sides = [
-    { name: "ottla", start: (directory: string) => startOttla(directory, shared) },
+    // The cluster remembers that the cleaner was off, until a setting switches it on.
+    { name: "ottla", start: (directory: string) => startOttla(directory, { ...shared, "log.cleaner.enable": "true" }) },
     { name: "kafka", start: (directory: string) => startKafka(directory, shared) },
   ]
   const numbers = Array.from({ length: partitions }, (_, partition) => partition)
