@@ -30,6 +30,7 @@ const applicationId = "handover"
 const partitions = 2
 const turns = ["Java", "Ottla", "Java", "Ottla"] as const
 const recordsPerTurn = 300
+const keys = 6
 const withinMs = 120_000
 const inputs = ["events", "replies", "prices", "owners", "teams"]
 /** For these, the order and the number of updates depend on timing. Only the last value of each key is compared. */
@@ -85,13 +86,16 @@ function handoverTopology() {
 function inputOf(random: SeededRandom, turn: number, startMs: number) {
   return Array.from({ length: recordsPerTurn }, (_, index) => {
     const number = turn * recordsPerTurn + index
+    const timestamp = startMs + 3 * number
+    // Each key begins with a price, because only Ottla joins an earlier record with the first version.
+    if (number < keys) return { topic: "prices", key: `key-${number}`, value: "first", timestamp }
     const name = random.int(2) === 0 ? "events" : inputs[random.int(inputs.length)]!
     const team = `team-${random.int(4)}`
     const [key, value] =
       name === "teams"
         ? [team, `name-${number}`]
-        : [`key-${random.int(6)}`, name === "owners" ? team : `v${random.int(9)}`]
-    return { topic: name, key, value, timestamp: startMs + 3 * number }
+        : [`key-${random.int(keys)}`, name === "owners" ? team : `v${random.int(9)}`]
+    return { topic: name, key, value, timestamp }
   })
 }
 

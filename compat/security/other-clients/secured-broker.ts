@@ -55,6 +55,9 @@ export function rdkafkaSettings(broker: SecuredBroker, login: Login, secret = pa
   }
 }
 
+/** Of all running brokers, because checks that run side by side share the environment. */
+let providerUrls: string[] = []
+
 /** Errors: `Skip`. */
 export async function startSecuredBroker(
   system: "ottla" | "kafka",
@@ -76,7 +79,8 @@ export async function startSecuredBroker(
   }
   const provider = await startIdentityProvider(username)
   // Kafka's programs for Java use only the URLs in this property.
-  process.env.JDK_JAVA_OPTIONS = `-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=${provider.url}/keys,${provider.url}/token`
+  providerUrls.push(`${provider.url}/keys`, `${provider.url}/token`)
+  process.env.JDK_JAVA_OPTIONS = `-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=${providerUrls.join()}`
   const [port, sslPort, controllerPort] = [await freePort(), await freePort(), await freePort()]
   const sasl = "listener.name.sasl_ssl"
   const properties = formatProperties({
@@ -141,7 +145,8 @@ export async function startSecuredBroker(
     bootstrap,
     file,
     async stop() {
-      delete process.env.JDK_JAVA_OPTIONS
+      providerUrls = providerUrls.filter((url) => !url.startsWith(`${provider.url}/`))
+      if (providerUrls.length === 0) delete process.env.JDK_JAVA_OPTIONS
       await server.stop()
     },
   }
