@@ -65,7 +65,8 @@ async function copyAndCompare(broker: RestartableBroker, client: Client, args: r
     expectEachOnce(numbers, written, topic)
   }
   let stored = 0
-  for await (const { key } of client.consumer({ topics: copies, until: "latest" })) if (key === null) stored += 1
+  for await (const { key } of client.consumer({ topics: copies, until: "latest", isolationLevel: "read_uncommitted" }))
+    if (key === null) stored += 1
   const aborted = stored - written * copies.length
   expect(aborted > 0, "no fault has interrupted a transaction")
   const kills = faults.filter((fault) => fault === "broker").length

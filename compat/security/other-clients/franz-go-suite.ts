@@ -1,9 +1,9 @@
-/** Runs franz-go's own integration tests of groups and transactions, with TLS and both SCRAM mechanisms. */
+/** Runs franz-go's own integration tests of groups and transactions, with a client certificate. They have no SASL. */
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import type { Check } from "../../check.js"
 import { expect, onPath, run, Skip, tail, workDirectory } from "../../work.js"
-import { password, startSecuredBroker, username } from "./secured-broker.js"
+import { startSecuredBroker, username } from "./secured-broker.js"
 
 const library = "github.com/twmb/franz-go"
 const version = "v1.22.6"
@@ -23,14 +23,10 @@ export const franzGoSuite: Check = {
     const broker = await startSecuredBroker(against)
     try {
       let passed = 0
-      for (const [bits, tests] of [
-        [256, "TestGroupETL"],
-        [512, "TestTxnEtl"],
-      ] as const) {
+      for (const tests of ["TestGroupETL", "TestTxnEtl"]) {
         const env = {
-          KGO_SEEDS: broker.bootstrap(`SCRAM-SHA-${bits}`),
-          KGO_TEST_TLS: `ca:${broker.file("ca.pem")}`,
-          KGO_TEST_SCRAM: `${username}:${password}:${bits}`,
+          KGO_SEEDS: broker.bootstrap("certificate"),
+          KGO_TEST_TLS: `ca:${broker.file("ca.pem")},cert:${broker.file(`${username}.pem`)},key:${broker.file(`${username}.key`)}`,
           KGO_TEST_RF: "1",
           KGO_TEST_RECORDS: "20000",
           KGO_TEST_STABLE_FETCH: "true",
