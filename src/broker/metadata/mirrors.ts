@@ -199,8 +199,19 @@ export const mirrorValueRecord = (mirror: string, name: string, value: string | 
 export const topicMirrorRecord = (topicId: Uuid, topic: TopicMirror): MetadataRecord =>
   record(types.topic, topicId, "mirror", encode(topic, ordinaryTopic))
 
-export const partitionMirrorRecord = (topicId: Uuid, index: number, partition: PartitionMirror): MetadataRecord =>
-  record(types.partition, topicId, String(index), encode(partition, newPartitionMirror))
+/**
+ * A controller of 0.6 keeps the fields that it does not know, so it never clears `firstCopyEpoch`. That field is stored
+ * with the time that it belongs to, and counts only until `caughtUpAtMs` changes.
+ */
+export function partitionMirrorRecord(topicId: Uuid, index: number, partition: PartitionMirror): MetadataRecord {
+  const stored = partition.firstCopyEpoch < 0 ? partition : { ...partition, firstCopyAtMs: partition.caughtUpAtMs }
+  return record(types.partition, topicId, String(index), encode(stored, newPartitionMirror))
+}
+
+function decodePartition(value: string): PartitionMirror {
+  const { firstCopyAtMs, ...stored } = { ...newPartitionMirror, ...JSON.parse(value) }
+  return firstCopyAtMs === stored.caughtUpAtMs ? stored : { ...stored, firstCopyEpoch: -1 }
+}
 
 /** The mirrors after a record for which `isMirrorRecord` is true. */
 export function replayMirrorRecord(image: MetadataImage, change: ValueOf<"ConfigRecord">): MirrorsImage {
@@ -213,7 +224,7 @@ export function replayMirrorRecord(image: MetadataImage, change: ValueOf<"Config
   if (resourceType === types.topic)
     return { ...mirrors, topics: mirrors.topics.set(key, { ...ordinaryTopic, ...JSON.parse(value) }) }
   const { states, stopped } = mirrors.partitions.get(key) ?? { states: PersistentMap.empty(), stopped: 0 }
-  const after: PartitionMirror = { ...newPartitionMirror, ...JSON.parse(value) }
+  const after = decodePartition(value)
   const more = Number(after.state === "STOPPED") - Number(states.get(name)?.state === "STOPPED")
   const partitions = mirrors.partitions.set(key, { states: states.set(name, after), stopped: stopped + more })
   return { ...mirrors, partitions }
