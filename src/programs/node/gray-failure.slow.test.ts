@@ -111,8 +111,10 @@ test("a leader whose event loop was blocked for longer than clients wait loses i
 })
 
 if (isLong)
-  test(`a delay of 100 ms with 2 % packet loss causes no election in ${lossyMinutes} minutes`, async () => {
-    await underLoad(1, async (t, pulses) => {
+  test(`a delay of 100 ms with 2 % packet loss ends no session and no term in ${lossyMinutes} minutes`, async () => {
+    // Several losses in a row can make a commit wait for 0.6 s, and then the rule for slow brokers moves leaderships.
+    const withoutProbation = { "ottla.broker.probation.enable": "false" }
+    const story: Parameters<typeof underLoad>[1] = async (t, pulses) => {
       const network = t.world.network.options
       network.latencyNs = { least: 50e6, spread: 100e6 }
       network.stallChance = 0.02
@@ -125,5 +127,6 @@ if (isLong)
         assert.deepEqual(await quorum(t), elected)
       }
       assert.ok(pulses.every(({ count }) => count > 50 * lossyMinutes))
-    })
+    }
+    await underLoad(1, story, withoutProbation)
   })
