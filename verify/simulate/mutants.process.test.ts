@@ -16,7 +16,7 @@ if (isLong)
     const lines: string[] = []
     const found = await runMutants(
       [
-        changing("seed", ...inLog, "new Promise(() => {}).then("),
+        { ...changing("seed", ...inLog, "new Promise(() => {}).then("), story: '"cleanClose":false' },
         changing("harmless", ...inLog, "this.#sync(jobs, count + 0).then("),
         { ...changing("test", ...inReader, "low;"), test },
         { ...changing("harmless", ...inReader, "(low >>> 0) + high * two32;"), test },
