@@ -205,7 +205,8 @@ async function build(): Promise<string> {
     )
   }
   const long = { cwd: root, timeoutMs: 1_200_000 }
-  await runOk("./configure", [], long)
+  // GCC refuses an unused template in Debian's RapidJSON, and without that library some tests skip themselves.
+  await runOk("./configure", ["--CXXFLAGS=-Wno-template-body"], long)
   await runOk("make", ["libs"], long)
   await runOk("make", ["-C", "tests", "build"], long)
   return tests
