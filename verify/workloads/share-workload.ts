@@ -28,6 +28,7 @@ import { groupId, Worker } from "./share/worker.js"
 import type { Workload } from "./workload.js"
 
 const [brokerResource, groupResource] = [4, 32]
+const letterPauseMsMax = 10_000
 const letterTopic = "dlq.g"
 /** After all replicas are in sync again, requests from the time of the fault may still end. */
 const afterFaultMs = 500
@@ -176,7 +177,12 @@ class ShareRun implements Time {
     await this.#write(0, false)
     const writtenMs = this.nowMs
     await this.#drain(0)
-    expect(this.nowMs - writtenMs < 2000, `waiting members got new records after ${this.nowMs - writtenMs} ms`)
+    // If the jobs whose letters had failed were deleted, the next letter still begins with the pause of a retry.
+    const pauseMs = story === "delete-records" && this.options.letters === "late" ? letterPauseMsMax : 0
+    expect(
+      this.nowMs - writtenMs < 2000 + pauseMs,
+      `waiting members got new records after ${this.nowMs - writtenMs} ms`,
+    )
     for (const index of this.#models.keys()) await this.#checkEnd(index)
     this.#phase = "over"
   }
