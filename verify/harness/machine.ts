@@ -172,11 +172,18 @@ function congestionControl(): string {
   return existsSync(path) ? `, TCP with ${readFileSync(path, "latin1").trim()}` : ""
 }
 
+/** Virtual machines give the same name to processors of very different speed. */
+function generation(): string {
+  const text = existsSync("/proc/cpuinfo") ? readFileSync("/proc/cpuinfo", "latin1") : ""
+  const [, family, model] = /^cpu family\s*: (\d+)\nmodel\s*: (\d+)/m.exec(text) ?? []
+  return family === undefined ? "" : `, family ${family} model ${model}`
+}
+
 /** Describes the machine in one line, without names of hosts or paths. */
 export function machineLine(directory: string, nodeVersion: string = process.version): string {
   const model = cpus()[0]?.model.trim() ?? "unknown processor"
   const type =
     spawnSync("findmnt", ["-fno", "FSTYPE", "-T", directory], { encoding: "utf8" }).stdout?.trim() || "unknown"
   const memory = Math.round(totalmem() / gib)
-  return `${availableParallelism()} cores (${model}), ${memory} GiB, ${process.platform} ${release().split("-")[0]}, file system ${type}${congestionControl()}, Node ${nodeVersion}`
+  return `${availableParallelism()} cores (${model}${generation()}), ${memory} GiB, ${process.platform} ${release().split("-")[0]}, file system ${type}${congestionControl()}, Node ${nodeVersion}`
 }
