@@ -54,7 +54,11 @@ async function prepareNodes(
     const port = nodeBrokers > 1 ? spacedPortsFrom + nodeId : await freePort()
     voters.push({ nodeId, port, controllerPort: await freePort() })
   }
-  const brokers = nodeBrokers > 1 && { "ottla.node.brokers": String(nodeBrokers) }
+  // A flood of many brokers on few cores makes one of them look slow, and the load follows no change of a leader.
+  const brokers = nodeBrokers > 1 && {
+    "ottla.node.brokers": String(nodeBrokers),
+    "ottla.broker.probation.enable": "false",
+  }
   for (const own of voters)
     await write(folderOf(directory, own.nodeId), { ...voterSettings(own, voters), ...replicated, ...brokers })
 }

@@ -57,7 +57,7 @@ ${table(["prepared batches", "Ottla", "Ottla with `header`", "Apache Kafka"], fl
 
 ${table(["zstd", "Ottla with `header`", "Apache Kafka", "Ottla's disk bytes per record"], others)}
 
-The next table has the costs of [several brokers in each node](clusters.md#one-broker-per-core), with three nodes and 96 partitions. Disk operations are for 1,000 records. Each broker has its own fetches and syncs, and here they share the same load and two cores, so fewer records share each of them. Add brokers when one has filled its core, and not before.
+The next table has the costs of [several brokers in each node](clusters.md#one-broker-per-core), with three nodes and 96 partitions. Disk operations are for 1,000 records. Each broker has its own fetches and syncs, and here they share the same load and two cores, so fewer records share each of them. Add brokers when one has filled its core, and not before. With several brokers, the rule for [slow nodes](clusters.md#slow-nodes) is off here, because it moves leaders when 24 brokers flood two cores.
 
 ${table(["brokers in a node", "batches of 50, lz4: µs", "disk operations", "batches of 500, zstd, `header`: µs", "disk operations"], brokers)}
 
