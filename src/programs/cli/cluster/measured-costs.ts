@@ -5,43 +5,43 @@
  */
 export const measuredCosts = {
   /** In CPU-s/GB: write records of 1 KB, one in each request. */
-  writeSingle: { figure: "flood/none/100/1/cpu", value: 23.1 },
+  writeSingle: { figure: "flood/none/100/1/cpu", value: 34.3 },
   /** In CPU-s/GB: write records of 1 KB in batches of 16. */
-  writeBatch: { figure: "flood/none/10/16/cpu", value: 3.45 },
+  writeBatch: { figure: "flood/none/10/16/cpu", value: 5.95 },
   /** In CPU-s/GB: write batches of 50 records with lz4, per GB before compression. */
-  lz4: { figure: "flood/lz4/10/50/cpu", value: 1.52 },
+  lz4: { figure: "flood/lz4/10/50/cpu", value: 2.83 },
   /** In CPU-s/GB: the same with batches of 500 and lz4. */
-  lz4Large: { figure: "flood/lz4/30/500/cpu", value: 1.24 },
+  lz4Large: { figure: "flood/lz4/30/500/cpu", value: 1.75 },
   /** In CPU-s/GB: write batches of 50 records with snappy, per GB before compression. */
-  snappy: { figure: "flood/snappy/10/50/cpu", value: 1.93 },
+  snappy: { figure: "flood/snappy/10/50/cpu", value: 2.98 },
   /** In CPU-s/GB: the same with batches of 500 and snappy. */
-  snappyLarge: { figure: "flood/snappy/30/500/cpu", value: 1.43 },
+  snappyLarge: { figure: "flood/snappy/30/500/cpu", value: 2.11 },
   /** In CPU-s/GB: write batches of 50 records with zstd, per GB before compression. */
-  zstd: { figure: "flood/zstd/10/50/cpu", value: 2.72 },
+  zstd: { figure: "flood/zstd/10/50/cpu", value: 3.62 },
   /** In CPU-s/GB: the same with batches of 500 and zstd. */
-  zstdLarge: { figure: "flood/zstd/30/500/cpu", value: 2.07 },
+  zstdLarge: { figure: "flood/zstd/30/500/cpu", value: 2.08 },
   /** In CPU-s/GB: write batches of 50 records with gzip, per GB before compression. */
-  gzip: { figure: "flood/gzip/10/50/cpu", value: 2.72 },
+  gzip: { figure: "flood/gzip/10/50/cpu", value: 4.99 },
   /** In CPU-s/GB: the same with batches of 500 and gzip. */
-  gzipLarge: { figure: "flood/gzip/30/500/cpu", value: 1.85 },
+  gzipLarge: { figure: "flood/gzip/30/500/cpu", value: 2.76 },
   /** In CPU-s/GB: write records of 1 KB, one replica. */
-  write: { figure: "produce-1k/cpu", value: 0.885 },
+  write: { figure: "produce-1k/cpu", value: 2.17 },
   /** In CPU-s/GB: write records of 100 B, one replica. */
-  writeSmall: { figure: "produce-100/cpu", value: 1.4 },
+  writeSmall: { figure: "produce-100/cpu", value: 2.48 },
   /** In CPU-s/GB: write records of 1 KB, three replicas together. */
-  writeReplicated: { figure: "replicated/cpu", value: 4.07 },
+  writeReplicated: { figure: "replicated/cpu", value: 6.75 },
   /** In CPU-s/GB: write records of 1 KB with TLS, one replica. */
-  writeTls: { figure: "tls-produce/cpu", value: 3.61 },
+  writeTls: { figure: "tls-produce/cpu", value: 5.1 },
   /** In CPU-s/GB: read records from another host. */
-  read: { figure: "remote-cached/cpu", value: 0.273 },
+  read: { figure: "remote-cached/cpu", value: 0.627 },
   /** In CPU-s/GB: read records with TLS. */
-  readTls: { figure: "tls-consume/cpu", value: 1.03 },
+  readTls: { figure: "tls-consume/cpu", value: 1.76 },
   /** In cores: each further broker of a machine, with small batches. */
-  furtherBroker: { figure: "3x8/flood/lz4/96/50/cpu", value: 0.0514 },
+  furtherBroker: { figure: "3x8/flood/lz4/96/50/cpu", value: 0.0239 },
   /** In cores: the same with large batches. */
-  furtherBrokerLarge: { figure: "header/3x8/flood/zstd/96/500/cpu", value: 0.0538 },
+  furtherBrokerLarge: { figure: "header/3x8/flood/zstd/96/500/cpu", value: 0.0413 },
   /** In MB: memory of a broker without partitions. */
-  emptyBroker: { figure: "start/resident", value: 92.7 },
+  emptyBroker: { figure: "start/resident", value: 101 },
   /** In MB: memory of a broker with 10,000 replicas. */
-  fullBroker: { figure: "many-replicas/resident", value: 205 },
+  fullBroker: { figure: "many-replicas/resident", value: 231 },
 }
