@@ -100,10 +100,12 @@ export const connectStandalone: Check = {
     }
     const lines = arrived()
     expectEqual([...new Set(lines)], expected(), "lines after a kill, without the repeated ones")
-    expect(
-      lines.length < 2 * written,
-      `${lines.length} lines arrived, but only ${written} were written: too many were repeated`,
-    )
-    return `${written} lines, ${lines.length - written} of them repeated after the kill`
+    // The source keeps its position in a file that Connect overwrites in place, so a kill can make it send all lines
+    // again. Only the position of the sink is in the broker.
+    const reader = await WireClient.connect(context)
+    const [stored] = (await reader.endOffsets(topic, 1).finally(() => reader.close()))!
+    const [resent, reread] = [stored! - written, lines.length - stored!]
+    expect(reread <= 2 * linesPerStep, `the sink has repeated ${reread} lines: more than since its clean stop`)
+    return `${written} lines; after the kill the source has repeated ${resent}, and the sink ${reread}`
   },
 }
