@@ -39,7 +39,7 @@ export const measuredCosts = {
   /** In cores: each further broker of a machine, with small batches. */
   furtherBroker: { figure: "3x8/flood/lz4/96/50/cpu", value: 0.0239 },
   /** In cores: the same with large batches. */
-  furtherBrokerLarge: { figure: "header/3x8/flood/zstd/96/500/cpu", value: 0.0413 },
+  furtherBrokerLarge: { figure: "header/3x8/flood/zstd/96/500/cpu", value: 0.0385 },
   /** In MB: memory of a broker without partitions. */
   emptyBroker: { figure: "start/resident", value: 101 },
   /** In MB: memory of a broker with 10,000 replicas. */
