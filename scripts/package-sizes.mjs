@@ -4,13 +4,15 @@ import { join } from "node:path"
 import { buildSync } from "esbuild"
 import { root } from "./prepare.mjs"
 
-const installedMibMax = 50
+/** What this check prints for the last release, 0.7.0. A size fails at a tenth above it. */
+const released = { installedMib: 47.9, importKilobytes: 878.4, requireKilobytes: 1453.3 }
+const growthMax = 1.1
 const blockBytes = 4096
 const send = 'new Client().producer().send({ topic: "t", value: "v" })'
 const programs = {
-  import: { kilobytesMax: 890, contents: `import { Client } from "ottla/client"\n${send}` },
+  import: { before: released.importKilobytes, contents: `import { Client } from "ottla/client"\n${send}` },
   // esbuild keeps all exports of a module that is required, and so the three schema languages.
-  require: { kilobytesMax: 1470, contents: `const { Client } = require("ottla/client")\n${send}` },
+  require: { before: released.requireKilobytes, contents: `const { Client } = require("ottla/client")\n${send}` },
 }
 
 /** Counts whole blocks, as `du` does on the usual file systems. */
@@ -35,13 +37,15 @@ export function checkSizes(folder) {
     (sum, path) => sum + diskBytes(path),
     0,
   )
-  const sizes = [{ name: "the installation", size: installedBytes / 2 ** 20, max: installedMibMax, unit: "MiB" }]
-  for (const [kind, { kilobytesMax, contents }] of Object.entries(programs)) {
+  const sizes = [{ name: "the installation", size: installedBytes / 2 ** 20, before: released.installedMib, unit: "MiB" }]
+  for (const [kind, { before, contents }] of Object.entries(programs)) {
     const options = { bundle: true, minify: true, platform: "node", write: false, logLevel: "error" }
     const [bundle] = buildSync({ ...options, stdin: { contents, resolveDir: folder } }).outputFiles
-    sizes.push({ name: `a bundle with ${kind}`, size: bundle.contents.length / 1000, max: kilobytesMax, unit: "kB" })
+    sizes.push({ name: `a bundle with ${kind}`, size: bundle.contents.length / 1000, before, unit: "kB" })
   }
   const said = ({ name, size, unit }) => `${name} has ${size.toFixed(1)} ${unit}`
   process.stdout.write(`package: ${sizes.map(said).join(", ")}\n`)
-  return sizes.filter(({ size, max }) => size > max).map((each) => `${said(each)}; the limit is ${each.max}`)
+  return sizes
+    .filter(({ size, before }) => size > growthMax * before)
+    .map((each) => `${said(each)}, over a tenth more than the ${each.before} of the last release`)
 }
