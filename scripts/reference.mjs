@@ -1,4 +1,4 @@
-// `npm run reference [-- --check]`: writes the files that come from declarations and measurements, or compares them.
+// `npm run reference [-- --check]`: writes the files that come from declarations, or compares them.
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { apiPages } from "./api-reference.mjs"
@@ -212,21 +212,7 @@ Without Prometheus, watch these first: whether every node responds, whether the 
 `
 }
 
-/** Puts the sums of the stored run of Kafka's tests into their row. The rest of the page is written by hand. */
-function compatibilityPage() {
-  const read = (path) => readFileSync(join(root, path), "utf8")
-  const lines = read("verify/results/kafka-suite.tsv").trim().split(/\r?\n/)
-  const [head, ...classes] = lines.map((line) => line.split("\t"))
-  const sum = (column) => classes.reduce((total, row) => total + Number(row[head.indexOf(column)]), 0)
-  const counts = [...["passed", "difference", "internals"].map(sum), sum("kafka") + sum("skipped") + sum("failed")]
-  const cells = [counts.reduce((a, b) => a + b), ...counts].map((count) => count.toLocaleString("en-US"))
-  const page = read("docs/reference/compatibility.md")
-  const [row, name] = /^\| (Apache Kafka [\d.]+: [^|]+) \|.*/m.exec(page)
-  return page.replace(row, `| ${[name, ...cells].join(" | ")} |`)
-}
-
 const pages = {
-  "docs/reference/compatibility.md": compatibilityPage(),
   "docs/reference/settings.md": settingsPage(),
   "docs/operate/monitoring.md": monitoringPage(),
   "docs/reference/metrics.md": metricsPage(),

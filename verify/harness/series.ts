@@ -1,6 +1,5 @@
 /**
- * Chooses how many seeds, rows and tests of a file run. `npm test -- --long`, a step of `npm run check -- full`, runs
- * all of them.
+ * Chooses how many seeds, rows and tests of a file run. `npm test -- --long` runs all of them.
  */
 
 /** `if (isLong) test(...)` leaves a test to the long series. */

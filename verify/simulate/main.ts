@@ -64,11 +64,6 @@ interface Totals {
 
 const say = (text: string) => process.stdout.write(`${text}\n`)
 
-/** `npm run soak` stores a failed seed at once, also while an earlier one still runs. */
-function tellParent({ workload, seed }: SeedTask, hasFailed: boolean): void {
-  process.send?.({ workload, seed, hasFailed })
-}
-
 function add(totals: Totals, report: SeedReport): void {
   totals.seeds += 1
   totals.perWorkload.set(report.workload, (totals.perWorkload.get(report.workload) ?? 0) + 1)
@@ -100,7 +95,6 @@ function fail(message: string): never {
 
 /** An unhandled rejection in a simulated node is a finding like any other. */
 function uncaught(task: SeedTask, text: string): never {
-  tellParent(task, true)
   say(`${replay(task)}: uncaught: ${text}`)
   process.exit(1)
 }
@@ -140,9 +134,7 @@ async function runAll(
     next,
     workers.map((worker) => async (task: SeedTask) => {
       const answer = await worker(task)
-      if ("uncaught" in answer) return uncaught(task, answer.uncaught)
-      tellParent(answer.report, answer.report.failure !== undefined)
-      return answer.report
+      return "uncaught" in answer ? uncaught(task, answer.uncaught) : answer.report
     }),
     take,
   )
