@@ -10,23 +10,4 @@
  */
 import type { UpgradeStep } from "./apply-steps.js"
 
-export const upgradeSteps: readonly UpgradeStep[] = [
-  {
-    changelog: "also `timeoutMs` of `admin.mirrors`",
-    files: ["names.txt"],
-    replace: /(Mirrors\.\w+) timeoutMs/g,
-    by: "$1 timeout",
-  },
-  {
-    changelog: "the type `Assigner` for an entry of `PartitionAssigners`",
-    files: ["names.txt"],
-    replace: /.* partitionAssigners\.(name|version|assign|protocol)\n/g,
-    by: "",
-  },
-  {
-    changelog: "is refused without `row`",
-    files: ["docs/build/streams.md"],
-    replace: /(?<=for \$\{customer\.name\}`)\)/g,
-    by: ', { row: "current" })',
-  },
-]
+export const upgradeSteps: readonly UpgradeStep[] = []

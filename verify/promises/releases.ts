@@ -14,6 +14,7 @@ export const releases: readonly string[] = [
   "b8909f4d4ab38ff19517602d3488543aefc6031c",
   "8227850d5fbb4ffef06b004c5b71a3476cb6924e",
   "00789152a7908dd2cdbc5976ab3efad1da283c96",
+  "8bed9e626b96b470249ad87f8337d322cc01c30c",
 ]
 
 /** Only this release keeps its programs, and runs beside the current version. Of the others, the data must open. */
